@@ -6,6 +6,7 @@ mod backup;
 mod backup_list_conflicts;
 mod backup_listing;
 mod bundled_scripts;
+mod cassandra_6;
 mod clusters;
 mod completions_and_man;
 mod configure;

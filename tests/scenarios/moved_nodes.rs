@@ -332,3 +332,59 @@ async fn dead_mapped_host_is_refused_for_live_node() {
         output.assert_stdout("192.0.2.3 is now reached at n3,");
     }
 }
+
+/// Gives the nodes the host ids of Cassandra 6, and lets each report its tokens.
+fn use_counter_host_ids(case: &FileCluster) {
+    for (number, id) in (1..).zip(IDS) {
+        let (host, counter) = (format!("192.0.2.{number}"), format!("{COUNTER}{number}"));
+        let info = format!("{host}/info.txt");
+        case.replace(&["status.txt", &info], id, &counter);
+        let mut text = case.read(&info);
+        for row in case.read("ring.txt").lines().filter(|row| row.starts_with(&host)) {
+            text += &format!("Token : {}\n", row.split_whitespace().last().unwrap());
+        }
+        case.write(&info, &text);
+        std::os::unix::fs::symlink("info.txt", case.path(&format!("{host}/info_-T.txt"))).unwrap();
+    }
+}
+
+/// A host id of Cassandra 6 without its last digit.
+const COUNTER: &str = "6d194555-f6eb-41d0-c000-00000000000";
+
+#[tokio::test]
+async fn equal_counter_at_old_address_is_not_mistaken() {
+    let case = FileCluster::new(CASE);
+    use_counter_host_ids(&case);
+    let change = "sh $FAKE_DIR/change.sh; if [ $NODE_ADDRESS = 192.0.2.3 ]; then cd $FAKE_DIR/192.0.2.3; \
+        rm -f *.rc *.err; sed 's/^Token.*/&0/' ../192.0.2.4/info.txt > info.txt; fi";
+    let words = ["--gate", "new-process", "--plain", "--command", change];
+    (case.run(&["par"], "192.0.2.1", &words).await.code(0))
+        .assert_stdout("192.0.2.3 is now another node, with the same host id but other tokens")
+        .assert_stdout("192.0.2.3 is now reached at 192.0.2.4");
+}
+
+#[tokio::test]
+async fn job_starts_no_node_of_a_rebuilt_cluster() {
+    let case = FileCluster::new(CASE);
+    use_counter_host_ids(&case);
+    let rebuild = format!(
+        "{SEEN} for host in $FAKE_DIR/192.*; do \
+         [ $host = $FAKE_DIR/$NODE_ADDRESS ] || sed -i 's/^Token.*/&0/' $host/info.txt; done"
+    );
+    let words = ["--plain", "--strategy", "one", "--command", &rebuild];
+    let mut job = RunningCli::new(case.par(&["par"], "192.0.2.1", &words).spawn().unwrap());
+    job.wait_for_line("with the same host id but other tokens").await;
+    assert_eq!(seen(&case).len(), 1);
+}
+
+/// A single token does not identify a node, so the ring that the node shows decides.
+#[tokio::test]
+async fn node_with_moved_token_is_recognised_by_its_ring() {
+    let case = FileCluster::new(CASE);
+    use_counter_host_ids(&case);
+    let moved =
+        format!("{SEEN} sed -i '/^Token/d; /^Rack/a Token : 7' $FAKE_DIR/$NODE_ADDRESS/info.txt");
+    let words = ["--gate", "new-process", "--plain", "--host", "192.0.2.2", "--command", &moved];
+    case.run(&["par"], "192.0.2.1", &words).await.code(0);
+    assert_eq!(seen(&case), [format!("192.0.2.2 {COUNTER}2")]);
+}

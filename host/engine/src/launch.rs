@@ -20,12 +20,10 @@ use crate::{
 };
 use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ports::{Nonce, StoreError};
-use quorate_ring::{HostId, Topology};
 use quorate_runner::RecoveryPlan;
 use quorate_schedule::JobEnd;
 use quorate_spec::Spec;
 use quorate_store::{JobLock, ensure_no_outputs, redirect_outputs};
-use std::collections::BTreeSet;
 
 /// The outcome of a launch.
 #[derive(Clone, Debug, Default)]
@@ -263,7 +261,7 @@ impl ClusterLauncher<'_> {
         let mut again = again.into_iter();
         match (again.next(), again.next()) {
             (Some(mut new), None)
-                if is_same_cluster(&old.created.topology, &new.created.topology) =>
+                if old.created.topology.is_same_cluster(&new.created.topology) =>
             {
                 run_preflight(self.request, self.session, self.access, &mut new).await?;
                 if new.causes_outage && !old.causes_outage {
@@ -343,12 +341,4 @@ impl ClusterLauncher<'_> {
             uploads: self.request.uploads.clone(),
         }
     }
-}
-
-/// Returns `true` if both topologies are of one cluster: nodes come and go, but not all at once.
-fn is_same_cluster(before: &Topology, now: &Topology) -> bool {
-    let ids = |topology: &Topology| -> BTreeSet<HostId> {
-        topology.nodes.iter().filter_map(|node| node.host_id.clone()).collect()
-    };
-    before.cluster == now.cluster && !ids(before).is_disjoint(&ids(now))
 }

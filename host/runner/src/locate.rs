@@ -3,3 +3,4 @@
 pub(crate) mod gossip_addresses;
 pub(crate) mod host_id_search;
 pub(crate) mod locator;
+pub(crate) mod node_identity;

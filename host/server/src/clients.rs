@@ -31,13 +31,17 @@ pub(crate) fn ring_of(cluster: &Cluster) -> Option<KnownRing> {
     let known = |node: &ClusterNode| KnownNode {
         host_id: node.host_id.clone(),
         address: node.address.clone(),
+        first_token: node.first_token.clone(),
     };
     Some(KnownRing::new(cluster.cassandra_name.clone()?, cluster.nodes.iter().map(known).collect()))
 }
 
 pub(crate) fn nodes_of(ring: &KnownRing) -> Vec<ClusterNode> {
-    let node =
-        |it: &KnownNode| ClusterNode { host_id: it.host_id.clone(), address: it.address.clone() };
+    let node = |it: &KnownNode| ClusterNode {
+        host_id: it.host_id.clone(),
+        address: it.address.clone(),
+        first_token: it.first_token.clone(),
+    };
     ring.nodes.iter().map(node).collect()
 }
 
@@ -121,17 +125,24 @@ impl Client for ServerClient {
 
     fn on_ring_changed(&self, _name: &str, ring: &KnownRing) -> Result<(), EngineError> {
         let (cluster, nodes) = (self.cluster.clone(), nodes_of(ring));
-        self.state.fleet().check_ring_is_new(&cluster, &nodes).map_err(Problem::from)?;
+        let cassandra_name = Some(ring.cluster_name.clone());
+        self.state
+            .fleet()
+            .check_ring_is_new(&cluster, cassandra_name.as_deref(), &nodes)
+            .map_err(Problem::from)?;
         let Some(version) = self.version else { return Ok(()) };
-        let (state, cassandra_name) = (self.state.clone(), Some(ring.cluster_name.clone()));
+        let state = self.state.clone();
         tokio::spawn(async move {
             // A failure is logged, and the next read of the ring tries again.
             let _ = state
                 .record(move |fleet, _| {
                     let saved = fleet.clusters.get(&cluster);
-                    let is_news = saved
-                        .is_some_and(|it| it.version == version && it.nodes != nodes)
-                        && fleet.check_ring_is_new(&cluster, &nodes).is_ok();
+                    let is_news = saved.is_some_and(|it| {
+                        it.version == version
+                            && (it.nodes != nodes || it.cassandra_name != cassandra_name)
+                    }) && fleet
+                        .check_ring_is_new(&cluster, cassandra_name.as_deref(), &nodes)
+                        .is_ok();
                     Vec::from_iter(is_news.then_some(Record::RingSeen {
                         cluster,
                         cassandra_name,

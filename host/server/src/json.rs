@@ -28,13 +28,14 @@ fn worst_state(cluster: &Cluster) -> Option<&'static str> {
 }
 
 pub(crate) fn cluster_json(cluster: &Cluster) -> Value {
+    let node = |node: &ClusterNode| json!({"host_id": node.host_id, "address": node.address});
     json!({
         "name": cluster.name,
         "settings": cluster.spec.settings,
         "arguments": cluster.spec.arguments,
         "labels": cluster.spec.labels,
         "cluster_name": cluster.cassandra_name,
-        "nodes": cluster.nodes,
+        "nodes": cluster.nodes.iter().map(node).collect::<Vec<_>>(),
         "health": worst_state(cluster),
         "suspension": cluster.suspension.as_ref().map(suspension_json),
     })

@@ -98,6 +98,8 @@ pub(crate) struct ClusterState {
     judge: QuorumJudge,
     history: Vec<HistoryEntry>,
     pub(crate) repairs: Vec<RepairRecord>,
+    /// The members of the metadata service, on 6.0.
+    pub(crate) metadata_members: Vec<usize>,
 }
 
 impl ClusterState {
@@ -154,6 +156,7 @@ impl ClusterState {
             judge,
             history: Vec::new(),
             repairs: Vec::new(),
+            metadata_members: vec![0],
         }
     }
 
@@ -182,6 +185,15 @@ impl ClusterState {
         let own =
             repairs.filter(|(repair, _)| repair.coordinator == node && repair.ended.is_none());
         own.map(|(_, number)| format!("Repair#{number}")).chain(POOLS.map(str::to_owned)).collect()
+    }
+
+    /// The number of members of the metadata service in each data center.
+    pub(crate) fn metadata_factors(&self) -> Vec<(String, usize)> {
+        let mut factors = BTreeMap::new();
+        for node in &self.metadata_members {
+            *factors.entry(self.members[*node].dc.clone()).or_default() += 1;
+        }
+        factors.into_iter().collect()
     }
 
     pub(crate) fn history(&self) -> &[HistoryEntry] {

@@ -45,6 +45,12 @@ impl Sim {
         self.world.with_cluster(|cluster, _| cluster.node_mut(node).schema_disagrees = disagrees);
     }
 
+    /// Sets the members of 6.0's metadata service, without a change of the schema version. At first
+    /// the only member is node 0.
+    pub fn set_metadata_members(&self, nodes: &[usize]) {
+        self.world.with_cluster(|cluster, _| cluster.metadata_members = nodes.to_vec());
+    }
+
     /// What `compactionstats` of a node shows as pending.
     pub fn pending_compactions(&self, node: usize, pending: usize) {
         self.world.with_cluster(|cluster, _| cluster.node_mut(node).pending_compactions = pending);

@@ -40,7 +40,8 @@ pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<SimMember> 
     });
     places
         .zip(addresses)
-        .map(|((dc, rack), address)| {
+        .zip(1_u32..)
+        .map(|(((dc, rack), address), number)| {
             let mut tokens = Vec::with_capacity(spec.vnodes);
             while tokens.len() < spec.vnodes {
                 let token = random.next().cast_signed();
@@ -54,7 +55,10 @@ pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<SimMember> 
                 address: *address,
                 dc: dc.to_owned(),
                 rack: rack.to_owned(),
-                host_id: random.uuid(4),
+                host_id: match spec.has_metadata_service() {
+                    true => format!("6d194555-f6eb-41d0-c000-{number:012x}"),
+                    false => random.uuid(4),
+                },
                 tokens,
                 load_bytes: 80 * 1024 + random.below(40 * 1024),
             }

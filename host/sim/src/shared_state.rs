@@ -207,6 +207,11 @@ impl World {
 
     /// The name of the schema version that a node has. Each release has its own.
     pub(crate) fn schema_version(&self, node: usize, other: bool) -> String {
+        if self.spec.has_metadata_service() {
+            // The epoch of the last change; a node that disagrees has missed it.
+            let epoch = 9 + self.schema().changes - u64::from(other);
+            return format!("00000000-0000-0000-0000-{epoch:012x}");
+        }
         let release = match self.version_of(node) {
             version if version == self.spec.version => 0,
             version => version as u64 + 1,

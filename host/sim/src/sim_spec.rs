@@ -123,6 +123,16 @@ pub enum SimRelease {
     V4_1_9,
     /// 5.0.4
     V5_0_4,
+    /// 6.0-alpha2. Only for a whole cluster, and its files on disk are those of 5.0.
+    #[allow(non_camel_case_types)]
+    V6_0_ALPHA2,
+}
+
+impl SimRelease {
+    /// The release as gossip spells it.
+    pub(crate) fn in_gossip(self) -> String {
+        if self == Self::V6_0_ALPHA2 { "6.0.0-alpha2".into() } else { self.to_string() }
+    }
 }
 
 /// What a node that has just started shows of the other data centers for [`Timings::fresh_view`].
@@ -252,6 +262,11 @@ impl SimSpec {
         self.data_centers.iter().flat_map(|dc| &dc.racks).map(|rack| rack.nodes).sum()
     }
 
+    /// Whether the cluster runs 6.0, which also counts its host ids and schema versions.
+    pub(crate) fn has_metadata_service(&self) -> bool {
+        self.version == SimRelease::V6_0_ALPHA2
+    }
+
     /// The user and password that the CQL ports want.
     pub(crate) fn cql_login(&self) -> Option<(&str, &str)> {
         let (user, password) = self.cql.as_ref()?.login.as_ref()?;
@@ -272,6 +287,10 @@ impl SimSpec {
         }
         if self.node_count() == 0 {
             return wrong("the cluster has no nodes".to_owned());
+        }
+        let is_6 = |node| self.version_of(node) == SimRelease::V6_0_ALPHA2;
+        if (0..self.node_count()).any(|node| is_6(node) != self.has_metadata_service()) {
+            return wrong("a mix of 6.0 and older releases is not simulated".to_owned());
         }
         if self.vnodes == 0 {
             return wrong("a node needs at least one token".to_owned());
@@ -363,6 +382,7 @@ impl fmt::Display for SimRelease {
             Self::V4_0_17 => "4.0.17",
             Self::V4_1_9 => "4.1.9",
             Self::V5_0_4 => "5.0.4",
+            Self::V6_0_ALPHA2 => "6.0-alpha2",
         })
     }
 }

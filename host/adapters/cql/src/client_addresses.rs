@@ -20,13 +20,14 @@ pub struct ClientAddress {
     pub port: Option<u16>,
 }
 
-/// Client addresses collected from all sessions. Clones share the data.
+/// Client addresses collected from all sessions. Clones share the data. The key has the
+/// node's broadcast address too, because the clusters of one request may have the same host ids.
 #[derive(Clone, Default)]
-pub(crate) struct ClientAddresses(Arc<Mutex<BTreeMap<HostId, ClientAddress>>>);
+pub(crate) struct ClientAddresses(Arc<Mutex<BTreeMap<(HostId, Address), ClientAddress>>>);
 
 impl ClientAddresses {
-    pub(crate) fn get(&self, node: &HostId) -> Option<ClientAddress> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(node).copied()
+    pub(crate) fn get(&self, host_id: &HostId, peer: Address) -> Option<ClientAddress> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&(host_id.clone(), peer)).copied()
     }
 
     /// Reads and caches the client addresses of the session's node and its peers. Returns those of
@@ -47,9 +48,9 @@ impl ClientAddresses {
         let own = session.select_local(["broadcast_address", "host_id", "rpc_address"]).await?;
         let peers: Vec<_> = rows.into_iter().filter_map(parse_row).collect();
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.extend(peers.clone());
+        known.extend(peers.iter().map(|(id, native)| ((id.clone(), native.peer), *native)));
         if let Some((id, own)) = parse_row(without_port(own)) {
-            known.entry(id).or_insert(own);
+            known.entry((id, own.peer)).or_insert(own);
         }
         Ok(peers)
     }

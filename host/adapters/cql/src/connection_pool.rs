@@ -64,8 +64,8 @@ impl ConnectionPool {
     }
 
     fn routes(&self, node: &CqlNode) -> Vec<CqlRoute> {
-        let native = node.host_id.as_ref().and_then(|id| self.client_addresses.get(id));
-        let native = native.filter(|native| Some(native.peer) == node.address);
+        let known = node.expected.as_ref().zip(node.address);
+        let native = known.and_then(|(it, peer)| self.client_addresses.get(&it.host_id, peer));
         let port =
             self.options.port.or(native.as_ref().and_then(|it| it.port)).unwrap_or(DEFAULT_PORT);
         let advertised = native.map(|it| it.address).into_iter().chain(node.address.map(|it| it.0));

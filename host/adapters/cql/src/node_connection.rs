@@ -18,7 +18,7 @@ use quorate_ports::{
     BoxFuture, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode, EventSubscription, Gauge,
     Heartbeats, OwnState, PushedEvent, SchemaReport, TopologyDifferences,
 };
-use quorate_ring::{HostId, Topology};
+use quorate_ring::{HostId, NodeMatch, NodeMismatch, Topology};
 use scylla_cql::frame::{
     request::register::Register, response::ResponseOpcode, server_event_type::EventType,
 };
@@ -66,12 +66,15 @@ impl CqlRoute {
     }
 
     /// Checks that the node that has answered is the intended one.
-    pub(crate) fn check_host_id(&self, reported_id: &HostId) -> Result<(), CqlError> {
-        if self.node.host_id.as_ref().is_none_or(|expected_id| expected_id == reported_id) {
-            return Ok(());
-        }
+    pub(crate) fn check_node(&self, own: &OwnState) -> Result<(), CqlError> {
+        let mismatch = match self.node.expected.as_ref().map(|node| own.compare_with(node)) {
+            None | Some(NodeMatch::Same) => return Ok(()),
+            Some(NodeMatch::Other(mismatch)) => mismatch,
+            // If the node has moved, the port is accepted once the topology has the new token.
+            Some(NodeMatch::DependsOnRing) => NodeMismatch::Tokens,
+        };
         let (name, port) = &self.endpoint;
-        let message = format!("another node answers at {name}:{port}, with host id {reported_id}");
+        let message = format!("another node answers at {name}:{port}, with {mismatch}");
         let hint = "if this node uses another port, set --cql-port";
         Err(cql_error(CqlErrorKind::Refused, message, hint))
     }
@@ -150,8 +153,7 @@ impl NodeConnection {
         let wire =
             self.route.open_wire(self.route.dial().await?, self.route.options.timeout).await?;
         let session = self.login.clone().open_session(wire).await?;
-        let reported_id = system_table_queries::own_state(&session).await?.host_id;
-        let checked = self.route.check_host_id(&reported_id);
+        let checked = self.route.check_node(&system_table_queries::own_state(&session).await?);
         checked.map_err(|wrong_node| self.wrong_node.get_or_init(|| wrong_node).clone())?;
         Ok(session)
     }

@@ -9,7 +9,7 @@ use quorate_ports::{
     BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
     CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
 };
-use quorate_ring::{Node, RingMember, Topology};
+use quorate_ring::{Address, ClusterName, Node, RingMember, Topology};
 use std::sync::Arc;
 
 /// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
@@ -28,8 +28,7 @@ impl CqlFirstCluster {
 
     /// Returns where `node` accepts clients; `None` if no read of the system tables has shown it.
     pub fn client_address(&self, node: &Node) -> Option<ClientAddress> {
-        let known = self.pool.client_addresses.get(node.host_id.as_ref()?);
-        known.filter(|known| known.peer == node.address)
+        self.pool.client_addresses.get(node.host_id.as_ref()?, node.address)
     }
 
     /// Returns the opener of sessions for the operator's own statements on `node`.
@@ -55,7 +54,7 @@ impl CqlFirstCluster {
         seed: &NodeHost,
         given: &ReplicationOverrides,
     ) -> Result<DiscoveredTopology, ClusterError> {
-        let node = CqlNode { host: seed.host.clone(), address: None, host_id: None };
+        let node = CqlNode { host: seed.host.clone(), address: None, expected: None };
         let tables = match self.read_tables(&node).await {
             Ok(tables) => tables,
             Err(error) => return self.fall_back_to_nodetool(seed, given, error).await,
@@ -70,6 +69,15 @@ impl CqlFirstCluster {
                     found.tokens.map_or(Ok(topology), Err)
                 })
             }
+        };
+        let read = match read {
+            // No table lists the members.
+            Ok(mut topology) if topology.has_metadata_service() => {
+                let members = self.nodetool.metadata_members(seed).await?;
+                let set = topology.set_metadata_members(&members);
+                set.map(|()| topology).map_err(|error| error.to_string())
+            }
+            read => read,
         };
         match read {
             Ok(topology) => {
@@ -100,17 +108,18 @@ impl CqlFirstCluster {
         mut error: CqlError,
     ) -> Result<DiscoveredTopology, ClusterError> {
         let mut map = self.nodetool.read_topology(seed, given).await?;
-        let nodes = &map.topology.nodes;
+        let topology = &map.topology;
         // Behind an alias or a NAT, the port may listen at an address that only the topology has.
         if matches!(error.kind, CqlErrorKind::Closed | CqlErrorKind::Unreachable)
-            && nodes.iter().all(|node| node.address.to_string() != seed.host)
+            && topology.nodes.iter().all(|node| node.address.to_string() != seed.host)
             && let Ok(own) = self.nodetool.own_state(seed).await
-            && let Some(node) = nodes.iter().find(|it| it.host_id.as_ref() == Some(&own.host_id))
+            && let Some(id) = topology.by_host_id(&own.host_id)
         {
-            match self.read_tables(&CqlNode::new(seed, node)).await {
+            match self.read_tables(&CqlNode::new(seed, topology, id)).await {
                 Err(again) => error = again,
                 Ok(_) => {
-                    let reason = format!("{} accepts clients only at {}", seed.host, node.address);
+                    let address = topology.node(id).address;
+                    let reason = format!("{} accepts clients only at {address}", seed.host);
                     map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
                     return Ok(map);
                 }
@@ -168,6 +177,20 @@ impl Cluster for CqlFirstCluster {
         node: &'a NodeHost,
     ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>> {
         self.nodetool.schema_versions(node)
+    }
+
+    fn cluster_name<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<ClusterName, ClusterError>> {
+        self.nodetool.cluster_name(node)
+    }
+
+    fn metadata_members<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<Address>, ClusterError>> {
+        self.nodetool.metadata_members(observer)
     }
 
     fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {

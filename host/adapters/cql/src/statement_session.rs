@@ -96,7 +96,7 @@ impl SessionOpener {
             let log_in = async {
                 let wire = route.open_wire(stream, time_limit.max(usual)).await?;
                 let session = self.login.clone().open_session(wire).await?;
-                route.check_host_id(&system_table_queries::own_state(&session).await?.host_id)?;
+                route.check_node(&system_table_queries::own_state(&session).await?)?;
                 Ok(StatementSession { session, time_limit })
             };
             // A login takes four requests.

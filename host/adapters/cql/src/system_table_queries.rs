@@ -6,7 +6,10 @@ use crate::{
     row_decoder::{Cell, required},
 };
 use quorate_ports::{CqlError, CqlErrorKind, Heartbeats, OwnState, SchemaReport};
-use quorate_ring::{Address, HostId, Keyspace, KeyspaceName, parse::replication_of_options};
+use quorate_ring::{
+    Address, ClusterName, HostId, Keyspace, KeyspaceName, METADATA_KEYSPACE, Replication,
+    canonical_release, parse::replication_of_options,
+};
 use std::collections::BTreeMap;
 
 /// Host id and tokens of every node in one node's tables, including its own.
@@ -39,11 +42,19 @@ async fn select_all_nodes(
 
 pub(crate) async fn own_state(session: &CqlSession) -> Result<OwnState, CqlError> {
     let [host_id, generation] = session.select_local(["host_id", "gossip_generation"]).await?;
-    Ok(OwnState {
+    let mut own = OwnState {
         host_id: HostId::new(required(host_id.uuid(), "host_id")?),
         serving: true,
         generation: required(generation.count(), "gossip_generation")?,
-    })
+        tokens: Vec::new(),
+        cluster: None,
+    };
+    if own.host_id.is_counter() {
+        let [cluster, tokens] = session.select_local(["cluster_name", "tokens"]).await?;
+        own.cluster = Some(ClusterName::new(required(cluster.text(), "cluster_name")?));
+        own.tokens = tokens.texts().into_iter().flatten().map(String::from).collect();
+    }
+    Ok(own)
 }
 
 pub(crate) async fn token_owners(session: &CqlSession) -> Result<TokenOwners, CqlError> {
@@ -61,7 +72,7 @@ pub(crate) async fn schema(session: &CqlSession) -> Result<SchemaReport, CqlErro
             report.versions.entry(version).or_default().push(address);
         }
         if let Some(release) = release.text() {
-            report.releases.entry(release.into()).or_default().push(address);
+            report.releases.entry(canonical_release(release)).or_default().push(address);
         }
     }
     Ok(report)
@@ -73,6 +84,13 @@ pub(crate) async fn keyspaces(session: &CqlSession) -> Result<Vec<Keyspace>, Cql
         let mut options = required(replication.map(), "replication")?;
         let class = required(options.iter().position(|(key, _)| key == "class"), "class")?;
         let (_, class) = options.remove(class);
+        // The table shows drivers this keyspace as NetworkTopologyStrategy, but its replicas are the
+        // members of the metadata service, whatever their tokens.
+        if name == METADATA_KEYSPACE {
+            let factors: Vec<_> = options.iter().map(|(dc, rf)| format!("{dc}={rf}")).collect();
+            let replication = Replication::Meta(factors.join(", "));
+            return Ok(Keyspace { name: KeyspaceName::new(name), replication });
+        }
         let replication = replication_of_options(&class, &options)
             .map_err(|expected| unreadable(format!("keyspace {name}: expected {expected}")))?;
         Ok(Keyspace { name: KeyspaceName::new(name), replication })

@@ -31,7 +31,7 @@ impl ClusterTables {
         if session.is_scylla {
             return Ok(Err("ScyllaDB may place replicas by tablets".into()));
         }
-        if is_release_before(release, (3, 0)) || !is_release_before(release, (5, 1)) {
+        if is_release_before(release, (3, 0)) || !is_release_before(release, (6, 1)) {
             return Ok(Err(format!(
                 "quorate does not know the system tables of Cassandra {release}"
             )));

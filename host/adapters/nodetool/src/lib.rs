@@ -23,11 +23,14 @@ use quorate_ports::{
     PrivateFile, Query, ReplicationOverrides, SchemaReport, Transport, TransportErrorKind,
 };
 use quorate_ring::{
-    RingMember,
-    parse::{self, ParseError},
+    Address, ClusterName, RingMember, canonical_release,
+    parse::{self, DescribeClusterOutput, NodeInfo, ParseError},
 };
 use std::{
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -48,12 +51,26 @@ pub struct Nodetool {
     transport: Arc<dyn Transport>,
     call: NodetoolCall,
     timeout: Duration,
+    /// Set once a node has reported a counter as its host id. `info` then lists the tokens too.
+    needs_tokens: Arc<AtomicBool>,
 }
 
 impl Nodetool {
     /// Creates the adapter. `timeout` limits read-only commands.
     pub fn new(transport: Arc<dyn Transport>, call: NodetoolCall, timeout: Duration) -> Self {
-        Self { transport, call, timeout }
+        Self { transport, call, timeout, needs_tokens: Arc::default() }
+    }
+
+    /// Runs `nodetool info`, with the tokens if the node's host id does not identify it.
+    async fn info(&self, node: &NodeHost) -> Result<NodeInfo, NodetoolError> {
+        if !self.needs_tokens.load(Ordering::Relaxed) {
+            let info = self.query(node, &["info"], parse::info).await?;
+            if !info.host_id.is_counter() {
+                return Ok(info);
+            }
+            self.needs_tokens.store(true, Ordering::Relaxed);
+        }
+        self.query(node, &["info", "-T"], parse::info).await
     }
 
     /// Runs a command that only reads and parses what it prints.
@@ -152,9 +169,36 @@ impl Cluster for Nodetool {
         node: &'a NodeHost,
     ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
         Box::pin(async move {
-            let info = self.query(node, &["info"], parse::info).await?;
-            let (host_id, serving) = (info.host_id, info.native_transport_active);
-            Ok(OwnState { host_id, serving, generation: info.generation })
+            let info = self.info(node).await?;
+            Ok(OwnState {
+                tokens: if info.host_id.is_counter() { info.tokens } else { Vec::new() },
+                host_id: info.host_id,
+                serving: info.native_transport_active,
+                generation: info.generation,
+                cluster: None,
+            })
+        })
+    }
+
+    fn cluster_name<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<ClusterName, ClusterError>> {
+        Box::pin(async move {
+            let parse = parse::describecluster_of_any_version;
+            Ok(match self.query(node, &["describecluster"], parse).await? {
+                DescribeClusterOutput::Full(description) => description.name,
+                DescribeClusterOutput::SchemaOnly(description) => description.name,
+            })
+        })
+    }
+
+    fn metadata_members<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<Address>, ClusterError>> {
+        Box::pin(async move {
+            Ok(self.query(observer, &["cms", "describe"], parse::cms).await?.members)
         })
     }
 
@@ -180,7 +224,9 @@ impl Cluster for Nodetool {
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { Ok(self.query(node, &["version"], parse::version).await?) })
+        Box::pin(async move {
+            Ok(canonical_release(&self.query(node, &["version"], parse::version).await?))
+        })
     }
 
     fn measure<'a>(

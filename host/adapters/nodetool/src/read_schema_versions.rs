@@ -16,13 +16,20 @@ pub(crate) async fn read_schema(
         DescribeClusterOutput::Full(description) => Ok(SchemaReport {
             versions: description.schema_versions,
             releases: description.versions,
+            metadata_members: None,
+            cluster: Some(description.name),
         }),
         DescribeClusterOutput::SchemaOnly(description) => {
             let release = nodetool.query(target, &["version"], parse::version);
             let gossip = nodetool.query(target, &["gossipinfo"], parse::gossipinfo);
             let (release, gossip) = tokio::try_join!(release, gossip)?;
             require_legacy_release(nodetool, target, &release)?;
-            Ok(SchemaReport { versions: description.schema_versions, releases: releases(&gossip) })
+            Ok(SchemaReport {
+                versions: description.schema_versions,
+                releases: releases(&gossip),
+                metadata_members: None,
+                cluster: Some(description.name),
+            })
         }
     }
 }

@@ -8,8 +8,8 @@ use quorate_ports::{
     ClusterError, ClusterErrorKind, DiscoveredTopology, NodeHost, ReplicationOverrides,
 };
 use quorate_ring::{
-    Address, ClusterDescription, Keyspace, NodeMode, OwnedToken, Partitioner, Replication,
-    RingMember, Topology, TopologyError,
+    ClusterDescription, Keyspace, NodeMode, OwnedToken, Partitioner, RingMember, Topology,
+    TopologyError,
     parse::{self, DescribeClusterOutput},
 };
 
@@ -116,13 +116,10 @@ async fn read_once(
     let compared = keyspaces_to_compare(&cluster, &rows, &ring);
     let named = compared.into_iter().map(|ks| (ks.name.clone(), ks)).collect();
     let ranges = describe_ranges(nodetool, seed, named).await?;
-    let metadata = metadata_service(nodetool, seed, &cluster).await?;
     let mut topology = Topology::from_parts(rows, cluster, ring, &ranges).map_err(inconsistent)?;
-    for address in metadata {
-        let unknown_keyspaces = || TopologyError::UnknownOwner(address);
-        let id =
-            topology.by_address(address).ok_or_else(unknown_keyspaces).map_err(inconsistent)?;
-        topology.metadata_service.push(id);
+    if topology.has_metadata_service() {
+        let service = nodetool.query(seed, &["cms", "describe"], parse::cms).await?;
+        topology.set_metadata_members(&service.members).map_err(inconsistent)?;
     }
     Ok(DiscoveredTopology { topology, notes, from_tables: false })
 }
@@ -140,19 +137,4 @@ fn keyspaces_to_compare(
         keyspaces.truncate((MAX_COMPARED_RANGES / ring.len().max(1)).max(1));
     }
     keyspaces
-}
-
-/// Returns the members of the cluster metadata service, if there is one. Cassandra 6 and later show
-/// its keyspace.
-async fn metadata_service(
-    nodetool: &Nodetool,
-    seed: &NodeHost,
-    description: &ClusterDescription,
-) -> Result<Vec<Address>, NodetoolError> {
-    let is_meta = |keyspace: &Keyspace| matches!(keyspace.replication, Replication::Meta(_));
-    if !description.keyspaces.iter().any(is_meta) {
-        return Ok(Vec::new());
-    }
-    let query = nodetool.query(seed, &["cms", "describe"], parse::cms);
-    Ok(query.await?.members)
 }

@@ -140,7 +140,7 @@ fn next_version(version: SimRelease) -> Option<SimRelease> {
         SimRelease::V3_11_17 => Some(SimRelease::V4_0_17),
         SimRelease::V4_0_17 => Some(SimRelease::V4_1_9),
         SimRelease::V4_1_9 => Some(SimRelease::V5_0_4),
-        SimRelease::V5_0_4 => None,
+        SimRelease::V5_0_4 | SimRelease::V6_0_ALPHA2 => None,
     }
 }
 

@@ -1,5 +1,6 @@
 //! A cluster of the server, its suspension, and the limits on settings that arrive over REST.
 use crate::{health::NodeHealth, refusal::Refusal};
+use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
 use quorate_spec::{
     ClusterSpec, SECRET_FLAGS, SecretReference, SettingKind, SettingValue, check_job_id,
     find_setting,
@@ -17,6 +18,20 @@ pub struct ClusterNode {
     pub host_id: String,
     /// Its address in gossip.
     pub address: String,
+    /// Its lowest token. `None` if it has none, or an older quorate saved the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_token: Option<String>,
+}
+
+/// Returns the identity of a ring with this `cluster_name` and these nodes.
+pub(crate) fn ring_identity(cassandra_name: Option<&str>, nodes: &[ClusterNode]) -> RingIdentity {
+    let member = |node: &ClusterNode| MemberIdentity {
+        host_id: HostId::new(&node.host_id),
+        address: node.address.clone(),
+        first_token: node.first_token.clone(),
+    };
+    let cluster = ClusterName::new(cassandra_name.unwrap_or_default());
+    RingIdentity { cluster, members: nodes.iter().map(member).collect() }
 }
 
 /// A period in which a cluster's tasks do not begin. Times are milliseconds since 1970.

@@ -1,6 +1,6 @@
 //! The state of a server: a fold over its records.
 use crate::{
-    cluster::{Cluster, ClusterNode},
+    cluster::{Cluster, ClusterNode, ring_identity},
     login::Logins,
     record::Record,
     refusal::Refusal,
@@ -93,13 +93,21 @@ impl Fleet {
         found.ok_or_else(|| Refusal::not_found("unknown-cluster", name, "quorate cluster list"))
     }
 
-    /// Checks that no other cluster has one of these nodes: two queues must not share a ring.
+    /// Checks that no other cluster is this ring: two queues must not share a ring.
     ///
     /// # Errors
-    /// One has.
-    pub fn check_ring_is_new(&self, name: &str, nodes: &[ClusterNode]) -> Result<(), Refusal> {
-        let ids: BTreeSet<&String> = nodes.iter().map(|node| &node.host_id).collect();
-        let shares = |other: &&Cluster| other.nodes.iter().any(|it| ids.contains(&it.host_id));
+    /// One is.
+    pub fn check_ring_is_new(
+        &self,
+        name: &str,
+        cassandra_name: Option<&str>,
+        nodes: &[ClusterNode],
+    ) -> Result<(), Refusal> {
+        let ring = ring_identity(cassandra_name, nodes);
+        let shares = |other: &&Cluster| {
+            let other = ring_identity(other.cassandra_name.as_deref(), &other.nodes);
+            ring.compare(&other).shared_member().is_some()
+        };
         let Some(other) = self.clusters.values().filter(|it| it.name != name).find(shares) else {
             return Ok(());
         };

@@ -2,7 +2,7 @@
 use crate::{
     BoxFuture, Cql, CqlError, CqlErrorKind, Gauge, NodeHost, OwnState, PrivateFile, SchemaReport,
 };
-use quorate_ring::{KeyspaceName, Replication, RingMember, Topology};
+use quorate_ring::{Address, ClusterName, KeyspaceName, Replication, RingMember, Topology};
 use std::collections::BTreeMap;
 
 /// The replication of keyspaces as the operator gave it with `--rf`.
@@ -140,7 +140,19 @@ pub trait Cluster: Send + Sync {
         observer: &'a NodeHost,
     ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>>;
 
-    /// Returns the Cassandra release that a node runs.
+    /// Returns the name of a node's cluster. A drained node takes ten seconds to answer.
+    fn cluster_name<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<ClusterName, ClusterError>>;
+
+    /// Returns the members of the cluster metadata service. Needs Cassandra 6 or later.
+    fn metadata_members<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<Address>, ClusterError>>;
+
+    /// Returns the Cassandra release that a node runs, as gossip spells it.
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>>;
 
     /// Returns a node's mode as `netstats` prints it, such as `NORMAL`.

@@ -1,6 +1,6 @@
 //! The [`Cql`] port: queries and events over the nodes' CQL ports. Only system tables are read.
 use crate::{BoxFuture, Gauge, NodeHost, OwnState, SchemaReport};
-use quorate_ring::{Address, HostId, Node, Topology};
+use quorate_ring::{Address, ExpectedNode, HostId, NodeId, Topology};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The variable that may hold the CQL password. Commands that run on this machine don't inherit it.
@@ -13,15 +13,15 @@ pub struct CqlNode {
     pub host: String,
     /// The node's broadcast address. `None` for a seed before the topology is known.
     pub address: Option<Address>,
-    /// The host id that has to answer.
-    pub host_id: Option<HostId>,
+    /// The node that has to answer.
+    pub expected: Option<ExpectedNode>,
 }
 
 impl CqlNode {
     /// Describes a node of the topology that is reached at `reached`.
-    pub fn new(reached: &NodeHost, node: &Node) -> Self {
-        let (address, host_id) = (Some(node.address), node.host_id.clone());
-        Self { host: reached.host.clone(), address, host_id }
+    pub fn new(reached: &NodeHost, topology: &Topology, node: NodeId) -> Self {
+        let (address, expected) = (Some(topology.node(node).address), topology.expected_node(node));
+        Self { host: reached.host.clone(), address, expected }
     }
 }
 

@@ -8,7 +8,9 @@
 extern crate alloc;
 
 mod compare_ranges;
+mod identity;
 mod infer_replication;
+mod metadata_service;
 mod names;
 mod node;
 mod observer_disputes;
@@ -30,10 +32,14 @@ mod topology_diff;
 mod topology_inputs;
 mod unknown_location;
 
+pub use identity::{
+    ExpectedNode, MemberIdentity, NodeMatch, NodeMismatch, RingIdentity, RingMatch,
+};
+pub use metadata_service::METADATA_KEYSPACE;
 pub use names::{ClusterName, DataCenter, HostId, KeyspaceName, Rack};
 pub use node::{Address, Liveness, Node, NodeId, NodeMode, NodeStatus};
 pub use observer_disputes::{MemberAccount, RingDispute, find_disputes};
-pub use release::is_release_before;
+pub use release::{canonical_release, is_release_before};
 pub use replica_mismatch::{MismatchedRange, ReplicaMismatch};
 pub use replica_sets::{ReplicaSet, ReplicaSets, TokenRange};
 pub use replication_candidates::{InferredReplication, ReplicationCandidate};

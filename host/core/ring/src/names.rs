@@ -47,6 +47,7 @@ name!(
     KeyspaceName
 );
 name!(
-    /// The UUID by which Cassandra knows a node for as long as its data lives.
+    /// The UUID by which Cassandra knows a node for as long as its data lives. From Cassandra 6 on
+    /// it is unique only within its cluster; see [`HostId::is_counter`].
     HostId
 );

@@ -134,6 +134,9 @@ pub enum TopologyError {
     /// `ring` names a node that `status` doesn't list.
     #[error("nodetool ring lists {0}, but nodetool status does not: the ring is changing")]
     UnknownOwner(Address),
+    /// `cms describe` names a node that `status` doesn't list.
+    #[error("nodetool cms describe lists {0}, but nodetool status does not: the ring is changing")]
+    UnknownMetadataMember(Address),
     /// `ring` and `status` count different numbers of tokens of a node.
     #[error(
         "nodetool status counts {counted} token{} of {address}, but nodetool ring lists {listed}: \
@@ -225,6 +228,11 @@ impl Topology {
     /// The member at an address.
     pub fn by_address(&self, address: Address) -> Option<NodeId> {
         self.ids().find(|id| self.node(*id).address == address)
+    }
+
+    /// The member with a host id.
+    pub fn by_host_id(&self, host_id: &HostId) -> Option<NodeId> {
+        self.ids().find(|id| self.node(*id).host_id.as_ref() == Some(host_id))
     }
 
     /// The data centers, each once, in order.

@@ -1,6 +1,11 @@
 //! Describes the differences between two topologies for the operator.
 use crate::{Keyspace, KeyspaceName, NodeMode, Topology};
-use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
 
 impl Topology {
     /// Describes in one line what has changed since `earlier`, which must use the same node ids.
@@ -40,6 +45,11 @@ impl Topology {
         }
         if changes.is_empty() && self.ring != earlier.ring {
             changes.push("token ownership changed".into());
+        }
+        if self.metadata_service != earlier.metadata_service {
+            let members = self.metadata_service.iter().map(|id| self.node(*id).address.to_string());
+            let members = members.collect::<Vec<_>>().join(" ");
+            changes.push(format!("the metadata service is now on {members}"));
         }
         let subject = if changes.is_empty() { "schema" } else { "topology" };
         changes.extend(self.keyspace_changes(earlier));

@@ -26,6 +26,9 @@ pub struct SchemaView {
     pub versions: BTreeMap<String, BTreeSet<NodeId>>,
     /// Release versions, as far as they are known.
     pub releases: BTreeMap<NodeId, String>,
+    /// The members of the cluster metadata service; `None` if they were not read. They can change
+    /// while the ring and the schema version stay the same.
+    pub metadata_members: Option<BTreeSet<NodeId>>,
 }
 
 impl SchemaView {
@@ -56,6 +59,7 @@ impl SchemaView {
                 })
                 .collect(),
             releases: topology.ids().filter_map(release).collect(),
+            metadata_members: None,
         }
     }
 }

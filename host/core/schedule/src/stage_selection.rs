@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 use quorate_contract::Select;
-use quorate_ring::{NodeId, Topology};
+use quorate_ring::{NodeId, Topology, canonical_release};
 
 /// A stage that has begun. Times are milliseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -103,7 +103,8 @@ fn matches_topology(select: &Select, topology: &Topology, node: NodeId) -> bool 
     let node = topology.node(node);
     let is = |wanted: &Option<String>, has: &str| wanted.as_ref().is_none_or(|it| it == has);
     let runs = |line: &String| {
-        let rest = node.version.as_deref().and_then(|version| version.strip_prefix(line.as_str()));
+        let line = canonical_release(line);
+        let rest = node.version.as_deref().and_then(|version| version.strip_prefix(&line));
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-']))
     };
     is(&select.data_center, node.data_center.as_str())

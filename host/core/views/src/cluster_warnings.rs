@@ -2,7 +2,7 @@
 //! it.
 use crate::counted;
 use quorate_journal::{JobMessage, JobView, LogLevel};
-use quorate_ring::{DataCenter, Keyspace, Replication, Topology};
+use quorate_ring::{DataCenter, Keyspace, KeyspaceName, METADATA_KEYSPACE, Replication, Topology};
 use quorate_schedule::{Guard, HoldReason, Outages, Policy, ReplicationGroup, SchemaView};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,7 @@ pub fn findings(topology: &Topology, guard: &Guard, policy: &Policy) -> Vec<Stri
     let mut found = Vec::new();
     if policy.is_guarded() {
         found.extend(no_tolerance_finding(guard, policy));
+        found.extend(metadata_service_finding(topology, policy));
         found.extend(unknown_rf_findings(guard));
         found.extend(below_level_findings(topology, guard));
         found.extend(topology_change_findings(topology, policy));
@@ -44,13 +45,13 @@ pub fn transient_findings(topology: &Topology) -> Vec<String> {
 }
 
 /// Reports keyspaces that lose their level when any one node is out, in any order. Names the first
-/// and counts the rest. Omits those whose outage is accepted.
+/// and counts the rest. Omits those whose outage is accepted, and the metadata service.
 fn no_tolerance_finding(guard: &Guard, policy: &Policy) -> Option<String> {
     let groups = guard.groups_tolerating_no_outage();
     let costly = |group: &ReplicationGroup| -> Vec<String> {
         let accepted = &policy.guarantee.accepted_outages;
         let names = group.keyspaces.iter().filter(|name| !accepted.contains(name));
-        names.map(ToString::to_string).collect()
+        names.map(ToString::to_string).filter(|name| name != METADATA_KEYSPACE).collect()
     };
     let (first, nodes) = groups.iter().find(|(group, _)| !costly(group).is_empty())?;
     let keyspaces: BTreeSet<String> = groups.iter().flat_map(|(f, _)| costly(f)).collect();
@@ -74,6 +75,23 @@ fn no_tolerance_finding(guard: &Guard, policy: &Policy) -> Option<String> {
         first.factor,
         first.level,
     ))
+}
+
+/// Reports a metadata service that loses its majority with any one member, unless its outage is
+/// accepted. A new cluster has a single member.
+fn metadata_service_finding(topology: &Topology, policy: &Policy) -> Option<String> {
+    let name = |id: &_| topology.node(*id).address.to_string();
+    let members: Vec<String> = topology.metadata_service.iter().map(name).collect();
+    let accepted = &policy.guarantee.accepted_outages;
+    let is_accepted = accepted.contains(&KeyspaceName::new(METADATA_KEYSPACE));
+    (matches!(members.len(), 1 | 2) && !is_accepted).then(|| {
+        format!(
+            "the metadata service ({METADATA_KEYSPACE}) has only {}: schema and ring changes fail \
+             while {} is down; add members with `nodetool cms reconfigure`",
+            counted(members.len(), "member"),
+            members.join(" or ")
+        )
+    })
 }
 
 /// Reports keyspaces whose replication factor is unknown and that may need all of their nodes.

@@ -80,7 +80,7 @@ impl HealthView<'_> {
         cells.extend(GAUGES.map(|(gauge, ..)| span(gauge)));
         cells.extend([
             format!("{} of {} asked", row_key.up_for, self.health.views.len()),
-            row_key.schema.unwrap_or("-").chars().take(8).collect(),
+            short_schema_version(row_key.schema.unwrap_or("-")),
             node_names(nodes, self.keys),
         ]);
         cells
@@ -180,4 +180,22 @@ pub fn concurrent_activity(
             .then(|| "keyspace reaper_db exists: Reaper may begin a repair at any time".into()),
     ];
     found.into_iter().flatten().collect()
+}
+
+/// Returns eight characters that distinguish a schema version. Cassandra 6 counts its versions, so
+/// they differ only at the end.
+fn short_schema_version(version: &str) -> String {
+    let skipped = if version.starts_with("00000000-0000-0000-") { version.len() - 8 } else { 0 };
+    version.chars().skip(skipped).take(8).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counted_schema_version_shows_its_end() {
+        assert_eq!(short_schema_version("00000000-0000-0000-0000-00000000000a"), "0000000a");
+        assert_eq!(short_schema_version("4631f8b1-ca56-39c7-8dd5-52ba2e8b8a76"), "4631f8b1");
+    }
 }

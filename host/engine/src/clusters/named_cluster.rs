@@ -3,7 +3,7 @@ use super::command_defaults::apply_arguments;
 use crate::{Caller, ClusterDefinition, EngineError};
 use quorate_catalog::clusters::{ClusterFile, ClusterStore, KnownNode, KnownRing};
 use quorate_contract::Manifest;
-use quorate_ring::Topology;
+use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity, Topology};
 use quorate_schedule::pick_observers;
 use quorate_spec::{ClusterSpec, Setting, Spec, WINDOW_SETTINGS, find_setting};
 use quorate_store::Home;
@@ -55,12 +55,21 @@ pub(super) fn ring_of(topology: &Topology) -> KnownRing {
     let down: BTreeSet<_> = topology.ids().filter(is_down).collect();
     let first = pick_observers(topology, &down, 0, MAX_FALLBACK_NODES);
     let rest = topology.ids().filter(|id| !first.contains(id));
-    let known = first.iter().copied().chain(rest).filter_map(|id| {
-        let node = topology.node(id);
-        let host_id = node.host_id.as_ref()?.to_string();
-        Some(KnownNode { host_id, address: node.address.to_string() })
+    let members = topology.identity_of(first.iter().copied().chain(rest)).members;
+    let known = members.into_iter().map(|MemberIdentity { host_id, address, first_token }| {
+        KnownNode { host_id: host_id.to_string(), address, first_token }
     });
     KnownRing::new(topology.cluster.to_string(), known.collect())
+}
+
+fn identity_of(ring: &KnownRing) -> RingIdentity {
+    let member = |node: &KnownNode| MemberIdentity {
+        host_id: HostId::new(&node.host_id),
+        address: node.address.clone(),
+        first_token: node.first_token.clone(),
+    };
+    let members = ring.nodes.iter().map(member).collect();
+    RingIdentity { cluster: ClusterName::new(&ring.cluster_name), members }
 }
 
 /// Refuses a ring that is already saved under another name than `name`.
@@ -69,10 +78,11 @@ pub(super) fn check_has_one_name(
     name: &str,
     ring: &KnownRing,
 ) -> Result<(), EngineError> {
+    let ring = identity_of(ring);
     for other in store.names()?.iter().filter(|other| *other != name) {
         // A damaged file is reported when its own cluster is used.
         let Ok(Some(known)) = store.known_ring(other) else { continue };
-        if let Some(node) = ring.shared_node(&known) {
+        if let Some(node) = ring.compare(&identity_of(&known)).shared_member() {
             let what = format!(
                 "the seeds of cluster {name} lead to the cluster that is saved as {other}: \
                  both have the node {}",
@@ -206,10 +216,10 @@ impl NamedCluster {
         self.ring.iter().flat_map(|ring| &ring.nodes).take(MAX_FALLBACK_NODES)
     }
 
-    /// Returns `true` if `topology` shares a host id with the remembered ring, or none is
-    /// remembered.
+    /// Returns `true` if `topology` is the remembered ring, or none is remembered.
     pub(crate) fn recognises(&self, topology: &Topology) -> bool {
-        self.ring.as_ref().is_none_or(|known| known.shared_node(&ring_of(topology)).is_some())
+        let known = self.ring.as_ref().map(identity_of);
+        known.is_none_or(|known| known.compare(&topology.identity()).shared_member().is_some())
     }
 
     /// Checks that `topology`, which `seed` showed, is this cluster, and remembers its nodes.
@@ -224,8 +234,12 @@ impl NamedCluster {
     ) -> Result<(), EngineError> {
         let name = &self.name;
         if !self.recognises(topology) {
+            let difference = match topology.has_counter_host_ids() {
+                true => "another name or other tokens than the saved one",
+                false => "none of the saved host ids",
+            };
             let what = format!(
-                "{seed} is not in cluster {name}: its ring (\"{}\") has none of the saved host ids",
+                "{seed} is not in cluster {name}: its ring (\"{}\") has {difference}",
                 topology.cluster
             );
             return Err(EngineError::not_started(what)

@@ -77,7 +77,7 @@ impl Coordinators {
         // Behind a NAT, the seed's name matches no address of the ring. Any node will do then.
         let first = first.await.ok().and_then(|mut found| found.pop_first());
         let ordered = by_preference(topology, selected, first).into_iter();
-        let nodes = ordered.map(|id| (id, CqlNode::new(&hosts[id.index()], topology.node(id))));
+        let nodes = ordered.map(|id| (id, CqlNode::new(&hosts[id.index()], topology, id)));
         let nodes = nodes.collect();
         Ok(Self { survey, cql, nodes })
     }

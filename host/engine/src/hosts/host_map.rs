@@ -10,7 +10,8 @@ use crate::{
 };
 use quorate_journal::NodeHost;
 use quorate_ports::{Cluster, LoginTransport};
-use quorate_ring::{Address, NodeId, NodeStatus, Topology};
+use quorate_ring::{Address, HostId, NodeId, NodeMismatch, NodeStatus, Topology};
+use quorate_runner::query_mismatch;
 use quorate_spec::{Addressing, Targets};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -46,6 +47,11 @@ impl NodeIdentifiers {
     pub(crate) fn find_node(&self, topology: &Topology) -> Option<NodeId> {
         let plain = self.texts.iter().find_map(|text| node_by_id_or_address(topology, text));
         plain.or_else(|| self.addresses.iter().find_map(|ip| topology.by_address(Address(*ip))))
+    }
+
+    /// Returns an identifier that is a host id of Cassandra 6, if there is one.
+    pub(crate) fn counter_host_id(&self) -> Option<&String> {
+        self.texts.iter().find(|text| HostId::new(*text).is_counter())
     }
 
     /// Returns `true` if `address` is one of the node's.
@@ -135,6 +141,11 @@ impl HostMap {
         let same = |node: &String| node == name || same_address(node, name);
         let of_node = self.entries.iter().find(|entry| entry.nodes.iter().any(same));
         of_node.or_else(|| self.entries.iter().find(|entry| entry.host == name))
+    }
+
+    /// Returns the names, addresses and host ids by which the entries name their nodes.
+    pub(crate) fn node_names(&self) -> impl Iterator<Item = &String> {
+        self.entries.iter().flat_map(|entry| &entry.nodes)
     }
 
     /// Refuses a name whose host can't be reached as its inventory says.
@@ -249,7 +260,7 @@ impl HostMap {
         pairs.filter_map(|(node, host)| Some((key(node)?, host.clone()))).collect()
     }
 
-    /// Verifies the host id of each target that is not reached at its gossip address. Otherwise a
+    /// Verifies the identity of each target that is not reached at its gossip address. Otherwise a
     /// wrong line, `HostName` or DNS record could run a command on the wrong node. Returns a
     /// warning that lists the down nodes which could not be verified.
     ///
@@ -274,28 +285,36 @@ impl HostMap {
         }
         let limit = Arc::new(Semaphore::new(MAX_CONCURRENT_QUERIES));
         let mut tasks = JoinSet::new();
+        let shared_topology = Arc::new(topology.clone());
         for node in elsewhere {
             let target = hosts[node.index()].clone();
-            let (cluster, limit) = (cluster.clone(), limit.clone());
+            let (cluster, limit, topology) =
+                (cluster.clone(), limit.clone(), shared_topology.clone());
             tasks.spawn(async move {
                 let _permit = limit.acquire_owned().await;
-                (node, cluster.own_state(&target).await)
+                (node, query_mismatch(&*cluster, &topology, node, &target).await)
             });
         }
         let mut unverified = BTreeSet::new();
         while let Some(answer) = tasks.join_next().await {
-            let (node, own) = match answer {
+            let (node, mismatch) = match answer {
                 Ok(answer) => answer,
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                 Err(error) => return Err(EngineError::not_started(error)),
             };
             let (meant, host) = (topology.node(node), &hosts[node.index()].host);
-            match (own, &meant.host_id) {
-                (Ok(own), Some(id)) if own.host_id != *id => {
-                    let what = format!(
-                        "{host} is the wrong node: its host id is {}, but node {} has {id}",
-                        own.host_id, meant.address
-                    );
+            match (mismatch, &meant.host_id) {
+                (Ok(Some(mismatch)), Some(id)) => {
+                    let address = meant.address;
+                    let difference = match mismatch {
+                        NodeMismatch::HostId(own) => {
+                            format!("its host id is {own}, but node {address} has {id}")
+                        }
+                        NodeMismatch::Cluster(_) | NodeMismatch::Tokens => {
+                            format!("compared with node {address}, it has {mismatch}")
+                        }
+                    };
+                    let what = format!("{host} is the wrong node: {difference}");
                     return Err(EngineError::not_started(what)
                         .hint("check its entry in --host-map or the inventory, HostName in the ssh_config, and DNS"));
                 }

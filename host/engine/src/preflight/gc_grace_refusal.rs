@@ -97,7 +97,7 @@ impl PreflightContext<'_> {
     async fn gc_grace(&self, down: &BTreeSet<NodeId>) -> GcGrace {
         let cql = self.cluster.cql().filter(|cql| cql.is_worth_trying())?;
         for id in pick_observers(self.topology, down, 0, MAX_WITNESSES) {
-            let node = CqlNode::new(&self.hosts[id.index()], self.topology.node(id));
+            let node = CqlNode::new(&self.hosts[id.index()], self.topology, id);
             if let Ok(grace) = async { cql.connect(&node).await?.smallest_gc_grace().await }.await {
                 return grace;
             }

@@ -531,6 +531,9 @@ async fn past_durations(
             continue;
         }
         let Ok(past) = session.view(&job).await else { continue };
+        if !topology.is_same_cluster(past.job.topology()) {
+            continue;
+        }
         for (id, run) in past.job.nodes() {
             let host = past.job.topology().node(*id).host_id.as_ref();
             let Some(node) = host.and_then(|host| known.get(host)) else { continue };

@@ -11,7 +11,7 @@ use crate::{
 };
 use quorate_catalog::clusters::KnownNode;
 use quorate_ports::{Cluster, CqlNode, LoginTransport, NodeHost, NodeKey, ReplicationOverrides};
-use quorate_ring::{Address, HostId, find_disputes};
+use quorate_ring::{Address, HostId, RingMatch, find_disputes};
 use quorate_runner::{DiscoverError, Discovery, cross_check, discover};
 use quorate_schedule::pick_observers;
 use std::{collections::BTreeSet, sync::Arc};
@@ -71,7 +71,9 @@ impl ClusterReader<'_> {
             map.check_usable(seed)?;
             // A name without an address is unreachable too, which `discover` reports below.
             let known = map.identify(transport, seed).await.unwrap_or_default();
-            if found.iter().any(|cluster| cluster.contains(&known)) {
+            let is_read = found.iter().any(|cluster| cluster.contains(&known));
+            // A counter is a host id of every cluster, so only the seed's own ring can tell.
+            if is_read && known.counter_host_id().is_none() {
                 continue;
             }
             let host = map.ssh_host(seed, &known).to_owned();
@@ -96,6 +98,10 @@ impl ClusterReader<'_> {
                 Some(cluster) => cluster.discovered.skipped_seeds.push(error.seed_errors()),
                 None => return Err(unreadable_seed_error(seed, &found, &error)),
             }
+        }
+        let rings = found.iter().map(|cluster| &cluster.discovered.topology);
+        if rings.filter(|ring| ring.has_counter_host_ids()).count() > 1 {
+            check_no_counter_host_ids(map.node_names().chain(named))?;
         }
         if !seeds.is_empty() || found.len() > 1 {
             assign_hosts_to_clusters(transport, &mut found, named, map).await?;
@@ -130,7 +136,7 @@ impl ClusterReader<'_> {
         expected: &NamedCluster,
         tried: &[&NodeIdentifiers],
     ) -> Result<Option<TargetCluster>, EngineError> {
-        for KnownNode { host_id, address } in expected.fallback_nodes() {
+        for KnownNode { host_id, address, .. } in expected.fallback_nodes() {
             if tried.iter().any(|seed| seed.has_address(address)) {
                 continue;
             }
@@ -187,28 +193,25 @@ async fn choose_witnesses(
         return Vec::new();
     }
     let chosen = pick_observers(topology, &unfit, 0, 2).into_iter();
-    chosen.map(|id| CqlNode::new(&hosts[id.index()], topology.node(id))).collect()
+    chosen.map(|id| CqlNode::new(&hosts[id.index()], topology, id)).collect()
 }
 
 /// Adds a cluster, unless the same ring was already read through another seed.
 fn add_cluster(found: &mut Vec<TargetCluster>, discovered: Discovery) -> Result<(), EngineError> {
     let new = TargetCluster { discovered, named_hosts: Vec::new() };
-    let hosts = new.host_ids();
+    let identity = new.discovered.topology.identity();
     for other in found.iter() {
-        let known = other.host_ids();
-        let shared: Vec<_> = hosts.intersection(&known).collect();
-        if shared.is_empty() {
-            continue;
-        }
-        if known == hosts {
-            return Ok(());
-        }
+        let shared = match identity.compare(&other.discovered.topology.identity()) {
+            RingMatch::Other => continue,
+            RingMatch::Same(_) if other.host_ids() == new.host_ids() => return Ok(()),
+            RingMatch::Same(shared) | RingMatch::Upgraded(shared) => shared,
+        };
         let (one, another) = (&other.discovered.seed.host, &new.discovered.seed.host);
         let what = format!(
             "{one} and {another} show different rings, {} and {}, which share the node {}{}",
             other.name(),
             new.name(),
-            shared[0],
+            shared.host_id,
             first_dispute_text(&other.discovered, &new.discovered)
         );
         return Err(EngineError::not_started(what).hint(format!(
@@ -217,6 +220,17 @@ fn add_cluster(found: &mut Vec<TargetCluster>, discovered: Discovery) -> Result<
     }
     found.push(new);
     Ok(())
+}
+
+/// Refuses a host id that names a node in each of a request's clusters.
+fn check_no_counter_host_ids<'a>(
+    mut names: impl Iterator<Item = &'a String>,
+) -> Result<(), EngineError> {
+    let Some(name) = names.find(|name| HostId::new(*name).is_counter()) else { return Ok(()) };
+    let what =
+        format!("host id {name} is ambiguous: all clusters of Cassandra 6 have the same ids");
+    Err(EngineError::usage(what)
+        .hint("name the node by its address, or run on one cluster at a time"))
 }
 
 /// Describes the first member that two seeds show differently. Returns an empty text unless both

@@ -273,6 +273,10 @@ pub(crate) fn build_guarantee(
                 "--keep: keyspace {name} uses LocalStrategy, so no consistency level applies to it"
             )));
         }
+        if matches!(known("--keep", name)?.replication, Replication::Meta(_)) {
+            let what = format!("--keep: {name} always needs a majority of the metadata service");
+            return Err(EngineError::usage(what));
+        }
         guarantee.keyspaces.insert(KeyspaceName::new(name), keep.level);
     }
     for keyspace in &requested.replications {

@@ -28,7 +28,11 @@ async fn start(change: impl FnOnce(&mut SimSpec)) -> Sim {
 
 fn ring(sim: &Sim) -> KnownRing {
     let nodes = sim.nodes().into_iter();
-    let nodes = nodes.map(|it| KnownNode { host_id: it.host_id, address: it.address.to_string() });
+    let nodes = nodes.map(|it| KnownNode {
+        host_id: it.host_id,
+        address: it.address.to_string(),
+        first_token: None,
+    });
     KnownRing::new(sim.spec().cluster_name.clone(), nodes.collect())
 }
 

@@ -15,7 +15,7 @@ use crate::{
 };
 use quorate_contract::{Condition, LiveFacts, NodeFacts, NodeState, WaitResult};
 use quorate_ports::{CallError, ClusterError, ClusterErrorKind, Gauge, NodeHost};
-use quorate_ring::{NodeId, NodeStatus};
+use quorate_ring::{NodeId, NodeStatus, canonical_release};
 use quorate_schedule::{GaugeExcess, ServiceIssue, pick_observers};
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -129,7 +129,7 @@ impl ConditionWaiter {
         }
         let mut node = self.access.locator.facts()[self.access.node.index()].clone();
         match condition {
-            Condition::Version { is } => node.version = Some(is.clone()),
+            Condition::Version { is } => node.version = Some(canonical_release(is)),
             Condition::State { is } => node.state = NodeState(is.clone()),
             _ => {}
         }
@@ -168,7 +168,7 @@ impl ConditionWaiter {
             Condition::Version { is } => require_equal(
                 "release",
                 &cluster.version(&target().await?).await.map_err(error_text)?,
-                is,
+                &canonical_release(is),
             ),
             Condition::SchemaAgreed {} => {
                 let schema = cluster.schema_versions(&target().await?).await.map_err(error_text)?;
@@ -249,11 +249,7 @@ impl ConditionWaiter {
         witnesses.extend(witnesses.is_empty().then_some(self.access.node));
         let mut why = String::new();
         for witness in witnesses {
-            match async {
-                self.access.cluster.ring_members(&self.access.locator.locate(witness).await?).await
-            }
-            .await
-            {
+            match self.access.locator.ring_members(witness).await {
                 Ok(members) => {
                     return Ok(statuses_by_node(&topology, &members).remove(&self.access.node));
                 }

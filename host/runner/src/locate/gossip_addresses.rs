@@ -1,6 +1,6 @@
 //! Finds the current addresses of a job's nodes through gossip, and verifies them by host id. Cloud
 //! machines may come back at other addresses while no process runs the job.
-use crate::locate::host_id_search::find_host;
+use crate::locate::{host_id_search::find_host, node_identity::is_in_cluster};
 use quorate_journal::NodeHost;
 use quorate_ports::{Cluster, ClusterError, ClusterErrorKind};
 use quorate_ring::{Address, HostId, NodeId, RingMember, Topology};
@@ -61,16 +61,27 @@ pub async fn read_gossip_addresses(
             let (target, cluster) = (hosts[id.index()].clone(), cluster.clone());
             answers.spawn(async move {
                 let members = cluster.ring_members(&target).await;
-                (target.host, members)
+                (target, members)
             });
         }
         while let Some(answer) = answers.join_next().await {
-            match answer {
-                Ok((host, Ok(members))) => match match_members(topology, &members) {
-                    Some(addresses) => return Ok(addresses),
-                    None => drop(foreign_hosts.insert(host)),
-                },
-                Ok((_, Err(error))) => {
+            let (target, members) = match answer {
+                Ok(answer) => answer,
+                Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+                Err(_) => continue,
+            };
+            let addresses = match members.map(|members| match_members(topology, &members)) {
+                // Every cluster has these host ids.
+                Ok(Some(addresses)) if topology.has_counter_host_ids() => {
+                    let is_own = is_in_cluster(&**cluster, topology, &target).await;
+                    is_own.map(|is_own| is_own.then_some(addresses))
+                }
+                addresses => addresses,
+            };
+            match addresses {
+                Ok(Some(addresses)) => return Ok(addresses),
+                Ok(None) => drop(foreign_hosts.insert(target.host)),
+                Err(error) => {
                     why = error.to_string();
                     match error.kind {
                         ClusterErrorKind::Refused => refused.push(error),
@@ -78,8 +89,6 @@ pub async fn read_gossip_addresses(
                         _ => {}
                     }
                 }
-                Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-                Err(_) => {}
             }
         }
     }
@@ -119,9 +128,9 @@ pub async fn verify_hosts(
     up: &BTreeSet<NodeId>,
 ) -> BTreeMap<NodeId, Result<String, String>> {
     let mut queried = JoinSet::new();
-    for id in nodes.iter().copied() {
-        let node = topology.node(id);
-        let Some(host_id) = node.host_id.clone() else { continue };
+    let shared_topology = Arc::new(topology.clone());
+    for id in nodes.iter().copied().filter(|id| topology.node(*id).host_id.is_some()) {
+        let (node, topology) = (topology.node(id), shared_topology.clone());
         let NodeHost { key, host } = hosts[id.index()].clone();
         let mut candidates = vec![host];
         let address = node.address.to_string();
@@ -130,7 +139,7 @@ pub async fn verify_hosts(
         }
         let (cluster, named, up) = (cluster.clone(), named.contains(&id), ready(up.contains(&id)));
         queried.spawn(async move {
-            (id, find_host(&*cluster, &key, &candidates, &host_id, named, up).await)
+            (id, find_host(&*cluster, &topology, id, &key, &candidates, named, up).await)
         });
     }
     let mut found = BTreeMap::new();

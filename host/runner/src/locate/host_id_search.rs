@@ -1,8 +1,9 @@
-//! Finds a node whose address has changed, by asking candidate hosts for their host id.
+//! Finds a node whose address has changed, by asking candidate hosts who they are.
+use crate::locate::node_identity::query_mismatch;
 use quorate_ports::{Cluster, ClusterErrorKind, NodeHost, NodeKey};
-use quorate_ring::HostId;
+use quorate_ring::{NodeId, Topology};
 
-/// Returns the first of `hosts` that reports `host_id`.
+/// Returns the first of `hosts` that is `node`, whose name in the job is `key`.
 ///
 /// If `is_named`, the operator named the first host for this node. That host is accepted without
 /// proof if nodetool says that no Cassandra runs there, whether JMX refuses or the container is
@@ -11,20 +12,21 @@ use quorate_ring::HostId;
 /// another one. `is_shown_up` is awaited only for a named host on which nothing runs.
 pub(crate) async fn find_host(
     cluster: &dyn Cluster,
-    node: &NodeKey,
+    topology: &Topology,
+    node: NodeId,
+    key: &NodeKey,
     hosts: &[String],
-    host_id: &HostId,
     is_named: bool,
     is_shown_up: impl Future<Output = bool>,
 ) -> Result<String, String> {
     let mut is_shown_up = Some(is_shown_up);
     let mut failures = Vec::new();
     for (index, host) in hosts.iter().enumerate() {
-        let target = NodeHost { key: node.clone(), host: host.clone() };
-        match cluster.own_state(&target).await {
-            Ok(own) if own.host_id == *host_id => return Ok(host.clone()),
-            Ok(own) => {
-                failures.push(format!("{host} is another node, with host id {}", own.host_id));
+        let target = NodeHost { key: key.clone(), host: host.clone() };
+        match query_mismatch(cluster, topology, node, &target).await {
+            Ok(None) => return Ok(host.clone()),
+            Ok(Some(mismatch)) => {
+                failures.push(format!("{host} is another node, with {mismatch}"));
                 if is_named && index == 0 {
                     break; // Whoever said so must know of it.
                 }

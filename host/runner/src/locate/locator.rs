@@ -6,12 +6,15 @@
 use crate::{
     clock_wait::SuspendDetector,
     journal_writer::RunnerJournal,
-    locate::{gossip_addresses::read_gossip_addresses, host_id_search::find_host},
+    locate::{
+        gossip_addresses::read_gossip_addresses, host_id_search::find_host,
+        node_identity::find_mismatch,
+    },
 };
 use quorate_contract::{NodeFacts, NodeState};
 use quorate_journal::{NodeHost, Record, Roster};
-use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, CqlNode, StoreError};
-use quorate_ring::{Address, HostId, Node, NodeId, RingMember, Topology};
+use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, CqlNode, OwnState, StoreError};
+use quorate_ring::{Address, HostId, Node, NodeId, NodeMismatch, RingMember, Topology};
 use std::{
     collections::BTreeMap,
     sync::{
@@ -36,6 +39,14 @@ pub(crate) enum MovedNodeError {
         reported: HostId,
         /// The expected host id.
         expected: HostId,
+    },
+    /// A node of another cluster answers there with the same host id.
+    #[error("{host} is now another node, with {mismatch}")]
+    WrongCluster {
+        /// Where it was asked.
+        host: String,
+        /// The difference from the expected node.
+        mismatch: NodeMismatch,
     },
     /// It can't be asked at the address that gossip has or had for it.
     #[error(
@@ -117,7 +128,7 @@ impl NodeLocator {
 
     /// Returns a node's CQL endpoint at its last known host.
     pub(crate) fn cql_node(&self, node: NodeId) -> CqlNode {
-        CqlNode::new(&self.target(node), self.topology().node(node))
+        CqlNode::new(&self.target(node), &self.topology(), node)
     }
 
     /// Returns the latest topology.
@@ -245,7 +256,7 @@ impl NodeLocator {
         }
         let cluster = self.cluster.clone();
         async move {
-            let host_id = host_id.ok_or("it has no host id")?;
+            host_id.ok_or("it has no host id")?;
             // The first node that answers says whether this one is up. If none answers, it counts
             // as not up.
             let up = async {
@@ -253,7 +264,7 @@ impl NodeLocator {
                     read_gossip_addresses(&cluster, &roster.topology, &roster.hosts).await;
                 observed.is_ok_and(|observed| observed.up.contains(&node))
             };
-            find_host(&*cluster, &target.key, &hosts, &host_id, is_named, up).await
+            find_host(&*cluster, &roster.topology, node, &target.key, &hosts, is_named, up).await
         }
     }
 
@@ -293,25 +304,45 @@ impl NodeLocator {
     /// nothing more is sent to that host.
     ///
     /// # Errors
-    /// Another node answered.
-    pub(crate) fn verify_host_id(
+    /// Another node answered, or the host's identity cannot be read.
+    pub(crate) async fn verify_identity(
         &self,
         node: NodeId,
         queried: &NodeHost,
-        reported: &HostId,
+        own: &OwnState,
     ) -> Result<(), ClusterError> {
-        let mut now = self.state();
-        let Some(meant) = now.roster.topology.node(node).host_id.clone() else { return Ok(()) };
-        if meant == *reported {
+        let topology = self.topology();
+        let mismatch = find_mismatch(&*self.cluster, &topology, node, queried, own).await?;
+        let Some((mismatch, expected)) = mismatch.zip(topology.node(node).host_id.clone()) else {
             return Ok(());
-        }
-        now.roster.unverified.insert(node);
-        let error = MovedNodeError::WrongNode {
-            host: queried.host.clone(),
-            reported: reported.clone(),
-            expected: meant,
+        };
+        self.state().roster.unverified.insert(node);
+        let host = queried.host.clone();
+        let error = match mismatch {
+            NodeMismatch::HostId(reported) => {
+                MovedNodeError::WrongNode { host, reported, expected }
+            }
+            NodeMismatch::Cluster(_) | NodeMismatch::Tokens => {
+                MovedNodeError::WrongCluster { host, mismatch }
+            }
         };
         Err(error.into())
+    }
+
+    /// Returns the ring as one node shows it.
+    ///
+    /// # Errors
+    /// The node does not answer, or a node of another cluster answers in its place.
+    pub(crate) async fn ring_members(
+        self: &Arc<Self>,
+        observer: NodeId,
+    ) -> Result<Vec<RingMember>, ClusterError> {
+        let host = self.locate(observer).await?;
+        let members = self.cluster.ring_members(&host).await?;
+        if self.topology().may_be_foreign_view(&members) {
+            self.verify_identity(observer, &host, &self.cluster.own_state(&host).await?).await?;
+        }
+        Ok(members)
     }
 
     /// Returns `true` if it is time to ask an observer for the addresses of silent nodes. A node

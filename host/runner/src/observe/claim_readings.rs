@@ -110,7 +110,7 @@ impl ClaimReadings {
         {
             return Ok(not_up.clone());
         }
-        let view = async { self.cluster.ring_members(&self.locator.locate(observer).await?).await };
+        let view = self.locator.ring_members(observer);
         let topology = self.locator.topology();
         let view = view.await.map_err(|error| {
             self.cache().failed_observers.insert(observer);

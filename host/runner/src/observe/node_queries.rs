@@ -24,7 +24,7 @@ impl NodeQueries<'_> {
     }
 
     pub(crate) async fn connect(&self, cql: &dyn Cql) -> Result<Arc<dyn CqlConnection>, CqlError> {
-        cql.connect(&CqlNode::new(&self.host, self.topology.node(self.node))).await
+        cql.connect(&CqlNode::new(&self.host, self.topology, self.node)).await
     }
 
     /// Returns the node's own state. A node that is mute on CQL counts as not serving, whatever its

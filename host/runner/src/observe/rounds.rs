@@ -465,7 +465,7 @@ impl RoundRunner {
     async fn own_state(&self, node: NodeId) -> OwnStateResult {
         let queries = self.queries_for(node).await?;
         let own = queries.own_state().await?;
-        self.locator.verify_host_id(node, &queries.host, &own.host_id)?;
+        self.locator.verify_identity(node, &queries.host, &own).await?;
         Ok(own)
     }
 
@@ -493,7 +493,7 @@ impl RoundRunner {
 
     /// Returns a node's view of the ring.
     async fn members(&self, node: NodeId) -> Result<Vec<RingMember>, ClusterError> {
-        self.cluster.ring_members(&self.locator.locate(node).await?).await
+        self.locator.ring_members(node).await
     }
 
     /// Returns the streams of a node that change token ownership.
@@ -507,10 +507,9 @@ impl RoundRunner {
         let host = self.locator.locate(node).await?;
         // Never over CQL, whose generation may be lower than the one that nodetool reports later.
         match self.cluster.own_state(&host).await {
-            Ok(own) => self
-                .locator
-                .verify_host_id(node, &host, &own.host_id)
-                .map(|()| Some(own.generation)),
+            Ok(own) => {
+                self.locator.verify_identity(node, &host, &own).await.map(|()| Some(own.generation))
+            }
             Err(error) if error.kind == ClusterErrorKind::Stopped => Ok(None),
             Err(error) => Err(error),
         }

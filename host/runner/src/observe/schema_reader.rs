@@ -1,4 +1,5 @@
-//! Reads the cluster's schema versions for a round, from the first of a few nodes that answers.
+//! Reads the cluster's schema versions and the members of its metadata service for a round, from
+//! the first of a few nodes that answers.
 use crate::{NodeQueries, locate::locator::NodeLocator};
 use quorate_ports::{Cluster, ClusterError, SchemaReport};
 use quorate_ring::NodeId;
@@ -85,7 +86,22 @@ impl SchemaReader {
         let ask = async {
             let host = self.locator.locate(source).await?;
             let (cluster, topology) = (&*self.cluster, &*self.locator.topology());
-            Ok((source, NodeQueries { cluster, topology, node: source, host }.schema().await?))
+            let queries = NodeQueries { cluster, topology, node: source, host };
+            let members = async {
+                match topology.has_metadata_service() {
+                    true => cluster.metadata_members(&queries.host).await.map(Some),
+                    false => Ok(None),
+                }
+            };
+            let (report, metadata_members) = tokio::try_join!(queries.schema(), members)?;
+            // A cluster that was rebuilt at the same addresses shows the same `status`, so each
+            // round has one node prove its identity.
+            if topology.has_counter_host_ids() {
+                let mut own = queries.own_state().await?;
+                own.cluster = own.cluster.or_else(|| report.cluster.clone());
+                self.locator.verify_identity(source, &queries.host, &own).await?;
+            }
+            Ok((source, SchemaReport { metadata_members, ..report }))
         };
         let response = tokio::select! {
             response = ask => response,

@@ -1,7 +1,7 @@
 //! Compares the ring that a seed described with the view of a second node.
 use quorate_journal::NodeHost;
 use quorate_ports::{Cluster, ClusterError};
-use quorate_ring::{HostId, NodeId, RingShape, Topology, find_disputes};
+use quorate_ring::{NodeId, RingShape, Topology, find_disputes};
 use quorate_schedule::{SecondView, second_observer};
 
 /// Asks a node other than the seed for its view of the ring, and compares the two. Asks nothing if
@@ -23,7 +23,7 @@ pub async fn second_view(
         Some(first) => Some(first),
         // The seed is reached by a name or a forwarded port, so ask it for its host id.
         None => match cluster.own_state(seed).await {
-            Ok(own) => by_host_id(topology, &own.host_id),
+            Ok(own) => topology.by_host_id(&own.host_id),
             Err(error) => return silent(None, error),
         },
     };
@@ -50,8 +50,4 @@ fn node_of_seed(topology: &Topology, seed: &NodeHost, hosts: &[NodeHost]) -> Opt
     let by_host = || topology.ids().find(|id| hosts[id.index()].host == seed.host);
     let by_address = |id: &NodeId| topology.node(*id).address.to_string() == seed.host;
     topology.ids().find(by_address).or_else(by_host)
-}
-
-fn by_host_id(topology: &Topology, host_id: &HostId) -> Option<NodeId> {
-    topology.ids().find(|id| topology.node(*id).host_id.as_ref() == Some(host_id))
 }

@@ -114,7 +114,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         if ring.is_some() || is_new_ring {
             saved.nodes = ring.as_ref().map(nodes_of).unwrap_or_default();
             saved.cassandra_name = ring.map(|ring| ring.cluster_name);
-            fleet.check_ring_is_new(&name, &saved.nodes)?;
+            fleet.check_ring_is_new(&name, saved.cassandra_name.as_deref(), &saved.nodes)?;
             let (cassandra_name, nodes) = (saved.cassandra_name.clone(), saved.nodes.clone());
             records.push(Record::RingSeen { cluster: name, cassandra_name, nodes });
         }

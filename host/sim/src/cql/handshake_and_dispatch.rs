@@ -175,7 +175,7 @@ fn supported(version: SimRelease) -> Vec<u8> {
         SimRelease::V3_11_17 => "3.4.4",
         SimRelease::V4_0_17 => "3.4.5",
         SimRelease::V4_1_9 => "3.4.6",
-        SimRelease::V5_0_4 => "3.4.7",
+        SimRelease::V5_0_4 | SimRelease::V6_0_ALPHA2 => "3.4.7",
     };
     let mut out = BodyWriter::default();
     out.short(3).string("PROTOCOL_VERSIONS").strings(protocols);

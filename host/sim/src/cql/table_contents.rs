@@ -10,7 +10,7 @@ use crate::background_work::STREAM_ID;
 use crate::cluster_state::ClusterState;
 use crate::seeded_rng::SeededRng;
 use crate::shared_state::World;
-use crate::sim_spec::SimReplication;
+use crate::sim_spec::{KeyspaceSpec, SimReplication};
 
 /// The rows of `system_views.settings`.
 pub(super) const SETTINGS: [&str; 7] = [
@@ -45,7 +45,8 @@ pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> C
         "rack" => scalar(member.rack.as_str()),
         "gossip_generation" => scalar(state.generation),
         "host_id" => scalar(context.cluster.host_id(node)),
-        "release_version" => scalar(context.world.version_of(node)),
+        "release_version" if node == context.node => scalar(context.world.version_of(node)),
+        "release_version" => scalar(context.world.version_of(node).in_gossip()),
         "schema_version" | "schema" => {
             scalar(context.world.schema_version(node, state.schema_disagrees))
         }
@@ -89,7 +90,12 @@ fn other_tokens(context: &QueryContext<'_>) -> CellValue {
 }
 
 pub(super) fn keyspace(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
-    let keyspace = &context.world.schema().keyspaces[row].0;
+    let listed = context.world.schema().keyspaces.get(row).map(|placed| placed.0.clone());
+    // 6.0 shows the keyspace of its metadata service as an ordinary one.
+    let keyspace = listed.unwrap_or_else(|| {
+        let factors = SimReplication::NetworkTopology(context.cluster.metadata_factors());
+        KeyspaceSpec::new("system_cluster_metadata", factors)
+    });
     match column {
         "keyspace_name" => scalar(keyspace.name.as_str()),
         "durable_writes" => scalar(true),

@@ -148,7 +148,8 @@ impl SystemTable {
             }
             ("system_schema", "keyspaces") => Some(Self::new(
                 KEYSPACES,
-                0..context.world.keyspaces().len(),
+                0..context.world.keyspaces().len()
+                    + usize::from(context.world.spec.has_metadata_service()),
                 table_contents::keyspace,
             )),
             ("system_schema", "tables") => {

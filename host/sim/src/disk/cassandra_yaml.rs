@@ -72,7 +72,7 @@ impl YamlSettings {
     pub(super) fn format(&self, version: SimRelease) -> &'static str {
         match (version, self.values("storage_compatibility_mode")) {
             (SimRelease::V3_11_17, _) => "me",
-            (SimRelease::V5_0_4, [mode]) if mode != "CASSANDRA_4" => "oa",
+            (SimRelease::V5_0_4 | SimRelease::V6_0_ALPHA2, [mode]) if mode != "CASSANDRA_4" => "oa",
             _ => "nb",
         }
     }

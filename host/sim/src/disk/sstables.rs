@@ -38,7 +38,7 @@ impl NodeDisk {
         let newest = match version {
             SimRelease::V3_11_17 => "me",
             SimRelease::V4_0_17 | SimRelease::V4_1_9 => "nb",
-            SimRelease::V5_0_4 => "oa",
+            SimRelease::V5_0_4 | SimRelease::V6_0_ALPHA2 => "oa",
         };
         let mut found = BTreeSet::new();
         for table in &self.tables {

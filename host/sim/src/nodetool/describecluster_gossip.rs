@@ -10,8 +10,14 @@ impl CallContext<'_> {
     pub(super) fn describecluster(&self) -> String {
         let world = self.world;
         let view = self.cluster.view(self.node);
+        let proximity = match world.spec.has_metadata_service() {
+            true => {
+                "\tNodeProximity: org.apache.cassandra.locator.GossipingPropertyFileSnitch\n\tLegacySnitchAdapter: enabled\n"
+            }
+            false => "",
+        };
         let mut out = format!(
-            "Cluster Information:\n\tName: {}\n\tSnitch: org.apache.cassandra.locator.GossipingPropertyFileSnitch\n\tDynamicEndPointSnitch: enabled\n\tPartitioner: org.apache.cassandra.dht.Murmur3Partitioner\n\tSchema versions:\n",
+            "Cluster Information:\n\tName: {}\n\tSnitch: org.apache.cassandra.locator.GossipingPropertyFileSnitch\n\tDynamicEndPointSnitch: enabled\n{proximity}\tPartitioner: org.apache.cassandra.dht.Murmur3Partitioner\n\tSchema versions:\n",
             world.spec.cluster_name
         );
         // Every node is asked: one that gossip still believes up but that doesn't answer is
@@ -44,7 +50,7 @@ impl CallContext<'_> {
             view.len() - live
         );
         let meaningless = self.keyspace.is_none() && self.ownership() == Err(MEANINGLESS);
-        if meaningless && self.version() != SimRelease::V5_0_4 {
+        if meaningless && self.version() < SimRelease::V5_0_4 {
             let _ = writeln!(out, "Error: {MEANINGLESS}");
         }
         let mut dcs: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
@@ -64,14 +70,21 @@ impl CallContext<'_> {
         }
         out.push_str("\nDatabase versions:\n");
         for (release, addresses) in releases {
-            let _ = writeln!(out, "\t{release}: [{}]\n", addresses.join(", "));
+            let _ = writeln!(out, "\t{}: [{}]\n", release.in_gossip(), addresses.join(", "));
         }
         out.push_str("Keyspaces:\n");
         for (keyspace, _) in world.keyspaces().iter().map(AsRef::as_ref) {
             let _ =
                 writeln!(out, "\t{} -> Replication class: {}", keyspace.name, keyspace.replication);
         }
-        if meaningless && self.version() == SimRelease::V5_0_4 {
+        if world.spec.has_metadata_service() {
+            let factors = self.metadata_factors();
+            let _ = writeln!(
+                out,
+                "\tsystem_cluster_metadata -> Replication class: MetaStrategy {{{factors}}}"
+            );
+        }
+        if meaningless && self.version() >= SimRelease::V5_0_4 {
             let _ = writeln!(out, "\nNote: {MEANINGLESS}");
         }
         out
@@ -101,7 +114,7 @@ impl CallContext<'_> {
             let schema = world.schema_version(seen.node, state.schema_disagrees);
             let _ = writeln!(out, "  SCHEMA:17:{schema}");
             let _ = writeln!(out, "  DC:13:{}\n  RACK:15:{}", member.dc, member.rack);
-            let release = world.version_of(seen.node);
+            let release = world.version_of(seen.node).in_gossip();
             let _ = writeln!(out, "  RELEASE_VERSION:6:{release}");
             if old {
                 let _ = writeln!(out, "  INTERNAL_IP:8:{0}\n  RPC_ADDRESS:4:{0}", member.address);

@@ -10,7 +10,7 @@ impl CallContext<'_> {
         let member = self.member();
         let state = self.cluster.node(self.node);
         let version = self.version();
-        let five = version == SimRelease::V5_0_4;
+        let five = version >= SimRelease::V5_0_4;
         let mut out = String::new();
         let mut line = |name: &str, value: &str| {
             let _ = writeln!(out, "{name:<23}: {value}");
@@ -96,7 +96,7 @@ impl CallContext<'_> {
 
     pub(super) fn compactionstats(&self) -> String {
         let pending = self.cluster.node(self.node).pending_compactions;
-        if self.version() != SimRelease::V5_0_4 {
+        if self.version() < SimRelease::V5_0_4 {
             let per_table =
                 if pending > 0 { format!("- shop.orders: {pending}\n") } else { String::new() };
             return format!("pending tasks: {pending}\n{per_table}\n");

@@ -1,5 +1,6 @@
 //! The simulated nodetool: the same words, columns, exit statuses and errors as the real one of the
 //! spec's version (held against outputs of real nodes by the tests of this crate).
+mod cms;
 mod command_options;
 mod describecluster_gossip;
 mod info_netstats;
@@ -142,9 +143,10 @@ pub(crate) fn is_call_of(argv: &[String], command: &str) -> bool {
     arguments(argv).words.first() == Some(&command)
 }
 
-const COMMANDS: [&str; 36] = [
+const COMMANDS: [&str; 37] = [
     "cleanup",
     "clearsnapshot",
+    "cms",
     "compact",
     "compactionstats",
     "describecluster",
@@ -206,6 +208,7 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
     }
     let version = world.version_of(node);
     let too_new = (*command == "listpendinghints" && version < SimRelease::V4_1_9)
+        || (*command == "cms" && version < SimRelease::V6_0_ALPHA2)
         || (*command == "import" && version < SimRelease::V4_0_17);
     if too_new || !COMMANDS.contains(command) {
         return unexpected(&parsed.words);
@@ -256,6 +259,8 @@ impl CallContext<'_> {
             "status" => self.status(),
             "ring" => self.ring(),
             "describecluster" => ToolReply::out(self.describecluster()),
+            "cms" if self.keyspace == Some("describe") => ToolReply::out(self.cms_describe()),
+            "cms" => usage_error("the simulator has only `cms describe`"),
             "describering" => self.describering(),
             "gossipinfo" => ToolReply::out(self.gossipinfo()),
             "failuredetector" => ToolReply::out(self.failuredetector()),

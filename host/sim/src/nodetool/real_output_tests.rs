@@ -170,6 +170,7 @@ fn keyspaces(describecluster: &str) -> Vec<KeyspaceSpec> {
         .lines()
         .filter_map(|line| line.trim().split_once(" -> Replication class: "));
     lines
+        .filter(|(name, _)| *name != "system_cluster_metadata")
         .map(|(name, replication)| {
             let (class, options) = replication.trim_end_matches('}').split_once(" {").unwrap();
             let options: Vec<(String, usize)> = options
@@ -261,6 +262,20 @@ async fn describecluster_matches_samples() {
 }
 
 #[tokio::test]
+async fn cassandra_6_matches_samples() {
+    let sample = Sample::load(SimRelease::V6_0_ALPHA2, "normal");
+    for (command, file) in
+        [("cms describe", "cms_describe"), ("version", "version"), ("status", "status")]
+    {
+        sample.assert_same_lines(command, file).await;
+    }
+    sample.assert_same_shape("info -T", "info_T").await;
+    let printed = text(&sample.printed("describecluster").await);
+    let expected = sample.expected("describecluster.txt").replace("quorate test", "Test Cluster");
+    assert_eq!(sorted(&printed), sorted(&expected));
+}
+
+#[tokio::test]
 async fn info_and_netstats_match_samples() {
     for (version, state) in ALL {
         let sample = Sample::load(version, state);
@@ -291,7 +306,7 @@ async fn errors_match_samples() {
         let sample = Sample::load(version, state);
         let reply = sample.printed("nosuchcommand").await;
         assert_eq!((text(&reply), reply.code), (sample.expected("badcmd.txt"), 1));
-        // No release that is simulated has it. Seen on 5.0.4.
+        // It came with 6.0. Seen on 5.0.4.
         let reply = sample.printed("-h 127.0.0.1 cms describe").await;
         let told = "nodetool: Found unexpected parameters: [cms, describe]\nSee 'nodetool help' or 'nodetool help <command>'.\n";
         assert_eq!((text(&reply), reply.code, &*reply.err), (told.to_owned(), 1, &b""[..]));

@@ -103,7 +103,9 @@ fn requested_repair(
     };
     let marks_repaired = match world.version_of(node) {
         SimRelease::V3_11_17 => !options.has("-st") && !options.has("-dc"),
-        SimRelease::V4_0_17 | SimRelease::V4_1_9 | SimRelease::V5_0_4 => !options.has("-full"),
+        SimRelease::V4_0_17 | SimRelease::V4_1_9 | SimRelease::V5_0_4 | SimRelease::V6_0_ALPHA2 => {
+            !options.has("-full")
+        }
     };
     let replicas: BTreeSet<_> = own.iter().flat_map(|range| range.replicas.clone()).collect();
     let keyspace = keyspace.to_owned();

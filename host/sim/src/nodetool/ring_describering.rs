@@ -143,6 +143,7 @@ fn no_such_keyspace(name: &str, version: SimRelease) -> String {
         SimRelease::V4_0_17 => (2272, 2248),
         SimRelease::V4_1_9 => (2430, 2406),
         SimRelease::V5_0_4 => (2578, 2554),
+        SimRelease::V6_0_ALPHA2 => (1967, 1943),
     };
     format!(
         "error: No such keyspace: {name}\n-- StackTrace --\njava.io.IOException: No such keyspace: {name}\n\tat org.apache.cassandra.service.StorageService.describeRingJMX(StorageService.java:{outer})\n\tat org.apache.cassandra.service.StorageService.describeRingJMX(StorageService.java:{inner})\n\tat java.base/java.lang.Thread.run(Thread.java:840)\n\n"

@@ -9,8 +9,8 @@ use std::path::Path;
 /// The format that this version writes and reads.
 const FORMAT: u32 = 1;
 
-/// The ring of a named cluster. Its host ids recognise the cluster; its addresses stand in for
-/// seeds that are gone.
+/// The ring of a named cluster. Its name, host ids and tokens identify the cluster; its addresses
+/// stand in for seeds that are gone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct KnownRing {
@@ -29,18 +29,15 @@ pub struct KnownNode {
     pub host_id: String,
     /// Its address in gossip.
     pub address: String,
+    /// Its lowest token. `None` if it has none, or an older quorate saved the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_token: Option<String>,
 }
 
 impl KnownRing {
     /// Creates a ring in the current format.
     pub fn new(cluster_name: String, nodes: Vec<KnownNode>) -> Self {
         Self { format: FORMAT, cluster_name, nodes }
-    }
-
-    /// Returns a node of this ring whose host id is also in `other`.
-    pub fn shared_node(&self, other: &Self) -> Option<&KnownNode> {
-        let ids: std::collections::BTreeSet<_> = other.nodes.iter().map(|it| &it.host_id).collect();
-        self.nodes.iter().find(|node| ids.contains(&node.host_id))
     }
 
     pub(super) fn read(path: &Path) -> Result<Option<Self>, CatalogError> {

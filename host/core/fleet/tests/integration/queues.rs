@@ -222,12 +222,28 @@ fn cluster_in_use_cannot_be_removed() {
 }
 
 #[test]
+fn clusters_may_share_counted_host_ids() {
+    let mut fleet = fleet_of(&["a", "b"]);
+    let ring = |token: &str| {
+        let host_id = "6d194555-f6eb-41d0-c000-000000000001".into();
+        vec![ClusterNode { host_id, address: "10.0.0.1".into(), first_token: Some(token.into()) }]
+    };
+    let (cluster, cassandra_name) = ("a".into(), Some("shop".into()));
+    fleet.apply(&Record::RingSeen { cluster, cassandra_name, nodes: ring("1") }, START);
+    let check = |name, token| fleet.check_ring_is_new("b", Some(name), &ring(token));
+    assert_eq!(check("shop", "1").unwrap_err().code, "same-ring");
+    assert_eq!((check("shop", "2"), check("staging", "1")), (Ok(()), Ok(())));
+}
+
+#[test]
 fn two_clusters_cannot_share_a_node() {
     let mut fleet = fleet_of(&["a", "b"]);
-    let ring = |id: &str| vec![ClusterNode { host_id: id.into(), address: "10.0.0.1".into() }];
+    let ring = |id: &str| {
+        vec![ClusterNode { host_id: id.into(), address: "10.0.0.1".into(), first_token: None }]
+    };
     let seen = Record::RingSeen { cluster: "a".into(), cassandra_name: None, nodes: ring("1") };
     fleet.apply(&seen, START);
-    assert_eq!(fleet.check_ring_is_new("b", &ring("1")).unwrap_err().code, "same-ring");
-    assert_eq!(fleet.check_ring_is_new("b", &ring("2")), Ok(()));
-    assert_eq!(fleet.check_ring_is_new("a", &ring("1")), Ok(()));
+    assert_eq!(fleet.check_ring_is_new("b", None, &ring("1")).unwrap_err().code, "same-ring");
+    assert_eq!(fleet.check_ring_is_new("b", None, &ring("2")), Ok(()));
+    assert_eq!(fleet.check_ring_is_new("a", None, &ring("1")), Ok(()));
 }

@@ -14,10 +14,10 @@
 //! Replication factor: ReplicationParams{class=org.apache.cassandra.locator.MetaStrategy, dc1=3}
 //! ```
 //!
-//! Read in the sources of Cassandra's development branch (`CMSAdmin`, `CMSOperations.describeCMS`),
-//! not held against a real node. They have known two forms: one has no identifier and lists the
-//! members as `/10.0.0.1:7000,/10.0.0.2:7000`. A nodetool that is newer than its server prints
-//! `null` for what the server doesn't tell.
+//! 6.0-alpha2 lists the members as `/10.0.0.1:7000,/10.0.0.2:7000`. The form with node ids, and one
+//! without an identifier, are from the sources of Cassandra's development branch (`CMSAdmin`,
+//! `CMSOperations.describeCMS`). A nodetool that is newer than its server prints `null` for what
+//! the server doesn't report.
 use super::{ParseError, address, line_reader::LineReader};
 use crate::{Address, Replication};
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
@@ -26,7 +26,7 @@ use core::str::FromStr;
 /// The cluster metadata service as one node shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CmsDescription {
-    /// Tells one cluster's metadata from another's; older servers have none.
+    /// A hash of the first member's address, so not unique. Older servers have none.
     pub identifier: Option<i32>,
     /// The full members: a majority of them must be up for any change of schema or topology. None
     /// before the service was initialized.

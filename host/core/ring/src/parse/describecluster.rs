@@ -105,10 +105,12 @@ fn schema(lines: &mut LineReader<'_>) -> Result<SchemaSection, ParseError> {
     lines.literal("Cluster Information:")?;
     let (_, name) = lines.field("\tName: ")?;
     lines.field("\tSnitch: ")?;
-    // Not in 3.0, nor in the first of 3.11.
-    let line = lines.require("`Partitioner: …`")?;
-    if !line.text.starts_with("\tDynamicEndPointSnitch: ") {
-        lines.push_back(line);
+    // The first came with 3.11, the others with 6.0.
+    for optional in ["\tDynamicEndPointSnitch: ", "\tNodeProximity: ", "\tLegacySnitchAdapter: "] {
+        let line = lines.require("`Partitioner: …`")?;
+        if !line.text.starts_with(optional) {
+            lines.push_back(line);
+        }
     }
     let (line, class) = lines.field("\tPartitioner: ")?;
     let partitioner = class.rsplit('.').next().unwrap_or(class);

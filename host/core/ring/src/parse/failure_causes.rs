@@ -83,7 +83,7 @@ impl FailureCause {
 type CausePattern = (FailureCause, &'static [&'static str]);
 
 /// Patterns for nodetool's own messages. The first match wins.
-const NODETOOL_PATTERNS: [CausePattern; 28] = [
+const NODETOOL_PATTERNS: [CausePattern; 29] = [
     (FailureCause::AccessDenied, &["Access denied!"]),
     (FailureCause::RmiUrl, &["URISyntaxException", "rmi://"]),
     (FailureCause::RmiUrl, &["Malformed IPv6 address", "rmi://"]),
@@ -118,6 +118,7 @@ const NODETOOL_PATTERNS: [CausePattern; 28] = [
     (FailureCause::UnreadableFile, &["error: ", " (No such file or directory)"]),
     (FailureCause::UnreadableFile, &["error: ", " (Permission denied)"]),
     (FailureCause::Usage, &["nodetool: Found unexpected parameters: "]),
+    (FailureCause::Usage, &["nodetool: Unmatched argument"]),
 ];
 
 /// Patterns for Java's launcher, Cassandra's scripts, and wrappers of nodetool or cqlsh.

@@ -4,6 +4,7 @@
 //! ignored.
 use super::{ParseError, address, line_reader::LineReader, line_reader::NumberedLine};
 use crate::{DataCenter, HostId, Rack};
+use alloc::{string::String, vec::Vec};
 
 /// A node's own state, from `nodetool info`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +23,9 @@ pub struct NodeInfo {
     pub data_center: DataCenter,
     /// Its rack.
     pub rack: Rack,
+    /// Its tokens as printed. Empty if it has several and `-T` was not given, or it is not a normal
+    /// member of the ring.
+    pub tokens: Vec<String>,
 }
 
 /// The names of the lines that are read, in the order in which nodetool prints them.
@@ -43,10 +47,15 @@ const NAMES: [&str; 7] = [
 pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
     let mut lines = LineReader::new("nodetool info", text);
     let mut found: [Option<(NumberedLine<'_>, &str)>; NAMES.len()] = [None; NAMES.len()];
+    let mut tokens = Vec::new();
     while let Some(line) = lines.next()? {
         let Some((name, value)) = line.text.split_once(':') else {
             return Err(lines.unexpected(line, "a line `name : value`"));
         };
+        // A sentence in parentheses stands for tokens that are not shown.
+        if name.trim_end() == "Token" && !value.trim().starts_with('(') {
+            tokens.push(value.trim().into());
+        }
         if let Some(i) = NAMES.iter().position(|known| *known == name.trim_end())
             && found[i].replace((line, value.trim())).is_some()
         {
@@ -54,7 +63,7 @@ pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
         }
     }
     let read = InfoFields { lines, found };
-    let text = |value: &str| (!value.is_empty()).then(|| alloc::string::String::from(value));
+    let text = |value: &str| (!value.is_empty()).then(|| String::from(value));
     Ok(NodeInfo {
         host_id: read.value(0, "a UUID", address::host_id)?,
         gossip_active: read.value(1, "true or false", |v| v.parse().ok())?,
@@ -63,6 +72,7 @@ pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
         uptime_seconds: read.value(4, "a number", |v| v.parse().ok())?,
         data_center: DataCenter::new(read.value(5, "a name", text)?),
         rack: Rack::new(read.value(6, "a name", text)?),
+        tokens,
     })
 }
 
@@ -110,12 +120,13 @@ Token                  : 2
         assert!(!info.gossip_active && info.native_transport_active);
         assert_eq!((info.generation, info.uptime_seconds), (0, 101));
         assert_eq!((info.data_center.as_str(), info.rack.as_str()), ("dc: 1", "rack 1"));
+        assert_eq!(info.tokens, ["1", "2"]);
     }
 
     #[test]
     fn names_missing_duplicate_or_invalid_line() {
         for name in NAMES {
-            let without: alloc::string::String = TEXT
+            let without: String = TEXT
                 .lines()
                 .filter(|l| !l.starts_with(name))
                 .map(|l| alloc::format!("{l}\n"))

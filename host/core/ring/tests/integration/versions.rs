@@ -6,7 +6,7 @@ use quorate_ring::{
 };
 use std::{collections::BTreeMap, fs, path::Path};
 
-fn sample(folder: &str, file: &str) -> String {
+pub(crate) fn sample(folder: &str, file: &str) -> String {
     let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/cassandra/samples");
     let path = samples.join(folder).join(file);
     fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))

@@ -11,7 +11,9 @@ use alloc::{
     string::{String, ToString},
     vec::Vec,
 };
-use quorate_ring::{Address, HostId, KeyspaceName, NodeId, RingDispute, Topology, find_disputes};
+use quorate_ring::{
+    Address, KeyspaceName, NodeId, RingDispute, RingMatch, Topology, find_disputes,
+};
 
 /// How many nodes are tried for a topology read.
 pub(super) const MAX_TOPOLOGY_READERS: usize = 3;
@@ -35,6 +37,10 @@ impl Job {
         let before = |release: &String| self.schema_before.get(release).copied().unwrap_or(1);
         let counts = SchemaView::from_topology(&self.topology).versions_per_release();
         let unsettled = counts.iter().any(|(release, count)| *count > before(release).max(1));
+        let members = round.schema.as_ref().and_then(|schema| schema.metadata_members.as_ref());
+        let known_members =
+            || self.topology.metadata_service.iter().copied().collect::<BTreeSet<_>>();
+        let has_other_members = members.is_some_and(|members| *members != known_members());
         let (reason, agreed) = match (strange, new_version) {
             (Some((observer, address)), _) => {
                 let shape = views().find(|view| view.observer == observer).map(|v| &v.shape);
@@ -52,6 +58,10 @@ impl Job {
             }
             (None, Some(version)) => (
                 HoldReason::TopologyOutdated(format!("the schema changed to version {version}")),
+                true,
+            ),
+            (None, None) if has_other_members => (
+                HoldReason::TopologyOutdated("the members of the metadata service changed".into()),
                 true,
             ),
             (None, None) if unsettled => (
@@ -120,12 +130,15 @@ impl Job {
         if own != shown {
             return Some(format!("it belongs to cluster {shown}, not to {own}"));
         }
-        let host_ids = |topology: &Topology| -> BTreeSet<HostId> {
-            topology.nodes.iter().filter_map(|node| node.host_id.clone()).collect()
-        };
-        let own = host_ids(&self.topology);
-        let strange = !own.is_empty() && own.is_disjoint(&host_ids(topology));
-        strange.then(|| "it belongs to another cluster: it shares no node with this job".into())
+        let own = self.topology.identity();
+        match own.compare(&topology.identity()) {
+            RingMatch::Same(_) => None,
+            RingMatch::Upgraded(_) => {
+                Some("Cassandra 6 gave its nodes other host ids; start a new job".into())
+            }
+            RingMatch::Other => (!own.members.is_empty())
+                .then(|| "it belongs to another cluster: it shares no node with this job".into()),
+        }
     }
 
     /// Returns a keyspace that tolerates no outage in the new topology but did in the old one, and

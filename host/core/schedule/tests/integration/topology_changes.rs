@@ -410,6 +410,35 @@ fn rejects_topology_of_another_cluster() {
     }
 }
 
+fn use_counter_host_ids(cluster: &mut ClusterFixture) {
+    for (number, node) in cluster.nodes.iter_mut().enumerate() {
+        node.host_id = Some(HostId::new(format!("6d194555-f6eb-41d0-c000-{number:012x}")));
+    }
+}
+
+/// Another cluster of Cassandra 6 has the same host ids, and an upgrade to 6 replaces them all.
+#[test]
+fn counter_host_ids_do_not_make_a_topology_the_jobs() {
+    for (is_upgrade, why) in [(false, "another cluster"), (true, "other host ids; start a new job")]
+    {
+        let mut own = meshed_cluster("dc1 r1 4");
+        if !is_upgrade {
+            use_counter_host_ids(&mut own);
+        }
+        let mut world = World::new(own, Policy::default());
+        world.begin(None);
+        world.advance(1_500);
+        use_counter_host_ids(&mut world.cluster);
+        if !is_upgrade {
+            world.cluster.tokens.iter_mut().flatten().for_each(|token| *token += 1);
+            world.cluster.schema_version = "other".into();
+        }
+        assert_eq!(world.advance(60_000), None);
+        assert_eq!((world.start_order(), topology_changes(&world)), (vec![0], 0));
+        assert!(hold_text(&world, 1).contains(why), "{}", hold_text(&world, 1));
+    }
+}
+
 /// The first of five nodes doesn't come back, and another is at its address: the same, without its
 /// data, or one that was meant to take its place.
 fn replaced(timeout_ms: u64) -> World {

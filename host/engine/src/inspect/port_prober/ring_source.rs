@@ -82,7 +82,7 @@ impl RingSource {
     fn remembered_target(
         &self,
         logins: &dyn LoginTransport,
-        KnownNode { host_id, address }: KnownNode,
+        KnownNode { host_id, address, .. }: KnownNode,
     ) -> Result<ProbeTarget, EngineError> {
         let mapped = [&host_id, &address].into_iter().find_map(|name| {
             let host = self.host_map.ssh_host(name, &NodeIdentifiers::default());

@@ -31,7 +31,7 @@ pub(super) fn observed_addresses(topology: &Topology, rows: &[RingMember]) -> No
 
 pub(super) fn schema_view(
     ids: &NodesByAddress,
-    SchemaReport { versions, releases }: &SchemaReport,
+    SchemaReport { versions, releases, metadata_members, .. }: &SchemaReport,
 ) -> SchemaView {
     let nodes = |addresses: &Vec<Address>| -> Vec<NodeId> {
         addresses.iter().filter_map(|address| ids.get(address).copied()).collect()
@@ -45,6 +45,7 @@ pub(super) fn schema_view(
             .iter()
             .flat_map(|(release, list)| nodes(list).into_iter().map(|id| (id, release.clone())))
             .collect(),
+        metadata_members: metadata_members.as_ref().map(|list| nodes(list).into_iter().collect()),
     }
 }
 
@@ -109,7 +110,7 @@ mod tests {
         let rows = [row(&topology, 0, at(1)), row(&topology, 1, at(0))];
         let observed = observed_addresses(&topology, &rows);
         let versions = [("new".to_owned(), vec![at(0)]), ("old".to_owned(), vec![at(1), at(2)])];
-        let report = SchemaReport { versions: versions.into(), releases: BTreeMap::new() };
+        let report = SchemaReport { versions: versions.into(), ..SchemaReport::default() };
         let view = schema_view(&nodes_by_address(&topology, Some(&observed)), &report);
         assert_eq!(view.versions["new"], [NodeId(1)].into());
         assert_eq!(view.versions["old"], [NodeId(0), NodeId(2)].into());

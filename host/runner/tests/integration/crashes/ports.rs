@@ -12,7 +12,7 @@ use quorate_ports::{
     PastAction, Program, Query, QueryOutput, ReadyNode, ReplicationOverrides, RunningAction,
     SchemaReport, SharedDir, Transport, TransportError, TransportErrorKind,
 };
-use quorate_ring::{NodeStatus, RingMember, Topology};
+use quorate_ring::{Address, ClusterName, NodeStatus, RingMember, Topology};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -341,8 +341,22 @@ impl Cluster for FakePorts {
             let index = self.query_node(node).await?;
             let host_id = self.0.topology.nodes[index].host_id.clone().unwrap();
             let generation = self.0.world().machines[index].generation;
-            Ok(OwnState { host_id, serving: true, generation })
+            Ok(OwnState { host_id, serving: true, generation, tokens: Vec::new(), cluster: None })
         })
+    }
+
+    fn cluster_name<'a>(
+        &'a self,
+        _: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<ClusterName, ClusterError>> {
+        panic!("random host ids need no cluster name")
+    }
+
+    fn metadata_members<'a>(
+        &'a self,
+        _: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<Address>, ClusterError>> {
+        panic!("the cluster has no metadata service")
     }
 
     fn streams<'a>(&'a self, _: &'a NodeHost) -> BoxFuture<'a, Result<Vec<String>, ClusterError>> {

@@ -522,7 +522,8 @@ impl World {
         let rest = up.clone().filter(|id| !others.contains(id)).collect();
         let mut versions = self.schemas.clone();
         versions.insert(self.cluster.schema_version.clone(), rest);
-        SchemaView { versions, releases: up.map(|id| (id, "5.0.4".to_owned())).collect() }
+        let releases = up.map(|id| (id, "5.0.4".to_owned())).collect();
+        SchemaView { versions, releases, metadata_members: None }
     }
 
     /// Nodes that don't answer as a node of the ring should.
