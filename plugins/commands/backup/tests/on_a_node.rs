@@ -3,7 +3,7 @@
 use command_backup::{plan, run};
 use quorate_node_data::{BackupManifest, testing::Machine};
 use quorate_sdk::{
-    Failure, Node, Outcome, PlanContext, RunContext,
+    Failure, Node, NodeFacts, Outcome, PlanContext, RunContext,
     testing::{Scripted, args, ok},
 };
 use serde_json::json;
@@ -33,6 +33,22 @@ fn manifest_is_uploaded_last_and_lists_every_file() {
     assert_eq!(manifest.files.map(|files| (files.count, files.bytes)), Some((4, 16)));
     machine.sh(&format!("cd {PLACE}/data; sed 's/ 4 /  /' ../manifest/files.txt | sha256sum -c"));
     assert_eq!(machine.sh("ls -A d1; ls -A d2/; ls d1/*/*/snapshots"), "shop\nshop\nother");
+}
+
+#[test]
+fn clusters_with_equal_host_ids_have_separate_lists() {
+    const ID: &str = "6d194555-f6eb-41d0-c000-000000000001";
+    let machine = Machine::default();
+    for token in ["-5", "-6"] {
+        machine.sh(&format!("printf 'ID : {ID}\\nToken : {token}\\n' >info"));
+        for name in ["snapshot", "upload", "list"] {
+            let usual = machine.node(name);
+            let facts = NodeFacts { host_id: Some(ID.into()), ..usual.facts().clone() };
+            let node = Node::new(&machine, facts, usual.context().clone());
+            run(&node, &args([("upload", json!(UPLOAD))])).unwrap();
+        }
+    }
+    assert_eq!(machine.sh("ls .quorate-backups"), format!("{ID}_-5\n{ID}_-6"));
 }
 
 #[test]

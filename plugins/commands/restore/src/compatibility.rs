@@ -1,7 +1,7 @@
 //! Checks whether a backup belongs on a node.
 use crate::stages::RestoreOptions;
 use quorate_lifecycle::Release;
-use quorate_node_data::{BackupManifest, FileList, Origin};
+use quorate_node_data::{BackupManifest, FileList, Origin, is_counter_host_id};
 use quorate_sdk::Failure;
 
 /// Refuses a backup that isn't whole, or isn't this node's. `list` sums up the downloaded list.
@@ -24,6 +24,15 @@ pub(crate) fn check(
         format!(
             "is from host ID {:?}, which had this node's tokens: use --other-host-ids to accept it",
             recorded.identity.host_id
+        )
+    } else if is_counter_host_id(&recorded.identity.host_id)
+        && recorded.address != current.address
+        && !options.other_host_ids
+    {
+        // A clone of a cluster has the same tokens, and from 6.0 on the same host ids too.
+        format!(
+            "is from {:?}, which had this node's tokens: use --other-host-ids to accept it",
+            recorded.address
         )
     } else if Release::parse(&recorded.release)?.line() > Release::parse(&current.release)?.line() {
         format!(

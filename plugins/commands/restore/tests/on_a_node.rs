@@ -127,6 +127,17 @@ fn rejects_unsafe_paths_in_file_list() {
 }
 
 #[test]
+fn counter_host_id_from_another_address_needs_the_flag() {
+    let counter = "sed -i 's/: a/: 6d194555-f6eb-41d0-c000-000000000001/' info";
+    restore(&backed_up_after("6.0-alpha2", counter), json!({})).unwrap();
+    let machine = backed_up_after("6.0-alpha2", counter);
+    machine
+        .sh(r#"sed -i 's/"address": *"[^"]*"/"address": "192.0.2.9"/' b/manifest/manifest.json"#);
+    assert_refused(&machine, "check", "--other-host-ids");
+    restore(&machine, json!({"other-host-ids": true})).unwrap();
+}
+
+#[test]
 fn another_host_id_needs_its_flag() {
     let machine = backed_up("5.0.4");
     machine.sh("sed -i 's/: a/: b/' info");

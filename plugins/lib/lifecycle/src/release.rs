@@ -1,5 +1,5 @@
 //! Releases of Cassandra, and what each can do. The source of the rules is Cassandra's NEWS.txt.
-use core::fmt;
+use core::{cmp::Ordering, fmt};
 use quorate_sdk::{Failure, NodeFacts};
 
 /// The first two numbers of a release: `Line(4, 1)`.
@@ -13,7 +13,8 @@ impl fmt::Display for Line {
 }
 
 /// A release, ordered by age: `5.0-rc1` comes before `5.0.0`, and `5.0.9` before `5.0.10`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// `6.0-alpha2`, as a node reports itself, equals `6.0.0-alpha2`, as gossip reports it.
+#[derive(Clone, Debug)]
 pub struct Release {
     line: Line,
     /// The numbers behind the line. Vendors' builds have two.
@@ -21,6 +22,26 @@ pub struct Release {
     is_final: bool,
     text: String,
 }
+
+impl Ord for Release {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.sort_key().cmp(&other.sort_key())
+    }
+}
+
+impl PartialOrd for Release {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Release {
+    fn eq(&self, other: &Self) -> bool {
+        self.sort_key() == other.sort_key()
+    }
+}
+
+impl Eq for Release {}
 
 impl Release {
     /// Reads a release as `nodetool version` tells it: `4.1.9`, `5.0-rc1`, `4.0.0.2284`.
@@ -37,7 +58,7 @@ impl Release {
             let is_whole = label.map_or(!rest.is_empty(), |label| !label.is_empty());
             (is_plain && is_whole).then(|| Self {
                 line: Line(major, minor),
-                rest: rest.into(),
+                rest: if rest.is_empty() { vec![0] } else { rest.into() },
                 is_final: label.is_none(),
                 text: text.into(),
             })
@@ -60,6 +81,10 @@ impl Release {
                 format!("the Cassandra version of {address} is unknown"),
             )),
         }
+    }
+
+    fn sort_key(&self) -> (Line, &[u32], bool, Option<&str>) {
+        (self.line, &self.rest, self.is_final, self.text.split_once('-').map(|(_, label)| label))
     }
 
     /// The line that the release belongs to.
@@ -117,6 +142,14 @@ mod tests {
         let texts = "3.2.1 3.11.0 4.0.0.2284 5.0-beta1 5.0-rc1 5.0.0 5.0.9-SNAPSHOT 5.0.9 5.0.10";
         let releases = texts.split(' ').map(|text| Release::parse(text).unwrap());
         assert!(releases.is_sorted_by(|older, newer| older < newer));
+    }
+
+    #[test]
+    fn both_spellings_of_a_pre_release_are_equal() {
+        let [own, gossip, next] =
+            ["6.0-alpha2", "6.0.0-alpha2", "6.0-beta1"].map(|text| Release::parse(text).unwrap());
+        assert_eq!((&own, own.to_string()), (&gossip, "6.0-alpha2".into()));
+        assert!(gossip < next);
     }
 
     #[test]

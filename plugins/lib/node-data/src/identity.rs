@@ -13,6 +13,11 @@ pub struct Identity {
     pub tokens: Vec<String>,
 }
 
+/// Returns `true` for a host id of Cassandra 6, which repeats in every cluster.
+pub fn is_counter_host_id(host_id: &str) -> bool {
+    host_id.starts_with("6d194555-f6eb-41d0-c000-")
+}
+
 impl Identity {
     /// Asks the node itself, with `nodetool info -T`.
     ///

@@ -10,7 +10,7 @@ mod steps;
 pub mod testing;
 mod transfer;
 
-pub use identity::Identity;
+pub use identity::{Identity, is_counter_host_id};
 pub use manifest::{BackupManifest, FileList, Origin, place};
 pub use steps::{answer, step};
 pub use transfer::Transfer;
