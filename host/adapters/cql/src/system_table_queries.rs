@@ -84,8 +84,8 @@ pub(crate) async fn keyspaces(session: &CqlSession) -> Result<Vec<Keyspace>, Cql
         let mut options = required(replication.map(), "replication")?;
         let class = required(options.iter().position(|(key, _)| key == "class"), "class")?;
         let (_, class) = options.remove(class);
-        // The table shows drivers this keyspace as NetworkTopologyStrategy, but its replicas are the
-        // members of the metadata service, whatever their tokens.
+        // The table shows drivers this keyspace as NetworkTopologyStrategy, but its replicas are
+        // the members of the metadata service, whatever their tokens.
         if name == METADATA_KEYSPACE {
             let factors: Vec<_> = options.iter().map(|(dc, rf)| format!("{dc}={rf}")).collect();
             let replication = Replication::Meta(factors.join(", "));

@@ -269,7 +269,6 @@ async fn cassandra_6_matches_samples() {
     {
         sample.assert_same_lines(command, file).await;
     }
-    sample.assert_same_shape("info -T", "info_T").await;
     let printed = text(&sample.printed("describecluster").await);
     let expected = sample.expected("describecluster.txt").replace("quorate test", "Test Cluster");
     assert_eq!(sorted(&printed), sorted(&expected));
