@@ -47,12 +47,16 @@ class NodeFault(Exception):
     """A node didn't do what it was told."""
 
 
-def listeners() -> set[tuple[str, int]]:
-    """Addresses and ports of this machine on which something listens (IPv4, /proc/net/tcp)."""
+def listeners(process: Path = Path("/proc/self")) -> set[tuple[str, int]]:
+    """IPv4 addresses and ports on which something listens, in the network namespace of a process."""
     found = set()
-    for line in Path("/proc/net/tcp").read_text().splitlines()[1:]:
-        _, local, _, state = line.split()[:4]
-        if state == "0A":
+    # Listeners come first. The kernel takes milliseconds to list the rest, so read a line at a time.
+    with open(process / "net/tcp", "rb", buffering=150) as table:
+        next(table)
+        for line in table:
+            _, local, _, state = line.decode().split()[:4]
+            if state != "0A":
+                break
             address, port = local.split(":")
             octets = [str(byte) for byte in reversed(bytes.fromhex(address))]
             found.add((".".join(octets), int(port, 16)))

@@ -43,6 +43,10 @@ class Oracle:
         """How many rows a read misses, by level and by the node that is asked."""
         return json.loads(self.call("read", self.cluster.nodes))
 
+    def missing_on(self, node: Node) -> int:
+        """Returns how many rows the node itself lacks."""
+        return json.loads(self.call("read-one", [node]))["ONE"][node.address]
+
     def check(self) -> None:
         """Every node gives every row, at ONE and at LOCAL_QUORUM."""
         missing = self.missing()
@@ -56,10 +60,10 @@ class Oracle:
 
 
 @contextlib.contextmanager
-def harmless(name: str, oracle: Oracle, stops: int = 0) -> Iterator[None]:
+def harmless(name: str, oracle: Oracle, stops: int = 0, rate: int = RATE) -> Iterator[None]:
     """The `with` runs under load and costs no request and no row; so many nodes go out, one at a time."""
     cluster = oracle.cluster
-    with Traffic(cluster, name, rate=RATE) as traffic, Watch(cluster.nodes) as watch:
+    with Traffic(cluster, name, rate=rate) as traffic, Watch(cluster.nodes) as watch:
         began = time.monotonic()
         yield
         seconds = time.monotonic() - began

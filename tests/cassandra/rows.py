@@ -1,9 +1,10 @@
 """The oracle's rows, with the driver's Python.
 
-    rows.py write|read ACCESS KEYSPACE COUNT STAMP ADDRESS...
+    rows.py write|read|read-one ACCESS KEYSPACE COUNT STAMP ADDRESS...
 
 `write` gives COUNT rows values that hold STAMP, at QUORUM. `read` prints as JSON how many of those rows are missing or
-have another value, by level and by the node that was asked.
+have another value, by level and by the node that was asked. `read-one` reads only at ONE: before 4.0, a read at a
+quorum repairs what it finds missing.
 """
 from __future__ import annotations
 
@@ -25,9 +26,11 @@ def write(session: Session, keyspace: str, rows: list[tuple[int, str]]) -> None:
     replication = {"class": "NetworkTopologyStrategy", "dc1": 3}
     session.execute(f"CREATE KEYSPACE IF NOT EXISTS {keyspace} WITH replication = {replication}")
     # No other replica answers in a slow one's place, and no read mends what it finds missing.
+    before_4 = session.execute("SELECT release_version FROM system.local").one().release_version.startswith("3.")
+    no_read_repair = "dclocal_read_repair_chance = 0" if before_4 else "read_repair = 'NONE'"
     session.execute(
         f"CREATE TABLE IF NOT EXISTS {keyspace}.rows (id int PRIMARY KEY, value text) "
-        "WITH speculative_retry = 'NONE' AND read_repair = 'NONE'"
+        f"WITH speculative_retry = 'NONE' AND {no_read_repair}"
     )
     insert = session.prepare(f"INSERT INTO {keyspace}.rows (id, value) VALUES (?, ?)")
     insert.consistency_level = ConsistencyLevel.QUORUM
@@ -64,7 +67,7 @@ def main() -> None:
             return
         counts = {
             level: {address: missing(session, keyspace, rows, level, address) for address in addresses}
-            for level in ("ONE", "LOCAL_QUORUM")
+            for level in (("ONE",) if verb == "read-one" else ("ONE", "LOCAL_QUORUM"))
         }
         print(json.dumps(counts))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 import threading
 import time
 
-from node import CQL_PORT, Node, listeners
+from node import Node
 
 PERIOD = 0.1
 
@@ -43,12 +43,12 @@ class Watch:
             self.fault = fault
 
     def look(self, out: dict[str, float]) -> None:
-        now, listening = time.monotonic(), listeners()
+        now = time.monotonic()
         for node in self.nodes:
             pid, pids = node.pid(), self.processes[node.address]
             if pid is not None and pid not in pids[-1:]:
                 pids.append(pid)
-            serves = pid is not None and (node.address, CQL_PORT) in listening
+            serves = pid is not None and node.serves()
             if not serves:
                 out.setdefault(node.address, now)
             elif since := out.pop(node.address, None):

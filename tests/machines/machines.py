@@ -1,0 +1,98 @@
+"""A cluster of machines. It has the members of `tests/cassandra`'s `Cluster` that the load and the oracle use."""
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+from typing import Self
+
+from cluster import Cluster
+from container import Container, wait_until
+from machine import LOGIN, Machine, Setup
+from network import NETWORK
+from releases import Release
+from shape import Shape
+from sshd import make_key
+from supplies import Supplies
+
+PACKAGES = (Setup.INIT_SCRIPT, Setup.INIT_SCRIPT, Setup.UNIT)
+
+
+class Machines(Cluster):
+    """One machine for each of `setups`, each in a rack of its own. `with` installs and starts them."""
+
+    def __init__(self, supplies: Supplies, url: str, directory: Path, release: Release, setups: tuple[Setup, ...]):
+        self.installation = supplies
+        self.shape = Shape(own_reads=True)
+        self.repository_url = url
+        self.directory = directory
+        self.release = release
+        self.nodes = [
+            Machine(Container(f"node{n}", f"{NETWORK}.{n}", supplies.image, directory / f"node{n}"), f"rack{n}", setup)
+            for n, setup in enumerate(setups, start=1)
+        ]
+        self.ssh_config = directory / "ssh_config"
+        self.cql_access = directory / "cql-access.json"
+        self.stack = contextlib.ExitStack()
+
+    def __enter__(self) -> Self:
+        self.directory.mkdir(parents=True)
+        self.cql_access.write_text("{}")
+        make_key(self.directory / "login", "quorate test")
+        with contextlib.ExitStack() as stack:
+            for node in self.nodes:
+                stack.enter_context(node.container)
+            self.each(self.install)
+            self.write_ssh_config()
+            self.start()
+            self.stack = stack.pop_all()
+        return self
+
+    def each(self, work: Callable[[Machine], object]) -> list:
+        """Does something on all machines at once."""
+        with concurrent.futures.ThreadPoolExecutor(len(self.nodes)) as pool:
+            return list(pool.map(work, self.nodes))
+
+    def install(self, node: Machine) -> None:
+        node.set_up_system((self.directory / "login.pub").read_text(), self.repository_url)
+        node.install_release(self.release, self.repository_url)
+        node.configure(self.release, seed=self.nodes[0].address)
+
+    def write_ssh_config(self) -> None:
+        known_hosts = self.directory / "known_hosts"
+        known_hosts.write_text("".join(f"{node} {node.host_key()}" for node in self.nodes))
+        self.ssh_config.write_text(
+            f'User {LOGIN}\nIdentityFile "{self.directory}/login"\nIdentitiesOnly yes\n'
+            f'UserKnownHostsFile "{known_hosts}"\nStrictHostKeyChecking yes\n'
+        )
+
+    def start(self) -> None:
+        """Starts the seed first, because the others learn the ring from it."""
+        seed, *others = self.nodes
+        seed.service("start")
+        self.wait_serving([seed])
+        for node in others:
+            node.service("start")
+        self.wait_up()
+
+    def wait_serving(self, nodes: list[Machine], timeout: float = 300) -> None:
+        # An init script returns before the server's process exists.
+        for node in nodes:
+            wait_until(f"{node} has a server; see {node.container.directory}", node.pid, 60)
+        super().wait_serving(nodes, timeout)
+
+    def restore(self) -> None:
+        for node in self.nodes:
+            if not node.serves():
+                # `start` does nothing if the JVM behind an init script has died.
+                node.service("restart")
+        self.wait_up()
+
+    def down(self) -> None:
+        """Switches the machines off. Of their files, the logs, the configuration and quorate's own stay."""
+        self.stack.close()
+        for node in self.nodes:
+            for name in ("usr", "opt", "var/lib", "var/cache"):
+                shutil.rmtree(node.container.directory / "changes" / name, ignore_errors=True)

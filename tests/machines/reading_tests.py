@@ -1,0 +1,56 @@
+"""The verbs that only read a cluster, and the jobs that only print."""
+from __future__ import annotations
+
+import json
+
+from events import JSON
+from oracle import KEYSPACE, ROWS
+from quorate import INSTEAD_OF_CQL, WAYS
+from sudoers import SERVICE
+from testbed import Test, Testbed
+
+
+def topology_is_the_same_by_cql_and_nodetool(bed: Testbed) -> None:
+    answers = [bed.look("topology", "--via", way, *JSON) for way in WAYS]
+    assert INSTEAD_OF_CQL not in answers[0].stderr, answers[0].stderr
+    by_cql, by_nodetool = (json.loads(answer.stdout) for answer in answers)
+    assert by_cql == by_nodetool, f"CQL shows {by_cql}, and nodetool {by_nodetool}"
+    for node in bed.nodes:
+        assert f'"{node.address}' in answers[0].stdout, f"{node} is missing: {answers[0].stdout}"
+
+
+def health_and_doctor_find_nothing(bed: Testbed) -> None:
+    for verb in ("health", "doctor"):
+        shown = bed.look(verb).stdout
+        assert all(node.address in shown for node in bed.nodes), shown
+
+
+def cql_counts_the_rows(bed: Testbed) -> None:
+    answer = bed.look("cql", f"SELECT count(*) FROM {KEYSPACE}.rows", "--consistency", "ALL").stdout
+    assert str(ROWS) in answer.split(), answer
+
+
+def stress_loses_no_request(bed: Testbed) -> None:
+    *_, summary = map(json.loads, bed.look("stress", "--duration", "3s", *JSON).stdout.splitlines())
+    assert summary["requests"] > 0 and summary["failed"] == 0, summary
+    bed.look("stress", "--remove")
+
+
+def run_and_status_print_for_each_node(bed: Testbed) -> None:
+    bed.perform("run", "--command", "hostname; id -un", "--impact", "none")
+    for node in bed.nodes:
+        out = (bed.last_job() / node.address / "out").read_text()
+        assert out.split() == [node.container.name, "ops"], f"{node} printed {out!r}"
+    bed.perform("status")
+    for node in bed.nodes:
+        out = (bed.last_job() / node.address / "out").read_text()
+        assert out.count("\nUN ") == len(bed.nodes), f"{node} printed {out!r}"
+
+
+TESTS = (
+    Test(topology_is_the_same_by_cql_and_nodetool, SERVICE, ("topology",)),
+    Test(health_and_doctor_find_nothing, SERVICE, ("health", "doctor")),
+    Test(cql_counts_the_rows, SERVICE, ("cql",)),
+    Test(stress_loses_no_request, SERVICE, ("stress",)),
+    Test(run_and_status_print_for_each_node, SERVICE, ("run", "status")),
+)
