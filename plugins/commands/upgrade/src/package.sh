@@ -26,9 +26,15 @@ download() {
   mv "$cache/$1.part" "$cache/$1"
 }
 
+# If a repository lists a package, apt downloads it from there even though it is given the file,
+# unless the file is in apt's cache. This cache is ours, so `apt-get clean` does not empty it.
 apt_install() {
+  archives=$cache/$VERSION/archives
+  mkdir -p "$archives/partial"
+  ln -sf "$cache/$VERSION"/*.deb "$archives"
   apt-get -qy -o Dpkg::Options::=--force-confold -o DPkg::Lock::Timeout=300 --allow-downgrades \
-    --allow-change-held-packages --no-remove install "$@" "$cache/$VERSION"/*.deb
+    -o Dir::Cache::archives="$archives" --allow-change-held-packages --no-remove \
+    install "$@" "$cache/$VERSION"/*.deb
 }
 
 dnf_install() {

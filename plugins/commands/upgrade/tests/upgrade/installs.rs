@@ -2,11 +2,13 @@
 use crate::machine::MockNode;
 use serde_json::json;
 
-const APT: &str = r#"for last; do :; done
+/// Like the real apt, it installs without its repository only what is in its cache.
+const APT: &str = r#"for last; do case $last in Dir::Cache::archives=*) cached=${last#*=} ;; esac; done
 case $* in
 *' download '*) [ ! -f ~/lacks-${last#*=} ] && echo ${last#*=} >c.deb ;;
 *update | *--download-only*) ;;
 *) [ ! -f var/lib/dpkg/updates/1 ] && [ $NEEDRESTART_SUSPEND ] || exit 100
+  [ -f "$cached/${last##*/}" ] || exit 100
   usr/sbin/policy-rc.d; [ $? = 101 ] && [ ! -f fails-$VERSION ] && cp "$last" installed ;;
 esac"#;
 pub(crate) const DNF: &str = r#"for last; do :; done
