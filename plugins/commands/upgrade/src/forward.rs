@@ -42,7 +42,7 @@ pub(crate) fn upgrade(
         }
         UpgradeState::InProgress(record) => {
             options.installer.require()?;
-            server::stop_in_any_state(node, &options.service, answers)?;
+            server::stop_in_any_state(node, &options.service, &record, answers)?;
             if record.phase == UpgradePhase::Changing {
                 record.restore_configuration(node)?;
             }
@@ -104,7 +104,7 @@ fn install(
 ) -> Result<(), Failure> {
     options.installer.install(node, record, &record.to)?;
     // An install may have started the service, before its configuration was ready.
-    options.service.halt(node)?;
+    server::halt(node, &options.service, record)?;
     java::advance(node, record)?;
     options.installer.run_config_script(node, record)?;
 
@@ -153,7 +153,7 @@ fn stop_for_roll_back(
             .map_err(|failure| failure.because(state))?;
     }
     node.warn(&format!("rolling back to {}: {cause}", record.from));
-    server::stop_with_optional_drain(node, &options.service)?;
+    server::stop_with_optional_drain(node, &options.service, record)?;
     // The process may have written its first files since the look above, or in its drain.
     if may_be_slow && let Err(failure) = rollback::require_possible(node, options, record) {
         options.service.bring_up(node).map_err(|start| start.because(&failure))?;

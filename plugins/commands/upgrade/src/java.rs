@@ -64,6 +64,16 @@ pub(crate) fn record_current(
     script(node, record, "recording Java and the heap", "keep", None).map(drop)
 }
 
+/// Returns `true` if the machine has no Cassandra process, and this account saw the one that ran
+/// before the upgrade.
+pub(crate) fn is_process_gone(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<bool, Failure> {
+    let report = script(node, record, "looking for Cassandra's process", "gone", None)?;
+    Ok(report.last_value("gone").is_some())
+}
+
 /// Describes how the heap of the new process differs from the recorded one, if it does.
 pub(crate) fn changed_heap(
     node: &Node<impl UpgradeHost>,

@@ -1,5 +1,5 @@
 # A node's Java: the login's, the machine's default, and the JVM in which Cassandra runs.
-# `look|keep|heaps|candidates ID TAG CONF_DIR`; `choose` also takes a path, `advance` major
+# `look|keep|gone|heaps|candidates ID TAG CONF_DIR`; `choose` also takes a path, `advance` major
 # versions.
 kept=$HOME/.quorate-upgrade/$2/$3 conf=$4
 # Names the default that a roll-back has replaced.
@@ -67,6 +67,11 @@ keep)
     echo 'own yes'
   fi >"$kept/java"
   sync "$kept/java"
+  ;;
+gone)
+  # A recorded heap shows that this account can see Cassandra's process.
+  find_process
+  [ ! -s "$kept/heap" ] || [ -n "$files" ] || echo 'gone yes'
   ;;
 heaps)
   find_process

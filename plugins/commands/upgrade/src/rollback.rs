@@ -40,7 +40,7 @@ pub(crate) fn run(
     if record.phase.lacks_data() {
         recover_data(node, options, &mut record)?;
     } else {
-        server::stop_in_any_state(node, &options.service, running.is_some())?;
+        server::stop_in_any_state(node, &options.service, &record, running.is_some())?;
         revert(node, options, &mut record)?;
     }
     Ok(Outcome::done(format!("rolled back from {} to {}", record.to, record.from)))
@@ -173,7 +173,7 @@ fn reinstall(
     // Before the install for one that starts the service, and after it for one that writes files.
     record.restore_configuration(node)?;
     let installed = options.installer.install(node, record, &record.from);
-    options.service.halt(node)?;
+    server::halt(node, &options.service, record)?;
     installed?;
     record.restore_configuration(node)?;
     record.restore_service(node)?;
@@ -202,7 +202,8 @@ pub(crate) fn recover_data(
     record: &mut UpgradeRecord,
 ) -> Result<(), Failure> {
     if record.phase == UpgradePhase::Restoring {
-        options.service.halt(node).map_err(|failure| stays_out(record, &failure.message))?;
+        server::halt(node, &options.service, record)
+            .map_err(|failure| stays_out(record, &failure.message))?;
         return revert(node, options, record);
     }
     repair(node, options, record).map_err(|failure| stays_out(record, &failure.message))?;
@@ -223,7 +224,7 @@ fn repair(
     }
     // The restart ends the repair of an earlier attempt, and the stage's gates ask for one.
     options.service.check(node)?;
-    server::stop_with_optional_drain(node, &options.service)?;
+    server::stop_with_optional_drain(node, &options.service, record)?;
     start(node, options, record)?;
     node.progress("repairing");
     quorate_lifecycle::repair(node, &full_repair_options(node, Some(&record.from))?, None)

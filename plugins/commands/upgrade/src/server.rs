@@ -1,4 +1,5 @@
 //! Finds out which Cassandra release runs on a node, and stops it before an install.
+use crate::{java, record::UpgradeRecord};
 use quorate_lifecycle::Release;
 use quorate_sdk::{
     Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas, Script, Shell,
@@ -47,24 +48,36 @@ pub(crate) fn stop(node: &Node<impl UpgradeHost>, service: &Service) -> Result<(
     service.halt(node).map_err(|failure| failure.because(what))
 }
 
+/// Stops a Cassandra whose installation has been changed, without a drain. nodetool may be unable
+/// to run: its Java or its configuration may not be ready, or the install may have failed.
+pub(crate) fn halt(
+    node: &Node<impl UpgradeHost>,
+    service: &Service,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    service.halt_or_confirm(node, || java::is_process_gone(node, record))
+}
+
 /// Stops a Cassandra in any state. A drain is tried, since it leaves no commit log for another
 /// release to replay; a Cassandra that is dead or half started refuses the drain.
 pub(crate) fn stop_with_optional_drain(
     node: &Node<impl UpgradeHost>,
     service: &Service,
+    record: &UpgradeRecord,
 ) -> Result<(), Failure> {
     if let Err(failure) =
         node.nodetool(["drain"]).timeout_ms(Some(DRAIN_TIMEOUT_MS)).internal().check()
     {
         node.info(&format!("stopping Cassandra without a drain: {failure}"));
     }
-    service.halt(node)
+    halt(node, service, record)
 }
 
 /// Stops the Cassandra that an earlier attempt or job has left. `answers`: it answers nodetool.
 pub(crate) fn stop_in_any_state(
     node: &Node<impl UpgradeHost>,
     service: &Service,
+    record: &UpgradeRecord,
     answers: bool,
 ) -> Result<(), Failure> {
     // A node that is down has nothing to lose, and a broken install may have removed its service.
@@ -74,6 +87,6 @@ pub(crate) fn stop_in_any_state(
     if answers && node.facts().is_up() {
         stop(node, service)
     } else {
-        stop_with_optional_drain(node, service)
+        stop_with_optional_drain(node, service, record)
     }
 }

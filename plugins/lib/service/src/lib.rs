@@ -159,14 +159,40 @@ impl Service {
     /// # Errors
     /// The node can't be reached, or its Cassandra still answers after two minutes.
     pub fn halt<H: Host + Shell>(&self, node: &Node<H>) -> Result<(), Failure> {
+        let stopped = self.send_stop(node)?;
+        self.await_stop(node, &stopped)
+    }
+
+    /// Like [`halt`](Self::halt), for a node whose nodetool may be unable to run. If nodetool does
+    /// not confirm the stop soon, `is_gone` may: it returns `true` if no Cassandra process exists.
+    ///
+    /// # Errors
+    /// Those of `halt` and of `is_gone`.
+    pub fn halt_or_confirm<H: Host + Shell>(
+        &self,
+        node: &Node<H>,
+        is_gone: impl FnOnce() -> Result<bool, Failure>,
+    ) -> Result<(), Failure> {
+        let stopped = self.send_stop(node)?;
+        if node.wait(Condition::Stopped {}, Some(STOP_STEP_MS)).is_ok() || is_gone()? {
+            return Ok(());
+        }
+        self.await_stop(node, &stopped)
+    }
+
+    fn send_stop<H: Host + Shell>(&self, node: &Node<H>) -> Result<Finished, Failure> {
         node.progress("stopping");
         let stopped = node.shell(self.argv("stop")).on_lost(OnLost::Again).finish()?;
         if !stopped.succeeded() {
             node.warn(&format!("stopping the service failed: {}", stopped.describe()));
         }
+        Ok(stopped)
+    }
+
+    fn await_stop<H: Host>(&self, node: &Node<H>, stopped: &Finished) -> Result<(), Failure> {
         match node.wait(Condition::Stopped {}, Some(STOP_MS)) {
             Err(failure) if !stopped.succeeded() => {
-                Err(failure.because(failed(&self.argv("stop").join(" "), &stopped)))
+                Err(failure.because(failed(&self.argv("stop").join(" "), stopped)))
             }
             waited => waited.map(drop),
         }

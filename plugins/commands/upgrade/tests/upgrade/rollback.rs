@@ -73,6 +73,36 @@ fn default_java_follows_the_release_both_ways() {
     }
 }
 
+/// A node whose process is visible until the install, which leaves a nodetool that cannot run.
+fn with_broken_nodetool(then: &str) -> (MockNode, serde_json::Value) {
+    let machine = MockNode::on("4.1.9");
+    let words = "java -Xmx1G -cp $HOME/conf:x org.apache.cassandra.service.CassandraDaemon";
+    machine.sh(&format!("mkdir 7; printf '%s\\0' {words} >7/cmdline"));
+    (machine, upgrade_args("5.0.4", &format!("echo no-answer >not-stopped; {then}")))
+}
+
+#[test]
+fn broken_nodetool_blocks_neither_upgrade_nor_rollback() {
+    let (machine, forward) = with_broken_nodetool("rm -rf 7");
+    machine.run("canary", &forward).unwrap();
+    assert_eq!(machine.running().unwrap(), "5.0.4");
+    machine.sh("rm running");
+    machine.run("back", &rollback_args("4.1.9", false)).unwrap();
+    assert_eq!(machine.running().unwrap(), "4.1.9");
+
+    let (machine, forward) = with_broken_nodetool("rm -rf 7; exit 1");
+    assert_eq!(machine.run("canary", &forward).unwrap_err().code, "rolled-back");
+}
+
+#[test]
+fn stop_is_not_assumed_if_the_process_remains_or_was_invisible() {
+    let (remaining, forward) = with_broken_nodetool(":");
+    for machine in [remaining, MockNode::on("4.1.9")] {
+        let failure = machine.run("canary", &forward).unwrap_err();
+        assert!(failure.message.contains("only partly upgraded"), "{failure}");
+    }
+}
+
 #[test]
 fn back_refuses_if_the_old_java_is_gone() {
     let (machine, forward) = on_java_8();
