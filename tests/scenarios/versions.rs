@@ -1,6 +1,6 @@
 //! Clusters of every version that is read, and nodetools that print what nobody can read.
 use crate::test_env::TestEnv;
-use quorate_sim::{KeyspaceSpec, SimRelease, SimSpec, Timings};
+use quorate_sim::{CqlSpec, KeyspaceSpec, SimRelease, SimSpec, Timings};
 
 fn spec_for(version: SimRelease, racks: usize, nodes: usize) -> SimSpec {
     SimSpec { version, timings: Timings::fast(), ..SimSpec::uniform(1, racks, nodes) }
@@ -35,6 +35,20 @@ async fn reads_3_11_replication_from_cqlsh() {
     assert!(!output.out.contains("does not report the replication"), "{}", output.out);
     assert!(!output.out.contains("configured RF is unknown"), "{}", output.out);
     assert!(env.sim.quorum_losses().is_empty());
+    env.shutdown().await;
+}
+
+/// As during an upgrade to 4.x, when the nodes share no schema version.
+#[tokio::test]
+async fn reads_3_11_replication_by_cql_when_nodetool_reads_the_ring() {
+    let cql = Some(CqlSpec::default());
+    let env = TestEnv::from_spec(SimSpec { cql, ..spec_for(SimRelease::V3_11_17, 3, 1) }).await;
+    env.sim.disagree_on_schema(1, true);
+    let output = env.inspect("topology", &[]).await.code(0);
+    let text = format!("{}{}", output.out, output.err);
+    assert!(text.contains("nodetool read the ring instead of CQL"), "{text}");
+    assert!(!text.contains("cqlsh") && !text.contains("RF is unknown"), "{text}");
+    env.inspect("topology", &["--rf", "shop:dc1=5"]).await.code(3).assert_stderr("remove --rf");
     env.shutdown().await;
 }
 

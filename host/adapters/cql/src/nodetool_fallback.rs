@@ -3,13 +3,14 @@ use crate::{
     ClientAddress, CqlOptions,
     connection_pool::ConnectionPool,
     statement_session::SessionOpener,
+    system_table_queries,
     topology_from_tables::{ClusterTables, differences},
 };
 use quorate_ports::{
     BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
     CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
 };
-use quorate_ring::{Address, ClusterName, Node, RingMember, Topology};
+use quorate_ring::{Address, ClusterName, Keyspace, Node, RingMember, Topology, is_release_before};
 use std::sync::Arc;
 
 /// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
@@ -54,8 +55,7 @@ impl CqlFirstCluster {
         seed: &NodeHost,
         given: &ReplicationOverrides,
     ) -> Result<DiscoveredTopology, ClusterError> {
-        let node = CqlNode { host: seed.host.clone(), address: None, expected: None };
-        let tables = match self.read_tables(&node).await {
+        let tables = match self.read_tables(&seed_node(seed)).await {
             Ok(tables) => tables,
             Err(error) => return self.fall_back_to_nodetool(seed, given, error).await,
         };
@@ -81,22 +81,48 @@ impl CqlFirstCluster {
         };
         match read {
             Ok(topology) => {
-                Topology::check_given_replications(&topology.keyspaces, given).map_err(
-                    |error| ClusterError {
-                        kind: ClusterErrorKind::Unusable,
-                        message: format!("{}: {error}", seed.host),
-                        hint: "correct or remove --rf".into(),
-                    },
-                )?;
+                check_given(seed, &topology.keyspaces, given)?;
                 Ok(DiscoveredTopology { topology, notes, from_tables: true })
             }
             Err(reason) => {
-                let mut map = self.nodetool.read_topology(seed, given).await?;
+                let mut map = self.read_by_nodetool(seed, given).await?;
                 map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
                 map.notes.extend(notes);
                 Ok(map)
             }
         }
+    }
+
+    /// Reads the topology with nodetool from a seed whose CQL port works. Before 4.0 nodetool does
+    /// not print replication, so that still comes from the tables if it stays the same meanwhile.
+    async fn read_by_nodetool(
+        &self,
+        seed: &NodeHost,
+        given: &ReplicationOverrides,
+    ) -> Result<DiscoveredTopology, ClusterError> {
+        if let Some(keyspaces) = self.pre_4_0_keyspaces(seed).await {
+            check_given(seed, &keyspaces, given)?;
+            let known = keyspaces.iter().map(|it| (it.name.clone(), it.replication.clone()));
+            let read = self.nodetool.read_topology(seed, &known.collect()).await;
+            if read.is_ok() && self.pre_4_0_keyspaces(seed).await == Some(keyspaces) {
+                return read;
+            }
+        }
+        self.nodetool.read_topology(seed, given).await
+    }
+
+    /// Returns the keyspaces of a node before 4.0. `None` for other nodes, and if CQL fails:
+    /// nodetool's reader then says where it took the replication from.
+    async fn pre_4_0_keyspaces(&self, seed: &NodeHost) -> Option<Vec<Keyspace>> {
+        let connection = self.pool.connection(&seed_node(seed)).await.ok()?;
+        let read = connection.with_session(|session| async move {
+            let [release] = session.select_local(["release_version"]).await?;
+            match release.text().is_some_and(|release| is_release_before(release, (4, 0))) {
+                true => system_table_queries::keyspaces(&session).await.map(Some),
+                false => Ok(None),
+            }
+        });
+        read.await.ok()?
     }
 
     /// Reads the topology with nodetool after the seed's CQL port failed. If nodetool fails too,
@@ -130,6 +156,23 @@ impl CqlFirstCluster {
     }
 }
 
+fn seed_node(seed: &NodeHost) -> CqlNode {
+    CqlNode { host: seed.host.clone(), address: None, expected: None }
+}
+
+/// Fails if `--rf` contradicts the keyspaces in the seed's tables.
+fn check_given(
+    seed: &NodeHost,
+    keyspaces: &[Keyspace],
+    given: &ReplicationOverrides,
+) -> Result<(), ClusterError> {
+    Topology::check_given_replications(keyspaces, given).map_err(|error| ClusterError {
+        kind: ClusterErrorKind::Unusable,
+        message: format!("{}: {error}", seed.host),
+        hint: "correct or remove --rf".into(),
+    })
+}
+
 impl Cluster for CqlFirstCluster {
     fn read_topology<'a>(
         &'a self,
@@ -144,7 +187,7 @@ impl Cluster for CqlFirstCluster {
         seed: &'a NodeHost,
         given: &'a ReplicationOverrides,
     ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
-        self.nodetool.read_topology(seed, given)
+        Box::pin(self.read_by_nodetool(seed, given))
     }
 
     fn cql(&self) -> Option<&dyn Cql> {
