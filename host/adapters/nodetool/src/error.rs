@@ -3,6 +3,9 @@ use crate::{Invocation, UnreadableKind, error_hints};
 use quorate_ports::{ClusterError, ClusterErrorKind, Exit, TransportError, TransportErrorKind};
 use quorate_ring::parse::{FailureCause, ParseError};
 
+/// nodetool's words for a Cassandra that has opened JMX but is not ready.
+const NOT_INITIALIZED: &str = "Server is not initialized yet";
+
 /// A program that gave no usable answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NodetoolError {
@@ -127,6 +130,15 @@ impl From<NodetoolError> for ClusterError {
             | NodetoolError::Unreadable { .. }
             | NodetoolError::NotText { .. } => ClusterErrorKind::Unusable,
         };
-        Self { kind, message: error.to_string(), hint: error.hint() }
+        let message = match &error {
+            // Every start of 5.0 gives this answer for a while, as a Java exception.
+            NodetoolError::Failed { invocation, message, .. }
+                if message.contains(NOT_INITIALIZED) =>
+            {
+                format!("{}: Cassandra is still starting", invocation.host)
+            }
+            _ => error.to_string(),
+        };
+        Self { kind, message, hint: error.hint() }
     }
 }

@@ -367,6 +367,14 @@ fn transient_errors_omit_the_hint() {
 }
 
 #[test]
+fn starting_node_is_reported_without_an_exception() {
+    let text = "Exception in thread \"main\" java.lang.IllegalArgumentException: Server is not \
+                initialized yet, cannot run nodetool.";
+    let error = parse_output(&call("nodetool"), "info", &answer(1, "", text)).unwrap_err();
+    assert_eq!(ClusterError::from(error).waiting_text(), "n1: Cassandra is still starting");
+}
+
+#[test]
 fn shell_remark_does_not_hide_a_stopped_node() {
     let refused =
         "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
