@@ -1,6 +1,6 @@
 //! Cassandra 6: every cluster has the same host ids, and a metadata service needs its own quorum.
 use crate::test_env::{CliOutput, RunningCli, TestEnv, wait_for_exit};
-use quorate_sim::{CqlSpec, SimRelease, SimSpec, Timings};
+use quorate_sim::{CqlSpec, NodetoolFault, SimRelease, SimSpec, Timings};
 use serde_json::Value;
 use std::fs;
 
@@ -15,10 +15,15 @@ fn spec(seed: u64) -> SimSpec {
 /// Starts two clusters, and writes an SSH configuration for both. Returns its path too.
 async fn two_clusters(other: SimSpec) -> (TestEnv, TestEnv, String) {
     let (env, other) = (TestEnv::from_spec(spec(1)).await, TestEnv::from_spec(other).await);
+    let config = write_ssh_config(&env, &other);
+    (env, other, config)
+}
+
+fn write_ssh_config(env: &TestEnv, other: &TestEnv) -> String {
     let include = |env: &TestEnv| format!("Include {}\n", env.sim.ssh_config().display());
     let config = env.home.path().join("config");
-    fs::write(&config, include(&env) + &include(&other)).unwrap();
-    (env, other, config.display().to_string())
+    fs::write(&config, include(env) + &include(other)).unwrap();
+    config.display().to_string()
 }
 
 /// Runs quorate on the machine of `env`, with this SSH configuration and these seeds.
@@ -51,7 +56,8 @@ async fn cql_and_nodetool_show_one_topology() {
 async fn single_metadata_member_needs_an_accepted_outage() {
     let env = TestEnv::from_spec(spec(1)).await;
     let warning = format!("schema and ring changes fail while {} is down", env.sim.seed());
-    env.run_job("restart", &["--strict"]).await.code(3).assert_stderr(&warning);
+    let refused = env.run_job("restart", &["--strict"]).await.code(3);
+    refused.assert_stderr(&warning).assert_stderr("--accept-outage system_cluster_metadata");
     let keep = ["--keep", "system_cluster_metadata=ONE"];
     env.run_job("restart", &keep).await.code(2).assert_stderr("always needs a majority");
     let accepted = ["--strict", "--accept-outage", "system_cluster_metadata"];
@@ -73,6 +79,22 @@ async fn guard_follows_changed_metadata_members() {
     job.wait_for_line("keyspace system_cluster_metadata needs 2 of 3 replicas up").await;
     env.sim.set_metadata_members(&[1, 2, 5]);
     job.wait_for_line(&format!("the metadata service is now on {}", address(1))).await;
+    job.finish().await.code(0);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unreadable_metadata_service_holds_with_its_error() {
+    let env = TestEnv::from_spec(spec(1)).await;
+    let break_all = |fault: Option<NodetoolFault>| {
+        (0..3).for_each(|node| env.sim.break_nodetool(node, fault.clone()).unwrap());
+    };
+    let mut job = RunningCli::new(env.spawn_job("restart", &[]));
+    job.wait_for_line("work begun").await;
+    let (command, stderr) = ("cms".into(), "error: the log is unavailable".into());
+    break_all(Some(NodetoolFault::Refuses { command, code: 2, stderr }));
+    job.wait_for_line("the log is unavailable").await;
+    break_all(None);
     job.finish().await.code(0);
     env.shutdown().await;
 }
@@ -101,6 +123,20 @@ async fn seeds_with_equal_host_ids_are_two_clusters() {
     both.assert_stdout(&env.sim.seed()).assert_stdout(&other.sim.seed());
     let by_id = run(&env, &["restart", "--host", FIRST_ID], &config, &seeds).await;
     by_id.code(2).assert_stderr(&format!("host id {FIRST_ID} is ambiguous"));
+    let variables = env.home.path().join("variables");
+    fs::write(&variables, format!(r#"{{"{FIRST_ID}": {{"ROLE": "seed"}}}}"#)).unwrap();
+    let words = ["restart", "--hosts-variables", variables.to_str().unwrap()];
+    run(&env, &words, &config, &seeds).await.code(2).assert_stderr("is ambiguous");
+    other.shutdown().await;
+    env.shutdown().await;
+}
+
+/// Same name, host ids and tokens. Taken for one cluster, the second would be left out silently.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn seeds_of_identical_clusters_are_refused() {
+    let (env, other, config) = two_clusters(spec(1)).await;
+    let seeds = format!("{},{}", env.sim.seed(), other.sim.seed());
+    run(&env, &["restart"], &config, &seeds).await.code(3).assert_stderr("show different rings");
     other.shutdown().await;
     env.shutdown().await;
 }
@@ -123,9 +159,9 @@ async fn host_map_cannot_lead_into_another_cluster() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn continue_refuses_a_cluster_with_equal_host_ids() {
-    let (env, other, config) = two_clusters(spec(2)).await;
+/// Pauses a job on `env`, and continues it while `other` answers at its addresses.
+async fn assert_continue_refused(env: TestEnv, other: TestEnv, text: &str) {
+    let config = write_ssh_config(&env, &other);
     let words = ["restart", "--stop-after", "1", "--stable", "100ms", "--round-pause", "50ms"];
     let job = run(&env, &words, &config, &env.sim.seed()).await.code(4).job_id();
     let own_config = fs::read_to_string(&config).unwrap();
@@ -137,10 +173,22 @@ async fn continue_refuses_a_cluster_with_equal_host_ids() {
     redirected += &format!("Host *\n{}", foreign_config.split_once('\n').unwrap().1);
     fs::write(&config, redirected).unwrap();
     let refused = env.run_cli(&["continue", &job]).await.code(3);
-    refused.assert_stderr("a node of another cluster now answers at");
+    refused.assert_stderr(text);
     assert_untouched(&other);
     fs::write(&config, own_config).unwrap();
     env.run_cli(&["continue", &job]).await.code(0);
     other.shutdown().await;
     env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn continue_refuses_a_cluster_with_equal_host_ids() {
+    let (env, other) = (TestEnv::from_spec(spec(1)).await, TestEnv::from_spec(spec(2)).await);
+    assert_continue_refused(env, other, "a node of another cluster now answers at").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn continue_explains_the_new_host_ids_of_an_upgrade() {
+    let old = TestEnv::from_spec(SimSpec { version: SimRelease::V5_0_4, ..spec(1) }).await;
+    assert_continue_refused(old, TestEnv::from_spec(spec(1)).await, "start a new job").await;
 }

@@ -66,8 +66,8 @@ impl<'a> RingMatch<'a> {
 impl RingIdentity {
     /// Compares two rings.
     ///
-    /// One shared random host id makes them one cluster. Otherwise they need the same name, and at
-    /// least half of the nodes that both list must have the same first token. One token would not
+    /// One shared random host id makes them one cluster. Otherwise they need the same name, and more
+    /// than half of the nodes that both list must have the same first token. One token would not
     /// do: rings with computed `initial_token`s begin at the same token. All would be too many:
     /// nodes move.
     pub fn compare(&self, other: &Self) -> RingMatch<'_> {
@@ -90,7 +90,7 @@ impl RingIdentity {
     }
 }
 
-/// Returns the first member whose partner has the same token, if at least half of the pairs with
+/// Returns the first member whose partner has the same token, if more than half of the pairs with
 /// known tokens agree.
 fn member_if_tokens_agree<'a, 'b>(
     pairs: impl Iterator<Item = (&'a MemberIdentity, &'b MemberIdentity)>,
@@ -98,7 +98,7 @@ fn member_if_tokens_agree<'a, 'b>(
     let (agreeing, differing): (Vec<_>, Vec<_>) = pairs
         .filter(|(own, other)| own.first_token.is_some() && other.first_token.is_some())
         .partition(|(own, other)| own.first_token == other.first_token);
-    agreeing.first().map(|(own, _)| *own).filter(|_| agreeing.len() >= differing.len())
+    agreeing.first().map(|(own, _)| *own).filter(|_| agreeing.len() > differing.len())
 }
 
 /// The facts that a host must report to count as a given node.
@@ -259,6 +259,7 @@ mod tests {
         for other in [
             ring("shop", &[(1, 1), (2, 2), (3, 3)]),
             ring("staging", &NODES),
+            ring("shop", &[(1, -90), (2, 0)]),
             ring("shop", &[(1, -90), (2, -60), (3, -30), (4, 0), (5, 30), (6, 60)]),
         ] {
             assert_eq!(own.compare(&other), RingMatch::Other, "{other:?}");
@@ -275,7 +276,6 @@ mod tests {
             ring("shop", &[(1, -90), (2, -30), (3, 30), (4, 60)]),
             ring("shop", &[(3, 30)]),
             ring("shop", &[(1, -90), (2, 0), (3, 30)]),
-            ring("shop", &[(1, -90), (2, 0)]),
             ring("shop", &[(1, -90), (4, -30), (5, 30)]),
             readdressed,
         ] {

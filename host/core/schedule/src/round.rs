@@ -107,6 +107,8 @@ pub struct Round {
     pub views: Vec<RingView>,
     /// The schema versions, as one of the observers learnt them; absent where none was asked.
     pub schema: Option<SchemaView>,
+    /// The reason why `schema` is absent, if its query failed.
+    pub schema_error: Option<String>,
     /// The waiting nodes' own answers.
     pub subjects: Vec<SubjectReport>,
     /// The gossip generations of nodes that are about to start: `None` if Cassandra is down there,
@@ -241,6 +243,7 @@ mod tests {
             majority_answered_at: 0,
             views,
             schema: None,
+            schema_error: None,
             subjects: Vec::new(),
             generations: BTreeMap::new(),
             measured: BTreeMap::new(),

@@ -87,7 +87,8 @@ fn metadata_service_finding(topology: &Topology, policy: &Policy) -> Option<Stri
     (matches!(members.len(), 1 | 2) && !is_accepted).then(|| {
         format!(
             "the metadata service ({METADATA_KEYSPACE}) has only {}: schema and ring changes fail \
-             while {} is down; add members with `nodetool cms reconfigure`",
+             while {} is down; add members with `nodetool cms reconfigure`, or pass \
+             --accept-outage {METADATA_KEYSPACE}",
             counted(members.len(), "member"),
             members.join(" or ")
         )

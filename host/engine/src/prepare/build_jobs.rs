@@ -16,7 +16,9 @@ use crate::{
     plugins::{bundled_lookup, parse_resource_limits::parse_plugin_limits},
     preflight::lease_check::LeaseSettings,
     prepare::{
-        cluster_discovery::{ClusterReader, TargetCluster, check_data_centers},
+        cluster_discovery::{
+            ClusterReader, TargetCluster, check_data_centers, check_host_ids_are_unique,
+        },
         command_arguments, gate_selection,
         host_variables::{HostVariables, NodeVariables},
         policy::{self, ClusterPolicy, PolicyDraft},
@@ -264,6 +266,8 @@ pub(crate) async fn prepare_jobs(
     let prepared = prepare_jobs_from(request, session, access, seeds, named).await?;
     request.host_map.check_all_used()?;
     request.variables.check_all_used()?;
+    let rings = prepared.iter().map(|job| &job.created.topology);
+    check_host_ids_are_unique(rings, request.variables.hosts())?;
     Ok(prepared)
 }
 

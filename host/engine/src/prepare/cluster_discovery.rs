@@ -11,7 +11,7 @@ use crate::{
 };
 use quorate_catalog::clusters::KnownNode;
 use quorate_ports::{Cluster, CqlNode, LoginTransport, NodeHost, NodeKey, ReplicationOverrides};
-use quorate_ring::{Address, HostId, RingMatch, find_disputes};
+use quorate_ring::{Address, HostId, RingMatch, Topology, find_disputes};
 use quorate_runner::{DiscoverError, Discovery, cross_check, discover};
 use quorate_schedule::pick_observers;
 use std::{collections::BTreeSet, sync::Arc};
@@ -33,8 +33,11 @@ impl TargetCluster {
         known.find_node(&self.discovered.topology).is_some()
     }
 
-    fn host_ids(&self) -> BTreeSet<&HostId> {
-        self.discovered.topology.nodes.iter().filter_map(|node| node.host_id.as_ref()).collect()
+    /// Returns the host ids, each with its address if other clusters have the same id.
+    fn members(&self) -> BTreeSet<(&HostId, Option<Address>)> {
+        let nodes = self.discovered.topology.nodes.iter();
+        let ids = nodes.filter_map(|node| Some((node.host_id.as_ref()?, node.address)));
+        ids.map(|(id, address)| (id, id.is_counter().then_some(address))).collect()
     }
 }
 
@@ -100,9 +103,7 @@ impl ClusterReader<'_> {
             }
         }
         let rings = found.iter().map(|cluster| &cluster.discovered.topology);
-        if rings.filter(|ring| ring.has_counter_host_ids()).count() > 1 {
-            check_no_counter_host_ids(map.node_names().chain(named))?;
-        }
+        check_host_ids_are_unique(rings, map.node_names().chain(named))?;
         if !seeds.is_empty() || found.len() > 1 {
             assign_hosts_to_clusters(transport, &mut found, named, map).await?;
         } else if let Some(only) = found.first_mut() {
@@ -203,7 +204,7 @@ fn add_cluster(found: &mut Vec<TargetCluster>, discovered: Discovery) -> Result<
     for other in found.iter() {
         let shared = match identity.compare(&other.discovered.topology.identity()) {
             RingMatch::Other => continue,
-            RingMatch::Same(_) if other.host_ids() == new.host_ids() => return Ok(()),
+            RingMatch::Same(_) if other.members() == new.members() => return Ok(()),
             RingMatch::Same(shared) | RingMatch::Upgraded(shared) => shared,
         };
         let (one, another) = (&other.discovered.seed.host, &new.discovered.seed.host);
@@ -222,10 +223,14 @@ fn add_cluster(found: &mut Vec<TargetCluster>, discovered: Discovery) -> Result<
     Ok(())
 }
 
-/// Refuses a host id that names a node in each of a request's clusters.
-fn check_no_counter_host_ids<'a>(
+/// Refuses a host id among `names` that names a node in several of a request's rings.
+pub(crate) fn check_host_ids_are_unique<'a>(
+    rings: impl Iterator<Item = &'a Topology>,
     mut names: impl Iterator<Item = &'a String>,
 ) -> Result<(), EngineError> {
+    if rings.filter(|ring| ring.has_counter_host_ids()).count() < 2 {
+        return Ok(());
+    }
     let Some(name) = names.find(|name| HostId::new(*name).is_counter()) else { return Ok(()) };
     let what =
         format!("host id {name} is ambiguous: all clusters of Cassandra 6 have the same ids");

@@ -88,6 +88,11 @@ impl HostVariables {
         Ok(Self { file, by_host, used: Mutex::default() })
     }
 
+    /// Returns the hosts, as the file names them.
+    pub(crate) fn hosts(&self) -> impl Iterator<Item = &String> {
+        self.by_host.keys()
+    }
+
     /// Returns the names of all variables.
     pub(crate) fn names(&self) -> BTreeSet<String> {
         self.by_host.values().flatten().map(|(name, _)| name.clone()).collect()

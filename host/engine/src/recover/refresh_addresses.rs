@@ -126,6 +126,8 @@ impl NodeSearch<'_> {
             Err(LocateError::LoginRefused(error)) => {
                 Err(EngineError::not_started(&error.message).hint(&error.hint))
             }
+            Err(error @ LocateError::NewHostIds(_)) => Err(EngineError::not_started(error)
+                .hint("a job cannot continue across that upgrade; start a new job")),
             Err(other @ LocateError::OtherCluster(_)) => {
                 let lines = before.nodes.iter().filter_map(|node| node.host_id.as_ref());
                 let lines: Vec<String> = lines.map(|id| format!("{id} HOST")).collect();

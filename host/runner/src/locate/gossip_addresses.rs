@@ -33,6 +33,10 @@ pub enum LocateError {
     /// addresses.
     #[error("a node of another cluster now answers at {0}")]
     OtherCluster(String),
+    /// Like `OtherCluster`, but the node has the host ids of Cassandra 6 and the job does not. The
+    /// job's cluster may have been upgraded.
+    #[error("{0} now runs Cassandra 6, which changes all host ids")]
+    NewHostIds(String),
     /// Every node that was reached refuses the login. Holds the last error.
     #[error("{0}")]
     LoginRefused(ClusterError),
@@ -52,7 +56,8 @@ pub async fn read_gossip_addresses(
     hosts: &[NodeHost],
 ) -> Result<GossipAddresses, LocateError> {
     let queried = pick_observers(topology, &BTreeSet::new(), 0, MAX_OBSERVERS);
-    let mut foreign_hosts = BTreeSet::new();
+    // Each with whether it shows counters as host ids.
+    let mut foreign_hosts = BTreeMap::new();
     let mut why = "there is no node to ask".to_owned();
     let (mut refused, mut unreached) = (Vec::new(), 0);
     for batch in queried.chunks(MAX_PARALLEL) {
@@ -70,6 +75,8 @@ pub async fn read_gossip_addresses(
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                 Err(_) => continue,
             };
+            let mut host_ids = members.iter().flatten().filter_map(|row| row.host_id.as_ref());
+            let has_counters = host_ids.any(HostId::is_counter);
             let addresses = match members.map(|members| match_members(topology, &members)) {
                 // Every cluster has these host ids.
                 Ok(Some(addresses)) if topology.has_counter_host_ids() => {
@@ -80,7 +87,7 @@ pub async fn read_gossip_addresses(
             };
             match addresses {
                 Ok(Some(addresses)) => return Ok(addresses),
-                Ok(None) => drop(foreign_hosts.insert(target.host)),
+                Ok(None) => drop(foreign_hosts.insert(target.host, has_counters)),
                 Err(error) => {
                     why = error.to_string();
                     match error.kind {
@@ -92,8 +99,11 @@ pub async fn read_gossip_addresses(
             }
         }
     }
-    if let Some(host) = foreign_hosts.pop_first() {
-        return Err(LocateError::OtherCluster(host));
+    if let Some((host, has_counters)) = foreign_hosts.pop_first() {
+        return Err(match has_counters && !topology.has_counter_host_ids() {
+            true => LocateError::NewHostIds(host),
+            false => LocateError::OtherCluster(host),
+        });
     }
     let all = refused.len() + unreached == queried.len();
     Err(refused.pop().filter(|_| all).map_or(LocateError::NoAnswer(why), LocateError::LoginRefused))

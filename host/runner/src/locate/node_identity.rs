@@ -14,17 +14,13 @@ pub async fn query_mismatch(
     node: NodeId,
     host: &NodeHost,
 ) -> Result<Option<NodeMismatch>, ClusterError> {
-    let mut own = cluster.own_state(host).await?;
-    if own.host_id.is_counter() && topology.node(node).host_id.as_ref() == Some(&own.host_id) {
-        own.cluster = Some(cluster.cluster_name(host).await?);
-    }
-    find_mismatch(cluster, topology, node, host, &own).await
+    find_mismatch(cluster, topology, node, host, &cluster.own_state(host).await?).await
 }
 
 /// Like [`query_mismatch`], for a host that has reported its state.
 ///
 /// # Errors
-/// The host's state does not decide, and its ring cannot be read.
+/// The host's state does not decide, and its cluster's name or ring cannot be read.
 pub(crate) async fn find_mismatch(
     cluster: &dyn Cluster,
     topology: &Topology,
@@ -33,6 +29,10 @@ pub(crate) async fn find_mismatch(
     own: &OwnState,
 ) -> Result<Option<NodeMismatch>, ClusterError> {
     let Some(expected) = topology.expected_node(node) else { return Ok(None) };
+    let mut own = own.clone();
+    if own.cluster.is_none() && own.host_id.is_counter() && own.host_id == expected.host_id {
+        own.cluster = Some(cluster.cluster_name(host).await?);
+    }
     Ok(match own.compare_with(&expected) {
         NodeMatch::Same => None,
         NodeMatch::Other(mismatch) => Some(mismatch),

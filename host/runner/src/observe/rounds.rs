@@ -353,7 +353,7 @@ impl RoundCollector {
     fn finish(mut self) -> Result<Round, String> {
         let (observers, given) = (self.request.observers.len(), self.answers.views.len());
         if self.observers_asked_at.is_some() && observers > 0 && given * 2 <= observers {
-            let first = self.answers.failures.into_iter().next();
+            let first = self.answers.failures.into_iter().next().or(self.answers.schema_error);
             let first = first.map(|first| format!("; {first}")).unwrap_or_default();
             let silent = observers - given;
             return Err(format!("{silent} of {observers} polled nodes did not answer{first}"));
@@ -373,6 +373,7 @@ impl RoundCollector {
         let RoundAnswers {
             mut views,
             schema,
+            schema_error,
             addresses,
             mut generations,
             measured,
@@ -397,6 +398,7 @@ impl RoundCollector {
             majority_answered_at,
             views,
             schema,
+            schema_error,
             subjects,
             generations,
             measured,

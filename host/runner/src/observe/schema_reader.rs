@@ -93,11 +93,16 @@ impl SchemaReader {
                     false => Ok(None),
                 }
             };
-            let (report, metadata_members) = tokio::try_join!(queries.schema(), members)?;
             // A cluster that was rebuilt at the same addresses shows the same `status`, so each
             // round has one node prove its identity.
-            if topology.has_counter_host_ids() {
-                let mut own = queries.own_state().await?;
+            let own = async {
+                match topology.has_counter_host_ids() {
+                    true => queries.own_state().await.map(Some),
+                    false => Ok(None),
+                }
+            };
+            let (report, metadata_members, own) = tokio::try_join!(queries.schema(), members, own)?;
+            if let Some(mut own) = own {
                 own.cluster = own.cluster.or_else(|| report.cluster.clone());
                 self.locator.verify_identity(source, &queries.host, &own).await?;
             }

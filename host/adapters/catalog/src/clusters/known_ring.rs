@@ -57,3 +57,16 @@ impl KnownRing {
         write_atomically(path, format!("{text}\n").as_bytes(), 0o600)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn golden_sample_keeps_every_key() {
+        let text = include_str!("../../../../../tests/golden/unreleased/clusters/prod.ring.json");
+        let ring: KnownRing = serde_json::from_str(text).unwrap();
+        assert_eq!(ring.nodes[1].first_token.as_deref(), Some("-5"));
+        assert_eq!(serde_json::to_string(&ring).unwrap(), text.trim_end());
+    }
+}

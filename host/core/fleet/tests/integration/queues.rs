@@ -222,6 +222,14 @@ fn cluster_in_use_cannot_be_removed() {
 }
 
 #[test]
+fn stored_node_keeps_its_first_token() {
+    let stored = r#"{"host_id":"1","address":"10.0.0.1","first_token":"-5"}"#;
+    let node: ClusterNode = serde_json::from_str(stored).unwrap();
+    assert_eq!(node.first_token.as_deref(), Some("-5"));
+    assert_eq!(serde_json::to_string(&node).unwrap(), stored);
+}
+
+#[test]
 fn clusters_may_share_counted_host_ids() {
     let mut fleet = fleet_of(&["a", "b"]);
     let ring = |token: &str| {

@@ -71,7 +71,9 @@ impl Job {
                 true,
             ),
             (None, None) if round.schema.is_none() => {
-                (HoldReason::TopologyOutdated("no node reported the schema version".into()), false)
+                let silent = || "no node reported the schema version".into();
+                let why = round.schema_error.clone().unwrap_or_else(silent);
+                (HoldReason::TopologyOutdated(why), false)
             }
             (None, None) => {
                 if !self.reading_topology {

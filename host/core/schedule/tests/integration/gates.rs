@@ -225,6 +225,7 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
     };
     Round {
         measured: BTreeMap::new(),
+        schema_error: None,
         started_at: 0,
         queried_at: 0,
         ended_at: 1,
@@ -356,6 +357,7 @@ fn late_answer_keeps_stable_time() {
     world.advance(4_000);
     assert!(world.job.nodes()[&NodeId(0)].healthy_at.is_some());
     let slow = Round {
+        schema_error: None,
         measured: BTreeMap::new(),
         started_at: world.now,
         queried_at: world.now,

@@ -28,6 +28,7 @@ pub(super) struct RoundAnswers {
     /// The addresses at which each observer shows the nodes.
     pub(super) addresses: BTreeMap<NodeId, NodesByAddress>,
     pub(super) schema: Option<(NodeId, SchemaReport)>,
+    pub(super) schema_error: Option<String>,
     /// The query for the schema versions has succeeded or failed.
     pub(super) schema_answered: bool,
     /// The subjects' own states.
@@ -55,9 +56,8 @@ impl RoundAnswers {
                 self.view_times.push(now);
             }
             RoundAnswer::Schema(Ok(schema)) => self.schema = schema,
-            RoundAnswer::View(Err(error)) | RoundAnswer::Schema(Err(error)) => {
-                self.failures.push(error.waiting_text());
-            }
+            RoundAnswer::Schema(Err(error)) => self.schema_error = Some(describe(error)),
+            RoundAnswer::View(Err(error)) => self.failures.push(describe(error)),
             RoundAnswer::OwnState(node, answer) => {
                 self.has_lasting_failure |=
                     answer.as_ref().is_err_and(|error| !error.is_transient());

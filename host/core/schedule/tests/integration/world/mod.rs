@@ -481,6 +481,7 @@ impl World {
             majority_answered_at: started_at
                 + self.majority_after_ms.unwrap_or(self.round_duration_ms),
             schema: (!self.no_schema).then(|| self.schema()),
+            schema_error: None,
             views: request
                 .observers
                 .iter()
