@@ -50,7 +50,7 @@ class NodeFault(Exception):
 def listeners(process: Path = Path("/proc/self")) -> set[tuple[str, int]]:
     """IPv4 addresses and ports on which something listens, in the network namespace of a process."""
     found = set()
-    # Listeners come first. The kernel takes milliseconds to list the rest, so read a line at a time.
+    # Listeners come first. The kernel takes milliseconds to list the rest, so read line by line.
     with open(process / "net/tcp", "rb", buffering=150) as table:
         next(table)
         for line in table:

@@ -93,6 +93,9 @@ def restore_brings_back_what_backup_saved(bed: Testbed) -> None:
 def damage_rows(bed: Testbed, node: Machine, keyspace: str) -> tuple[Oracle, Path]:
     """Writes rows, and inverts bytes in the middle of one of the node's SSTables. Returns that file too."""
     oracle = Oracle(bed.cluster, keyspace)
+    # Damage costs a whole chunk, and one of the default size would hold all rows.
+    compression = {"class": "LZ4Compressor", "chunk_length_in_kb": 4}
+    bed.cluster.execute(f"ALTER TABLE {keyspace}.rows WITH compression = {compression}")
     node.tell("flush", keyspace)
     sstable = max(node.sstables(keyspace), key=lambda path: path.stat().st_size)
     with open(sstable, "r+b") as file:

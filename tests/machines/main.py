@@ -25,6 +25,8 @@ from testbed import Suite, Test, Testbed
 
 TARGET = harness.REPOSITORY / "target"
 
+TEST_FAILURES = (AssertionError, NodeFault, OSError, LookupError, TypeError, ValueError, subprocess.SubprocessError)
+
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
@@ -61,7 +63,7 @@ def run_test(suite: Suite, test: Test, bed: Testbed) -> bool:
             bed.cluster.restore()
         bed.allow(test.sudoers)
         test.run(bed)
-    except (AssertionError, NodeFault, OSError, LookupError, ValueError, subprocess.SubprocessError) as error:
+    except TEST_FAILURES as error:
         text = traceback.format_exc()
         (bed.cluster.directory / f"{test.run.__name__}.failure").write_text(text)
         print(f"FAILED {name}: {str(error) or text.splitlines()[-2].strip()}", flush=True)
@@ -71,21 +73,26 @@ def run_test(suite: Suite, test: Test, bed: Testbed) -> bool:
 
 
 def run_suite(suite: Suite, cluster: Machines, args: argparse.Namespace) -> list[bool]:
-    """Returns whether each test passed. Without a cluster, none has."""
+    """Returns whether each test passed. The list ends before the first test that could not run."""
     results, began = [], time.monotonic()
     try:
         with cluster:
             bed = Testbed(cluster, args.quorate.absolute(), args.cache.absolute() / "compiled")
             print(f"{suite.name}: {suite.release.version} is up after {time.monotonic() - began:.0f} s", flush=True)
-            results = [run_test(suite, test, bed) for test in suite.tests]
+            for test in suite.tests:
+                results.append(run_test(suite, test, bed))
+                # Each upgrade begins where the one before has ended.
+                if suite.upgrades and not results[-1]:
+                    break
             if args.hold:
                 print(f"holding; enter with nsenter --all --target PID, then use {cluster.ssh_config}", flush=True)
                 signal.pause()
     except NodeFault as fault:
-        print(f"FAILED {suite.name}: {fault}", flush=True)
-        results = [False] * len(suite.tests)
+        print(f"{suite.name}: {fault}", flush=True)
     finally:
-        if results and all(results) and not args.keep:
+        for test in suite.tests[len(results) :]:
+            print(f"FAILED {suite.name} {test.run.__name__}: not run", flush=True)
+        if results == [True] * len(suite.tests) and not args.keep:
             shutil.rmtree(cluster.directory)
         else:
             print(f"logs: {cluster.directory}", flush=True)
@@ -113,11 +120,12 @@ def run_inside(args: argparse.Namespace, suites: list[Suite], supplied: supplies
     with network.served(supplied.repository) as url:
         for suite in suites:
             directory = args.inside.with_name(f"{args.inside.name}-{suite.name}")
-            passed = run_suite(suite, Machines(supplied, url, directory, suite.release, suite.setups), args)
-            results += [(suite, test, ok) for test, ok in zip(suite.tests, passed, strict=True)]
-    verdicts = [*(ok for _, _, ok in results), check_table(results, args.write_table)]
-    print(f"in all: {time.monotonic() - began:.0f} s\n{sum(verdicts)} passed, {verdicts.count(False)} failed")
-    return 0 if all(verdicts) else 1
+            verdicts = run_suite(suite, Machines(supplied, url, directory, suite.release, suite.setups), args)
+            results += [(suite, test, ok) for test, ok in zip(suite.tests, verdicts, strict=False)]
+    passed = sum(ok for _, _, ok in results) + check_table(results, args.write_table)
+    failed = sum(len(suite.tests) for suite in suites) + 1 - passed
+    print(f"in all: {time.monotonic() - began:.0f} s\n{passed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 def run_isolated(cache: Path) -> int:
@@ -137,7 +145,8 @@ def run_isolated(cache: Path) -> int:
 
 def main() -> int:
     args = arguments()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(ending, lambda number, _: sys.exit(128 + number))
     signal.signal(signal.SIGINT, signal.default_int_handler)
     cache = args.cache.absolute()
     try:

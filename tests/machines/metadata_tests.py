@@ -8,13 +8,13 @@ from scenarios import RUN_TIMEOUT
 from sudoers import SERVICE
 from testbed import Test, Testbed
 
-# With one node dead, every keyspace can spare a second one at this level.
+# With one node down, every keyspace can spare a second one at this level.
 AT_ONE = ("--ignore-down-nodes", "--keep", "ONE")
 
 
-def kill_last_node(bed: Testbed) -> None:
+def stop_last_node(bed: Testbed) -> None:
     *others, last = bed.nodes
-    last.kill()
+    last.service("stop")
     bed.cluster.wait_shown({node.address: "DN" if node is last else "UN" for node in bed.nodes}, others)
 
 
@@ -23,7 +23,7 @@ def single_member_is_reported_and_holds_no_other_node(bed: Testbed) -> None:
     member, target, _ = bed.nodes
     run = bed.perform("restart", "--strict", on=member, code=3)
     assert run.matching(f"schema and ring changes fail while {member} is down"), run.tail()
-    kill_last_node(bed)
+    stop_last_node(bed)
     pid = target.pid()
     bed.perform("restart", *AT_ONE, on=target)
     assert target.serves() and target.pid() != pid, f"{target} was not restarted"
@@ -32,13 +32,13 @@ def single_member_is_reported_and_holds_no_other_node(bed: Testbed) -> None:
 def quorum_of_the_service_holds_a_member(bed: Testbed) -> None:
     first, target, last = bed.nodes
     first.tell("cms", "reconfigure", "3")
-    kill_last_node(bed)
+    stop_last_node(bed)
     pid = target.pid()
     with bed.start("restart", *AT_ONE, on=target) as run:
         run.until("keyspace system_cluster_metadata needs 2 of 3 replicas up", RUN_TIMEOUT)
         bed.cluster.execute("CREATE TABLE oracle.created_meanwhile (id int PRIMARY KEY)")
         assert target.serves() and target.pid() == pid, f"{target} was stopped"
-        last.service("restart")
+        last.service("start")
         run.succeeds(RUN_TIMEOUT)
     assert target.serves() and target.pid() != pid, f"{target} was not restarted"
 

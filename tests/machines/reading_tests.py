@@ -11,9 +11,12 @@ from testbed import Test, Testbed
 
 
 def topology_is_the_same_by_cql_and_nodetool(bed: Testbed) -> None:
-    answers = [bed.look("topology", "--via", way, *JSON) for way in WAYS]
+    answers = [bed.look("topology", "--via", way, "--rf", f"{KEYSPACE}:dc1=3", *JSON) for way in WAYS]
     assert INSTEAD_OF_CQL not in answers[0].stderr, answers[0].stderr
     by_cql, by_nodetool = (json.loads(answer.stdout) for answer in answers)
+    if bed.cluster.release.major < 4:
+        # nodetool does not print the replication of the other keyspaces.
+        by_cql, by_nodetool = by_cql["nodes"], by_nodetool["nodes"]
     assert by_cql == by_nodetool, f"CQL shows {by_cql}, and nodetool {by_nodetool}"
     for node in bed.nodes:
         assert f'"{node.address}' in answers[0].stdout, f"{node} is missing: {answers[0].stdout}"

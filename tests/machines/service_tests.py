@@ -32,7 +32,8 @@ def configure_reaches_the_server(bed: Testbed) -> None:
     change = ("--set", "read_request_timeout_in_ms=8500", "--jvm=-Xms400M", "--jvm=-Xmx400M")
     with bed.harmless("configure", stops=1):
         bed.perform("configure", *change, "--file", f"{secret}:keystore.jks", on=node)
-    assert "8500 ms" in node.tell("gettimeout", "read"), f"{node} has its old timeout"
+    timeouts = re.findall(r"\bread_request_timeout\w*=(\d+)", node.log.read_text())
+    assert timeouts[-1] == "8500", f"{node} has started with the timeouts {timeouts}"
     heap = re.findall(r"-Xmx\w+", Path(f"/proc/{node.pid()}/cmdline").read_text())
     assert heap == ["-Xmx400M"], f"{node} runs with {heap}"
     for account, may_read in (("cassandra", True), ("ops", False)):

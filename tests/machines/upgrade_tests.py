@@ -15,6 +15,8 @@ from testbed import Test, Testbed
 V3_0, V3_11, V4_0, V4_1, V5_0, V6_0 = RELEASES.values()
 
 APT = ("--install", "apt")
+# The package of 5.0 brings its Java.
+APT_TO_5_0 = (*APT, "--any-java")
 ALL_NODES = ("--yes-through", "roll")
 
 # What an operator writes after reading NEWS.txt. A tarball keeps its stock files in `conf.dist`.
@@ -62,7 +64,8 @@ def sstable_formats(bed: Testbed) -> set[str]:
 
 def apt_upgrades_3_11_to_4_1(bed: Testbed) -> None:
     with bed.harmless("apt-to-4.1", stops=3):
-        bed.perform("upgrade", *APT, *converted_for(bed, V4_1), *ALL_NODES)
+        run = bed.perform("upgrade", *APT, *converted_for(bed, V4_1), *ALL_NODES)
+    assert not run.matching("cqlsh failed"), f"replication was not read by CQL while versions were mixed: {run.log}"
     check_versions(bed, V4_1, V4_1, V4_1)
     for node in bed.nodes:
         assert node.container.shell("apt-mark showhold") == "cassandra\n", f"the package is not held on {node}"
@@ -72,11 +75,12 @@ def apt_upgrades_3_11_to_4_1(bed: Testbed) -> None:
 def apt_rolls_a_5_0_canary_back_with_its_java(bed: Testbed) -> None:
     before = [node.yaml.read_text() for node in bed.nodes]
     with bed.harmless("apt-canary", stops=1):
-        bed.perform("upgrade", *APT, *converted_for(bed, V5_0), code=4)
+        bed.perform("upgrade", *APT_TO_5_0, *converted_for(bed, V5_0), code=4)
     check_versions(bed, V4_1, V4_1, V5_0)
     assert default_javas(bed) == [8, 8, 17], default_javas(bed)
     with bed.harmless("apt-back", stops=1):
-        bed.perform("upgrade", *APT, "--back", "--to", V4_1.version)
+        run = bed.perform("upgrade", *APT, "--back", "--to", V4_1.version)
+    assert not run.matching(r"Get:\d+ http"), f"the stopped node waited for a download: {run.log}"
     check_versions(bed, V4_1, V4_1, V4_1)
     assert default_javas(bed) == [8, 8, 8], default_javas(bed)
     assert [node.yaml.read_text() for node in bed.nodes] == before, "a yaml is not as before"
@@ -84,7 +88,7 @@ def apt_rolls_a_5_0_canary_back_with_its_java(bed: Testbed) -> None:
 
 def apt_upgrades_4_1_to_5_0_with_a_pause(bed: Testbed) -> None:
     with bed.harmless("apt-to-5.0", stops=3):
-        bed.perform("upgrade", *APT, *converted_for(bed, V5_0), code=4)
+        bed.perform("upgrade", *APT_TO_5_0, *converted_for(bed, V5_0), code=4)
         bed.quorate.go_on(bed.last_job())
     check_versions(bed, V5_0, V5_0, V5_0)
 
