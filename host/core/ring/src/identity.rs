@@ -66,9 +66,9 @@ impl<'a> RingMatch<'a> {
 impl RingIdentity {
     /// Compares two rings.
     ///
-    /// One shared random host id makes them one cluster. Otherwise they need the same name, and more
-    /// than half of the nodes that both list must have the same first token. One token would not
-    /// do: rings with computed `initial_token`s begin at the same token. All would be too many:
+    /// One shared random host id makes them one cluster. Otherwise they need the same name, and
+    /// more than half of the nodes that both list must have the same first token. One token would
+    /// not do: rings with computed `initial_token`s begin at the same token. All would be too many:
     /// nodes move.
     pub fn compare(&self, other: &Self) -> RingMatch<'_> {
         let by_id: BTreeMap<_, _> = other.members.iter().map(|it| (&it.host_id, it)).collect();

@@ -288,7 +288,9 @@ impl GateContext<'_> {
     }
 
     fn check_schema_settled(&self, before: &BTreeMap<String, usize>) -> Result<(), GateFailure> {
-        let schema = self.round.schema.as_ref().ok_or(GateFailure::NoSchema)?;
+        let missing =
+            || self.round.schema_error.clone().map_or(GateFailure::NoSchema, GateFailure::NoRound);
+        let schema = self.round.schema.as_ref().ok_or_else(missing)?;
         let before = |release: &str| before.get(release).copied().unwrap_or(0).max(1);
         let mut counts = schema.versions_per_release().into_iter();
         match counts.find(|(release, count)| *count > before(release)) {
