@@ -2,7 +2,7 @@
 use std::{fs, path::PathBuf};
 
 /// The languages of code blocks that hold no commands.
-const NOT_COMMANDS: [&str; 4] = ["text", "rust", "sql", "toml"];
+const NOT_COMMANDS: [&str; 5] = ["text", "rust", "sql", "sudoers", "toml"];
 
 /// One command of a code block, with its continuation lines and its comment.
 #[derive(Debug, PartialEq, Eq)]
