@@ -2,6 +2,7 @@
 //! panic. They run no command and read no file.
 use crate::{
     config::{ConfigFile, ConfigResolver, MatchExecCache},
+    known_hosts_index::KnownHostsIndex,
     known_hosts_parser::KnownHostEntries,
     options::SshOptions,
 };
@@ -21,13 +22,10 @@ pub fn ssh_config(text: &str) {
 
 /// Parses a `known_hosts` file.
 pub fn known_hosts(text: &str) {
+    // What isn't text is refused.
+    let Ok(index) = KnownHostsIndex::parse(text.as_bytes()) else { return };
     for name in ["n1", "[n1.example.com]:2222", "::1"] {
-        // What isn't text is refused.
-        drop(KnownHostEntries::default().add_from_file(
-            Path::new("known_hosts"),
-            text.as_bytes(),
-            name,
-        ));
+        index.find(Path::new("known_hosts"), name, &mut KnownHostEntries::default());
     }
 }
 

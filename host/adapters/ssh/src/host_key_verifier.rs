@@ -1,8 +1,8 @@
 //! Verifies a host's key or certificate against the `known_hosts` files, and records new keys if
 //! the policy allows.
 use crate::{
-    bounded_read::{self, PathOrigin},
     config::{Algorithms, HostConfig, HostKeyPolicy},
+    known_hosts_index::KnownHostsIndex,
     known_hosts_parser::{KeyRole, KnownHostEntries, KnownHostEntry, hash_name, same_type},
     revoked_keys::refuse_revoked,
     transport_fault::TransportFault,
@@ -288,8 +288,8 @@ impl HostKeyVerifier {
     fn read_entries(&self, name: &str) -> Result<KnownHostEntries, TransportFault> {
         let mut found = KnownHostEntries::default();
         for file in self.user_files.iter().chain(&self.global_files) {
-            let read = bounded_read::open(file, PathOrigin::Config)
-                .and_then(|text| found.add_from_file(file, text, name));
+            let read =
+                KnownHostsIndex::of_file(file).map(|index| index.find(file, name, &mut found));
             match read {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     return Err(TransportFault::new(
@@ -349,7 +349,7 @@ impl HostKeyVerifier {
         file.seek(SeekFrom::Start(0))?;
         file.read_to_end(&mut bytes)?;
         let mut known = KnownHostEntries::default();
-        known.add_from_file(path, bytes.as_slice(), &self.name)?;
+        KnownHostsIndex::parse(bytes.as_slice())?.find(path, &self.name, &mut known);
         if known.entries.iter().any(|known| known.role == KeyRole::Host) {
             return Ok(Some(known));
         }

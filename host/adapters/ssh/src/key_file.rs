@@ -85,18 +85,14 @@ pub(crate) fn read_key_file(identity: &IdentityFile, keyring: &Keyring) -> Optio
         }
     };
     // OpenSSH's own format has the public key in clear even where the private one is encrypted.
-    let encrypted = match PrivateKey::from_openssh(text.as_bytes()) {
+    let key = PrivateKey::from_openssh(text.as_bytes()).or_else(|_| decode_secret_key(&text, None));
+    file.private = match key {
         Ok(key) => {
             file.public = Some(key.public_key().clone());
-            key.is_encrypted()
-        }
-        Err(_) => false,
-    };
-    file.private = match decode_secret_key(&text, None) {
-        _ if encrypted => PrivateKeyState::Encrypted,
-        Ok(key) => {
-            file.public = Some(key.public_key().clone());
-            PrivateKeyState::Loaded(Arc::new(key))
+            match key.is_encrypted() {
+                true => PrivateKeyState::Encrypted,
+                false => PrivateKeyState::Loaded(Arc::new(key)),
+            }
         }
         Err(KeyError::KeyIsEncrypted | KeyError::SshKey(ssh_key::Error::Encrypted)) => {
             PrivateKeyState::Encrypted

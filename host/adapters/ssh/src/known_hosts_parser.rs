@@ -1,5 +1,5 @@
-//! Parses `known_hosts` files and selects the lines for one host. The format is that of sshd(8),
-//! "SSH_KNOWN_HOSTS FILE FORMAT".
+//! Parses the lines of `known_hosts` files. The format is that of sshd(8), "SSH_KNOWN_HOSTS FILE
+//! FORMAT".
 use crate::config::list_matches;
 use hmac::{Hmac, KeyInit, Mac};
 use russh::keys::{
@@ -14,6 +14,7 @@ use std::{
     hash::{BuildHasher, Hasher, RandomState},
     io::{self, BufRead, Read as _},
     path::{Path, PathBuf},
+    str::SplitAsciiWhitespace,
 };
 
 /// A line that names the host.
@@ -65,107 +66,116 @@ pub(crate) struct KnownHostEntries {
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
 impl KnownHostEntries {
-    /// Adds the lines of a `known_hosts` file that name a host, in whatever encoding: names and
-    /// keys are ASCII.
-    ///
-    /// # Errors
-    /// It can't be read to its end, or isn't text.
-    pub(crate) fn add_from_file(
-        &mut self,
-        file: &Path,
-        mut text: impl BufRead,
-        name: &str,
-    ) -> io::Result<()> {
-        let mut bytes = Vec::new();
-        for number in 1.. {
-            bytes.clear();
-            let read = text.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes)?;
-            let wrong = |what: &str| Err(io::Error::other(format!("line {number} {what}")));
-            match read as u64 {
-                0 => return Ok(()),
-                MAX_LINE_BYTES => return wrong("is too long for a known_hosts file"),
-                _ => {}
+    /// Adds a line that names the host. `file` and `number` are its location.
+    pub(crate) fn add_line(&mut self, file: &Path, number: usize, line: &str) {
+        let (marker, _, mut words) = split_line(line);
+        let role = match marker.map(str::parse) {
+            None => Some(KeyRole::Host),
+            Some(Ok(Marker::CertAuthority)) => Some(KeyRole::Authority),
+            Some(Ok(Marker::Revoked)) => Some(KeyRole::Revoked),
+            Some(Err(_)) => None,
+        };
+        let key = words.next().zip(words.next());
+        match role.zip(key.and_then(|(kind, key)| format!("{kind} {key}").parse().ok())) {
+            Some((role, key)) => {
+                self.entries.push(KnownHostEntry {
+                    file: file.to_owned(),
+                    line: number,
+                    key,
+                    role,
+                });
             }
-            if bytes.contains(&0) {
-                return wrong("contains a NUL byte: the file may be UTF-16");
-            }
-            // A mark of UTF-8, which would hide the first line.
-            let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice()).filter(|_| number == 1);
-            let line = String::from_utf8_lossy(line.unwrap_or(&bytes));
-            match parse_line(&line, name) {
-                ParsedLine::Other => {}
-                ParsedLine::Key(role, key) => {
-                    self.entries.push(KnownHostEntry {
-                        file: file.to_owned(),
-                        line: number,
-                        key,
-                        role,
-                    });
-                }
-                ParsedLine::Unreadable(role) => {
-                    self.unreadable.push((format!("{}:{number}", file.display()), role));
-                }
+            None => {
+                // An unknown marker cannot mean that the key is the host's.
+                let role = role.unwrap_or(KeyRole::Revoked);
+                self.unreadable.push((format!("{}:{number}", file.display()), role));
             }
         }
-        Ok(())
     }
 }
 
-/// The meaning of one line for a host.
-enum ParsedLine {
-    /// The line does not name the host.
-    Other,
-    /// The line names the host and has this key.
-    Key(KeyRole, PublicKey),
-    /// The line names the host, but its key cannot be parsed.
-    Unreadable(KeyRole),
+/// Passes each line of a `known_hosts` file to `visit`, with its number. The encoding does not
+/// matter: names and keys are ASCII.
+///
+/// # Errors
+/// The file cannot be read to its end, or is not text.
+pub(crate) fn read_lines(
+    mut text: impl BufRead,
+    mut visit: impl FnMut(usize, &str),
+) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    for number in 1.. {
+        bytes.clear();
+        let read = text.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes)?;
+        let wrong = |what: &str| Err(io::Error::other(format!("line {number} {what}")));
+        match read as u64 {
+            0 => break,
+            MAX_LINE_BYTES => return wrong("is too long for a known_hosts file"),
+            _ => {}
+        }
+        if bytes.contains(&0) {
+            return wrong("contains a NUL byte: the file may be UTF-16");
+        }
+        // A byte order mark would hide the first line.
+        let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice()).filter(|_| number == 1);
+        visit(number, String::from_utf8_lossy(line.unwrap_or(&bytes)).trim());
+    }
+    Ok(())
 }
 
-fn parse_line(line: &str, name: &str) -> ParsedLine {
-    let line = line.trim();
+/// The hosts that a line names.
+pub(crate) enum LineNames {
+    /// Names without wildcards, in lower case.
+    Plain(Vec<String>),
+    /// Patterns with wildcards or negations.
+    Patterns(Vec<String>),
+    /// One hashed name: the HMAC that has its salt as the key, and the hash.
+    Hashed(Box<Hmac<Sha1>>, [u8; 20]),
+}
+
+impl LineNames {
+    /// Returns `true` if the line names this host.
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        match self {
+            Self::Plain(patterns) | Self::Patterns(patterns) => {
+                list_matches(patterns.iter().map(String::as_str), name)
+            }
+            Self::Hashed(salted, hash) => name_hmac((**salted).clone(), name) == *hash,
+        }
+    }
+}
+
+/// Returns the hosts that a line names; `None` for a comment, an empty line or a malformed hash.
+pub(crate) fn line_names(line: &str) -> Option<LineNames> {
     if line.is_empty() || line.starts_with('#') {
-        return ParsedLine::Other;
+        return None;
     }
+    let (_, names, _) = split_line(line);
+    Some(match names.parse().ok()? {
+        HostPatterns::HashedName { salt, hash } => LineNames::Hashed(Box::new(salted(&salt)), hash),
+        HostPatterns::Patterns(list) if names.contains(['*', '?', '!']) => {
+            LineNames::Patterns(list)
+        }
+        HostPatterns::Patterns(list) => {
+            LineNames::Plain(list.iter().map(|name| name.to_ascii_lowercase()).collect())
+        }
+    })
+}
+
+/// Returns a line's marker, its host names, and the words after them.
+fn split_line(line: &str) -> (Option<&str>, &str, SplitAsciiWhitespace<'_>) {
     let mut words = line.split_ascii_whitespace();
     let marker = line.starts_with('@').then(|| words.next().unwrap_or_default());
-    let patterns = words.next().unwrap_or_default();
-    // Fast path. With a thousand hosts, a thousand lines are scanned a thousand times, and most are
-    // plain names of other hosts.
-    if !patterns.contains(['*', '?', '!', '|'])
-        && !patterns.split(',').any(|plain| plain.eq_ignore_ascii_case(name))
-    {
-        return ParsedLine::Other;
-    }
-    let names_it = match patterns.parse() {
-        Ok(HostPatterns::Patterns(patterns)) => {
-            list_matches(patterns.iter().map(String::as_str), name)
-        }
-        Ok(HostPatterns::HashedName { salt, hash }) => name_hmac(&salt, name) == hash,
-        // A malformed hash matches no name.
-        Err(_) => false,
-    };
-    // Files may be long: keys are only decoded where the name matches.
-    if !names_it {
-        return ParsedLine::Other;
-    }
-    let role = match marker.map(str::parse) {
-        None => KeyRole::Host,
-        Some(Ok(Marker::CertAuthority)) => KeyRole::Authority,
-        Some(Ok(Marker::Revoked)) => KeyRole::Revoked,
-        // An unknown marker cannot mean that the key is the host's.
-        Some(Err(_)) => return ParsedLine::Unreadable(KeyRole::Revoked),
-    };
-    let key = words.next().zip(words.next());
-    match key.and_then(|(kind, key)| format!("{kind} {key}").parse().ok()) {
-        Some(key) => ParsedLine::Key(role, key),
-        None => ParsedLine::Unreadable(role),
-    }
+    (marker, words.next().unwrap_or_default(), words)
 }
 
-fn name_hmac(salt: &[u8], name: &str) -> [u8; 20] {
-    let mut mac = Hmac::<Sha1>::new_from_slice(salt).expect("HMAC takes keys of any length");
-    mac.update(name.as_bytes());
-    mac.finalize().into_bytes().into()
+fn salted(salt: &[u8]) -> Hmac<Sha1> {
+    Hmac::new_from_slice(salt).expect("HMAC takes keys of any length")
+}
+
+fn name_hmac(mut salted: Hmac<Sha1>, name: &str) -> [u8; 20] {
+    salted.update(name.as_bytes());
+    salted.finalize().into_bytes().into()
 }
 
 /// Hashes a name for a `known_hosts` line.
@@ -176,7 +186,7 @@ pub(crate) fn hash_name(name: &str) -> String {
         salt.extend(RandomState::new().build_hasher().finish().to_le_bytes());
     }
     salt.truncate(20);
-    let hash = name_hmac(&salt, name);
+    let hash = name_hmac(salted(&salt), name);
     HostPatterns::HashedName { salt, hash }.to_string()
 }
 

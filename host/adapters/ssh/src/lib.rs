@@ -24,6 +24,7 @@ mod key_candidates;
 mod key_file;
 mod key_passphrases;
 mod key_signer;
+mod known_hosts_index;
 mod known_hosts_parser;
 mod login;
 mod login_failure_report;

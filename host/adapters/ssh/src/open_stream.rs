@@ -13,9 +13,13 @@ use std::{
     sync::Arc,
 };
 use tokio::{
+    io::BufReader,
     net::{TcpSocket, TcpStream, lookup_host},
     time::timeout,
 };
+
+/// russh reads each packet in two parts. Most packets are small, and arrive several at a time.
+const READ_BUFFER_BYTES: usize = 1024;
 
 /// An open stream to a host.
 pub(crate) struct DialledStream {
@@ -59,7 +63,7 @@ pub(crate) async fn dial(
     }
     let (stream, address) = connect_tcp(config).await?;
     Ok(DialledStream {
-        stream: Box::new(stream),
+        stream: Box::new(BufReader::with_capacity(READ_BUFFER_BYTES, stream)),
         endpoint: address.to_string(),
         proxy_stderr: None,
         peer: Some(address.ip()),
