@@ -1,6 +1,7 @@
 //! [`WasmCommand`]: a loaded command component, which implements [`CommandHost`].
 use crate::{
     action_permissions::Permissions,
+    call_relay::CallRelay,
     compile_cache::CacheUse,
     epoch_ticker::WithTicks,
     guest_error::{self, printable},
@@ -135,7 +136,9 @@ impl CommandHost for WasmCommand {
     }
 
     fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
-        Box::pin(WithTicks::new(self.call_run(input, calls)))
+        let relay = CallRelay::new(calls);
+        let guest = WithTicks::new(self.call_run(input, relay.clone()));
+        Box::pin(async move { relay.drive(guest).await })
     }
 }
 

@@ -16,6 +16,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod action_permissions;
+mod call_relay;
 mod command_host;
 mod compile_cache;
 mod compiler_process;

@@ -52,6 +52,12 @@ pub fn frozen(name: &str) -> Vec<u8> {
     read_guest(BUILT.get_or_init(|| build_guests("frozen-plugins", "release", &target)), name)
 }
 
+/// Touches as much stack as a real host call may. A guest must not keep that memory.
+#[inline(never)]
+fn use_deep_stack() {
+    std::hint::black_box(&[std::hint::black_box(1_u8); 512 << 10]);
+}
+
 /// Builds the components of a folder of `tests`, and returns their directory.
 fn build_guests(folder: &str, profile: &str, target: &Path) -> PathBuf {
     let mut cargo = std::process::Command::new(std::env::var("CARGO").unwrap());
@@ -304,6 +310,7 @@ impl HostCalls for FakeCalls {
         self.record(format!("sleep {duration_ms}"));
         Box::pin(async move {
             if self.sleep == SleepMode::UntilWoken {
+                use_deep_stack();
                 self.asleep.fetch_add(1, Ordering::SeqCst);
                 let _asleep = SleepGuard(self);
                 self.fell_asleep.notify_one();
