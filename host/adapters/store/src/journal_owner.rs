@@ -22,7 +22,7 @@ pub(crate) fn append_refusal(
         return Ok(None);
     };
     let mut latest =
-        transaction.prepare("SELECT epoch FROM owner WHERE job = ?1 AND removing = 0")?;
+        transaction.prepare_cached("SELECT epoch FROM owner WHERE job = ?1 AND removing = 0")?;
     let latest: Option<i64> = latest.query_row([&job.0], |row| row.get(0)).optional()?;
     Ok((latest != Some(epoch)).then(|| StoreError::OwnershipLost(job.clone())))
 }

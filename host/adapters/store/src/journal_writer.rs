@@ -100,7 +100,7 @@ impl EncodedAppend {
         if self.creates && epoch.is_some() {
             return Ok(Some(StoreError::Exists(job.clone())));
         }
-        let mut insert = transaction.prepare(
+        let mut insert = transaction.prepare_cached(
             "INSERT INTO record (job, seq, at, body)
              VALUES (?1, (SELECT coalesce(max(seq) + 1, 0) FROM record WHERE job = ?1), ?2, ?3)",
         )?;
@@ -109,8 +109,10 @@ impl EncodedAppend {
         }
         let receipts = serde_json::to_string(&receipts)
             .map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
-        transaction.execute("UPDATE job SET receipts = ?2 WHERE id = ?1", [&job.0, &receipts])?;
-        transaction.execute("UPDATE job SET active = 1 WHERE id = ?1 AND active = 0", [&job.0])?;
+        let store_receipts = "UPDATE job SET receipts = ?2 WHERE id = ?1";
+        transaction.prepare_cached(store_receipts)?.execute([&job.0, &receipts])?;
+        let activate = "UPDATE job SET active = 1 WHERE id = ?1 AND active = 0";
+        transaction.prepare_cached(activate)?.execute([&job.0])?;
         Ok(None)
     }
 }
@@ -121,7 +123,7 @@ fn read_receipts(
 ) -> rusqlite::Result<Option<AppendReceipts>> {
     let query = "SELECT receipts FROM job WHERE id = ?1 AND receipts IS NOT NULL";
     let text: Option<String> =
-        transaction.query_row(query, [&job.0], |row| row.get(0)).optional()?;
+        transaction.prepare_cached(query)?.query_row([&job.0], |row| row.get(0)).optional()?;
     // Unreadable receipts are those of another version, and so of another writer.
     Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
 }
