@@ -244,6 +244,16 @@ async fn no_connection_outlives_the_transport() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn released_connection_ends_and_is_made_again() {
+    let server = TestSshd::start();
+    let client = server.ssh();
+    client.query(&["true"]).await.unwrap();
+    client.ssh.release_connection(&target("127.0.0.1"));
+    wait_for("the end of the sessions", || server.sessions().is_empty());
+    assert_eq!(client.query(&["echo", "x"]).await.unwrap().stdout, b"x\n");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn dead_idle_connection_is_replaced() {
     let server = TestSshd::start();
     let client = server.ssh();

@@ -119,6 +119,10 @@ impl Transport for SshTransport {
             node_cleanup::forget_job(self.site(target), job, nonce).await.map_err(at_host(target))
         })
     }
+
+    fn release_connection(&self, target: &NodeHost) {
+        self.nodes.connections.release(&target.host);
+    }
 }
 
 impl Preflight for SshTransport {

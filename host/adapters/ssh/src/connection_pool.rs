@@ -205,6 +205,14 @@ impl SshConnectionPool {
             state.connection = None;
         }
     }
+
+    /// Like [`evict`](Self::evict), for whatever connection the host has. Does nothing while
+    /// another caller is getting one.
+    pub fn release(&self, host: &str) {
+        if let Ok(mut state) = self.inner.slot(host.to_owned()).state.try_lock() {
+            state.connection = None;
+        }
+    }
 }
 
 impl PoolInner {

@@ -233,4 +233,8 @@ pub trait Transport: Send + Sync {
         job: &'a JobId,
         nonce: Option<Nonce>,
     ) -> BoxFuture<'a, Result<(), TransportError>>;
+
+    /// Closes the connection to a node once its current users are done. A later call connects
+    /// again. The default is for transports without connections.
+    fn release_connection(&self, _target: &NodeHost) {}
 }

@@ -123,6 +123,8 @@ impl Driver {
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());
+        let (transport, locator) = (self.deps.transport.clone(), self.locator.clone());
+        let is_last_use = self.ends_with_runs();
         let handle = self.runs.spawn(async move {
             let calls = Arc::new(calls);
             let outcome = command.run(input, calls.clone()).await;
@@ -131,11 +133,21 @@ impl Driver {
             // The job must learn that the claim has ended before another run on the node can make
             // one.
             drop(calls);
+            if is_last_use {
+                transport.release_connection(&locator.targets()[node.index()]);
+            }
             let outcome = if unknown { lost_outcome(outcome) } else { outcome };
             // The loop may be gone after a detach.
             let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
         });
         self.handles.insert(node, (handle, outputs));
+    }
+
+    /// Returns `true` if the job needs a node no more once its run has ended: for no status poll,
+    /// lease or later stage.
+    fn ends_with_runs(&self) -> bool {
+        let policy = self.job.policy();
+        !policy.observes() && !policy.needs_lease() && self.job.next_stage().is_none()
     }
 
     /// Returns `true` if an action of an earlier attempt may still run on a node.

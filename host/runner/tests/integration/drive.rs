@@ -11,7 +11,7 @@ use quorate_ports::{
 };
 use quorate_ring::NodeId;
 use quorate_runner::{RunnerError, StopRequest};
-use quorate_schedule::{FailureBudget, Job, JobEnd, NodePhase, Policy};
+use quorate_schedule::{FailureBudget, Impact, Job, JobEnd, NodePhase, Policy};
 use std::{sync::Arc, time::Duration};
 
 #[tokio::test(start_paused = true)]
@@ -34,6 +34,15 @@ async fn journal_alone_rebuilds_the_job() {
     assert_eq!(view.last_exit(NodeId(2)), Some(Exit::Code(0)));
     let acted = env.trace.starting_with("act ");
     assert_eq!(acted.len(), 3, "each node once: {acted:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_job_without_polls_disconnects_finished_nodes() {
+    for (impact, expected) in [(Impact::None, 3), (Impact::Load, 0), (Impact::Down, 0)] {
+        let env = RunnerEnv::new(3, Policy { impact, ..Policy::default() }, run_true_once());
+        assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+        assert_eq!(env.trace.starting_with("disconnect ").len(), expected, "{impact:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

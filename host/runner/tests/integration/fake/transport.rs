@@ -145,6 +145,10 @@ impl Transport for FakeCluster {
             Ok(())
         })
     }
+
+    fn release_connection(&self, target: &NodeHost) {
+        self.trace.push(format!("disconnect {}", target.host));
+    }
 }
 
 struct FakeReadyNode<'a>(&'a FakeCluster, &'a NodeHost, NodeBoot);
