@@ -1,8 +1,9 @@
 //! The main loop of a job. One task, the `Driver`, owns the [`Job`] state machine: it feeds in
 //! events, journals the transitions and executes the effects. All other tasks send it messages.
 //!
-//! Each start effect begins a node's run in `node_runs`.
+//! The effects are executed in `effects`. Each start effect begins a node's run in `node_runs`.
 mod dependencies;
+mod effects;
 mod instruction_intake;
 mod lease_renewal;
 mod node_runs;
@@ -26,14 +27,11 @@ use crate::{
     recovery_plan::RecoveryPlan,
     stop_request::{StopRequest, wait_for_detach},
 };
-use quorate_journal::{
-    ActionView, JobDefinition, JobView, JournalEntry, Nonce, PastAction, Record, RunStart,
-};
+use quorate_journal::{ActionView, JobDefinition, JobView, Nonce, PastAction, RunStart};
 use quorate_ports::{Outcome, StoreError};
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    Effect, HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, NodePhase, NodeRun, Round,
-    Transition,
+    HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, NodePhase, NodeRun, Round,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -432,135 +430,6 @@ impl Driver {
             Ok(()) = self.liveness_monitor.state.changed() => Wakeup::Tick,
             () = self.suspend_detector.sleep_until_or_resume(deadline) => Wakeup::Tick,
         }
-    }
-
-    /// Executes the job's effects in order. Each record is on disk before any effect that follows
-    /// it. Returns the job's end once it is reached.
-    async fn execute_effects(&mut self) -> Result<Option<JobEnd>, RunnerError> {
-        let mut records = Vec::new();
-        let mut job_end = None;
-        let decided_at = self.now();
-        // Publish before any await: runs and the lease task work concurrently with this loop.
-        self.must_ask.send_replace(self.job.needs_readmission().clone());
-        self.admitted_down.send_replace(self.job.admitted_while_down().clone());
-        self.publish_idleness();
-        self.check_other_jobs();
-        // This precedes any start, so that a node about to go down stops being a reporter.
-        if self.deps.cluster.cql().is_some()
-            && let Some(request) = self.job.monitor_request()
-        {
-            self.liveness_monitor.reconfigure(&request);
-        }
-        while let Some(effect) = self.job.poll() {
-            if let Effect::Record(transition) = effect {
-                let at = self.now();
-                if matches!(
-                    transition,
-                    Transition::TopologyRead(_) | Transition::TopologyChanged(_)
-                ) {
-                    self.apply_new_topology();
-                }
-                if let Transition::Confirmed { node } = transition {
-                    self.remove_fence(node);
-                }
-                if let Transition::Finished { .. } = transition {
-                    // No later process removes the fences of a job that has ended.
-                    self.wait_for_cleanup().await;
-                }
-                if let Transition::StageStarted { nodes } = &transition {
-                    self.begin_stage(nodes).await;
-                }
-                if let Transition::Suspected { nodes } = &transition {
-                    self.suspects.send_if_modified(|known| {
-                        let before = std::mem::replace(known, nodes.keys().copied().collect());
-                        nodes.keys().any(|node| !before.contains(node))
-                    });
-                }
-                let run = self.run_record(&transition, at);
-                records.push(JournalEntry { at, record: Record::Step(transition) });
-                records.extend(run.map(|record| JournalEntry { at, record }));
-                continue;
-            }
-            self.flush(&mut records).await?;
-            match effect {
-                Effect::Record(_) => {}
-                Effect::Start { node, .. } if self.is_decision_stale(decided_at) => {
-                    // The loop itself holds the other end.
-                    let _ = self.messages.send(DriverMessage::Event(JobEvent::Requeued(node)));
-                }
-                Effect::Start { node, attempt } => self.start_run(node, attempt),
-                Effect::Healthy(node) => {
-                    if let Some(waiter) = self.health_waiters.remove(&node) {
-                        // The run may have given up waiting.
-                        let _ = waiter.send(());
-                    }
-                }
-                Effect::Readmit(node) | Effect::GrantClaim(node) => {
-                    if let Some(waiter) = self.grant_waiters.remove(&node) {
-                        // The run may have ended meanwhile.
-                        let _ = waiter.send(());
-                    }
-                }
-                Effect::Cancel(node) => self.cancel_run(node),
-                Effect::Kill(node) => self.kill_run(node),
-                Effect::GiveUp(node) => {
-                    self.abort_run(node);
-                }
-                Effect::ReadTopology(nodes) => self.read_topology(&nodes),
-                Effect::Propose => self.request_proposal(),
-                Effect::Finished(end) => job_end = Some(end),
-            }
-        }
-        self.flush(&mut records).await?;
-        self.publish_holds();
-        Ok(job_end)
-    }
-
-    /// Resets all state of the previous stage before a new one starts on these nodes.
-    async fn begin_stage(&mut self, nodes: &BTreeSet<NodeId>) {
-        (self.round, self.readings) = (None, None);
-        for node in nodes {
-            self.finish_previous_run(*node).await;
-        }
-        // A pending removal of an old fence would remove the new one too.
-        if self.job.policy().observes() && self.deps.lease_config.is_some() {
-            self.wait_for_cleanup().await;
-        }
-    }
-
-    /// Returns `true` if journalling a start took so long that the round which allowed it is too
-    /// old.
-    fn is_decision_stale(&self, decided_at: u64) -> bool {
-        let max_age_ms = node_runs::max_round_age_ms(self.job.policy());
-        max_age_ms.is_some_and(|max_age_ms| self.now().saturating_sub(decided_at) > max_age_ms)
-    }
-
-    async fn flush(&self, records: &mut Vec<JournalEntry>) -> Result<(), StoreError> {
-        if records.is_empty() {
-            return Ok(());
-        }
-        self.journal.append(std::mem::take(records)).await
-    }
-
-    fn publish_holds(&mut self) {
-        let holds: Vec<_> = self.job.holds().iter().map(|(id, r)| (*id, r.clone())).collect();
-        if holds != self.published_holds {
-            self.published_holds.clone_from(&holds);
-            // Nobody may be watching.
-            let _ = self.journal.events.send(RunnerEvent::Holds(holds));
-        }
-    }
-
-    /// Updates node hosts, ranges and rounds for a new topology.
-    fn apply_new_topology(&mut self) {
-        let topology = self.job.topology().clone();
-        self.locator.update_topology(topology.clone());
-        self.ranges = Arc::new(PrimaryRanges::new(topology.clone()));
-        let (cluster, locator) = (self.deps.cluster.clone(), self.locator.clone());
-        let (clock, signs) = (self.deps.clock.clone(), self.liveness_monitor.state.clone());
-        self.rounds = Arc::new(RoundRunner::new(cluster, topology, locator, clock, signs));
-        // The round in progress uses the old topology, whose nodes may differ.
-        self.round = None;
     }
 }
 

@@ -3,7 +3,7 @@
 use quorate_ports::SchemaReport;
 use quorate_ring::{Address, NodeId, NodeStatus, RingMember, Topology};
 use quorate_schedule::SchemaView;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The addresses of nodes, as one observer shows them.
 pub(super) type NodesByAddress = BTreeMap<Address, NodeId>;
@@ -23,7 +23,7 @@ pub(super) fn nodes_by_address(
 
 /// Returns the addresses at which `rows` show the nodes with known host ids.
 pub(super) fn observed_addresses(topology: &Topology, rows: &[RingMember]) -> NodesByAddress {
-    let by_host: BTreeMap<_, NodeId> =
+    let by_host: HashMap<_, NodeId> =
         topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
     let known = |row: &RingMember| Some((row.address, *by_host.get(row.host_id.as_ref()?)?));
     rows.iter().filter_map(known).collect()
@@ -60,14 +60,13 @@ pub(crate) fn statuses_by_node(
     topology: &Topology,
     rows: &[RingMember],
 ) -> BTreeMap<NodeId, NodeStatus> {
-    let mut by_host = BTreeMap::new();
+    let mut by_host = HashMap::with_capacity(rows.len());
     for row in rows {
         if let Some(host) = &row.host_id {
             by_host.insert(host, row.status);
         }
     }
-    let known: BTreeSet<_> =
-        topology.ids().filter_map(|id| topology.node(id).host_id.as_ref()).collect();
+    let is_known = |host| topology.ids().any(|id| topology.node(id).host_id.as_ref() == Some(host));
     let status = |id: NodeId| {
         let node = topology.node(id);
         match &node.host_id {
@@ -75,8 +74,8 @@ pub(crate) fn statuses_by_node(
             // Match by address, unless another node has that address by now.
             None => rows
                 .iter()
-                .filter(|r| r.host_id.as_ref().is_none_or(|host| !known.contains(host)))
-                .find(|r| r.address == node.address)
+                .filter(|r| r.address == node.address)
+                .find(|r| r.host_id.as_ref().is_none_or(|host| !is_known(host)))
                 .map(|r| r.status),
         }
     };

@@ -1,0 +1,163 @@
+//! Journals the job's transitions and executes its effects.
+use super::{Driver, RunnerError, node_runs};
+use crate::{
+    RunnerEvent,
+    host_calls::{DriverMessage, token_ranges::PrimaryRanges},
+    observe::rounds::RoundRunner,
+};
+use quorate_journal::{JournalEntry, Record};
+use quorate_ports::StoreError;
+use quorate_ring::NodeId;
+use quorate_schedule::{Effect, JobEnd, JobEvent, Transition};
+use std::{collections::BTreeSet, sync::Arc};
+
+/// Records that are written together, and the runs that start once they are on disk. So nodes that
+/// are admitted together wait for the disk once, not once each.
+struct Batch {
+    records: Vec<JournalEntry>,
+    /// Nodes and their attempts.
+    starts: Vec<(NodeId, u32)>,
+    decided_at: u64,
+}
+
+impl Driver {
+    /// Executes the job's effects in order. Each record is on disk before any effect that follows
+    /// it. Returns the job's end once it is reached.
+    pub(super) async fn execute_effects(&mut self) -> Result<Option<JobEnd>, RunnerError> {
+        let mut batch = Batch { records: Vec::new(), starts: Vec::new(), decided_at: self.now() };
+        let mut job_end = None;
+        // Publish before any await: runs and the lease task work concurrently with this loop.
+        self.must_ask.send_replace(self.job.needs_readmission().clone());
+        self.admitted_down.send_replace(self.job.admitted_while_down().clone());
+        self.publish_idleness();
+        self.check_other_jobs();
+        // This precedes any start, so that a node about to go down stops being a reporter.
+        if self.deps.cluster.cql().is_some()
+            && let Some(request) = self.job.monitor_request()
+        {
+            self.liveness_monitor.reconfigure(&request);
+        }
+        while let Some(effect) = self.job.poll() {
+            if let Effect::Start { node, attempt } = effect {
+                batch.starts.push((node, attempt));
+                continue;
+            }
+            let is_next_start = matches!(effect, Effect::Record(Transition::Started { .. }));
+            if !batch.starts.is_empty() && !is_next_start {
+                self.flush(&mut batch).await?;
+            }
+            if let Effect::Record(transition) = effect {
+                let at = self.now();
+                if matches!(
+                    transition,
+                    Transition::TopologyRead(_) | Transition::TopologyChanged(_)
+                ) {
+                    self.apply_new_topology();
+                }
+                if let Transition::Confirmed { node } = transition {
+                    self.remove_fence(node);
+                }
+                if let Transition::Finished { .. } = transition {
+                    // No later process removes the fences of a job that has ended.
+                    self.wait_for_cleanup().await;
+                }
+                if let Transition::StageStarted { nodes } = &transition {
+                    self.begin_stage(nodes).await;
+                }
+                if let Transition::Suspected { nodes } = &transition {
+                    self.suspects.send_if_modified(|known| {
+                        let before = std::mem::replace(known, nodes.keys().copied().collect());
+                        nodes.keys().any(|node| !before.contains(node))
+                    });
+                }
+                let run = self.run_record(&transition, at);
+                batch.records.push(JournalEntry { at, record: Record::Step(transition) });
+                batch.records.extend(run.map(|record| JournalEntry { at, record }));
+                continue;
+            }
+            self.flush(&mut batch).await?;
+            match effect {
+                Effect::Record(_) | Effect::Start { .. } => {}
+                Effect::Healthy(node) => {
+                    if let Some(waiter) = self.health_waiters.remove(&node) {
+                        // The run may have given up waiting.
+                        let _ = waiter.send(());
+                    }
+                }
+                Effect::Readmit(node) | Effect::GrantClaim(node) => {
+                    if let Some(waiter) = self.grant_waiters.remove(&node) {
+                        // The run may have ended meanwhile.
+                        let _ = waiter.send(());
+                    }
+                }
+                Effect::Cancel(node) => self.cancel_run(node),
+                Effect::Kill(node) => self.kill_run(node),
+                Effect::GiveUp(node) => {
+                    self.abort_run(node);
+                }
+                Effect::ReadTopology(nodes) => self.read_topology(&nodes),
+                Effect::Propose => self.request_proposal(),
+                Effect::Finished(end) => job_end = Some(end),
+            }
+        }
+        self.flush(&mut batch).await?;
+        self.publish_holds();
+        Ok(job_end)
+    }
+
+    /// Resets all state of the previous stage before a new one starts on these nodes.
+    async fn begin_stage(&mut self, nodes: &BTreeSet<NodeId>) {
+        (self.round, self.readings) = (None, None);
+        for node in nodes {
+            self.finish_previous_run(*node).await;
+        }
+        // A pending removal of an old fence would remove the new one too.
+        if self.job.policy().observes() && self.deps.lease_config.is_some() {
+            self.wait_for_cleanup().await;
+        }
+    }
+
+    /// Returns `true` if journalling a start took so long that the round which allowed it is too
+    /// old.
+    fn is_decision_stale(&self, decided_at: u64) -> bool {
+        let max_age_ms = node_runs::max_round_age_ms(self.job.policy());
+        max_age_ms.is_some_and(|max_age_ms| self.now().saturating_sub(decided_at) > max_age_ms)
+    }
+
+    /// Journals a batch's records, and then starts its runs.
+    async fn flush(&mut self, batch: &mut Batch) -> Result<(), StoreError> {
+        if !batch.records.is_empty() {
+            self.journal.append(std::mem::take(&mut batch.records)).await?;
+        }
+        for (node, attempt) in std::mem::take(&mut batch.starts) {
+            if self.is_decision_stale(batch.decided_at) {
+                // The loop itself holds the other end.
+                let _ = self.messages.send(DriverMessage::Event(JobEvent::Requeued(node)));
+            } else {
+                self.start_run(node, attempt);
+            }
+        }
+        Ok(())
+    }
+
+    fn publish_holds(&mut self) {
+        let holds: Vec<_> = self.job.holds().iter().map(|(id, r)| (*id, r.clone())).collect();
+        if holds != self.published_holds {
+            self.published_holds.clone_from(&holds);
+            // Nobody may be watching.
+            let _ = self.journal.events.send(RunnerEvent::Holds(holds));
+        }
+    }
+
+    /// Updates node hosts, ranges and rounds for a new topology.
+    fn apply_new_topology(&mut self) {
+        let topology = self.job.topology().clone();
+        self.locator.update_topology(topology.clone());
+        self.ranges = Arc::new(PrimaryRanges::new(topology.clone()));
+        let (cluster, locator) = (self.deps.cluster.clone(), self.locator.clone());
+        let (clock, signs) = (self.deps.clock.clone(), self.liveness_monitor.state.clone());
+        self.rounds = Arc::new(RoundRunner::new(cluster, topology, locator, clock, signs));
+        // The round in progress uses the old topology, whose nodes may differ.
+        self.round = None;
+    }
+}
