@@ -12,10 +12,13 @@ use quorate_ports::{
 };
 use quorate_ssh::{ChannelLifetime, ChannelOutput, SshConnection, TransportFault, one_line};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 /// Enough for thousands of running actions, or of nodes that share a directory.
 const MAX_OUTPUT_BYTES: usize = 1 << 20;
+
+/// The time that logind and the like get to kill the processes of a session that has ended.
+const SESSION_CLEANUP_TIME: Duration = Duration::from_secs(1);
 
 /// Probes a node.
 ///
@@ -34,6 +37,7 @@ pub(crate) async fn probe(
     if request.thorough {
         probe.max_sessions = Some(connection.count_max_sessions().await?);
         nodes.connections.evict(connection, &target.host).await;
+        sleep(SESSION_CLEANUP_TIME).await;
         let connection = nodes.connections.get(&target.host).await?;
         let script = remote::outlived(&target.key, root)?;
         let output = run_script(nodes, &connection, script, request.timeout).await?;

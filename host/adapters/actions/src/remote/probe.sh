@@ -49,8 +49,10 @@ fi
 # is mounted. Nothing where there is no disk behind it.
 room() {
   left= mount=
+  lines=$(df "$1" "$at" 2>/dev/null)
   set -f
-  set -- $(df "$1" "$at" 2>/dev/null | tail -n 1)
+  set -- ${lines##*
+}
   set +f
   all= used= free=
   while [ $# -gt 0 ]; do
@@ -92,11 +94,16 @@ proved() {
 }
 places=$root/probes
 mine=$places/$me,$$
+have_directories() {
+  [ -d "$root/actions" ] && [ -d "$places" ]
+}
+have_directories || mkdir -p "$root/actions" "$places" 2>/dev/null
 # Where ls isn't there, that has been told.
-if command -v ls >/dev/null 2>&1 && mkdir -p "$root/actions" "$places" 2>/dev/null &&
+if command -v ls >/dev/null 2>&1 && have_directories &&
   ! { unshared "$root/actions" "" && unshared "$places" ""; }; then
   flat unwritable "$shared"
-elif said=$({ mkdir -p "$root/actions" && mkdir -p "$places" && printf '%4096s' x >"$mine"; } 2>&1); then
+elif said=$({ { have_directories || { mkdir -p "$root/actions" && mkdir -p "$places"; }; } &&
+  printf '%4096s' x >"$mine"; } 2>&1); then
   proved "$mine"
   said=$({ printf '%s %s\n' "$run" "${boot:--}" >"$mine" && mv "$mine" "$places/$me"; } 2>&1) || flat unwritable "$said"
   # A mark is written before others are looked for: of two nodes with one directory one at least
@@ -122,8 +129,9 @@ for pid in "$root"/actions/*/*/pid; do
   flat live "${job##*/}" "${dir##*/}"
 done
 dir=$places/$me,nap
-if [ -n "$nap" ] && [ -z "$shared" ] && rm -rf "$dir" && mkdir "$dir" 2>/dev/null; then
-  # As a supervisor starts; it ends when its directory goes, or after two minutes.
+if [ -n "$nap" ] && [ -z "$shared" ] &&
+  { mkdir "$dir" || { rm -rf "$dir" && mkdir "$dir"; }; } 2>/dev/null; then
+  # It starts as a supervisor does. outlived.sh kills it; otherwise it ends after two minutes.
   said=$(
     [ -n "$apart" ] || set -m
     $apart sh -c '
@@ -136,14 +144,7 @@ if [ -n "$nap" ] && [ -z "$shared" ] && rm -rf "$dir" && mkdir "$dir" 2>/dev/nul
         began=${21:--}
       fi
       printf "%s %s\n" "$$" "$began" >"$1/pid"
-      exec >/dev/null 2>&1 </dev/null
-      slept=0
-      while [ "$slept" -lt 120 ] && [ -d "$1" ]; do
-        sleep 1
-        slept=$((slept + 1))
-      done
-      # Where it went, another probe may have made it anew.
-      [ "$slept" -lt 120 ] || rm -rf "$1"
+      exec sleep 120 >/dev/null 2>&1 </dev/null
     ' sh "$dir" 2>&1 &
   )
 fi
