@@ -23,11 +23,12 @@ async fn stop(demo: RunningCli) {
 async fn printed_commands_upgrade_the_default_demo() {
     let home = tempfile::tempdir().unwrap();
     let home = home.path();
-    let mut newest = RunningCli::new(demo(home, &["--cassandra-version", "5.0"]));
+    let mut newest = RunningCli::new(demo(home, &["--cassandra-version", "5.0", "--no-restart"]));
     newest.wait_for_line("Simulating Cassandra 5.0.4").await;
     paste(home, &newest.wait_for_line(" cluster add demo ").await).await.code(0);
     newest.wait_for_line("an older --cassandra-version").await;
     stop(newest).await;
+    assert!(!home.join(".quorate/jobs").exists(), "--no-restart ran a job");
 
     let mut default = RunningCli::new(demo(home, &[]));
     paste(home, &default.wait_for_line(" cluster add demo ").await).await.code(0);

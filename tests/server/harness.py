@@ -151,7 +151,7 @@ class Server(Process):
 class SimulatedCluster(Process):
     """`quorate demo --keep-running`, with one data center. `with` starts it, but does not wait.
 
-    The demo first restarts each rack, which takes some seconds. Each name gives other addresses.
+    Each name gives other addresses.
     """
 
     def __init__(self, quorate: Path, directory: Path, name: str, racks: int = 3, nodes_per_rack: int = 1) -> None:
@@ -162,7 +162,7 @@ class SimulatedCluster(Process):
 
     def __enter__(self) -> Self:
         self.home.mkdir(mode=0o700, parents=True, exist_ok=True)
-        words = [self.quorate, "demo", "--keep-running", "--plain", "--name", self.name, *self.shape]
+        words = [self.quorate, "demo", "--keep-running", "--no-restart", "--name", self.name, *self.shape]
         self.spawn(words, environment(self.home))
         return self
 

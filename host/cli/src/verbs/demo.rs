@@ -35,7 +35,6 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     // While the cluster is up, a stop signal must shut it down first.
     let mut signals = SignalReceiver::new();
     let sim = Sim::start(spec).await.map_err(EngineError::not_started)?;
-    let config = sim.ssh_config().to_path_buf();
     // With JSON output, standard output belongs to the job.
     let say = if args.show.output == OutputFormat::Json { eprint_line } else { print_line };
     say(&format!(
@@ -45,16 +44,38 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
         counted(args.racks.into(), "rack"),
         counted(args.nodes.into(), "node")
     ));
+    let code = match args.no_restart {
+        true => 0,
+        false => restart(&sim, &args.show, &mut signals, say).await?,
+    };
+    let mut kept = Ok(());
+    if args.keep_running && !stop_requested() {
+        kept = print_suggestions(&sim, say);
+        if kept.is_ok() {
+            signals.next().await;
+        }
+    }
+    sim.stop().await.map_err(EngineError::lost)?;
+    kept.map(|()| code)
+}
+
+/// Runs a rolling restart, and says whether it kept the quorum. Returns the exit code.
+async fn restart(
+    sim: &Sim,
+    show: &DisplayArgs,
+    signals: &mut SignalReceiver,
+    say: fn(&str),
+) -> Result<u8, EngineError> {
     let mut line = vec!["restart".to_owned(), "--seed-host".into(), sim.seed(), "-F".into()];
     line.extend([
-        config.display().to_string(),
+        sim.ssh_config().display().to_string(),
         "--dc-parallel".into(),
         "--stable".into(),
         "2s".into(),
     ]);
     say(&format!("$ {} {}", invoked_path(), line.join(" ")));
     line.insert(0, "quorate".into());
-    line.extend(display_flags(&args.show));
+    line.extend(display_flags(show));
     // The demo never uses the cluster of `QUORATE_CLUSTER`.
     line.push(format!("--cluster={}", quorate_spec::NO_CLUSTER));
     // Run exactly the printed command line. While its job runs, signals go to that job and not to
@@ -65,15 +86,6 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     };
     let losses = sim.quorum_losses();
     say(&verdict(&losses));
-    let mut kept = Ok(());
-    if args.keep_running && !stop_requested() {
-        kept = print_suggestions(&sim, say);
-        if kept.is_ok() {
-            signals.next().await;
-        }
-    }
-    sim.stop().await.map_err(EngineError::lost)?;
-    kept?;
     match (code, losses.is_empty()) {
         (0, false) => Ok(ExitStatus::NodeFailed as u8),
         _ => Ok(code),
