@@ -16,7 +16,7 @@ import report
 import ring
 from cluster import add_binary
 from install import DEFAULT_CACHE, Missing, make_venv, program
-from measure import measure
+from measure import measure, others_cpu
 from report import Run
 from sshd import MAX_STARTUPS, Sshd
 from tools import TOOLS, Call, Ground, Tool
@@ -77,11 +77,11 @@ def run_once(tool: Tool, ground: Ground, output: Path) -> Run:
     sshd.forget()
     ground.scratch.mkdir()
     call = tool.call(ground)
-    before = sshd.cpu()
+    before = others_cpu()
     taken = measure(call.words, environment(ground, call), output, LIMIT)
     sshd.settle()
     done = tool.done(ground, output.read_text(errors="replace"), taken.code)
-    run = Run(tool, taken, len(ground.addresses), done, sshd.reached(), sshd.cpu() - before)
+    run = Run(tool, taken, len(ground.addresses), done, sshd.reached(), others_cpu() - before)
     shutil.rmtree(ground.scratch)
     return run
 

@@ -43,6 +43,15 @@ def resident(pid: int) -> int:
     return own + sum(resident(int(child)) for child in children)
 
 
+def others_cpu() -> float:
+    """CPU seconds that the machine has spent so far on anything but this process and its ended children.
+
+    On an idle machine that is the nodes' work, including the commands that were detached from their sessions.
+    """
+    user, nice, system, _, _, irq, softirq = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK") - sum(os.times()[:4])
+
+
 def measure(words: Sequence[object], environment: dict[str, str], output: Path, limit: float) -> Taken:
     """Runs a program in a session of its own; what it prints goes to `output`."""
     peak = 0

@@ -1,9 +1,9 @@
-"""`true` on every host by parallel-ssh's libssh2 client. Run by main.py in the peers' environment."""
+"""A command on every host by parallel-ssh's libssh2 client. Run by main.py in the peers' environment."""
 import sys
 
 from pssh.clients import ParallelSSHClient
 
-hosts_file, port, key, pool = sys.argv[1:]
+hosts_file, port, key, pool, command = sys.argv[1:]
 hosts = open(hosts_file).read().split()
 client = ParallelSSHClient(
     hosts,
@@ -13,7 +13,7 @@ client = ParallelSSHClient(
     allow_agent=False,
     identity_auth=False,
 )
-outputs = client.run_command("true", stop_on_errors=False)
+outputs = client.run_command(command, stop_on_errors=False)
 client.join(outputs)
 print(f"{sum(output.exit_code == 0 for output in outputs)} done")
 for output in outputs:

@@ -21,7 +21,7 @@ class Run:
     # Hosts where it says that all went well, and hosts where a session ran.
     done: int
     reached: int
-    # CPU seconds of the sshd, its sessions and what those waited for.
+    # CPU seconds of the sshd and of everything that its sessions started.
     node_cpu: float
 
     @property
@@ -77,7 +77,9 @@ def row(runs: list[Run], beside: float | None) -> str:
     remark = "" if len(whole) == len(runs) else f"{len(runs) - len(whole)} of {len(runs)} runs failed: " + "; ".join(
         fault(run) for run in runs if not run.is_whole
     )
-    cells = [tool.name, tool.setting, time, ratio, f"{cpu:.1f} s", f"{peak(counted) / 2**20:.0f} MiB", remark]
+    nodes = statistics.median(run.node_cpu for run in counted)
+    memory = f"{peak(counted) / 2**20:.0f} MiB"
+    cells = [tool.name, tool.setting, time, ratio, f"{cpu:.1f} s", f"{nodes:.1f} s", memory, remark]
     return f"| {' | '.join(cells)} |"
 
 
@@ -86,8 +88,8 @@ def table(hosts: int, runs: list[Run]) -> str:
     whole = [run for run in grouped.get(BESIDE, []) if run.is_whole]
     beside = median(whole) if whole else None
     lines = [
-        f"| {hosts} hosts | setting | median (range) | of {BESIDE} | its CPU | memory | |",
-        "| --- | --- | ---: | ---: | ---: | ---: | --- |",
+        f"| {hosts} hosts | setting | median (range) | of {BESIDE} | its CPU | nodes' CPU | memory | |",
+        "| --- | --- | ---: | ---: | ---: | ---: | ---: | --- |",
         *(row(of_tool, beside) for of_tool in grouped.values()),
     ]
     return "\n".join(lines)

@@ -14,6 +14,14 @@ from sshd import Sshd
 PARALLEL = 64
 # How quorate runs on all hosts at once.
 AT_ONCE = ["--impact", "none", "--strategy", "all", "--dc-parallel"]
+# The programs that a node needs for quorate's guarantees: a private directory, a claim, a
+# supervisor that outlives the connection, a process group for the command, and the removal of its
+# output.
+DETACHED_TRUE = (
+    "exec sh -c 'd=$HOME/floor/$$ && mkdir -p $d && ls -ldn $d >/dev/null && mkdir $d/run && "
+    'setsid sh -c "setsid sh -c true >$d/out 2>$d/err; echo \\$? >$d/status" && '
+    "read status <$d/status && rm $d/out $d/err $d/status && exit $status'"
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -101,10 +109,12 @@ def xargs(ground: Ground) -> Call:
     return Call(["xargs", "-a", ground.hosts_file, "-P", PARALLEL, "-I", "{}", *ssh])
 
 
-def parallel_ssh(ground: Ground) -> Call:
-    script = HERE / "parallel_ssh.py"
-    sshd = ground.sshd
-    return Call([ground.venv / "bin" / "python", script, ground.hosts_file, sshd.port, sshd.login_key, PARALLEL])
+def parallel_ssh(command: str) -> Callable[[Ground], Call]:
+    def call(ground: Ground) -> Call:
+        words = [ground.venv / "bin" / "python", HERE / "parallel_ssh.py", ground.hosts_file]
+        return Call([*words, ground.sshd.port, ground.sshd.login_key, PARALLEL, command])
+
+    return call
 
 
 def pyinfra(ground: Ground) -> Call:
@@ -164,7 +174,8 @@ def cstar_done(ground: Ground, _: str, __: int | None) -> int:
 TOOLS = [
     Tool("quorate", "as it comes: 64 handshakes at a time", quorate, quorate_done, python=False),
     Tool("xargs", f"`xargs -P {PARALLEL} ssh`", xargs, all_or_none, python=False),
-    Tool("parallel-ssh", f"libssh2, `pool_size={PARALLEL}`", parallel_ssh, total(r"^(\d+) done$")),
+    Tool("parallel-ssh", f"libssh2, `pool_size={PARALLEL}`", parallel_ssh("true"), total(r"^(\d+) done$")),
+    Tool("floor", "parallel-ssh, detached and at most once", parallel_ssh(DETACHED_TRUE), total(r"^(\d+) done$")),
     Tool("pyinfra", f"`--parallel {PARALLEL}`", pyinfra, count(r"\[[\d.]+\]\s+Success$")),
     Tool("ansible", f"`-m raw -f {PARALLEL}`, no kept connections", ansible, count(r"\| rc=0 \|")),
     Tool("cstar", f"`--strategy all -j {PARALLEL} --ssh-pause-time 0`", cstar(0), cstar_done),

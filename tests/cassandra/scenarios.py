@@ -91,17 +91,24 @@ def run_reaches_all(cluster: Cluster, quorate: Quorate) -> None:
     watch.check_nothing_happened()
 
 
-def restart_by_hand(cluster: Cluster) -> list[float]:
-    """A careful person's rolling restart; gives the seconds of each node, from drain to UN everywhere."""
+def restart_by_hand(cluster: Cluster, *, same_steps: bool = False) -> list[float]:
+    """A careful person's rolling restart; gives the seconds of each node, from drain to UN everywhere.
+
+    `same_steps` adds quorate's two other calls of nodetool: it closes the clients' connections, and verifies the stop.
+    """
     times = []
     wanted = {node.address: "UN" for node in cluster.nodes}
     for node in cluster.nodes:
         began = time.monotonic()
+        if same_steps:
+            node.tell("disablebinary", "--force")
         drained = node.nodetool("drain")
         if drained.returncode != 0:
             raise NodeFault(f"{node}: drain: {drained.stderr}")
         at_drained = time.monotonic()
         node.service("stop")
+        if same_steps:
+            assert node.nodetool("info").returncode != 0, f"{node} still answers after its stop"
         at_stopped = time.monotonic()
         node.service("start")
         cluster.wait_serving([node])
@@ -141,8 +148,12 @@ def restart_beside_one_by_hand(via: str, cluster: Cluster, quorate: Quorate) -> 
     say(f"FIGURES quorate {seconds:.0f} s, ratio {seconds / floor:.2f}, {traffic.figures()}")
     say(f"FIGURES by hand {floor:.0f} s, {by_hand.figures()}")
     stable = events(run, "created")[0]["policy"]["stable_ms"] / 1000
-    aim = 1.2 * floor + stable * len(cluster.nodes)
-    say(f"FIGURES --via {via} {seconds:.1f} s, aim {aim:.1f} s (1.2 x by hand + {stable:.0f} s a node)")
+    net = seconds - stable * len(cluster.nodes)
+    say(f"FIGURES --via {via} {net:.1f} s without the stable time: {net / floor:.2f} times by hand")
+    if via == "auto":
+        with Traffic(cluster, "restart-by-hand-same-steps"):
+            same = sum(restart_by_hand(cluster, same_steps=True))
+        say(f"FIGURES by hand with the same steps {same:.1f} s: quorate takes {net / same:.2f} times that")
     say(f"FIGURES healthy to the next start, beyond --stable: {spread(beyond_stable(run))}")
 
 

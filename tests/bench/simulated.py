@@ -1,0 +1,126 @@
+"""Measures `doctor` and whole jobs on large simulated clusters. README.md has the method."""
+from __future__ import annotations
+
+import argparse
+import os
+import shlex
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster import LIMIT, add_binary, told
+from install import Missing
+from measure import measure, others_cpu
+from tools import AT_ONCE
+
+RUNS = 3
+# Data centers, racks in each, and nodes in each rack.
+Layout = tuple[int, int, int]
+DOCTOR_LAYOUT = (2, 6, 84)
+JOB_LAYOUTS = [(3, 10, 25), (3, 10, 50), (3, 10, 100)]
+
+
+@dataclass(frozen=True)
+class Cost:
+    seconds: float
+    cpu: float
+    node_cpu: float
+    mib: float
+
+    def __str__(self) -> str:
+        return f"{self.seconds:.1f} s, CPU {self.cpu:.1f} s, nodes' CPU {self.node_cpu:.1f} s, {self.mib:.0f} MiB"
+
+
+def median(costs: list[Cost]) -> Cost:
+    columns = zip(*((cost.seconds, cost.cpu, cost.node_cpu, cost.mib) for cost in costs), strict=True)
+    return Cost(*map(statistics.median, columns))
+
+
+@dataclass(frozen=True)
+class Simulator:
+    """A running `quorate demo`."""
+
+    quorate: Path
+    environment: dict[str, str]
+    # The flags that reach its cluster.
+    login: list[str]
+    output: Path
+
+    def run(self, *words: str) -> Cost:
+        before = others_cpu()
+        taken = measure([self.quorate, *words, *self.login], self.environment, self.output, LIMIT)
+        if taken.code != 0:
+            raise Missing(f"{words[0]} ended with {taken.code}: {self.output.read_text(errors='replace')[-3000:]}")
+        cost = Cost(taken.seconds, taken.cpu, others_cpu() - before, taken.peak_bytes / 2**20)
+        print(f"  {words[0]}: {cost}", flush=True)
+        return cost
+
+
+@contextmanager
+def simulator(quorate: Path, layout: Layout) -> Iterator[Simulator]:
+    with tempfile.TemporaryDirectory(prefix="quorate-bench-") as home:
+        environment = {"PATH": os.environ["PATH"], "HOME": home, "USER": "bench", "LANG": "C.UTF-8"}
+        dcs, racks, nodes = map(str, layout)
+        words = [str(quorate), "demo", "--keep-running", "--no-restart", "--cassandra-version", "5.0"]
+        words += ["--dcs", dcs, "--racks", racks, "--nodes", nodes]
+        with subprocess.Popen(words, env=environment, stdout=subprocess.PIPE, text=True) as demo:
+            try:
+                add = next((line for line in demo.stdout or [] if " cluster add " in line), None)
+                if add is None:
+                    raise Missing("the simulator did not start")
+                login = shlex.split(add.partition("--replace")[2])
+                yield Simulator(quorate, environment, login, Path(home) / "output")
+            finally:
+                demo.send_signal(signal.SIGINT)
+                demo.communicate()
+
+
+def doctor(quorate: Path, runs: int) -> None:
+    with simulator(quorate, DOCTOR_LAYOUT) as cluster:
+        pairs = [(cluster.run("health", "--quick", "--max-latency", "5s"), cluster.run("doctor")) for _ in range(runs)]
+    quick, whole = (median(list(costs)) for costs in zip(*pairs, strict=True))
+    floor = whole.node_cpu / len(os.sched_getaffinity(0))
+    print(f"health --quick: {quick}")
+    print(f"doctor: {whole}")
+    print(f"doctor takes {whole.seconds / quick.seconds:.1f} times as long as health --quick")
+    print(f"floor: the nodes' CPU on all cores takes {floor:.1f} s; ratio {whole.seconds / floor:.2f}")
+
+
+def jobs(quorate: Path, name: str, words: list[str], runs: int) -> None:
+    for layout in JOB_LAYOUTS:
+        with simulator(quorate, layout) as cluster:
+            # Compiles the plugin.
+            cluster.run("plan", *words)
+            cost = median([cluster.run(*words) for _ in range(runs)])
+        nodes = layout[0] * layout[1] * layout[2]
+        each = f"{1000 * cost.seconds / nodes:.0f} ms, CPU {1000 * cost.cpu / nodes:.1f} ms"
+        print(f"{name} on {nodes} nodes: {cost}; for each node {each}, {1024 * cost.mib / nodes:.0f} KiB", flush=True)
+
+
+PARTS: dict[str, Callable[[Path], None]] = {
+    "doctor": lambda quorate: doctor(quorate, RUNS),
+    "run": lambda quorate: jobs(quorate, "true", ["run", *AT_ONCE, "--command", "true"], RUNS),
+    # Once: the three sizes take 20 minutes.
+    "restart": lambda quorate: jobs(quorate, "restart", ["restart", "--dc-parallel", "--stable", "2s"], 1),
+}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_binary(parser)
+    parser.add_argument("--only", choices=PARTS, help="run only this part")
+    args = parser.parse_args()
+    # A terminated benchmark stops its simulator, as an interrupted one does.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    for name in [args.only] if args.only else PARTS:
+        PARTS[name](args.quorate.absolute())
+
+
+if __name__ == "__main__":
+    sys.exit(told(main))
