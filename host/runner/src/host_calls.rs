@@ -19,6 +19,7 @@ mod action_digest;
 mod action_runner;
 mod call_log;
 mod claim_calls;
+pub(crate) mod connection_release;
 mod driver_link;
 pub(crate) mod file_script;
 mod job_copy_check;

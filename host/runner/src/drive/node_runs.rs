@@ -7,7 +7,7 @@ use crate::{
     action_io::output_storage::RunOutputs,
     host_calls::{
         ActionBuilder, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess, NodeCalls,
-        NodeRunConfig, RunState,
+        NodeRunConfig, RunState, connection_release::ConnectionRelease,
     },
     observe::claim_readings::ClaimReadings,
     replay::Replay,
@@ -123,8 +123,6 @@ impl Driver {
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());
-        let (transport, locator) = (self.deps.transport.clone(), self.locator.clone());
-        let is_last_use = self.ends_with_runs();
         let handle = self.runs.spawn(async move {
             let calls = Arc::new(calls);
             let outcome = command.run(input, calls.clone()).await;
@@ -133,9 +131,6 @@ impl Driver {
             // The job must learn that the claim has ended before another run on the node can make
             // one.
             drop(calls);
-            if is_last_use {
-                transport.release_connection(&locator.targets()[node.index()]);
-            }
             let outcome = if unknown { lost_outcome(outcome) } else { outcome };
             // The loop may be gone after a detach.
             let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
@@ -143,11 +138,15 @@ impl Driver {
         self.handles.insert(node, (handle, outputs));
     }
 
-    /// Returns `true` if the job needs a node no more once its run has ended: for no status poll,
-    /// lease or later stage.
-    fn ends_with_runs(&self) -> bool {
+    /// Returns the guard that closes a node's connection after its run. Returns `None` if a poll,
+    /// the lease or a later stage may still need the node.
+    fn connection_release(&self, node: NodeId) -> Option<Arc<ConnectionRelease>> {
         let policy = self.job.policy();
-        !policy.observes() && !policy.needs_lease() && self.job.next_stage().is_none()
+        if policy.observes() || policy.needs_lease() || self.job.next_stage().is_some() {
+            return None;
+        }
+        let (transport, locator) = (self.deps.transport.clone(), self.locator.clone());
+        Some(Arc::new(ConnectionRelease { transport, locator, node }))
     }
 
     /// Returns `true` if an action of an earlier attempt may still run on a node.
@@ -197,6 +196,7 @@ impl Driver {
             outputs: Arc::new(outputs),
             is_local: local_facts.is_some(),
             state: Arc::new(state),
+            release: self.connection_release(node),
         };
         let link = DriverLink {
             notes: self.messages.clone(),

@@ -507,7 +507,7 @@ impl ActionRunner {
         if let Some(exit) = exit {
             self.access.outputs.write_status(&*output, exit).await;
         }
-        let transport = self.access.transport.clone();
+        let (transport, release) = (self.access.transport.clone(), self.access.release.clone());
         let mut cleanup_tasks = self.forgets.lock().unwrap_or_else(PoisonError::into_inner);
         cleanup_tasks.spawn(async move {
             let synced = tokio::task::spawn_blocking(move || output.sync()).await;
@@ -515,6 +515,7 @@ impl ActionRunner {
                 // Files that stay behind are small, and name their job.
                 let _ = transport.remove_action(&target, &id).await;
             }
+            drop(release);
         });
         while cleanup_tasks.try_join_next().is_some() {}
     }

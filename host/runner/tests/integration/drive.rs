@@ -46,6 +46,14 @@ async fn only_job_without_polls_disconnects_finished_nodes() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn node_is_disconnected_only_after_its_cleanup() {
+    let policy = Policy { impact: Impact::None, ..Policy::default() };
+    let env = RunnerEnv::new(1, policy, run_true_once());
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    assert!(env.trace.position("forget") < env.trace.position("disconnect "));
+}
+
+#[tokio::test(start_paused = true)]
 async fn unwritable_journal_stops_job_before_any_action() {
     let env = RunnerEnv::with(2, Policy::default(), run_true_once(), |_| {}, 1);
     let error = env.drive().await.unwrap_err();
