@@ -39,7 +39,7 @@ pub(crate) async fn probe(
         nodes.connections.evict(connection, &target.host).await;
         sleep(SESSION_CLEANUP_TIME).await;
         let connection = nodes.connections.get(&target.host).await?;
-        let script = remote::outlived(&target.key, root)?;
+        let script = remote::outlived(&target.key, request, root)?;
         let output = run_script(nodes, &connection, script, request.timeout).await?;
         probe.survives_disconnect = parse_outlives(&output)?;
     }

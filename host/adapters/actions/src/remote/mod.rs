@@ -296,10 +296,15 @@ pub(crate) fn probe(
 }
 
 /// Checks whether the process that a probe left is still running.
-pub(crate) fn outlived(node: &NodeKey, root: Option<&str>) -> Result<Script, TransportFault> {
+pub(crate) fn outlived(
+    node: &NodeKey,
+    request: &ProbeRequest,
+    root: Option<&str>,
+) -> Result<Script, TransportFault> {
+    let run = shell_quote::word("the preflight check's id", &request.preflight_id)?;
     let me = shell_quote::word("the node's key", &dir_names::encode_name(&node.0))?;
     Ok(script(
-        &format!("{} key= me={me}\n", root_variable(root)?),
+        &format!("{} key= run={run} me={me}\n", root_variable(root)?),
         &[&PRELUDE, &UNSHARED, &OUTLIVED],
     ))
 }

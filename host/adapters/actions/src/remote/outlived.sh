@@ -1,9 +1,11 @@
 # Tells whether what the probe left running is still there, and ends it. Given before the prelude's:
-# me.
+# run and me, as for the probe.
 exec </dev/null
 dir=$root/probes/$me,nap
-survivor=
-if ! unshared "$root/probes" "" || [ ! -f "$dir/pid" ]; then
+maker= survivor=
+! unshared "$root/probes" "" || { read -r maker <"$dir/probe"; } 2>/dev/null
+# The directory may be that of an interrupted or a concurrent probe.
+if [ "$maker" != "$run" ] || [ ! -f "$dir/pid" ]; then
   say "outlives unknown"
 elif supervised; then
   say "outlives yes"
@@ -11,7 +13,6 @@ elif supervised; then
 else
   say "outlives no"
 fi
-[ -n "$shared" ] || rm -rf "$dir"
-# Last, so that a concurrent probe finds no pid rather than a dead one.
 [ -z "$survivor" ] || kill "$survivor" 2>/dev/null
+[ "$maker" != "$run" ] || rm -rf "$dir"
 say "looked"

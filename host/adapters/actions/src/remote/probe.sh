@@ -129,8 +129,8 @@ for pid in "$root"/actions/*/*/pid; do
   flat live "${job##*/}" "${dir##*/}"
 done
 dir=$places/$me,nap
-if [ -n "$nap" ] && [ -z "$shared" ] &&
-  { mkdir "$dir" || { rm -rf "$dir" && mkdir "$dir"; }; } 2>/dev/null; then
+if [ -n "$nap" ] && [ -z "$shared" ] && command -v sleep >/dev/null 2>&1 &&
+  { { mkdir "$dir" || { rm -rf "$dir" && mkdir "$dir"; }; } && echo "$run" >"$dir/probe"; } 2>/dev/null; then
   # It starts as a supervisor does. outlived.sh kills it; otherwise it ends after two minutes.
   said=$(
     [ -n "$apart" ] || set -m

@@ -76,7 +76,10 @@ fn reports_unwritable_directory_with_reason() {
         assert!(why.len() == 1 && why[0].contains("/proc/none"), "{}: {output:?}", node.shell);
         assert_eq!(output.last().unwrap(), "looked");
         assert_eq!(
-            lines(&node, outlived(&NodeKey("n".into()), Some("/proc/none")).unwrap()),
+            lines(
+                &node,
+                outlived(&NodeKey("n".into()), &request(&[], true), Some("/proc/none")).unwrap()
+            ),
             ["outlives unknown", "looked"]
         );
     }
@@ -183,7 +186,10 @@ fn detects_whether_processes_outlive_connection() {
                 wait_for("its end", || !is_running(&pid));
             }
             let verdict = if killed { "outlives no" } else { "outlives yes" };
-            let output = lines(&node, outlived(&key, None).unwrap());
+            let other = ProbeRequest { preflight_id: "look2".into(), ..request(&[], true) };
+            let output = lines(&node, outlived(&key, &other, None).unwrap());
+            assert_eq!(output, ["outlives unknown", "looked"], "{}", node.shell);
+            let output = lines(&node, outlived(&key, &request(&[], true), None).unwrap());
             assert_eq!(output, [verdict, "looked"], "{}", node.shell);
             assert!(!nap.exists());
             wait_for("the end of what was left running", || !is_running(&pid));
