@@ -20,12 +20,16 @@ pub fn ssh_config(text: &str) {
     }
 }
 
-/// Parses a `known_hosts` file.
+/// Parses a `known_hosts` file. Its index and a scan must find the same lines.
 pub fn known_hosts(text: &str) {
     // What isn't text is refused.
     let Ok(index) = KnownHostsIndex::parse(text.as_bytes()) else { return };
     for name in ["n1", "[n1.example.com]:2222", "::1"] {
-        index.find(Path::new("known_hosts"), name, &mut KnownHostEntries::default());
+        let file = Path::new("known_hosts");
+        let (mut indexed, mut scanned) = (KnownHostEntries::default(), KnownHostEntries::default());
+        index.find(file, name, &mut indexed);
+        scanned.add_from_file(file, text.as_bytes(), name).expect("the index has read this text");
+        assert_eq!(format!("{indexed:?}"), format!("{scanned:?}"));
     }
 }
 

@@ -2,7 +2,7 @@
 //! the policy allows.
 use crate::{
     config::{Algorithms, HostConfig, HostKeyPolicy},
-    known_hosts_index::KnownHostsIndex,
+    known_hosts_index::look_up,
     known_hosts_parser::{KeyRole, KnownHostEntries, KnownHostEntry, hash_name, same_type},
     revoked_keys::refuse_revoked,
     transport_fault::TransportFault,
@@ -288,9 +288,7 @@ impl HostKeyVerifier {
     fn read_entries(&self, name: &str) -> Result<KnownHostEntries, TransportFault> {
         let mut found = KnownHostEntries::default();
         for file in self.user_files.iter().chain(&self.global_files) {
-            let read =
-                KnownHostsIndex::of_file(file).map(|index| index.find(file, name, &mut found));
-            match read {
+            match look_up(file, name, &mut found) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     return Err(TransportFault::new(
                         TransportErrorKind::Configuration,
@@ -349,7 +347,7 @@ impl HostKeyVerifier {
         file.seek(SeekFrom::Start(0))?;
         file.read_to_end(&mut bytes)?;
         let mut known = KnownHostEntries::default();
-        KnownHostsIndex::parse(bytes.as_slice())?.find(path, &self.name, &mut known);
+        known.add_from_file(path, bytes.as_slice(), &self.name)?;
         if known.entries.iter().any(|known| known.role == KeyRole::Host) {
             return Ok(Some(known));
         }

@@ -355,6 +355,16 @@ fn reads_entries_in_any_encoding() {
     }
 }
 
+#[test]
+fn byte_order_mark_hides_no_later_line() {
+    let revoked = format!("n1 {ED}\n\u{feff}@revoked * {ED}\n");
+    let changed = format!("n2 {ED}\n\u{feff}n1 {ED_2}\n");
+    for (text, words) in [(revoked, "revoked"), (changed, "CHANGED")] {
+        let (_files, keys) = verifier_for(&text, "n1", None, HostKeyPolicy::AcceptNew);
+        assert!(keys.verify_text(ED).unwrap_err().message.contains(words), "{text}");
+    }
+}
+
 /// Regression: each of these was treated as an empty file, so any key was learnt.
 #[test]
 fn unreadable_file_refuses_every_key() {

@@ -6,8 +6,8 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, HashMap},
-    fs::{self, Metadata},
-    io::{self, BufRead},
+    fs::{File, Metadata},
+    io::{self, BufRead, BufReader},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -18,8 +18,8 @@ use std::{
 /// second change could go unnoticed.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
-/// The indexes are shared by the whole process, because a server has a connection pool for each
-/// cluster and one file for all.
+/// The indexes are shared by the whole process, because a server has many connection pools and one
+/// file for all.
 static CACHE: Mutex<BTreeMap<PathBuf, (FileVersion, Arc<KnownHostsIndex>)>> =
     Mutex::new(BTreeMap::new());
 
@@ -55,25 +55,38 @@ pub(crate) struct KnownHostsIndex {
     matches: Mutex<HashMap<String, Vec<usize>>>,
 }
 
-impl KnownHostsIndex {
-    /// Returns the index of a file as it is now.
-    ///
-    /// # Errors
-    /// It is missing, unreadable, not a file, or not text.
-    pub(crate) fn of_file(file: &Path) -> io::Result<Arc<Self>> {
-        Self::of_file_at(file, SystemTime::now())
+/// Adds the lines of a file that name a host to `entries`, in the file's order.
+///
+/// # Errors
+/// The file is missing, unreadable, not a regular file, or not text.
+pub(crate) fn look_up(file: &Path, name: &str, entries: &mut KnownHostEntries) -> io::Result<()> {
+    // Opening it makes NFS fetch its metadata again.
+    let mut text = bounded_read::open(file, PathOrigin::Config)?;
+    match KnownHostsIndex::of_file(file, &mut text, SystemTime::now())? {
+        Some(index) => index.find(file, name, entries),
+        None => entries.add_from_file(file, text, name)?,
     }
+    Ok(())
+}
 
-    fn of_file_at(file: &Path, now: SystemTime) -> io::Result<Arc<Self>> {
-        let version = FileVersion::of(&fs::metadata(file)?);
+impl KnownHostsIndex {
+    /// Returns the index of an open file. Returns `None`, and reads nothing, if the file has just
+    /// changed: it does so at each login while new hosts are learnt.
+    fn of_file(
+        file: &Path,
+        text: &mut BufReader<File>,
+        now: SystemTime,
+    ) -> io::Result<Option<Arc<Self>>> {
+        let version = FileVersion::of(&text.get_ref().metadata()?);
+        if now < UNIX_EPOCH + version.changed_at + SETTLE_TIME {
+            return Ok(None);
+        }
         if let Some((_, index)) = lock(&CACHE).get(file).filter(|(known, _)| *known == version) {
-            return Ok(index.clone());
+            return Ok(Some(index.clone()));
         }
-        let index = Arc::new(Self::parse(bounded_read::open(file, PathOrigin::Config)?)?);
-        if UNIX_EPOCH + version.changed_at + SETTLE_TIME < now {
-            lock(&CACHE).insert(file.to_owned(), (version, index.clone()));
-        }
-        Ok(index)
+        let index = Arc::new(Self::parse(text)?);
+        lock(&CACHE).insert(file.to_owned(), (version, index.clone()));
+        Ok(Some(index))
     }
 
     /// Indexes the text of a file.
@@ -125,6 +138,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 mod tests {
     use super::*;
     use crate::known_hosts_parser::hash_name;
+    use std::fs;
 
     const KEY: &str =
         "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJdD7y3aLq454yWBdwLWbieU1ebz9/cu7/QEXn9OIeZJ";
@@ -144,24 +158,33 @@ mod tests {
             assert_eq!(line_numbers(&index, "n1"), [1, 2, 4, 7]);
             assert_eq!(line_numbers(&index, "n2"), [1, 3, 6]);
         }
+        for name in ["n1", "n2", "N1", "a", "other"] {
+            let mut scanned = KnownHostEntries::default();
+            scanned.add_from_file(Path::new("known_hosts"), text.as_bytes(), name).unwrap();
+            let scanned: Vec<usize> = scanned.entries.iter().map(|entry| entry.line).collect();
+            assert_eq!(line_numbers(&index, name), scanned, "{name}");
+        }
     }
 
     #[test]
     fn file_is_parsed_again_only_after_a_change() {
         let directory = tempfile::tempdir().unwrap();
         let (file, new) = (directory.path().join("known_hosts"), directory.path().join("new"));
+        let before = SystemTime::now();
         fs::write(&file, format!("n1 {KEY}\n")).unwrap();
-        let later = SystemTime::now() + 2 * SETTLE_TIME;
-        let index_at = |now| KnownHostsIndex::of_file_at(&file, now).unwrap();
-        assert!(!Arc::ptr_eq(&index_at(UNIX_EPOCH), &index_at(UNIX_EPOCH)), "it has just changed");
-        assert!(Arc::ptr_eq(&index_at(later), &index_at(later)));
+        let later = before + Duration::from_secs(3600);
+        let index_at = |now| {
+            let mut text = BufReader::new(File::open(&file).unwrap());
+            KnownHostsIndex::of_file(&file, &mut text, now).unwrap()
+        };
+        let index = || index_at(later).unwrap();
+        assert!(index_at(before).is_none(), "it has just changed");
+        assert!(Arc::ptr_eq(&index(), &index()));
 
         fs::write(&new, format!("n2 {KEY}\n")).unwrap();
         fs::rename(&new, &file).unwrap();
-        assert_eq!(line_numbers(&index_at(later), "n1"), [0; 0]);
+        assert_eq!(line_numbers(&index(), "n1"), [0; 0]);
         fs::write(&file, format!("n2 {KEY}\nn1 {KEY}\n")).unwrap();
-        assert_eq!(line_numbers(&index_at(later), "n1"), [2]);
-        fs::remove_file(&file).unwrap();
-        assert!(KnownHostsIndex::of_file_at(&file, later).is_err());
+        assert_eq!(line_numbers(&index(), "n1"), [2]);
     }
 }

@@ -66,6 +66,27 @@ pub(crate) struct KnownHostEntries {
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
 impl KnownHostEntries {
+    /// Adds the lines of a `known_hosts` file that name a host.
+    ///
+    /// # Errors
+    /// As [`read_lines`].
+    pub(crate) fn add_from_file(
+        &mut self,
+        file: &Path,
+        text: impl BufRead,
+        name: &str,
+    ) -> io::Result<()> {
+        read_lines(text, |number, line| {
+            // Most lines have plain names of other hosts, and need not be parsed.
+            let (_, names, _) = split_line(line);
+            let may_match = names.contains(['*', '?', '!', '|'])
+                || names.split(',').any(|plain| plain.eq_ignore_ascii_case(name));
+            if may_match && line_names(line).is_some_and(|names| names.contains(name)) {
+                self.add_line(file, number, line);
+            }
+        })
+    }
+
     /// Adds a line that names the host. `file` and `number` are its location.
     pub(crate) fn add_line(&mut self, file: &Path, number: usize, line: &str) {
         let (marker, _, mut words) = split_line(line);
@@ -116,8 +137,8 @@ pub(crate) fn read_lines(
         if bytes.contains(&0) {
             return wrong("contains a NUL byte: the file may be UTF-16");
         }
-        // A byte order mark would hide the first line.
-        let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice()).filter(|_| number == 1);
+        // A byte order mark would hide its line. Concatenated files have one in the middle.
+        let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice());
         visit(number, String::from_utf8_lossy(line.unwrap_or(&bytes)).trim());
     }
     Ok(())
