@@ -34,10 +34,10 @@ pub(crate) fn settle(
     let (count, all) = (others.count() + 1, nodes.len());
     let what = format!("{count} of {all} nodes do not run {to}, for example {}", first.address);
     if options.is_irreversible() {
-        Err(Failure::new("mixed", what))
-    } else {
-        Ok(Outcome::done(what))
+        return Err(Failure::new("mixed", what));
     }
+    node.warn("the cluster still has mixed versions: run a new job for the other nodes");
+    Ok(Outcome::done(what))
 }
 
 /// Restarts a node in the mode at this index of [`STORAGE_MODES`].

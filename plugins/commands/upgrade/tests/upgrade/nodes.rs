@@ -216,6 +216,16 @@ fn storage_modes_need_order_and_one_release() {
 }
 
 #[test]
+fn settle_warns_only_if_versions_are_mixed() {
+    let (machine, args) = (MockNode::on("5.0.4"), json!({"to": "5.0.4"}));
+    machine.run("settle", &args).unwrap();
+    assert!(!machine.take_messages().contains("mixed versions"));
+    machine.sh("echo 4.1.9 >neighbour");
+    machine.run("settle", &args).unwrap();
+    assert!(machine.take_messages().contains("mixed versions"));
+}
+
+#[test]
 fn the_check_warns_of_reaper_and_of_auto_repair() {
     let machine = MockNode::on("5.0.8");
     machine.program("df", "echo; echo 'disk 9 9 9000000 1% /'");
