@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import shlex
 import signal
@@ -17,13 +18,19 @@ from pathlib import Path
 from cluster import LIMIT, add_binary, told
 from install import Missing
 from measure import measure, others_cpu
-from tools import AT_ONCE
+from tools import AT_ONCE, PARALLEL
 
 RUNS = 3
 # Data centers, racks in each, and nodes in each rack.
 Layout = tuple[int, int, int]
 DOCTOR_LAYOUT = (2, 6, 84)
 JOB_LAYOUTS = [(3, 10, 25), (3, 10, 50), (3, 10, 100)]
+# One program for each check of `doctor`: clock, user, disk space, inodes, a private and writable
+# directory, detaching, the service, and Cassandra's version.
+DOCTOR_FLOOR = (
+    "date && id && df -Pk . && df -Pi . && mkdir floor && ls -ldn floor && rm -r floor && setsid sleep 0"
+    " && systemctl show cassandra && nodetool version"
+)
 
 
 @dataclass(frozen=True)
@@ -52,14 +59,26 @@ class Simulator:
     login: list[str]
     output: Path
 
-    def run(self, *words: str) -> Cost:
+    def measure(self, name: str, words: list[object]) -> Cost:
         before = others_cpu()
-        taken = measure([self.quorate, *words, *self.login], self.environment, self.output, LIMIT)
+        taken = measure(words, self.environment, self.output, LIMIT)
         if taken.code != 0:
-            raise Missing(f"{words[0]} ended with {taken.code}: {self.output.read_text(errors='replace')[-3000:]}")
+            raise Missing(f"{name} ended with {taken.code}: {self.output.read_text(errors='replace')[-3000:]}")
         cost = Cost(taken.seconds, taken.cpu, others_cpu() - before, taken.peak_bytes / 2**20)
-        print(f"  {words[0]}: {cost}", flush=True)
+        print(f"  {name}: {cost}", flush=True)
         return cost
+
+    def run(self, *words: str) -> Cost:
+        return self.measure(words[0], [self.quorate, *words, *self.login])
+
+    def ssh(self, command: str) -> Cost:
+        """Runs a command on every node with OpenSSH."""
+        words = [str(self.quorate), "topology", "--output", "json", *self.login]
+        topology = json.loads(subprocess.run(words, env=self.environment, capture_output=True, check=True).stdout)
+        hosts = self.output.with_name("hosts")
+        hosts.write_text("".join(f"{node['address']}\n" for node in topology["nodes"]))
+        ssh = ["ssh", "-F", self.login[self.login.index("-F") + 1], "{}", command]
+        return self.measure("ssh", ["xargs", "-a", hosts, "-P", PARALLEL, "-I", "{}", *ssh])
 
 
 @contextmanager
@@ -77,19 +96,25 @@ def simulator(quorate: Path, layout: Layout) -> Iterator[Simulator]:
                 login = shlex.split(add.partition("--replace")[2])
                 yield Simulator(quorate, environment, login, Path(home) / "output")
             finally:
-                demo.send_signal(signal.SIGINT)
-                demo.communicate()
+                demo.terminate()
+                try:
+                    demo.communicate(timeout=300)
+                finally:
+                    demo.kill()
 
 
 def doctor(quorate: Path, runs: int) -> None:
     with simulator(quorate, DOCTOR_LAYOUT) as cluster:
-        pairs = [(cluster.run("health", "--quick", "--max-latency", "5s"), cluster.run("doctor")) for _ in range(runs)]
-    quick, whole = (median(list(costs)) for costs in zip(*pairs, strict=True))
-    floor = whole.node_cpu / len(os.sched_getaffinity(0))
+        rounds = [
+            (cluster.run("health", "--quick", "--max-latency", "5s"), cluster.run("doctor"), cluster.ssh(DOCTOR_FLOOR))
+            for _ in range(runs)
+        ]
+    quick, whole, least = (median(list(costs)) for costs in zip(*rounds, strict=True))
+    floor = least.node_cpu / len(os.sched_getaffinity(0))
     print(f"health --quick: {quick}")
     print(f"doctor: {whole}")
     print(f"doctor takes {whole.seconds / quick.seconds:.1f} times as long as health --quick")
-    print(f"floor: the nodes' CPU on all cores takes {floor:.1f} s; ratio {whole.seconds / floor:.2f}")
+    print(f"floor: {floor:.1f} s on the nodes alone; doctor takes {whole.seconds / floor:.1f} times as long")
 
 
 def jobs(quorate: Path, name: str, words: list[str], runs: int) -> None:

@@ -14,13 +14,13 @@ from sshd import Sshd
 PARALLEL = 64
 # How quorate runs on all hosts at once.
 AT_ONCE = ["--impact", "none", "--strategy", "all", "--dc-parallel"]
-# The programs that a node needs for quorate's guarantees: a private directory, a claim, a
-# supervisor that outlives the connection, a process group for the command, and the removal of its
-# output.
+# Starts the programs that a node needs for quorate's guarantees: to make and check a private
+# directory, to take a claim, to detach a supervisor, to give the command a process group, and to
+# remove its output.
 DETACHED_TRUE = (
-    "exec sh -c 'd=$HOME/floor/$$ && mkdir -p $d && ls -ldn $d >/dev/null && mkdir $d/run && "
+    "exec sh -c 'd=$HOME/floor/action && mkdir -p $d && ls -ldn $d >/dev/null && mkdir $d/run && "
     'setsid sh -c "setsid sh -c true >$d/out 2>$d/err; echo \\$? >$d/status" && '
-    "read status <$d/status && rm $d/out $d/err $d/status && exit $status'"
+    "read status <$d/status && rm -r $d && exit $status'"
 )
 
 
@@ -175,7 +175,7 @@ TOOLS = [
     Tool("quorate", "as it comes: 64 handshakes at a time", quorate, quorate_done, python=False),
     Tool("xargs", f"`xargs -P {PARALLEL} ssh`", xargs, all_or_none, python=False),
     Tool("parallel-ssh", f"libssh2, `pool_size={PARALLEL}`", parallel_ssh("true"), total(r"^(\d+) done$")),
-    Tool("floor", "parallel-ssh, detached and at most once", parallel_ssh(DETACHED_TRUE), total(r"^(\d+) done$")),
+    Tool("floor", "parallel-ssh, with the programs of a detached command", parallel_ssh(DETACHED_TRUE), total(r"^(\d+) done$")),
     Tool("pyinfra", f"`--parallel {PARALLEL}`", pyinfra, count(r"\[[\d.]+\]\s+Success$")),
     Tool("ansible", f"`-m raw -f {PARALLEL}`, no kept connections", ansible, count(r"\| rc=0 \|")),
     Tool("cstar", f"`--strategy all -j {PARALLEL} --ssh-pause-time 0`", cstar(0), cstar_done),

@@ -151,9 +151,10 @@ def restart_beside_one_by_hand(via: str, cluster: Cluster, quorate: Quorate) -> 
     net = seconds - stable * len(cluster.nodes)
     say(f"FIGURES --via {via} {net:.1f} s without the stable time: {net / floor:.2f} times by hand")
     if via == "auto":
-        with Traffic(cluster, "restart-by-hand-same-steps"):
+        with Traffic(cluster, "restart-by-hand-same-steps") as same_traffic:
             same = sum(restart_by_hand(cluster, same_steps=True))
         say(f"FIGURES by hand with the same steps {same:.1f} s: quorate takes {net / same:.2f} times that")
+        say(f"FIGURES by hand with the same steps, {same_traffic.figures()}")
     say(f"FIGURES healthy to the next start, beyond --stable: {spread(beyond_stable(run))}")
 
 
