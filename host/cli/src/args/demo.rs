@@ -30,7 +30,7 @@ pub(crate) struct DemoArgs {
     /// Keep the cluster running, and print commands to try on it
     #[arg(long)]
     pub(crate) keep_running: bool,
-    /// Only start the cluster, without the rolling restart
+    /// With --keep-running: only start the cluster, without the rolling restart
     #[arg(long, requires = "keep_running")]
     pub(crate) no_restart: bool,
     #[command(flatten)]
