@@ -16,7 +16,10 @@ use crate::{
     RunnerEvent,
     action_io::output_storage::RunOutputs,
     clock_wait::SuspendDetector,
-    host_calls::{CleanupTasks, DriverMessage, UnsettledActions, token_ranges::PrimaryRanges},
+    host_calls::{
+        CleanupTasks, DriverMessage, UnsettledActions, login_slot::LoginSlots,
+        token_ranges::PrimaryRanges,
+    },
     journal_writer::RunnerJournal,
     locate::locator::NodeLocator,
     observe::{
@@ -119,6 +122,7 @@ pub async fn drive(
     ));
     let suspend_detector = SuspendDetector::new(deps.clock.clone());
     let driver = Driver {
+        login_slots: LoginSlots::new(&*deps.transport),
         deps,
         definition,
         copy_nonce,
@@ -183,6 +187,7 @@ struct Driver {
     round: Option<ActiveRound>,
     suspend_detector: SuspendDetector,
     runs: JoinSet<()>,
+    login_slots: LoginSlots,
     handles: BTreeMap<NodeId, (AbortHandle, Arc<RunOutputs>)>,
     /// Runs whose time limit has passed, and that may still journal the end of their action.
     cancelled_runs: BTreeMap<NodeId, AbortHandle>,

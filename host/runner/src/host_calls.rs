@@ -23,6 +23,7 @@ pub(crate) mod connection_release;
 mod driver_link;
 pub(crate) mod file_script;
 mod job_copy_check;
+pub(crate) mod login_slot;
 mod node_access;
 mod outage_hold;
 mod reboot_wait;

@@ -6,6 +6,7 @@ mod file_call_steps;
 use crate::{
     action_io::{output_storage::RunOutputs, upload_content::Payload},
     host_calls::NodeCalls,
+    host_calls::login_slot::LoginSlot,
 };
 use quorate_contract::{Condition, NodeFacts, Topology, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, PastCall, RunHistory};
@@ -51,6 +52,11 @@ impl Replay {
         self.calls.access.outputs.clone()
     }
 
+    /// Returns the run's login slot.
+    pub(crate) fn login_slot(&self) -> &LoginSlot {
+        &self.calls.access.login_slot
+    }
+
     /// Ends the run. A replay that left out a journalled call diverges here.
     pub(crate) async fn finish(&self) {
         if let Some(call) = self.pop_past_call() {
@@ -83,6 +89,10 @@ impl Replay {
     /// Returns the journalled call that corresponds to `request`, or `None` if the call is new.
     /// Never returns if the journal holds a different call.
     async fn recall(&self, request: &CallRequest) -> Option<PastCall> {
+        // The other calls may wait for a long time without logging in.
+        if !matches!(request, CallRequest::Act(_) | CallRequest::Now | CallRequest::Topology) {
+            self.login_slot().free();
+        }
         let call = self.pop_past_call()?;
         if call.request != *request {
             self.calls

@@ -123,6 +123,10 @@ impl Transport for SshTransport {
     fn release_connection(&self, target: &NodeHost) {
         self.nodes.connections.release(&target.host);
     }
+
+    fn max_concurrent_logins(&self) -> Option<usize> {
+        Some(self.nodes.connections.max_handshakes())
+    }
 }
 
 impl Preflight for SshTransport {

@@ -135,6 +135,11 @@ impl SshConnectionPool {
         Ok(Self { inner: Arc::new(pool), _owner: own })
     }
 
+    /// Returns the limit for concurrent handshakes.
+    pub fn max_handshakes(&self) -> usize {
+        self.inner.routes.options.max_handshakes.max(1)
+    }
+
     /// The name or address that a host is connected to: `HostName`, or what was given.
     ///
     /// # Errors

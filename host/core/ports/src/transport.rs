@@ -237,4 +237,9 @@ pub trait Transport: Send + Sync {
     /// Closes the connection to a node once its current users are done. A later call connects
     /// again. The default is for transports without connections.
     fn release_connection(&self, _target: &NodeHost) {}
+
+    /// Returns how many nodes it logs in to at a time; `None` if there is no such limit.
+    fn max_concurrent_logins(&self) -> Option<usize> {
+        None
+    }
 }

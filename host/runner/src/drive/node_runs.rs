@@ -14,7 +14,7 @@ use crate::{
 };
 use quorate_contract::{NodeFacts, NodeState, RunContext};
 use quorate_journal::{ExecutionSite, Record, RunHistory, RunSettings, RunStart};
-use quorate_ports::{Outcome, RunInput, STUBS_VERSION};
+use quorate_ports::{HostCalls as _, Outcome, RunInput, STUBS_VERSION};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEvent, Policy, Transition};
 use sha2::{Digest, Sha256};
@@ -123,8 +123,13 @@ impl Driver {
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());
+        // A job with status polls has logged in during its preflight, and a replay is urgent.
+        let waits_for_login = !self.job.policy().observes() && !calls.is_replaying();
         let handle = self.runs.spawn(async move {
             let calls = Arc::new(calls);
+            if waits_for_login {
+                calls.login_slot().take().await;
+            }
             let outcome = command.run(input, calls.clone()).await;
             calls.finish().await;
             let unknown = calls.has_unknown_effects();
@@ -196,6 +201,7 @@ impl Driver {
             outputs: Arc::new(outputs),
             is_local: local_facts.is_some(),
             state: Arc::new(state),
+            login_slot: self.login_slots.slot(),
             release: self.connection_release(node),
         };
         let link = DriverLink {

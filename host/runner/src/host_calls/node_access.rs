@@ -1,5 +1,5 @@
 //! Reaches a run's node: finds it if it has moved, and waits for it in the middle of its command.
-use super::{connection_release::ConnectionRelease, state::RunState};
+use super::{connection_release::ConnectionRelease, login_slot::LoginSlot, state::RunState};
 use crate::{action_io::output_storage::RunOutputs, locate::locator::NodeLocator};
 use quorate_ports::{
     BootId, BoxFuture, Clock, Cluster, ClusterError, NodeHost, ReadyNode, Transport,
@@ -27,6 +27,8 @@ pub(crate) struct NodeAccess {
     pub(crate) is_local: bool,
     /// The run's state, which decides how long to wait for an unreachable node.
     pub(crate) state: Arc<RunState>,
+    /// The run's turn to log in.
+    pub(crate) login_slot: LoginSlot,
     /// Set if the job needs no connection to the node after this run.
     pub(crate) release: Option<Arc<ConnectionRelease>>,
 }
@@ -90,6 +92,7 @@ impl NodeAccess {
         let mut reported = false;
         loop {
             let tried = once().await;
+            self.login_slot.free();
             let Err(error) = &tried else { return tried };
             // A node that is booting, or has lost its directory service, refuses logins for a
             // while.

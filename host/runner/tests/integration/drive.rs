@@ -11,8 +11,14 @@ use quorate_ports::{
 };
 use quorate_ring::NodeId;
 use quorate_runner::{RunnerError, StopRequest};
-use quorate_schedule::{FailureBudget, Impact, Job, JobEnd, NodePhase, Policy};
-use std::{sync::Arc, time::Duration};
+use quorate_schedule::{FailureBudget, Impact, Job, JobEnd, NodePhase, Policy, Strategy};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
 
 #[tokio::test(start_paused = true)]
 async fn action_is_journalled_before_send_and_cleanup() {
@@ -51,6 +57,49 @@ async fn node_is_disconnected_only_after_its_cleanup() {
     let env = RunnerEnv::new(1, policy, run_true_once());
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     assert!(env.trace.position("forget") < env.trace.position("disconnect "));
+}
+
+/// Returns how many of nine components have begun one second into a job that starts all at once.
+/// Each login fails after 20 s.
+async fn components_begun(sleeps_first: bool) -> usize {
+    let begun = Arc::new(AtomicUsize::new(0));
+    let counter = begun.clone();
+    let run = command(move |_, calls| {
+        counter.fetch_add(1, Ordering::SeqCst);
+        Box::pin(async move {
+            if sleeps_first {
+                calls.sleep(60_000).await;
+            }
+            drop(calls.run_action(shell(&["true"])).await);
+            Outcome::Done(String::new())
+        })
+    });
+    let policy = Policy { impact: Impact::None, strategy: Strategy::All, ..Policy::default() };
+    let env = RunnerEnv::with(
+        9,
+        policy,
+        run,
+        |cluster| (cluster.connect_delay, cluster.is_unreachable) = (Duration::from_secs(20), true),
+        usize::MAX,
+    );
+    let early = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        begun.load(Ordering::SeqCst)
+    };
+    let (end, early) = tokio::join!(env.drive(), early);
+    end.unwrap();
+    assert_eq!(begun.load(Ordering::SeqCst), 9, "a failed login must free its slot");
+    early
+}
+
+#[tokio::test(start_paused = true)]
+async fn components_begin_as_logins_become_free() {
+    assert_eq!(components_begun(false).await, 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn sleeping_component_delays_no_other() {
+    assert_eq!(components_begun(true).await, 9);
 }
 
 #[tokio::test(start_paused = true)]

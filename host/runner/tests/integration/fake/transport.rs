@@ -146,6 +146,10 @@ impl Transport for FakeCluster {
         })
     }
 
+    fn max_concurrent_logins(&self) -> Option<usize> {
+        Some(2)
+    }
+
     fn release_connection(&self, target: &NodeHost) {
         self.trace.push(format!("disconnect {}", target.host));
     }
