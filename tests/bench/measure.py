@@ -78,6 +78,10 @@ def measure(words: Sequence[object], environment: dict[str, str], output: Path, 
                     os.killpg(process.pid, signal.SIGKILL)
             seconds = time.monotonic() - began
             _, status, usage = os.wait4(process.pid, 0)
+        except BaseException:
+            # It has its own session, so it would outlive an interrupted benchmark.
+            os.killpg(process.pid, signal.SIGKILL)
+            raise
         finally:
             os.close(watched)
     process.returncode = os.waitstatus_to_exitcode(status)
