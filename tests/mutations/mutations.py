@@ -727,9 +727,9 @@ GUARDS = [
     Mutation(
         "late-starts-go-out",
         "a node is started on what was seen before the journal's disk was full for an hour",
-        "host/runner/src/drive.rs",
-        "                Effect::Start { node, .. } if self.is_decision_stale(decided_at) => {",
-        "                Effect::Start { node, .. } if self.is_decision_stale(decided_at) && false => {",
+        "host/runner/src/drive/effects.rs",
+        "            if self.is_decision_stale(batch.decided_at) {",
+        "            if self.is_decision_stale(batch.decided_at) && false {",
         by="runner/journal",
     ),
     Mutation(
