@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from client import wait_for
+from ground import compile_commands
 from harness import Server, SimulatedCluster
 from mock_clusters import MAX_STARTUPS, MockClusters, Sshd, machines, ring
 from mock_cql import MockCql
@@ -44,12 +45,13 @@ class Setup:
 def for_tests(setup: Setup) -> Server:
     clusters = {"shop": "test", "bank": "prod", "lab": "test"}
     simulated = [setup.simulate(name) for name in clusters]
+    cache = compile_commands(setup.quorate, setup.directory / "compiler")
     server = setup.server("--probe-interval", "500ms")
+    shutil.copytree(cache, server.home / "cache", dirs_exist_ok=True)
     (server.home / "commands").mkdir(mode=0o700, exist_ok=True)
     (server.home / "commands/greet.sh").write_text(SCRIPT)
     for cluster in simulated:
         server.add_cluster(cluster, {"env": clusters[cluster.name]}, FAST)
-    shutil.copytree(simulated[0].home / "cache", server.home / "cache", dirs_exist_ok=True)
     return server
 
 

@@ -29,8 +29,8 @@ import refusals
 import roles
 import secrecy
 import webhooks
-from ground import Ground, compile_commands, enter_network_namespace, simulate
-from harness import ROOT
+from ground import Ground, compile_commands, enter_network_namespace
+from harness import ROOT, SimulatedCluster
 
 Test = Callable[[Ground], None]
 
@@ -78,7 +78,7 @@ def main() -> int:
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-api-")))
         cache = compile_commands(quorate, directory / "compiler")
-        clusters = [stack.enter_context(simulate(quorate, directory, name, cache)) for name in ("prod", "test")]
+        clusters = [stack.enter_context(SimulatedCluster(quorate, directory, name)) for name in ("prod", "test")]
         ground = Ground(quorate, directory, cache, *clusters, is_long=args.long)
         for name in names:
             own = replace(ground, directory=directory / name)

@@ -13,8 +13,8 @@ import sys
 from pathlib import Path
 
 from client import Client
-from ground import Ground, add_idle_cluster, enter_network_namespace, simulate, yearly
-from harness import ROOT, Server
+from ground import Ground, add_idle_cluster, enter_network_namespace, yearly
+from harness import ROOT, Server, SimulatedCluster
 
 sys.path.append(str(ROOT / "tests/bench"))
 
@@ -51,7 +51,7 @@ def generate(ground: Ground, server: Server, client: Client, selection: str, par
 
 def requests_of_operator(ground: Ground) -> None:
     enter_network_namespace()
-    cluster = simulate(ground.quorate, ground.directory, "own", ground.cache)
+    cluster = SimulatedCluster(ground.quorate, ground.directory, "own")
     with cluster, ground.server("--rate-limit", "100000") as server:
         admin = server.admin
         server.add_cluster(cluster)

@@ -70,13 +70,6 @@ def compile_commands(quorate: Path, directory: Path) -> Path:
     return server.home / "cache"
 
 
-def simulate(quorate: Path, directory: Path, name: str, cache: Path) -> SimulatedCluster:
-    """Returns a cluster of three nodes that `with` starts."""
-    cluster = SimulatedCluster(quorate, directory, name)
-    shutil.copytree(cache, cluster.home / "cache")
-    return cluster
-
-
 def free_port() -> int:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         return listener.getsockname()[1]
