@@ -111,14 +111,18 @@ async fn broken_connection_reattaches_without_rerun() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn large_output_needs_little_memory() {
     const BYTES: u64 = 200 << 20;
-    const PEAK_KB: u64 = 96 << 10;
+    const GROWTH_KB: u64 = 32 << 10;
     let env = TestEnv::new(1, 1, 1).await;
+    // Most of the memory is the program's own code, which grows with every feature.
+    let mut silent = env.spawn_job("run", &["--impact", "none", "--command", "sleep 1"]);
+    let base = peak_memory_kb(&mut silent).await;
+    wait_for_exit(silent).await.code(0);
     let text = format!("head -c {BYTES} /dev/zero | tr '\\0' x");
     let mut child = env.spawn_job("run", &["--impact", "none", "--command", &text]);
     let peak = peak_memory_kb(&mut child).await;
     let job = wait_for_exit(child).await.code(0).job_id();
     assert_eq!(fs::metadata(env.output_path(&job, 0, "out")).unwrap().len(), BYTES);
-    assert!(peak > 0 && peak < PEAK_KB, "peak {peak} kB");
+    assert!(peak > 0 && peak < base + GROWTH_KB, "peak {peak} kB, {base} kB without output");
     env.shutdown().await;
 }
 
