@@ -28,7 +28,7 @@ OUTAGES = [
         "host/runner/src/host_calls/driver_link.rs",
         "self.admitted_down.borrow().contains(&node)",
         "self.admitted_down.borrow().contains(&NodeId(u32::MAX))",
-        by="scenarios/returning_node/returned_node_is_not_stopped_beside_a_dead_replica",
+        by="runner/returning_node/returned_node_waits_for_a_dead_replica",
     ),
     Mutation(
         "held-run-and-dead-target-wait",

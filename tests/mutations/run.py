@@ -4,7 +4,7 @@ server's rules; a test must catch each.
 
     python3 tests/mutations/run.py                all of them
     python3 tests/mutations/run.py NAME...        some of them
-    python3 tests/mutations/run.py --check        only whether each still finds its text: takes no time
+    python3 tests/mutations/run.py --check        only whether each still finds its text and its test: takes no time
 
 Works on a copy of the crates that it is about, in `target/mutations`. A mutation that doesn't compile, or whose text
 isn't there exactly once, is a mistake of the list and fails as well.
@@ -130,8 +130,22 @@ def failing(said: str) -> str:
     return found.group(1) if found else "a test that doesn't say which: it aborted, or never ended"
 
 
+def has_test(by: str) -> bool:
+    """Returns whether a crate in CRATES has the module that `by` names, and the test if it names one."""
+    crate, module, *test = by.split("/")
+    folder = next((ROOT / path for path in CRATES if Path(path).name == crate), None)
+    if folder is None:
+        return False
+    place = folder / "src" if module == "lib" else folder / "tests/integration" / module
+    files = [*place.rglob("*.rs"), *place.parent.glob(f"{place.name}.rs")]
+    name = test[0].split("::")[-1] if test else ""
+    return any(name in file.read_text() for file in files)
+
+
 def astray(mutation: Mutation) -> str | None:
-    """Why a mutation can't be made: its text isn't there once."""
+    """Why a mutation can't be made or tested: its text isn't there once, or its test is missing."""
+    if not has_test(mutation.by):
+        return f"the copied crates have no test {mutation.by}"
     file = ROOT / mutation.file
     if not file.is_file():
         return f"{mutation.file} is gone"

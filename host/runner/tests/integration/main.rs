@@ -15,6 +15,7 @@ mod notices;
 mod outputs;
 mod reboots;
 mod replay;
+mod returning_node;
 mod rounds;
 mod stale_rounds;
 mod windows;
