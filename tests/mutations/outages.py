@@ -71,6 +71,22 @@ OUTAGES = [
         by="schedule/outages/action_of_another_job_holds_its_node_and_neighbours",
     ),
     Mutation(
+        "blocked-run-waits-for-ever",
+        "a job never ends, because a command waits for a node that the job has given up",
+        "host/core/schedule/src/job/stop_and_finish.rs",
+        "if self.are_runs_stuck() {",
+        "if self.are_runs_stuck() && now == 0 {",
+        by="schedule/outages/job_stops_when_a_given_up_node_blocks_a_run",
+    ),
+    Mutation(
+        "stuck-job-leaves-the-port-closed",
+        "a job stops while the node of a blocked command accepts no clients",
+        "host/runner/src/host_calls/outage_hold.rs",
+        "if closed_by.is_none() || state == CassandraState::Serving {",
+        "if closed_by.is_none() || state != CassandraState::Down {",
+        by="runner/blocked_runs/stuck_job_reopens_the_cql_port_before_it_stops",
+    ),
+    Mutation(
         "program-without-a-fence",
         "a program that outlives its supervisor is seen by no other job",
         f"{REMOTE}/supervise.sh",

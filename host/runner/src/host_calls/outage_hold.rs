@@ -67,6 +67,9 @@ impl OutageHold {
                 may_be_open = true;
                 self.switch_port(&["enablebinary".into()], "open the CQL port while blocked").await;
             }
+            if closed_by.is_none() || state == CassandraState::Serving {
+                self.link.event(JobEvent::SafeToInterrupt(self.access.node));
+            }
             // Rounds may fail for as long as the outage lasts, so the node is asked as well.
             let probe = async {
                 sleep(pause).await;

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod baseline;
+mod blocked_runs;
 mod calls;
 mod conditions;
 mod crashes;

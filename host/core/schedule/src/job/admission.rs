@@ -101,7 +101,7 @@ impl Job {
     }
 
     /// Returns the nodes that await readmission and are serving meanwhile.
-    fn up_awaiting_readmission(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn up_awaiting_readmission(&self) -> impl Iterator<Item = NodeId> {
         let up = self
             .awaiting_readmission
             .iter()
@@ -386,14 +386,6 @@ impl Job {
             _ if self.knows_generation(node, now) => None,
             _ => Some(HoldReason::NoFreshRound),
         }
-    }
-
-    /// Returns `true` if the waiting nodes are held only by nodes that are out and no longer waited
-    /// for.
-    pub(super) fn is_stuck(&self) -> bool {
-        let mut out = self.state.nodes.values().filter(|run| run.out).peekable();
-        let given_up = out.peek().is_some() && out.all(|run| run.stays_out);
-        given_up && self.holds.values().all(|reason| reason.cleared_by() == ClearedBy::ThisJob)
     }
 
     /// Returns a hold unless there is a fresh round. That round must have been queried after the

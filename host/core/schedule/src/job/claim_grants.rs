@@ -42,6 +42,12 @@ impl ReplicaClaims {
         self.resting.extend(freed.map(|(replica, _)| (replica, rest_until)));
     }
 
+    /// Returns `true` if the run waits for a replica that one of `others` has.
+    pub(super) fn waits_for(&self, run: NodeId, others: &BTreeSet<NodeId>) -> bool {
+        let wanted = self.waiting.iter().filter(|(id, _)| *id == run).flat_map(|(_, it)| it);
+        wanted.filter_map(|replica| self.holders.get(replica)).any(|id| others.contains(id))
+    }
+
     pub(super) fn next_deadline(&self) -> Option<u64> {
         let recent = self.recent.values().filter(|_| !self.waiting.is_empty());
         self.resting.values().chain(recent).copied().min()

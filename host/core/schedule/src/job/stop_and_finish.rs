@@ -1,6 +1,6 @@
 //! Stopping a job, and deciding how it ends.
 use super::{Effect, Job};
-use crate::{HoldReason, JobEnd, NodePhase, StopCause, Transition};
+use crate::{ClearedBy, HoldReason, JobEnd, NodePhase, StopCause, Transition};
 use alloc::collections::BTreeSet;
 use quorate_ring::NodeId;
 
@@ -63,8 +63,41 @@ impl Job {
         }
     }
 
+    /// Returns `true` if the job has nodes out besides `running`, and waits for none of them.
+    fn has_given_up_on_all_but(&self, running: &BTreeSet<NodeId>) -> bool {
+        let out = self.state.nodes.iter().filter(|(id, run)| run.out && !running.contains(id));
+        let mut out = out.peekable();
+        out.peek().is_some() && out.all(|(_, run)| run.stays_out)
+    }
+
+    /// Returns `true` if the waiting nodes are held only by nodes that are out and no longer waited
+    /// for.
+    fn is_stuck(&self) -> bool {
+        self.has_given_up_on_all_but(&BTreeSet::new())
+            && self.holds.values().all(|reason| reason.cleared_by() == ClearedBy::ThisJob)
+    }
+
+    /// Returns `true` if there are running commands, and nodes that are no longer waited for block
+    /// all of them. Nothing in this run of the job can readmit them.
+    fn are_runs_stuck(&self) -> bool {
+        let blocked = self.runs_blocked_by_job();
+        if blocked.is_empty() {
+            return false;
+        }
+        let active: BTreeSet<NodeId> = self.active_nodes().collect();
+        let never_starts = |reason: &HoldReason| {
+            matches!(reason.cleared_by(), ClearedBy::ThisJob | ClearedBy::Never)
+        };
+        active.iter().all(|id| blocked.contains(id) || self.claims.waits_for(*id, &blocked))
+            && self.has_given_up_on_all_but(&active)
+            && (self.state.stopping.is_some() || self.holds.values().all(never_starts))
+    }
+
     pub(super) fn finish_if_done(&mut self, now: u64) {
-        if self.active_nodes().nth(self.runs_stopped_at_claims()).is_some() {
+        if self.are_runs_stuck() {
+            // The commands stay interrupted, and the next run of the job continues them.
+            self.stop(StopCause::Stuck, now);
+        } else if self.active_nodes().nth(self.runs_stopped_at_claims()).is_some() {
             return;
         }
         if !self.state.has_unfinished_nodes()

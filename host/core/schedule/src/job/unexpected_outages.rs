@@ -1,7 +1,7 @@
 //! What the guard did not know when it allowed a run: nodes that go down later, a down node that
 //! comes back, and nodes on which an action of another job still runs.
 use super::{Job, NodePhase, SchedulingState};
-use crate::{Guard, Strategy, Verdict, may_start};
+use crate::{ClearedBy, Guard, Strategy, Verdict, may_start};
 use alloc::{collections::BTreeSet, vec::Vec};
 use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus};
 
@@ -14,6 +14,8 @@ pub(super) struct ExternalOutages {
     affected: BTreeSet<NodeId>,
     /// Those of them that the guard would not allow now.
     needs_readmission: BTreeSet<NodeId>,
+    /// Runs that the job may leave as they are, for as long as they await readmission.
+    safe_to_interrupt: BTreeSet<NodeId>,
     /// Running nodes that were allowed because they were down.
     admitted_down: BTreeSet<NodeId>,
     /// Nodes on which an action of another job runs.
@@ -46,9 +48,14 @@ impl ExternalOutages {
     /// down, it has come back since that round, which therefore admits nothing any more.
     pub(super) fn note_readmission_request(&mut self, node: NodeId, is_down: bool, now: u64) {
         self.affected.insert(node);
+        self.safe_to_interrupt.remove(&node);
         if is_down {
             self.returned_at = now;
         }
+    }
+
+    pub(super) fn note_safe_to_interrupt(&mut self, node: NodeId) {
+        self.safe_to_interrupt.insert(node);
     }
 
     /// Returns `true` if a round queried at `queried_at` shows all that other jobs' actions did,
@@ -156,6 +163,15 @@ impl Job {
     /// Returns the runs that wait between two actions because of a new outage. Their nodes are up.
     pub(super) fn held_by_outage(&self) -> BTreeSet<NodeId> {
         &self.awaiting_readmission & &self.external_outages.needs_readmission
+    }
+
+    /// Returns the runs that only this job's other nodes block, and that it may interrupt.
+    pub(super) fn runs_blocked_by_job(&self) -> BTreeSet<NodeId> {
+        let is_blocked = |id: &NodeId| {
+            self.external_outages.safe_to_interrupt.contains(id)
+                && self.holds.get(id).is_some_and(|it| it.cleared_by() == ClearedBy::ThisJob)
+        };
+        self.up_awaiting_readmission().filter(is_blocked).collect()
     }
 
     /// Returns `true` if this waiting target is down, and starts before the runs that are held.

@@ -2,7 +2,9 @@
 
 use crate::world::{NodeBehaviour, World, racked_cluster};
 use quorate_ring::NodeId;
-use quorate_schedule::{HoldReason, JobEnd, JobEvent, Policy, Strategy, Suspicion};
+use quorate_schedule::{
+    HoldReason, Instruction, JobEnd, JobEvent, NodePhase, Policy, StopCause, Strategy, Suspicion,
+};
 use std::collections::BTreeSet;
 
 const MINUTE: u64 = 60_000;
@@ -55,6 +57,23 @@ fn dead_target_starts_before_the_run_that_it_holds() {
         assert_eq!(world.start_order(), [0, 4, 2]);
         assert!(world.continued[0].0 >= world.confirmed_at(4).unwrap());
     }
+}
+
+#[test]
+fn job_stops_when_a_given_up_node_blocks_a_run() {
+    let mut world = preparing(RACKS, &[0, 2, 4], Strategy::One);
+    world.set_behaviour(4, NodeBehaviour { up_after_ms: u64::MAX, ..NodeBehaviour::default() });
+    world.down.insert(NodeId(4));
+    world.advance(1_000);
+    assert_eq!(world.advance(10 * MINUTE), None, "node 4 may still come back");
+    world.instruct(Instruction::Skip(NodeId(4)));
+    assert_eq!(world.advance(MINUTE), Some(JobEnd::Failed { failed: 1, left: 2 }));
+    assert_eq!(world.job.stopping(), Some(&StopCause::Stuck));
+    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Running);
+    // Node 4 is repaired by hand, and the next run of the job continues node 0.
+    world.set_behaviour(4, NodeBehaviour::default());
+    assert_eq!(world.run(10 * MINUTE), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    assert_eq!(world.start_order(), [0, 4, 2]);
 }
 
 #[test]

@@ -65,6 +65,10 @@ impl Transport for FakeCluster {
                 }
                 "version" => "ReleaseVersion: 5.0.4\n".into(),
                 "compactionstats" => "pending tasks: 2\n".into(),
+                "enablebinary" => {
+                    self.starting.lock().unwrap().remove(&n);
+                    String::new()
+                }
                 other => panic!("nodetool {other}"),
             };
             let answer =

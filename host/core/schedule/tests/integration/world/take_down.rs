@@ -37,6 +37,7 @@ impl World {
             if is_up && self.job.needs_readmission().contains(&node) {
                 self.held.insert(node);
                 self.handle(JobEvent::ReadmitRequested(node));
+                self.handle(JobEvent::SafeToInterrupt(node));
                 continue;
             }
             self.running.insert(node, now + self.behaviour_of(node).duration_ms);
