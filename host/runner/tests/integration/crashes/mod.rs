@@ -241,7 +241,9 @@ impl CrashScenario {
                 // suspended at that batch has nothing more to write, so it does not fail.
                 let records = self.records();
                 let was_over = process.crash.is_some_and(|(index, _)| {
-                    let mut batch = records.iter().filter(|record| record.at == records[index].at);
+                    // A deferred record ends its batch, and keeps its older time.
+                    let at = records[..=index].iter().map(|record| record.at).max().unwrap();
+                    let mut batch = records.iter().filter(|record| record.at == at);
                     batch.any(|record| {
                         matches!(record.record, Record::Step(Transition::Finished { .. }))
                     })
@@ -347,8 +349,7 @@ fn run_case(
     if let Err(panic) = played {
         if std::env::var_os("QUORATE_SEED").is_some() {
             let records = scenario.world.lock().unwrap_or_else(|e| e.into_inner()).records();
-            for (index, record) in records.iter().enumerate().skip(records.len().saturating_sub(90))
-            {
+            for (index, record) in records.iter().enumerate() {
                 let text = quorate_journal::encode(record).unwrap();
                 println!("{index} {}", text.chars().take(260).collect::<String>());
             }

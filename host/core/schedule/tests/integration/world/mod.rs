@@ -57,7 +57,7 @@ impl Default for NodeBehaviour {
     }
 }
 
-/// Nodes that started at one moment.
+/// Nodes that started, or were readmitted, at one moment.
 pub struct StartBatch {
     pub starts: BTreeSet<NodeId>,
     /// The nodes that were out before: because of the job, or down in the last round.
@@ -540,6 +540,7 @@ impl World {
 
     fn apply_effects(&mut self) {
         let begun = self.starts.len();
+        let mut readmitted = BTreeSet::new();
         while let Some(effect) = self.job.poll() {
             match effect {
                 Effect::Record(transition) => {
@@ -577,6 +578,7 @@ impl World {
                 Effect::Readmit(node) | Effect::GrantClaim(node) => {
                     self.continued.push((self.now, node));
                     if self.held.remove(&node) {
+                        readmitted.insert(node);
                         self.prepare(node, self.now);
                     }
                 }
@@ -593,10 +595,13 @@ impl World {
                 Effect::Finished(end) => self.end = Some(end),
             }
         }
-        if self.starts.len() > begun {
-            let starts: BTreeSet<NodeId> = self.starts[begun..].iter().map(|(_, id)| *id).collect();
+        if self.starts.len() > begun || !readmitted.is_empty() {
+            let started = self.starts[begun..].iter().map(|(_, id)| *id);
+            let starts: BTreeSet<NodeId> = started.chain(readmitted).collect();
             let (observed_cluster, down_before) = self.last_observed.clone();
-            let out_before = &(&self.out_before | &down_before) | &self.occupied;
+            // The node of a held run serves until the run is readmitted.
+            let by_job = &self.out_before - &self.held;
+            let out_before = &(&by_job | &down_before) | &self.occupied;
             self.batches.push(StartBatch {
                 starts,
                 out_before,
