@@ -4,10 +4,11 @@ from __future__ import annotations
 import json
 import ssl
 import sys
+import time
 from pathlib import Path
 
 from cassandra.auth import PlainTextAuthProvider
-from cassandra.cluster import Cluster
+from cassandra.cluster import Cluster, Session
 
 
 def driver_options(path: str) -> dict[str, object]:
@@ -26,6 +27,19 @@ def driver_options(path: str) -> dict[str, object]:
     return options
 
 
+def wait_for_peer_tables(session: Session) -> bool:
+    """Waits until every connected node's tables show one schema. The driver checks only those of the coordinator."""
+    deadline = time.monotonic() + 60
+    while time.monotonic() < deadline:
+        up = {host.host_id for host in session.cluster.metadata.all_hosts() if host.is_up is not False}
+        rows = [row for host in session.get_pool_state() for table in ("local", "peers")
+                for row in session.execute(f"SELECT host_id, schema_version FROM system.{table}", host=host)]
+        if len({row.schema_version for row in rows if row.host_id in up}) == 1:
+            return True
+        time.sleep(0.1)
+    return False
+
+
 def main() -> int:
     access, address, *statements = sys.argv[1:]
     cluster = Cluster([address], connect_timeout=30, max_schema_agreement_wait=60, **driver_options(access))
@@ -36,6 +50,9 @@ def main() -> int:
         if not result.is_schema_agreed:
             print(f"the nodes don't agree on the schema after {statement}", file=sys.stderr)
             return 1
+    if not wait_for_peer_tables(session):
+        print(f"some node's system.peers shows an old schema after {statements}", file=sys.stderr)
+        return 1
     cluster.shutdown()
     return 0
 

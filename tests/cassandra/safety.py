@@ -144,7 +144,8 @@ def without_second_disk(yaml: Path) -> Iterator[None]:
 def half_a_backup_fails(cluster: Cluster, quorate: Quorate) -> None:
     """The yaml that the backup reads names one of the two data directories that the server uses."""
     Oracle(cluster)
-    node, store = cluster.nodes[-1], cluster.directory / "half-store"
+    # The test of `flatten` leaves the last node with one directory.
+    node, store = cluster.nodes[0], cluster.directory / "half-store"
     node.settle(KEYSPACE)
     there = f'{shlex.quote(str(store))}/"$REMOTE_DIR"'
     args = ("--host", node.address, "--upload", f'mkdir -p {there} && cp -R "$LOCAL_DIR/." {there}')
