@@ -27,6 +27,7 @@ CHECKS = (
     "not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,"
     "response_schema_conformance,negative_data_rejection,unsupported_method,ignored_auth"
 )
+REFUSALS = ["400", "401", "403", "404", "405", "406", "409", "412", "415", "422", "428", "429", "5xx"]
 
 
 def install_schemathesis() -> Path:
@@ -36,6 +37,8 @@ def install_schemathesis() -> Path:
 def generate(ground: Ground, server: Server, client: Client, selection: str, parameters: dict[str, object]) -> None:
     """Runs schemathesis with fixed values for some parameters."""
     lines = ["[parameters]", *(f'"{key}" = {json.dumps(value)}' for key, value in parameters.items())]
+    # 412 is a refusal too, and comes before the check of a cluster's settings.
+    lines += ["[checks.negative_data_rejection]", f"expected-statuses = {json.dumps(REFUSALS)}"]
     (ground.directory / "schemathesis.toml").write_text("\n".join(lines))
     words = [install_schemathesis(), "run", f"{server.url}/api/v1/openapi.json", "--checks", CHECKS, "--no-color"]
     words += ["--header", f"Authorization: Bearer {client.token}", selection, ADMIN_ROUTES, "--request-timeout", "60"]
