@@ -94,12 +94,19 @@ def run_reaches_all(cluster: Cluster, quorate: Quorate) -> None:
 def restart_by_hand(cluster: Cluster, *, same_steps: bool = False) -> list[float]:
     """A careful person's rolling restart; gives the seconds of each node, from drain to UN everywhere.
 
-    `same_steps` adds quorate's two other calls of nodetool: it closes the clients' connections, and verifies the stop.
+    `same_steps` adds quorate's other calls of nodetool. It reads the ring and then polls all nodes, which counts for
+    the first node. For each node it closes the clients' connections, and verifies the stop.
     """
     times = []
     wanted = {node.address: "UN" for node in cluster.nodes}
     for node in cluster.nodes:
         began = time.monotonic()
+        if same_steps and node is cluster.nodes[0]:
+            node.tell("status")
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                polls = [pool.submit(node.tell, "info"), *(pool.submit(it.tell, "status") for it in cluster.nodes)]
+            for poll in polls:
+                poll.result()
         if same_steps:
             node.tell("disablebinary", "--force")
         drained = node.nodetool("drain")
