@@ -25,8 +25,8 @@ pub enum JobEvent {
     ActionStarting(NodeId),
     /// The node's command waits until the node is healthy.
     WaitHealthy(NodeId),
-    /// The node's command was interrupted, or is in [`super::Job::needs_readmission`], and wants to act on
-    /// the node again.
+    /// The node's command was interrupted, or is in [`super::Job::needs_readmission`], and wants to
+    /// act on the node again.
     ReadmitRequested(NodeId),
     /// The node's command still waits for readmission, and has reopened the CQL port if it had
     /// closed it. The job may end without it.
