@@ -42,9 +42,7 @@ async fn stuck_job_reopens_the_cql_port_before_it_stops() {
         env.clock.suspend(Duration::from_secs(3600));
         sleep(Duration::from_secs(60)).await;
         resume.notify_one();
-        while !env.trace.has("/10.0.0.2/main/1/1 ") {
-            sleep(Duration::from_millis(100)).await;
-        }
+        env.trace.wait_for("/10.0.0.2/main/1/1 ").await;
         assert!(!env.trace.has("enablebinary"), "the skip must come first");
         env.operator.instruct(Instruction::Skip(NodeId(1)));
     };

@@ -1,7 +1,7 @@
 //! Operators' instructions to a running job, and their effect on nodes.
 
 use crate::fake;
-use crate::fake::{RunnerEnv, Trace, command, run_true_once, shell};
+use crate::fake::{RunnerEnv, command, run_true_once, shell};
 use quorate_journal::{JobView, JournalEntry, Record, RunHistory};
 use quorate_ports::{ActionEnd, Outcome};
 use quorate_ring::NodeId;
@@ -9,10 +9,7 @@ use quorate_runner::{RecoveryPlan, RetryOptions, StopRequest};
 use quorate_schedule::{
     FailureBudget, Impact, Instruction, JobEnd, JobSetting, NodePhase, Policy, Strategy, Transition,
 };
-use std::{
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
-};
+use std::{sync::atomic::Ordering, time::Duration};
 use tokio::time::sleep;
 
 /// One node whose action takes a day.
@@ -20,13 +17,6 @@ fn slow_job(policy: Policy) -> RunnerEnv {
     let slow =
         |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(86_400);
     RunnerEnv::with(3, policy, run_true_once(), slow, usize::MAX)
-}
-
-/// Waits until the trace has a line with this text.
-async fn wait_for_trace(trace: &Arc<Trace>, text: &str) {
-    while !trace.has(text) {
-        sleep(Duration::from_millis(100)).await;
-    }
 }
 
 fn folded_view(env: &RunnerEnv) -> JobView {
@@ -37,7 +27,7 @@ fn folded_view(env: &RunnerEnv) -> JobView {
 async fn kill_terminates_action_before_reporting_it() {
     let env = slow_job(Policy::default());
     let instructing = async {
-        wait_for_trace(&env.trace, "\"intended\"").await;
+        env.trace.wait_for("\"intended\"").await;
         sleep(Duration::from_secs(5)).await;
         env.operator.instruct(Instruction::Cancel { kill: true });
     };
@@ -57,7 +47,7 @@ async fn recovery_of_killed_job_terminates_without_replay() {
     let env = slow_job(Policy::default());
     let stop = env.stop.clone();
     let detaching = async {
-        wait_for_trace(&env.trace, "\"intended\"").await;
+        env.trace.wait_for("\"intended\"").await;
         stop.send_replace(StopRequest::Detach);
     };
     let (end, ()) = tokio::join!(env.drive(), detaching);
@@ -88,12 +78,12 @@ async fn skipped_unreachable_node_can_be_retried() {
         |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(86_400);
     let env = RunnerEnv::with(3, Policy::default(), run, slow, usize::MAX);
     let instructing = async {
-        wait_for_trace(&env.trace, "\"intended\"").await;
+        env.trace.wait_for("\"intended\"").await;
         let node = folded_view(&env).unfinished_actions().next().unwrap().0;
         // What is left would be held by that node alone, and the job over.
         env.operator.instruct(Instruction::Pause);
         env.operator.instruct(Instruction::Skip(node));
-        wait_for_trace(&env.trace, "\"skip\"").await;
+        env.trace.wait_for("\"skip\"").await;
         env.operator.instruct(Instruction::Retry(node));
         env.operator.instruct(Instruction::Resume);
         node
@@ -124,7 +114,7 @@ async fn retry_of_lost_node_terminates_old_action() {
     let env = RunnerEnv::with(2, policy, run, |_| {}, usize::MAX);
     env.cluster.queued.lock().unwrap().push_back(Ok(ActionEnd::Lost("no status".into())));
     let instructing = async {
-        wait_for_trace(&env.trace, "\"ended\"").await;
+        env.trace.wait_for("\"ended\"").await;
         let node = *folded_view(&env).lost_nodes().first().unwrap();
         env.operator.instruct(Instruction::Retry(node));
     };
@@ -138,7 +128,7 @@ async fn retry_of_lost_node_terminates_old_action() {
 async fn signal_is_journalled_once_as_stop_instruction() {
     let env = RunnerEnv::new(3, Policy::default(), run_true_once());
     let instructing = async {
-        wait_for_trace(&env.trace, "\"intended\"").await;
+        env.trace.wait_for("\"intended\"").await;
         env.stop.send_replace(StopRequest::StopStarting);
         sleep(Duration::from_millis(10)).await;
         env.stop.send_replace(StopRequest::StopStarting);
@@ -161,7 +151,7 @@ async fn detached_journal(policy: Policy) -> Vec<JournalEntry> {
     let env = slow_job(policy);
     let stop = env.stop.clone();
     let detaching = async {
-        wait_for_trace(&env.trace, "\"intended\"").await;
+        env.trace.wait_for("\"intended\"").await;
         sleep(Duration::from_secs(1)).await;
         stop.send_replace(StopRequest::Detach);
     };
@@ -229,13 +219,13 @@ async fn late_end_does_not_end_next_attempt() {
     let slow = |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(35);
     let env = RunnerEnv::with(3, policy, run, slow, usize::MAX);
     let instructing = async {
-        wait_for_trace(&env.trace, "\"timed-out\"").await;
+        env.trace.wait_for("\"timed-out\"").await;
         // The loop waits for the journal, then gets both messages at once, the operator's first.
         *env.store.faults.busy.lock().unwrap() = Some("max-concurrency");
         env.operator.instruct(Instruction::Set(JobSetting::MaxConcurrency(9)));
         sleep(Duration::from_secs(1)).await;
         env.operator.instruct(Instruction::Retry(NodeId(0)));
-        wait_for_trace(&env.trace, "acted 1").await;
+        env.trace.wait_for("acted 1").await;
         sleep(Duration::from_secs(1)).await;
         *env.store.faults.busy.lock().unwrap() = None;
     };

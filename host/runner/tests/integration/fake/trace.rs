@@ -1,5 +1,6 @@
 //! The log of everything that the fake ports do.
-use std::sync::Mutex;
+use std::{sync::Mutex, time::Duration};
+use tokio::time::sleep;
 
 /// A log of everything that the ports do and see, in order.
 #[derive(Default)]
@@ -28,6 +29,13 @@ impl Trace {
 
     pub fn has(&self, text: &str) -> bool {
         !self.containing(text).is_empty()
+    }
+
+    /// Waits until a line contains this text.
+    pub async fn wait_for(&self, text: &str) {
+        while !self.has(text) {
+            sleep(Duration::from_millis(100)).await;
+        }
     }
 
     /// Returns the index of the first line with this text, and panics if there is none.
