@@ -250,7 +250,7 @@ GUARDS = [
     Mutation(
         "the-new-map-is-not-used",
         "a keyspace that was made in the middle of a job isn't guarded",
-        MAP,
+        "host/core/schedule/src/job/unexpected_outages.rs",
         "        self.topology = topology.into();\n        self.scheduling = None;",
         "        self.topology = topology.into();",
         by="schedule/guard",

@@ -15,6 +15,14 @@ OUTAGES = [
         by="schedule/random/no_start_breaks_the_guarantee",
     ),
     Mutation(
+        "new-topology-affects-no-run",
+        "a node is drained although a new keyspace makes it share a range with a dead node",
+        OUTAGES_RS,
+        "affected.extend(refused.into_iter().filter(serves));",
+        "affected.extend(refused.into_iter().filter(serves).take(0));",
+        by="schedule/outages/dead_node_holds_a_run_once_they_share_a_range",
+    ),
+    Mutation(
         "runs-do-not-hear-news",
         "the guard objects, and the run drains its node all the same",
         "host/runner/src/host_calls/driver_link.rs",

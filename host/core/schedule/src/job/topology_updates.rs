@@ -109,8 +109,7 @@ impl Job {
         let exposed = self.newly_exposed_keyspace(&topology);
         let change = topology.diff_from(&self.topology);
         self.record(Transition::TopologyChanged(change.into()), now);
-        self.topology = topology.into();
-        self.scheduling = None;
+        self.replace_topology(topology);
         // The newest round observed the old ring.
         self.newest_round = None;
         if let Some(keyspace) = exposed {

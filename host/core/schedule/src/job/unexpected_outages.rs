@@ -1,16 +1,17 @@
 //! What the guard did not know when it allowed a run: nodes that go down later, a down node that
-//! comes back, and nodes on which an action of another job still runs.
+//! comes back, a new topology, and nodes on which an action of another job still runs.
 use super::{Job, NodePhase, SchedulingState};
 use crate::{ClearedBy, Guard, Strategy, Verdict, may_start};
 use alloc::{collections::BTreeSet, vec::Vec};
-use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus};
+use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus, Topology};
 
 /// What this process knows of outages that the job did not cause.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ExternalOutages {
     /// Those nodes at the last event. `None` before the first round.
     known: Option<BTreeSet<NodeId>>,
-    /// Running nodes near which an outage began after the guard allowed them, or that ask again.
+    /// Running nodes that an outage or a new topology affected after the guard allowed them, or
+    /// that ask again.
     affected: BTreeSet<NodeId>,
     /// Those of them that the guard would not allow now.
     needs_readmission: BTreeSet<NodeId>,
@@ -67,7 +68,8 @@ impl ExternalOutages {
 
 impl Job {
     /// Returns the running nodes that must send [`super::JobEvent::ReadmitRequested`] before their
-    /// next action: an outage began after their start, and the guard would not start them now.
+    /// next action: an outage began or the topology changed after their start, and the guard would
+    /// not start them now.
     pub fn needs_readmission(&self) -> &BTreeSet<NodeId> {
         &self.external_outages.needs_readmission
     }
@@ -106,6 +108,35 @@ impl Job {
             self.external_outages.freed_at = now;
         }
         (self.external_outages.occupied, self.external_outages.is_checking) = (nodes, false);
+    }
+
+    /// Replaces the topology, and marks the runs that only the old one allowed. A running node may
+    /// now share a range with a node that was already out, or with another running node.
+    pub(super) fn replace_topology(&mut self, topology: Topology) {
+        let allowed_before = self.allowed_runs();
+        self.topology = topology.into();
+        self.scheduling = None;
+        let refused = &allowed_before - &self.allowed_runs();
+        // A node that its own command removes from the ring would never be allowed again.
+        let serves = |id: &NodeId| {
+            !self.topology.gone.contains(id) && self.topology.node(*id).status.is_up_normal()
+        };
+        self.external_outages.affected.extend(refused.into_iter().filter(serves));
+    }
+
+    /// Returns the running nodes that the guard would allow now.
+    fn allowed_runs(&mut self) -> BTreeSet<NodeId> {
+        if !self.policy.is_guarded() || self.count_in_phase(NodePhase::Running) == 0 {
+            return BTreeSet::new();
+        }
+        let mut scheduling = self.take_scheduling();
+        let SchedulingState { guard, outages, .. } = &mut scheduling;
+        self.refresh_outages(guard, outages);
+        let is_allowed =
+            |id: &NodeId| may_start(&self.topology, guard, outages, *id) == Verdict::Admit;
+        let allowed = self.in_phase(NodePhase::Running).filter(is_allowed).collect();
+        self.scheduling = Some(scheduling);
+        allowed
     }
 
     /// Asks the guard again for every run that a new outage affects. Comes before the starts of

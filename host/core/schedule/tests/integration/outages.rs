@@ -47,6 +47,45 @@ fn outage_that_the_guard_tolerates_holds_no_run() {
     assert_eq!(world.continued, []);
 }
 
+/// Adds a keyspace in which the two nodes of a rack share ranges, and only one replica may be out.
+fn add_keyspace_with_four_replicas(world: &mut World) {
+    world.cluster = world.cluster.clone().keyspace("late", "dc1=4");
+    world.cluster.schema_version.push('x');
+}
+
+#[test]
+fn dead_node_holds_a_run_once_they_share_a_range() {
+    // Node 2 waits for the dead node, so the job polls.
+    let mut world =
+        World::with_targets(racked_cluster(RACKS), [0, 2].map(NodeId).into(), Policy::default());
+    world.set_behaviour(0, NodeBehaviour { prepare_ms: 2 * MINUTE, ..NodeBehaviour::default() });
+    world.down.insert(NodeId(1));
+    world.run(5_000);
+    assert!(world.preparing.contains_key(&NodeId(0)));
+    add_keyspace_with_four_replicas(&mut world);
+    assert_eq!(world.advance(10 * MINUTE), None);
+    assert_eq!(world.held, [NodeId(0)].into());
+    world.down.clear();
+    assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
+}
+
+#[test]
+fn two_runs_take_turns_once_they_share_a_range() {
+    let cluster = racked_cluster("dc1 r1 3, dc1 r2 3, dc1 r3 3");
+    let policy = Policy { strategy: Strategy::Topology, ..Policy::default() };
+    let mut world = World::with_targets(cluster, [0, 1, 2].map(NodeId).into(), policy);
+    // The polls for node 2 show the new schema, while the others still prepare.
+    for (node, prepare_ms) in [(0, MINUTE), (1, MINUTE), (2, 10_000)] {
+        world.set_behaviour(node, NodeBehaviour { prepare_ms, ..NodeBehaviour::default() });
+    }
+    world.run(5_000);
+    assert_eq!(world.start_order(), [0, 1, 2]);
+    add_keyspace_with_four_replicas(&mut world);
+    assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
+    let [(_, first), (at, _)] = world.continued[..] else { panic!("{:?}", world.continued) };
+    assert!(at >= world.confirmed_at(first.0).unwrap());
+}
+
 #[test]
 fn dead_target_starts_before_the_run_that_it_holds() {
     for strategy in [Strategy::One, Strategy::Topology] {

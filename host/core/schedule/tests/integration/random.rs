@@ -7,8 +7,8 @@ use quorate_fixtures::{ClusterFixture, TestRng, oracle_members, oracle_replicati
 use quorate_oracle::{HeldRange, Member, place_replicas, unmet_demands};
 use quorate_ring::{Liveness, NodeId, NodeMode};
 use quorate_schedule::{
-    Consistency, FailureBudget, Gate, Guarantee, HoldReason, JobEnd, MaxOut, NodeGroup, NodePhase,
-    Outcome, Policy, StopCause, Strategy, Transition,
+    Consistency, FailureBudget, Gate, Guarantee, JobEnd, MaxOut, NodeGroup, NodePhase, Outcome,
+    Policy, StopCause, Strategy, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -437,16 +437,11 @@ fn job_without_faults_runs_every_node_once() {
             panic!("{}\nit ends as {:?}: {:#?}", repro_command(seed), world.end, world.job.holds());
         }
         assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", repro_command(seed));
-        // A new node may hold a run: it is a pending replica while it joins, and then a suspect
-        // until its CQL port opens.
-        let is_new = |node: &NodeId| !world.job.nodes().contains_key(node);
-        let waits_for_new_node = world.record.iter().any(|(_, transition)| match transition {
-            Transition::Suspected { nodes } => nodes.keys().any(is_new),
-            Transition::Held { reason: HoldReason::ReplicaSet(set), .. } => !set.pending.is_empty(),
-            _ => false,
-        });
+        // A new node or keyspace may hold a run.
+        let has_new_topology =
+            world.record.iter().any(|(_, it)| matches!(it, Transition::TopologyChanged(_)));
         print_records(&world);
-        assert!(world.continued.is_empty() || waits_for_new_node, "{}", repro_command(seed));
+        assert!(world.continued.is_empty() || has_new_topology, "{}", repro_command(seed));
         assert!(world.job.nodes().values().all(|r| r.phase == NodePhase::Done && !r.out));
     }
 }
