@@ -10,7 +10,10 @@ use quorate_schedule::{
     Consistency, FailureBudget, Gate, Guarantee, JobEnd, MaxOut, NodeGroup, NodePhase, Outcome,
     Policy, StopCause, Strategy, Transition,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 
 /// Returns the seeds to try: `QUORATE_CASES` of them, or few enough for an unoptimised build.
 /// `QUORATE_SEED` selects one, and prints the job's records.
@@ -20,6 +23,13 @@ fn seeds() -> std::ops::Range<u64> {
         Some(seed) => seed..seed + 1,
         None => 0..number("QUORATE_CASES").unwrap_or(200),
     }
+}
+
+/// Runs `case` for each seed. It continues after a failure, so that one long run finds several.
+fn for_each_seed(mut case: impl FnMut(u64)) {
+    let fails = |seed: &u64| catch_unwind(AssertUnwindSafe(|| case(*seed))).is_err();
+    let failed: Vec<u64> = seeds().filter(fails).take(20).collect();
+    assert!(failed.is_empty(), "these seeds failed: {failed:?}");
 }
 
 /// Returns the command that repeats a failing case.
@@ -368,8 +378,7 @@ fn inject_fault(world: &mut World, rng: &mut TestRng) {
 #[test]
 fn no_start_breaks_the_guarantee() {
     let (mut starts, mut again_started, mut held) = (0, 0, 0);
-    let seeds = seeds();
-    for seed in seeds.clone() {
+    for_each_seed(|seed| {
         let mut rng = TestRng(seed);
         let mut world = world(&mut rng, true);
         let mut checker = StartChecker::new(&world);
@@ -393,10 +402,10 @@ fn no_start_breaks_the_guarantee() {
         starts += world.starts.len();
         let attempts = world.job.nodes().values().filter(|run| run.attempt > 1);
         again_started += attempts.count();
-    }
+    });
     assert!(again_started > 0, "no node ran again");
     assert!(held > 0, "no run was held by an outage");
-    assert!(starts as u64 > (seeds.end - seeds.start), "{starts} starts only");
+    assert!(starts > seeds().count(), "{starts} starts only");
 }
 
 /// A job of this seed without mishaps, to its end.
@@ -430,7 +439,7 @@ fn run_without_faults(seed: u64) -> World {
 
 #[test]
 fn job_without_faults_runs_every_node_once() {
-    for seed in seeds() {
+    for_each_seed(|seed| {
         let world = run_without_faults(seed);
         if world.end != Some(JobEnd::Completed) {
             print_records(&world);
@@ -443,5 +452,5 @@ fn job_without_faults_runs_every_node_once() {
         print_records(&world);
         assert!(world.continued.is_empty() || has_new_topology, "{}", repro_command(seed));
         assert!(world.job.nodes().values().all(|r| r.phase == NodePhase::Done && !r.out));
-    }
+    });
 }
