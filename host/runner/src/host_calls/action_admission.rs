@@ -87,7 +87,7 @@ impl AdmissionControl {
     pub(super) fn withhold_reason(&self, work: &ActionRequest) -> Option<&'static str> {
         let is_exempt = self.state.is_never_held(&work.kind) || self.state.is_admitted_as_down();
         let is_held = self.link.must_ask(self.access.node) && !is_exempt;
-        self.requeue_reason().or(is_held.then_some("another node has become unavailable"))
+        self.requeue_reason().or(is_held.then_some("the quorum check now fails"))
     }
 
     /// Returns the age of an action's admission if the observation behind it is now too old.

@@ -59,7 +59,7 @@ impl OutageHold {
         // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
-            let text = "blocked before its next step: another node is unavailable";
+            let text = "blocked before its next step: the quorum check now fails";
             self.log.message(LogLevel::Warn, text.into());
         }
         loop {

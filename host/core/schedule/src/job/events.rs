@@ -29,7 +29,7 @@ pub enum JobEvent {
     /// act on the node again.
     ReadmitRequested(NodeId),
     /// The node's command still waits for readmission, and has reopened the CQL port if it had
-    /// closed it. The job may end without it.
+    /// closed it for a stop. The job may end without it.
     SafeToInterrupt(NodeId),
     /// The node's command withdraws its request for readmission: Cassandra is down there, so the
     /// command can only bring it back.

@@ -205,7 +205,10 @@ impl Job {
     /// Returns `true` if a node's hold may have changed without this job doing anything.
     fn wants_views(&self) -> bool {
         let by_cluster = |reason: &HoldReason| reason.cleared_by() == ClearedBy::Cluster;
-        self.needs_fresh_round() || self.holds.values().any(by_cluster)
+        // A blocked run reopens its CQL port, and only a later round clears the suspicion.
+        let may_serve_again =
+            self.up_awaiting_readmission().count() < self.awaiting_readmission.len();
+        self.needs_fresh_round() || may_serve_again || self.holds.values().any(by_cluster)
     }
 
     /// Returns when the next regular round starts: normally after the pause. If only the rest of a

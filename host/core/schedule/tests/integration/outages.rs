@@ -69,21 +69,62 @@ fn dead_node_holds_a_run_once_they_share_a_range() {
     assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
 }
 
-#[test]
-fn two_runs_take_turns_once_they_share_a_range() {
-    let cluster = racked_cluster("dc1 r1 3, dc1 r2 3, dc1 r3 3");
-    let policy = Policy { strategy: Strategy::Topology, ..Policy::default() };
-    let mut world = World::with_targets(cluster, [0, 1, 2].map(NodeId).into(), policy);
-    // The polls for node 2 show the new schema, while the others still prepare.
-    for (node, prepare_ms) in [(0, MINUTE), (1, MINUTE), (2, 10_000)] {
+/// Nodes 0 and 1 prepare for ten minutes, and have come to share a range meanwhile.
+fn conflicting_runs(mut world: World) -> World {
+    // The polls for a third target show the new schema.
+    for (node, prepare_ms) in [(0, 10 * MINUTE), (1, 10 * MINUTE), (2, 10_000)] {
         world.set_behaviour(node, NodeBehaviour { prepare_ms, ..NodeBehaviour::default() });
     }
     world.run(5_000);
-    assert_eq!(world.start_order(), [0, 1, 2]);
     add_keyspace_with_four_replicas(&mut world);
-    assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
+    world.advance(MINUTE);
+    assert_eq!(*world.job.needs_readmission(), [0, 1].map(NodeId).into());
+    world
+}
+
+/// A job on these nodes. Nodes 0 to 8 are in three racks, and 9 to 11 in a second data center.
+fn job_on(targets: &[u32]) -> World {
+    let cluster = racked_cluster("dc1 r1 3, dc1 r2 3, dc1 r3 3, dc2 r1 1, dc2 r2 1, dc2 r3 1");
+    let policy = Policy { strategy: Strategy::Topology, dc_parallel: true, ..Policy::default() };
+    World::with_targets(cluster, targets.iter().copied().map(NodeId).collect(), policy)
+}
+
+#[test]
+fn two_runs_take_turns_once_they_share_a_range() {
+    let mut world = conflicting_runs(job_on(&[0, 1, 2]));
+    assert_eq!(world.advance(20 * MINUTE), Some(JobEnd::Completed));
     let [(_, first), (at, _)] = world.continued[..] else { panic!("{:?}", world.continued) };
     assert!(at >= world.confirmed_at(first.0).unwrap());
+}
+
+#[test]
+fn blocked_runs_continue_after_reopening_their_ports() {
+    let mut world = job_on(&[0, 1, 2]);
+    world.monitor = Some(Default::default());
+    let mut world = conflicting_runs(world);
+    world.advance(world.preparing[&NodeId(0)] - world.now - 1_000);
+    world.closed = [0, 1].map(NodeId).into();
+    world.advance(5_000);
+    assert_eq!(world.held, world.closed);
+    world.closed.clear();
+    assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
+}
+
+#[test]
+fn blocked_run_does_not_hide_a_second_change_from_another() {
+    // Node 10 waits for the dead node 9, so the job polls.
+    let mut world = job_on(&[0, 1, 10]);
+    world.down.insert(NodeId(9));
+    let mut world = conflicting_runs(world);
+    world.handle(JobEvent::ReadmitRequested(NodeId(1)));
+    world.handle(JobEvent::ReadmitRequested(NodeId(0)));
+    world.advance(MINUTE);
+    let [(_, readmitted)] = world.continued[..] else { panic!("{:?}", world.continued) };
+    assert!(!world.job.needs_readmission().contains(&readmitted));
+    world.cluster = world.cluster.clone().keyspace("later", "simple 3");
+    world.cluster.schema_version.push('y');
+    world.advance(MINUTE);
+    assert!(world.job.needs_readmission().contains(&readmitted));
 }
 
 #[test]
