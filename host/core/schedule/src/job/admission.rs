@@ -72,10 +72,7 @@ impl Job {
         let stale = if matters { self.stale_round_hold(now) } else { None };
         let mut scheduling = self.take_scheduling();
         let SchedulingState { guard, outages, .. } = &mut scheduling;
-        self.refresh_outages(guard, outages);
-        // Nodes that are up and await readmission do not count as out until readmitted. Otherwise
-        // two of them would wait for each other for ever.
-        self.up_awaiting_readmission().for_each(|node| outages.mark_back(guard, node));
+        self.refresh_outages_for_readmission(guard, outages);
         // Another lease holder may be about to take a neighbour down. A node that is down already
         // can only come back, so it needs no lease.
         let lease = self.lease_hold(now);
@@ -98,6 +95,13 @@ impl Job {
             }
         }
         self.scheduling = Some(scheduling);
+    }
+
+    /// Refreshes `outages`, without the nodes that are up and await readmission. If those counted
+    /// as out, two of them would wait for each other for ever.
+    pub(super) fn refresh_outages_for_readmission(&self, guard: &Guard, outages: &mut Outages) {
+        self.refresh_outages(guard, outages);
+        self.up_awaiting_readmission().for_each(|node| outages.mark_back(guard, node));
     }
 
     /// Returns the nodes that await readmission and are serving meanwhile.

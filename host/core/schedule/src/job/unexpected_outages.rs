@@ -131,9 +131,7 @@ impl Job {
         }
         let mut scheduling = self.take_scheduling();
         let SchedulingState { guard, outages, .. } = &mut scheduling;
-        self.refresh_outages(guard, outages);
-        // As for a readmission, the nodes of blocked runs still serve.
-        self.up_awaiting_readmission().for_each(|node| outages.mark_back(guard, node));
+        self.refresh_outages_for_readmission(guard, outages);
         let is_allowed =
             |id: &NodeId| may_start(&self.topology, guard, outages, *id) == Verdict::Admit;
         let allowed = self.in_phase(NodePhase::Running).filter(is_allowed).collect();

@@ -2,13 +2,16 @@
 //! no start and no later take-down may break the guarantee. A job without faults must run every
 //! node and hold no run.
 
-use crate::world::{NodeBehaviour, World};
+use crate::{
+    topology_changes::topology_changes,
+    world::{NodeBehaviour, World},
+};
 use quorate_fixtures::{ClusterFixture, TestRng, oracle_members, oracle_replication};
 use quorate_oracle::{HeldRange, Member, place_replicas, unmet_demands};
 use quorate_ring::{Liveness, NodeId, NodeMode};
 use quorate_schedule::{
     Consistency, FailureBudget, Gate, Guarantee, JobEnd, MaxOut, NodeGroup, NodePhase, Outcome,
-    Policy, StopCause, Strategy, Transition,
+    Policy, StopCause, Strategy,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -447,8 +450,7 @@ fn job_without_faults_runs_every_node_once() {
         }
         assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", repro_command(seed));
         // A new node or keyspace may hold a run.
-        let has_new_topology =
-            world.record.iter().any(|(_, it)| matches!(it, Transition::TopologyChanged(_)));
+        let has_new_topology = topology_changes(&world) > 0;
         print_records(&world);
         assert!(world.continued.is_empty() || has_new_topology, "{}", repro_command(seed));
         assert!(world.job.nodes().values().all(|r| r.phase == NodePhase::Done && !r.out));

@@ -15,7 +15,7 @@ fn hold_text(world: &World, node: u32) -> String {
     world.job.holds()[&NodeId(node)].text(world.job.topology())
 }
 
-fn topology_changes(world: &World) -> usize {
+pub(crate) fn topology_changes(world: &World) -> usize {
     world.record.iter().filter(|(_, t)| matches!(t, Transition::TopologyChanged(_))).count()
 }
 
