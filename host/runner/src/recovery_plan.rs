@@ -73,7 +73,8 @@ impl RecoveryPlan {
             .keys()
             .any(|id| run(id).is_some_and(|run| run.phase == NodePhase::Waiting));
         if let Some(cancelled) = view.job.cancelled()
-            // Runs that outlast the job's end wait for claims, and have nothing in progress.
+            // Other runs that outlast the job's end wait for claims, and have nothing in progress.
+            && !view.job.has_blocked_runs()
             && (!runs || view.job.end().is_some())
             && !has(NodePhase::Confirming)
         {

@@ -122,6 +122,8 @@ pub(crate) struct JobState {
     pub(crate) stages: Vec<StageRun>,
     /// A run of the job has ended at the pause before the next stage.
     pub(crate) stopped_before_stage: bool,
+    /// The newest run that has ended was stuck. A later cancel replaces that cause in `stopping`.
+    pub(crate) ended_stuck: bool,
     /// Targets that no later stage selects.
     pub(crate) dropped: BTreeSet<NodeId>,
     /// `--stop-after` does not count the starts of this stage, which affects no client.
@@ -242,6 +244,7 @@ impl JobState {
             Transition::Stopping { cause } => self.stopping = Some(cause.clone()),
             Transition::Finished { end } => {
                 self.end = Some(end.clone());
+                self.ended_stuck = self.stopping == Some(StopCause::Stuck);
                 self.stopped_before_stage |=
                     matches!(self.stopping, Some(StopCause::BeforeStage { .. }));
             }

@@ -198,6 +198,13 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
         + &failed_nodes_text(view, end)
         + &product_text(view, end);
     let mut parts = vec![result];
+    if end.is_some() && view.job.has_blocked_runs() {
+        parts.push(format!(
+            "to finish the blocked commands: bring the failed nodes back, then `quorate continue \
+             {}`",
+            view.definition.job
+        ));
+    }
     if let Some(JobEnd::Failed { left, .. }) = end {
         parts.extend(advice_after_failure(view, &job, *left > 0));
     }
@@ -273,7 +280,7 @@ fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -
 pub(crate) fn interrupted_text(view: &JobView, node: NodeId) -> String {
     let progress = view.progress.get(&node).map(|it| format!(" ({it})")).unwrap_or_default();
     let is_cancelled = view.job.end().is_some() && view.job.cancelled().is_some();
-    let reopen = if is_cancelled { " --reopen" } else { "" };
+    let reopen = if is_cancelled && !view.job.has_blocked_runs() { " --reopen" } else { "" };
     format!(
         "interrupted{progress}; continue with `quorate continue {}{reopen}`",
         view.definition.job

@@ -1,9 +1,11 @@
 //! A command that is blocked by a node that the job no longer waits for.
 
 use crate::fake::{self, RunnerEnv, command, shell};
+use quorate_journal::JobView;
 use quorate_ports::{ActionKind, ActionRequest, Outcome};
 use quorate_ring::NodeId;
-use quorate_schedule::{Instruction, Job, JobEnd, Policy};
+use quorate_runner::{RecoveryError, RecoveryPlan, RetryOptions};
+use quorate_schedule::{Instruction, IssuedInstruction, Job, JobEnd, NodePhase, Policy};
 use std::{
     sync::{
         Arc,
@@ -13,8 +15,16 @@ use std::{
 };
 use tokio::{sync::Notify, time::sleep};
 
-#[tokio::test(start_paused = true)]
-async fn stuck_job_reopens_the_cql_port_before_it_stops() {
+const CANCEL: Instruction = Instruction::Cancel { kill: false };
+const SKIP: Instruction = Instruction::Skip(NodeId(1));
+
+fn close_port() -> ActionRequest {
+    ActionRequest { kind: ActionKind::Nodetool(vec!["disablebinary".into()]), ..shell(&[]) }
+}
+
+/// Runs a job until it is stuck between two steps of node 0. Node 1 is down, and its command runs
+/// meanwhile. The operator gives the instructions once the trace has `signal`.
+async fn stuck_job(signal: &str, instructions: &[Instruction]) -> RunnerEnv {
     let (port_closed, resume) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
     let (closed, resumed, is_first) = (port_closed.clone(), resume.clone(), AtomicBool::new(true));
     let restart = command(move |_, calls| {
@@ -22,8 +32,7 @@ async fn stuck_job_reopens_the_cql_port_before_it_stops() {
         let is_first = is_first.swap(false, Ordering::Relaxed);
         Box::pin(async move {
             if is_first {
-                let kind = ActionKind::Nodetool(vec!["disablebinary".into()]);
-                calls.run_action(ActionRequest { kind, ..shell(&[]) }).await.unwrap();
+                calls.run_action(close_port()).await.unwrap();
                 closed.notify_one();
                 resumed.notified().await;
             }
@@ -42,12 +51,83 @@ async fn stuck_job_reopens_the_cql_port_before_it_stops() {
         env.clock.suspend(Duration::from_secs(3600));
         sleep(Duration::from_secs(60)).await;
         resume.notify_one();
-        env.trace.wait_for("/10.0.0.2/main/1/1 ").await;
+        env.trace.wait_for(signal).await;
         assert!(!env.trace.has("enablebinary"), "the skip must come first");
-        env.operator.instruct(Instruction::Skip(NodeId(1)));
+        for instruction in instructions {
+            env.operator.instruct(instruction.clone());
+        }
     };
     let (end, ()) = tokio::join!(env.drive(), outage);
     assert_eq!(end.unwrap(), Some(JobEnd::Failed { failed: 1, left: 1 }));
+    env
+}
+
+/// Continues a stuck job on a healthy cluster, and returns the phases of the first three nodes.
+/// The journal's job has all five nodes as targets.
+async fn continued(
+    stuck: &RunnerEnv,
+    given: &[Instruction],
+    retry: RetryOptions,
+) -> [NodePhase; 3] {
+    let restart = command(|input, calls| {
+        Box::pin(async move {
+            if input.node.key == "10.0.0.1" {
+                calls.run_action(close_port()).await.unwrap();
+            }
+            calls.run_action(shell(&["stop"])).await.unwrap();
+            Outcome::Done(String::new())
+        })
+    });
+    let mut env = RunnerEnv::new(5, Policy::default(), restart);
+    for instruction in given {
+        env.operator.instruct(instruction.clone());
+    }
+    env.recover_from(stuck.store.records.lock().unwrap().clone(), retry);
+    env.drive().await.unwrap();
+    let view = JobView::fold(&*env.store.records.lock().unwrap()).unwrap();
+    [0, 1, 2].map(|id| view.job.nodes()[&NodeId(id)].phase)
+}
+
+/// The command of node 1 has begun its action, or has ended.
+const ACTING: &str = "/10.0.0.2/main/1/1 ";
+const VERIFYING: &str = "\"unconfirmed\"";
+
+#[tokio::test(start_paused = true)]
+async fn stuck_job_reopens_the_cql_port_before_it_stops() {
+    let env = stuck_job(ACTING, &[SKIP]).await;
     assert!(env.trace.has("query 1 enablebinary"));
     assert!(env.trace.has("\"stuck\""));
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancelled_job_finishes_its_blocked_command_and_starts_no_other() {
+    let env = stuck_job(VERIFYING, &[CANCEL, SKIP]).await;
+    let phases = continued(&env, &[CANCEL, SKIP], RetryOptions::default()).await;
+    assert_eq!(phases, [NodePhase::Done, NodePhase::Failed, NodePhase::Waiting]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn blocked_command_can_be_finished_after_a_later_cancel() {
+    for before in [vec![SKIP], vec![Instruction::Stop, SKIP]] {
+        let env = stuck_job(VERIFYING, &before).await;
+        let records = env.store.records.lock().unwrap().clone();
+        let mut view = JobView::fold(&records).unwrap();
+        let mut plan_after = |id: u64, instruction: Instruction| {
+            let issued = IssuedInstruction { id, at: 0, by: "operator".into(), instruction };
+            view.job.apply_offline_instruction(issued, view.last_record_at);
+            RecoveryPlan::from_journal(&view, &records, RetryOptions::default())
+        };
+        assert!(plan_after(8, CANCEL).unwrap().interrupted.contains_key(&NodeId(0)));
+        let refusal = RecoveryError::Cancelled("operator".into());
+        assert_eq!(plan_after(9, Instruction::Skip(NodeId(0))), Err(refusal));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_whose_action_may_still_run_blocks_until_it_is_retried() {
+    let env = stuck_job(ACTING, &[SKIP]).await;
+    let phases = continued(&env, &[SKIP], RetryOptions::default()).await;
+    assert_eq!(phases, [NodePhase::Running, NodePhase::Failed, NodePhase::Waiting]);
+    let phases = continued(&env, &[SKIP], RetryOptions { failed: true, lost: false }).await;
+    assert_eq!(phases, [NodePhase::Done; 3]);
 }

@@ -41,6 +41,14 @@ impl Job {
         }
     }
 
+    /// Returns `true` if the job's last run ended while commands were blocked between two steps.
+    /// They have to be finished even if the job is cancelled.
+    pub fn has_blocked_runs(&self) -> bool {
+        self.state.end.is_some()
+            && self.state.ended_stuck
+            && self.count_in_phase(NodePhase::Running) > 0
+    }
+
     /// Returns the nodes that have failed in any stage.
     pub fn failed_nodes(&self) -> BTreeSet<NodeId> {
         let earlier = self.state.stages.iter().rev().skip(1).flat_map(|run| &run.nodes);
@@ -95,8 +103,11 @@ impl Job {
 
     pub(super) fn finish_if_done(&mut self, now: u64) {
         if self.are_runs_stuck() {
-            // The commands stay interrupted, and the next run of the job continues them.
-            self.stop(StopCause::Stuck, now);
+            // The commands stay interrupted, and the next run of the job continues them. This
+            // cause replaces a stop or a cancel, which would have let them finish.
+            if !matches!(self.state.stopping, Some(StopCause::Stuck | StopCause::LeaseStolen(_))) {
+                self.record(Transition::Stopping { cause: StopCause::Stuck }, now);
+            }
         } else if self.active_nodes().nth(self.runs_stopped_at_claims()).is_some() {
             return;
         }

@@ -69,6 +69,7 @@ impl Transport for FakeCluster {
                     self.starting.lock().unwrap().remove(&n);
                     String::new()
                 }
+                "disablebinary" => String::new(),
                 other => panic!("nodetool {other}"),
             };
             let answer =
