@@ -102,6 +102,9 @@ async fn stuck_job_reopens_the_cql_port_before_it_stops() {
 #[tokio::test(start_paused = true)]
 async fn cancelled_job_finishes_its_blocked_command_and_starts_no_other() {
     let env = stuck_job(VERIFYING, &[CANCEL, SKIP]).await;
+    let view = JobView::fold(&*env.store.records.lock().unwrap()).unwrap();
+    let advice = quorate_views::end_paragraph(&view, view.job.end());
+    assert!(advice.contains("bring the failed nodes back, then `quorate continue k1`"), "{advice}");
     let phases = continued(&env, &[CANCEL, SKIP], RetryOptions::default()).await;
     assert_eq!(phases, [NodePhase::Done, NodePhase::Failed, NodePhase::Waiting]);
 }
