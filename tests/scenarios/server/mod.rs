@@ -1,5 +1,6 @@
 //! The command line as a client of `quorate serve`, and the fixture that starts a server.
 mod administration;
+mod blocked_commands;
 mod commands;
 mod cql_verbs;
 mod demo;

@@ -223,4 +223,21 @@ impl Fleet {
             ..task.clone()
         })
     }
+
+    /// Like [`continue_task`](Self::continue_task), for a job that stays cancelled and only
+    /// finishes its blocked commands. The caller has checked that the job's journal has the cancel.
+    ///
+    /// # Errors
+    /// It is unfinished or done.
+    pub fn continue_cancelled_task(
+        &self,
+        caller: &Token,
+        task: &Task,
+        options: ContinueOptions,
+    ) -> Result<Task, Refusal> {
+        let mut task =
+            self.continue_task(caller, task, ContinueOptions { reopen: true, ..options })?;
+        task.options.reopen = false;
+        Ok(task)
+    }
 }

@@ -65,6 +65,27 @@ pub(crate) fn advice_after_failure(view: &JobView, job: &str, has_nodes_left: bo
     advice
 }
 
+/// Says how to finish commands that failed nodes block. `job` has `--reopen` if a retry needs it.
+pub(crate) fn advice_for_blocked_runs(view: &JobView, job: &str) -> String {
+    // No poll confirms such a node, however healthy it looks.
+    let needs_retry = |node: &NodeId| {
+        let run = &view.job.nodes()[node];
+        let is_unclear = view.unsettled.contains_key(node) || view.diverged.contains(node);
+        run.out && (run.lacks_data || is_unclear)
+    };
+    let nodes = view.job.in_phase(NodePhase::Failed).filter(needs_retry);
+    let flags: Vec<String> = nodes.map(|node| format!("--retry {}", view.key(node))).collect();
+    let step = match flags.is_empty() {
+        true => {
+            format!("bring the failed nodes back, then `quorate continue {}`", view.definition.job)
+        }
+        false => {
+            format!("check the failed nodes, then `quorate continue {job} {}`", flags.join(" "))
+        }
+    };
+    format!("to finish the blocked commands: {step}")
+}
+
 /// Returns the code and message of each failed node that `--retry-failed` would run. Both are empty
 /// for a node that timed out.
 fn retryable_failures(view: &JobView) -> Vec<(&str, &str)> {

@@ -1,7 +1,7 @@
 //! Counts a job's progress and describes how a run ended.
 use crate::{
     counted,
-    failure_advice::advice_after_failure,
+    failure_advice::{advice_after_failure, advice_for_blocked_runs},
     stage_text::{dropped_targets, phases, position_text, stopped_between_stages_parts},
     time_format::duration,
 };
@@ -199,11 +199,7 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
         + &product_text(view, end);
     let mut parts = vec![result];
     if end.is_some() && view.job.has_blocked_runs() {
-        parts.push(format!(
-            "to finish the blocked commands: bring the failed nodes back, then `quorate continue \
-             {}`",
-            view.definition.job
-        ));
+        parts.push(advice_for_blocked_runs(view, &job));
     }
     if let Some(JobEnd::Failed { left, .. }) = end {
         parts.extend(advice_after_failure(view, &job, *left > 0));

@@ -366,6 +366,11 @@ impl Session {
         }
         let retry = RetryOptions { failed: request.retry_failed, lost: request.retry_lost };
         let keeps_run = request.same_run || request.after_crash;
+        // A retry would erase the node's failure, and the cancel would keep it from starting.
+        let retries = retry != RetryOptions::default() || !request.retry.is_empty();
+        if let Some(cancelled) = view.job.cancelled().filter(|_| retries && !keeps_run) {
+            return Err(recovery_error(&view, RecoveryError::Cancelled(cancelled.by.clone())));
+        }
         let (recovery, mut view) = run_blocking(move || match keeps_run {
             true => (RecoveryPlan::for_handover(&view, &records), view),
             false => (RecoveryPlan::from_journal(&view, &records, retry), view),

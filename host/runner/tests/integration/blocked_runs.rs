@@ -88,6 +88,11 @@ async fn continued(
     [0, 1, 2].map(|id| view.job.nodes()[&NodeId(id)].phase)
 }
 
+fn end_text(env: &RunnerEnv) -> String {
+    let view = JobView::fold(&*env.store.records.lock().unwrap()).unwrap();
+    quorate_views::end_paragraph(&view, view.job.end())
+}
+
 /// The command of node 1 has begun its action, or has ended.
 const ACTING: &str = "/10.0.0.2/main/1/1 ";
 const VERIFYING: &str = "\"unconfirmed\"";
@@ -102,8 +107,7 @@ async fn stuck_job_reopens_the_cql_port_before_it_stops() {
 #[tokio::test(start_paused = true)]
 async fn cancelled_job_finishes_its_blocked_command_and_starts_no_other() {
     let env = stuck_job(VERIFYING, &[CANCEL, SKIP]).await;
-    let view = JobView::fold(&*env.store.records.lock().unwrap()).unwrap();
-    let advice = quorate_views::end_paragraph(&view, view.job.end());
+    let advice = end_text(&env);
     assert!(advice.contains("bring the failed nodes back, then `quorate continue k1`"), "{advice}");
     let phases = continued(&env, &[CANCEL, SKIP], RetryOptions::default()).await;
     assert_eq!(phases, [NodePhase::Done, NodePhase::Failed, NodePhase::Waiting]);
@@ -129,6 +133,8 @@ async fn blocked_command_can_be_finished_after_a_later_cancel() {
 #[tokio::test(start_paused = true)]
 async fn node_whose_action_may_still_run_blocks_until_it_is_retried() {
     let env = stuck_job(ACTING, &[SKIP]).await;
+    let advice = end_text(&env);
+    assert!(advice.contains("then `quorate continue k1 --retry 10.0.0.2`"), "{advice}");
     let phases = continued(&env, &[SKIP], RetryOptions::default()).await;
     assert_eq!(phases, [NodePhase::Running, NodePhase::Failed, NodePhase::Waiting]);
     let phases = continued(&env, &[SKIP], RetryOptions { failed: true, lost: false }).await;

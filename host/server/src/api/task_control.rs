@@ -7,7 +7,7 @@ use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
 use quorate_fleet::{
     ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Role, Task, TaskChange, TaskRequest,
-    Token, needs_shell, takes_file,
+    TaskResult, Token, needs_shell, takes_file,
 };
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobSetting;
@@ -115,12 +115,31 @@ pub(super) async fn front(call: Call) -> Result<Reply, Problem> {
     change(&call, Fleet::move_to_front).await
 }
 
+/// Returns `true` if the task's job is cancelled, has blocked commands, and is to start no node.
+async fn only_finishes_blocked_commands(
+    state: &State,
+    task: &Task,
+    options: &ContinueOptions,
+) -> Result<bool, Problem> {
+    let starts_nodes =
+        options.reopen || options.retry_failed || options.retry_lost || !options.retry.is_empty();
+    if starts_nodes || !task.has_job || task.result != Some(TaskResult::Cancelled) {
+        return Ok(false);
+    }
+    let job = state.session.view(&JobId(task.id.clone())).await?.job;
+    Ok(job.cancelled().is_some() && job.has_blocked_runs())
+}
+
 pub(super) async fn continue_task(call: Call) -> Result<Reply, Problem> {
     let options: ContinueOptions = call.json()?;
     let fails_fast = call.query.switch("fail_fast") == Some(true);
-    let (id, state) = (call.task().await?.id, call.state.clone());
+    let (task, state) = (call.task().await?, call.state.clone());
+    let decide = match only_finishes_blocked_commands(&state, &task, &options).await? {
+        true => Fleet::continue_cancelled_task,
+        false => Fleet::continue_task,
+    };
     call.commit(move |fleet, token, now| {
-        let task = fleet.continue_task(token, &current_task(&state, fleet, &id)?, options)?;
+        let task = decide(fleet, token, &current_task(&state, fleet, &task.id)?, options)?;
         Ok(enqueue(vec![Task { fails_fast, ..task }], now))
     })
     .await

@@ -104,7 +104,8 @@ impl Job {
     pub(super) fn finish_if_done(&mut self, now: u64) {
         if self.are_runs_stuck() {
             // The commands stay interrupted, and the next run of the job continues them. This
-            // cause replaces a stop or a cancel, which would have let them finish.
+            // cause replaces earlier ones, which would have let them finish. The runner still needs
+            // to know of a stolen lease.
             if !matches!(self.state.stopping, Some(StopCause::Stuck | StopCause::LeaseStolen(_))) {
                 self.record(Transition::Stopping { cause: StopCause::Stuck }, now);
             }

@@ -35,7 +35,14 @@ fn continuations<'a>(task: &Task, view: Option<&JobView>) -> Vec<Action<'a>> {
             .confirmed(format!("{first} {rest}"))
     };
     if task.result == Some(TaskResult::Cancelled) {
-        return vec![action("reopen", "Reopen", &[("reopen", "1")], "The job was cancelled.")];
+        let is_blocked =
+            view.is_some_and(|it| it.job.cancelled().is_some() && it.job.has_blocked_runs());
+        let finish = is_blocked.then(|| {
+            Action::new("continue", "Finish blocked commands", target(task, "continue", &[]))
+                .confirmed("The job stays cancelled, and begins no other node.".to_owned())
+        });
+        let reopen = action("reopen", "Reopen", &[("reopen", "1")], "The job was cancelled.");
+        return finish.into_iter().chain([reopen]).collect();
     }
     let Some(view) = view else { return vec![action("continue", "Try again", &[], "")] };
     let mut actions = Vec::new();
