@@ -176,6 +176,12 @@ class Sshd:
             "  ControlMaster no\n"
         )
 
+    def cpu(self) -> float:
+        """Seconds that the sshd and all sessions that have ended took, with what they ran and waited for."""
+        assert self.process is not None
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return sum(int(field) for field in fields[11:15]) / os.sysconf("SC_CLK_TCK")
+
     def settle(self) -> None:
         """Waits until the sessions of the tool before are gone."""
         assert self.process is not None
