@@ -1,9 +1,7 @@
 //! Outages that a job did not cause: a node that dies in the middle of a run, actions that other
 //! jobs left behind, and copies of a job.
 use crate::shared_cache::home_with_shared_cache;
-use crate::test_env::{
-    RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file, write_script,
-};
+use crate::test_env::{RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file};
 use quorate_sim::{CqlSpec, ProcessPhase};
 use std::{fs, path::Path, time::Duration};
 use tokio::process::Child;
@@ -22,12 +20,7 @@ fn address(env: &TestEnv, node: usize) -> String {
 /// when the job knows that node 1 has died meanwhile.
 async fn restart_beside_a_death(after: &str) -> (TestEnv, RunningCli) {
     let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
-    let home = env.home.path().display();
-    let waits = format!(
-        "nodetool \"$@\" || exit\ncase $* in *{after}*) : >{home}/there\n\
-         until test -e {home}/go; do sleep 0.05; done ;; esac"
-    );
-    let nodetool = write_script(&env.home.path().join("waits"), &waits);
+    let nodetool = env.waiting_nodetool(after);
     let words = ["--plain", "--host", &address(&env, 0), "--nodetool", &nodetool];
     let mut job = RunningCli::new(env.spawn_job("restart", &words));
     wait_for_file(&env.home.path().join("there")).await;

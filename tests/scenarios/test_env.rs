@@ -163,6 +163,17 @@ impl TestEnv {
         self
     }
 
+    /// Writes a nodetool that, after this command, creates the file `there` and waits for the file
+    /// `go`. Returns its path.
+    pub fn waiting_nodetool(&self, after: &str) -> String {
+        let home = self.home.path().display();
+        let script = format!(
+            "nodetool \"$@\" || exit\ncase $* in *{after}*) : >{home}/there\n\
+             until test -e {home}/go; do sleep 0.05; done ;; esac"
+        );
+        write_script(&self.home.path().join("waits"), &script)
+    }
+
     /// Kills a node's Cassandra, and waits until all others show it as down.
     pub async fn kill_node(&self, node: usize) {
         self.sim.kill(node);

@@ -1,18 +1,8 @@
 //! A cancelled job whose command is blocked between two steps, with and without the server.
 use super::ServerEnv;
-use crate::test_env::{CliOutput, RunningCli, TestEnv, wait_for_file, write_script};
+use crate::test_env::{CliOutput, RunningCli, TestEnv, wait_for_file};
 use quorate_sim::CqlSpec;
 use std::fs;
-
-/// Writes a nodetool that waits for the file `go` after it has closed a CQL port.
-fn waiting_nodetool(env: &TestEnv) -> String {
-    let home = env.home.path().display();
-    let script = format!(
-        "nodetool \"$@\" || exit\ncase $* in *disablebinary*) : >{home}/there\n\
-         until test -e {home}/go; do sleep 0.05; done ;; esac"
-    );
-    write_script(&env.home.path().join("waits"), &script)
-}
 
 /// Lets node 1 die and stay unhealthy while node 0 is being restarted, cancels the job, and then
 /// finishes node 0. `run` runs a command line of quorate.
@@ -49,7 +39,7 @@ async fn cancel_and_finish(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cancelled_job_finishes_its_blocked_command() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
-    let nodetool = waiting_nodetool(&env);
+    let nodetool = env.waiting_nodetool("disablebinary");
     let words = ["--plain", "--nodetool", &nodetool];
     let client = RunningCli::new(env.spawn_job("restart", &words));
     let run = async |line: String| env.run_cli(&line.split(' ').collect::<Vec<_>>()).await;
@@ -60,7 +50,7 @@ async fn cancelled_job_finishes_its_blocked_command() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cancelled_task_finishes_its_blocked_command() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
-    let nodetool = waiting_nodetool(&env);
+    let nodetool = env.waiting_nodetool("disablebinary");
     let server = ServerEnv::without_cluster(env, &[]).await;
     server.add_cluster("prod", &server.env).await;
     let line = format!("cluster set prod --nodetool {nodetool}");
