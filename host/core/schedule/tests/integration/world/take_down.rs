@@ -34,7 +34,9 @@ impl World {
         let due: Vec<_> = self.preparing.extract_if(.., |_, at| *at <= now).collect();
         for (node, _) in due {
             let is_up = self.status(node).is_up_normal();
-            if is_up && self.job.needs_readmission().contains(&node) {
+            let must_ask = self.job.needs_readmission().contains(&node)
+                || self.job.admitted_while_down().contains(&node);
+            if is_up && must_ask {
                 self.held.insert(node);
                 self.handle(JobEvent::ReadmitRequested(node));
                 self.handle(JobEvent::SafeToInterrupt(node));
