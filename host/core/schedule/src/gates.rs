@@ -269,6 +269,7 @@ pub(crate) fn check_sees_peers(
 struct GateContext<'a> {
     round: &'a Round,
     node: NodeId,
+    ring_size: usize,
     out: &'a BTreeSet<NodeId>,
     generation: Option<u64>,
     schema_before: &'a BTreeMap<String, usize>,
@@ -277,7 +278,8 @@ struct GateContext<'a> {
 impl GateContext<'_> {
     fn check_sees_others(&self) -> Result<(), GateFailure> {
         let (round, node, own) = (self.round, self.node, self.round.subject_state(self.node)?);
-        if own.statuses.len() > 1 && round.views.iter().all(|view| view.observer == node) {
+        // A node that has just started may list only itself, so the job's topology counts the peers.
+        if self.ring_size > 1 && round.views.iter().all(|view| view.observer == node) {
             return Err(GateFailure::NoRound("no other node could be polled".into()));
         }
         let itself = own.statuses.get(&node).copied();
@@ -304,20 +306,22 @@ impl GateContext<'_> {
 
 /// Checks `gates` in order.
 ///
-/// `out` holds the nodes that the job itself has out; the node need not see those. `generation` is
-/// the node's gossip generation before the command, if it was up. `schema_before` holds the number
-/// of schema versions per release before the job.
+/// `ring_size` is the number of nodes in the job's topology. `out` holds the nodes that the job
+/// itself has out; the node need not see those. `generation` is the node's gossip generation before
+/// the command, if it was up. `schema_before` holds the number of schema versions per release
+/// before the job.
 ///
 /// # Errors
 /// The first gate that does not hold.
 pub fn check_gates(
     round: &Round,
     node: NodeId,
+    ring_size: usize,
     out: &BTreeSet<NodeId>,
     gates: impl IntoIterator<Item = Gate>,
     generation: Option<u64>,
     schema_before: &BTreeMap<String, usize>,
 ) -> Result<(), GateFailure> {
-    let context = GateContext { round, node, out, generation, schema_before };
+    let context = GateContext { round, node, ring_size, out, generation, schema_before };
     gates.into_iter().try_for_each(|gate| gate.check(&context))
 }

@@ -83,6 +83,7 @@ impl Job {
         let (queried_at, ended) = (round.queried_at, round.ended_at);
         // The liveness monitor may have released a node during this round.
         let knows_releases = queried_at >= self.state.released_at;
+        let ring_size = self.topology.ids().count();
         for (node, (eligible, since)) in watched {
             if round.started_at < eligible {
                 continue;
@@ -94,7 +95,7 @@ impl Job {
             let before = &self.schema_before;
             let checked = match self.host_id_change(node) {
                 Some(other) => Err(other),
-                None => check_gates(round, node, out, gates, run.generation, before),
+                None => check_gates(round, node, ring_size, out, gates, run.generation, before),
             };
             // A liveness signal that arrived during the round counts too.
             let suspicion = self.liveness.suspicion(node, queried_at).map(GateFailure::Suspected);

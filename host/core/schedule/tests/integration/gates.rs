@@ -3,8 +3,9 @@
 use crate::world::{NodeBehaviour, World, meshed_cluster, racked_cluster};
 use quorate_ring::{NodeId, NodeStatus, RingShape};
 use quorate_schedule::{
-    FailureBudget, Gate, GateFailure, JobEnd, JobEvent, NodePhase, Outcome, Policy, RingView,
-    Round, SchemaView, SubjectReport, SubjectState, Transition, check_gates,
+    FailureBudget, Gate, GateFailure, Guarantee, JobEnd, JobEvent, MaxOut, NodePhase, Outcome,
+    Policy, RingView, Round, SchemaView, Strategy, SubjectReport, SubjectState, Transition,
+    check_gates,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -245,9 +246,14 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
 }
 
 fn check_all_gates(round: &Round) -> Result<(), GateFailure> {
+    check_all_gates_in_ring_of(3, round)
+}
+
+fn check_all_gates_in_ring_of(ring_size: usize, round: &Round) -> Result<(), GateFailure> {
     check_gates(
         round,
         NodeId(0),
+        ring_size,
         &BTreeSet::new(),
         Gate::ALWAYS.into_iter().chain([Gate::NewProcess]),
         Some(6),
@@ -285,6 +291,7 @@ fn node_must_see_only_peers_that_observers_see() {
         check_gates(
             &round(&[(1, ALL)], half, true),
             NodeId(0),
+            3,
             &out,
             Gate::ALWAYS.into_iter().chain(gates),
             None,
@@ -326,7 +333,20 @@ fn own_view_alone_confirms_no_node() {
     }
     // A cluster of one has no other.
     let one: &[(u32, &str)] = &[(0, "UN")];
-    assert_eq!(check_all_gates(&round(&[(0, one)], one, true)), Ok(()));
+    assert_eq!(check_all_gates_in_ring_of(1, &round(&[(0, one)], one, true)), Ok(()));
+}
+
+#[test]
+fn node_that_lists_only_itself_needs_another_view() {
+    let guarantee = Guarantee { max_out: MaxOut::Percent(100), ..Guarantee::default() };
+    let policy =
+        Policy { strategy: Strategy::All, unguarded: true, guarantee, ..Policy::default() };
+    let mut world = World::new(meshed_cluster("dc1 r1 2"), policy);
+    world.set_behaviour(0, NodeBehaviour { sees_after_ms: HOUR, ..NodeBehaviour::default() });
+    world.set_behaviour(1, NodeBehaviour { duration_ms: HOUR, ..NodeBehaviour::default() });
+    world.run(HOUR / 2);
+    assert_eq!((world.starts.len(), world.confirmed_at(0)), (2, None));
+    assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
 
 #[test]
