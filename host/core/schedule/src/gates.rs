@@ -278,7 +278,7 @@ struct GateContext<'a> {
 impl GateContext<'_> {
     fn check_sees_others(&self) -> Result<(), GateFailure> {
         let (round, node, own) = (self.round, self.node, self.round.subject_state(self.node)?);
-        // A node that has just started may list only itself, so the job's topology counts the peers.
+        // A node that has just started may list only itself, so its own view cannot count peers.
         if self.ring_size > 1 && round.views.iter().all(|view| view.observer == node) {
             return Err(GateFailure::NoRound("no other node could be polled".into()));
         }
