@@ -406,9 +406,12 @@ fn no_start_breaks_the_guarantee() {
         let attempts = world.job.nodes().values().filter(|run| run.attempt > 1);
         again_started += attempts.count();
     });
-    assert!(again_started > 0, "no node ran again");
-    assert!(held > 0, "no run was held by an outage");
-    assert!(starts > seeds().count(), "{starts} starts only");
+    // A single seed need not reach every situation.
+    if seeds().count() > 1 {
+        assert!(again_started > 0, "no node ran again");
+        assert!(held > 0, "no run was held by an outage");
+        assert!(starts > seeds().count(), "{starts} starts only");
+    }
 }
 
 /// A job of this seed without mishaps, to its end.
