@@ -283,10 +283,10 @@ GUARDS = [
         "ignored-is-forgotten",
         "--ignore-down-nodes takes a down node for one that is up: its neighbour goes as well",
         ADMISSION,
-        "        outages.update(guard, &self.state.not_up, &self.state.down, out);",
+        "        outages.update(guard, &self.state.not_up, &down.collect(), out);",
         "        let seen = !self.policy.ignore_down_nodes;\n"
         "        let not_up = self.state.not_up.clone().into_iter().filter(|_| seen).collect();\n"
-        "        outages.update(guard, &not_up, &self.state.down, out);",
+        "        outages.update(guard, &not_up, &down.collect(), out);",
         by="schedule/order",
     ),
     Mutation(

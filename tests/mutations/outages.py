@@ -39,6 +39,14 @@ OUTAGES = [
         by="runner/returning_node/returned_node_waits_for_a_dead_replica",
     ),
     Mutation(
+        "one-view-readmits",
+        "a blocked run drains its node because one round wrongly showed that node as down",
+        ADMISSION,
+        ".filter(|id| !self.may_still_serve(*id));",
+        ".filter(|_| true);",
+        by="schedule/outages/blocked_run_counts_as_down_after_two_rounds_in_a_row",
+    ),
+    Mutation(
         "held-run-and-dead-target-wait",
         "a run waits for a dead target, which waits for that run",
         ADMISSION,

@@ -77,7 +77,7 @@ impl Job {
         // can only come back, so it needs no lease.
         let lease = self.lease_hold(now);
         for node in self.awaiting_readmission.clone() {
-            let is_up = !self.state.not_up.contains_key(&node);
+            let is_up = !self.state.not_up.contains_key(&node) || self.may_still_serve(node);
             let held = match may_start(&self.topology, guard, outages, node) {
                 // Only a fresh round shows whether the node was drained meanwhile.
                 Verdict::Admit => stale.clone().or_else(|| lease.clone().filter(|_| is_up)),
@@ -278,7 +278,8 @@ impl Job {
         for (node, suspicion) in &self.state.suspects {
             out.entry(*node).or_insert(OutCause::Suspected(*suspicion));
         }
-        outages.update(guard, &self.state.not_up, &self.state.down, out);
+        let down = self.state.down.iter().copied().filter(|id| !self.may_still_serve(*id));
+        outages.update(guard, &self.state.not_up, &down.collect(), out);
     }
 
     /// Returns the order in which targets are tried: the component's, if there is one.

@@ -2,7 +2,10 @@
 //! comes back, a new topology, and nodes on which an action of another job still runs.
 use super::{Job, NodePhase, SchedulingState};
 use crate::{ClearedBy, Guard, Strategy, Verdict, may_start};
-use alloc::{collections::BTreeSet, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
 use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus, Topology};
 
 /// What this process knows of outages that the job did not cause.
@@ -19,6 +22,8 @@ pub(super) struct ExternalOutages {
     safe_to_interrupt: BTreeSet<NodeId>,
     /// Running nodes that were allowed because they were down.
     admitted_down: BTreeSet<NodeId>,
+    /// Nodes that the newest round is the first to show as down, or as not `UN`.
+    newly_out: BTreeSet<NodeId>,
     /// Nodes on which an action of another job runs.
     occupied: BTreeSet<NodeId>,
     /// The nodes are being checked for such actions.
@@ -169,6 +174,25 @@ impl Job {
         self.external_outages.needs_readmission =
             self.external_outages.affected.iter().copied().filter(is_held).collect();
         self.scheduling = Some(scheduling);
+    }
+
+    /// Notes what a round shows for the first time. Comes before the round is applied.
+    pub(super) fn note_newly_out(
+        &mut self,
+        not_up: &BTreeMap<NodeId, Option<NodeStatus>>,
+        down: &BTreeSet<NodeId>,
+    ) {
+        let not_up = not_up.keys().filter(|id| !self.state.not_up.contains_key(id));
+        self.external_outages.newly_out =
+            not_up.chain(down.difference(&self.state.down)).copied().collect();
+    }
+
+    /// Returns `true` if the node has a running command, and only the newest round shows it as out.
+    /// One view may be wrong, and the command would then stop a node that serves. So the node is
+    /// exempt from the guard and from the lease only when the next round agrees.
+    pub(super) fn may_still_serve(&self, node: NodeId) -> bool {
+        self.external_outages.newly_out.contains(&node)
+            && self.phase(node) == Some(NodePhase::Running)
     }
 
     /// Returns the nodes that have become out or suspect since the last event. The job's own nodes

@@ -218,3 +218,13 @@ fn serving_node_needs_lease_for_readmission() {
     world.advance(10_000);
     assert_eq!(world.continued.len(), 1);
 }
+
+#[test]
+fn node_needs_no_lease_once_two_rounds_show_it_down() {
+    let mut world = recovered(RACKS, quorum());
+    world.handle(JobEvent::Lease(LeaseState::Missing(MissingLease::Requesting)));
+    world.show_down_for_one_round(NodeId(0));
+    assert_eq!(world.continued, []);
+    world.show_down_for_one_round(NodeId(0));
+    assert_eq!(world.continued.len(), 1);
+}

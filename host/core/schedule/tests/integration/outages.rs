@@ -39,6 +39,30 @@ fn dead_neighbour_holds_runs_until_it_is_back() {
 }
 
 #[test]
+fn blocked_run_counts_as_down_after_two_rounds_in_a_row() {
+    let mut world = preparing(RACKS, &[0], Strategy::Topology);
+    world.down.insert(NodeId(4));
+    world.advance(1_000);
+    for _ in 0..2 {
+        world.advance(MINUTE);
+        world.show_down_for_one_round(NodeId(0));
+        assert_eq!(world.continued, []);
+    }
+    world.show_down_for_one_round(NodeId(0));
+    assert_eq!(world.continued.len(), 1);
+}
+
+#[test]
+fn one_wrong_round_does_not_cancel_the_need_to_ask() {
+    let mut world = preparing(RACKS, &[0], Strategy::Topology);
+    world.down.insert(NodeId(4));
+    world.advance(1_000);
+    world.handle(JobEvent::ReadmitRequested(NodeId(0)));
+    world.show_down_for_one_round(NodeId(0));
+    assert_eq!(*world.job.needs_readmission(), [NodeId(0)].into());
+}
+
+#[test]
 fn outage_that_the_guard_tolerates_holds_no_run() {
     let mut world = preparing(RACKS, &[0], Strategy::Topology);
     world.down.insert(NodeId(1));
