@@ -48,7 +48,7 @@ pub enum Verdict {
 #[derive(Clone, Debug, Default)]
 pub struct Outages {
     out: BTreeMap<NodeId, OutCause>,
-    /// Nodes that every observer of the newest round shows as down.
+    /// Nodes that count as down: every observer shows them so, for a running node in two rounds.
     down: BTreeSet<NodeId>,
     /// Nodes that some observer does not show as `UN`, with the status that it shows.
     not_up: BTreeMap<NodeId, Option<NodeStatus>>,
@@ -214,7 +214,7 @@ impl Guard {
 
 /// Decides whether `node` may start, whatever proposed it.
 ///
-/// - A node that every observer shows as down is admitted: starting it changes nothing.
+/// - A node that counts as down is admitted: starting it changes nothing.
 /// - A node that some observer does not show as `UN` is held, unless this job has it out. It is
 ///   joining, leaving or moving, or the observers disagree.
 /// - Any other node is held if one of its replica sets would have fewer live members than its level

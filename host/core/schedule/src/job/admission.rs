@@ -77,7 +77,7 @@ impl Job {
         // can only come back, so it needs no lease.
         let lease = self.lease_hold(now);
         for node in self.awaiting_readmission.clone() {
-            let is_up = !self.state.not_up.contains_key(&node) || self.may_still_serve(node);
+            let is_up = self.may_still_serve(node);
             let held = match may_start(&self.topology, guard, outages, node) {
                 // Only a fresh round shows whether the node was drained meanwhile.
                 Verdict::Admit => stale.clone().or_else(|| lease.clone().filter(|_| is_up)),

@@ -45,7 +45,7 @@ impl Job {
             let not_up_status = |id: NodeId| Some((id, round.worst_observed_status(id)?.1));
             let not_up: BTreeMap<_, _> = self.topology.ids().filter_map(not_up_status).collect();
             let down = not_up.keys().copied().filter(|id| round.is_down_for_all(*id)).collect();
-            self.note_newly_out(&not_up, &down);
+            self.external_outages.count_down_round(&down, round.queried_at);
             let first = self.state.down_first.is_none();
             if first || (&not_up, &down) != (&self.state.not_up, &self.state.down) {
                 self.record(Transition::RoundObserved { not_up, down }, now);

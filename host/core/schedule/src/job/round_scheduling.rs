@@ -146,7 +146,7 @@ impl Job {
     /// If no node has been started, any node may be chosen, serving or not.
     pub(super) fn best_observers(&self, down: &BTreeSet<NodeId>, max: usize) -> Vec<NodeId> {
         // Of three nodes with one dead, the third alone would be too few for a round.
-        let out = &self.out_nodes() - &self.held_by_outage();
+        let out = &self.out_nodes() - &(&self.held_by_outage() - down);
         let unfit = [&out | down, out, BTreeSet::new()];
         let pick = |unfit: &BTreeSet<NodeId>| {
             round::pick_observers(&self.topology, unfit, self.rounds.count, max)

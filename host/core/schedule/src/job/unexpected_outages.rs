@@ -22,8 +22,8 @@ pub(super) struct ExternalOutages {
     safe_to_interrupt: BTreeSet<NodeId>,
     /// Running nodes that were allowed because they were down.
     admitted_down: BTreeSet<NodeId>,
-    /// Nodes that the newest round is the first to show as down, or as not `UN`.
-    newly_out: BTreeSet<NodeId>,
+    /// For each node that is down, how many rounds in a row have shown that.
+    rounds_down: BTreeMap<NodeId, u8>,
     /// Nodes on which an action of another job runs.
     occupied: BTreeSet<NodeId>,
     /// The nodes are being checked for such actions.
@@ -55,8 +55,21 @@ impl ExternalOutages {
     pub(super) fn note_readmission_request(&mut self, node: NodeId, is_down: bool, now: u64) {
         self.affected.insert(node);
         self.safe_to_interrupt.remove(&node);
+        self.rounds_down.remove(&node);
         if is_down {
             self.returned_at = now;
+        }
+    }
+
+    /// Counts a round in which every observer showed these nodes as down.
+    pub(super) fn count_down_round(&mut self, down: &BTreeSet<NodeId>, queried_at: u64) {
+        self.rounds_down.retain(|node, _| down.contains(node));
+        // An older round does not know that a node has come back.
+        if queried_at >= self.returned_at {
+            for node in down {
+                let rounds = self.rounds_down.entry(*node).or_default();
+                *rounds = rounds.saturating_add(1);
+            }
         }
     }
 
@@ -176,23 +189,12 @@ impl Job {
         self.scheduling = Some(scheduling);
     }
 
-    /// Notes what a round shows for the first time. Comes before the round is applied.
-    pub(super) fn note_newly_out(
-        &mut self,
-        not_up: &BTreeMap<NodeId, Option<NodeStatus>>,
-        down: &BTreeSet<NodeId>,
-    ) {
-        let not_up = not_up.keys().filter(|id| !self.state.not_up.contains_key(id));
-        self.external_outages.newly_out =
-            not_up.chain(down.difference(&self.state.down)).copied().collect();
-    }
-
-    /// Returns `true` if the node has a running command, and only the newest round shows it as out.
-    /// One view may be wrong, and the command would then stop a node that serves. So the node is
-    /// exempt from the guard and from the lease only when the next round agrees.
+    /// Returns `true` if the node has a running command, and two rounds in a row have not shown it
+    /// as down. One view may be wrong, and the command would then stop a node that serves. So only
+    /// the second round exempts it from the guard and from the lease.
     pub(super) fn may_still_serve(&self, node: NodeId) -> bool {
-        self.external_outages.newly_out.contains(&node)
-            && self.phase(node) == Some(NodePhase::Running)
+        self.phase(node) == Some(NodePhase::Running)
+            && self.external_outages.rounds_down.get(&node).is_none_or(|rounds| *rounds < 2)
     }
 
     /// Returns the nodes that have become out or suspect since the last event. The job's own nodes

@@ -228,3 +228,12 @@ fn node_needs_no_lease_once_two_rounds_show_it_down() {
     world.show_down_for_one_round(NodeId(0));
     assert_eq!(world.continued.len(), 1);
 }
+
+#[test]
+fn node_needs_lease_while_observers_disagree() {
+    let mut world = recovered(RACKS, quorum());
+    world.handle(JobEvent::Lease(LeaseState::Missing(MissingLease::Requesting)));
+    world.down_for_one_observer.insert(NodeId(0));
+    world.advance(60_000);
+    assert_eq!(world.continued, []);
+}

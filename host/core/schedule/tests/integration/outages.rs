@@ -1,9 +1,11 @@
 //! Outages that begin after a run was allowed, and actions of other jobs.
 
 use crate::world::{NodeBehaviour, World, racked_cluster};
+use quorate_fixtures::ClusterFixture;
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    HoldReason, Instruction, JobEnd, JobEvent, NodePhase, Policy, StopCause, Strategy, Suspicion,
+    HoldReason, Instruction, JobEnd, JobEvent, MaxOut, NodePhase, Policy, StopCause, Strategy,
+    Suspicion,
 };
 use std::collections::BTreeSet;
 
@@ -50,6 +52,44 @@ fn blocked_run_counts_as_down_after_two_rounds_in_a_row() {
     }
     world.show_down_for_one_round(NodeId(0));
     assert_eq!(world.continued.len(), 1);
+}
+
+#[test]
+fn rounds_from_before_a_node_came_back_do_not_count() {
+    // Node 2 waits for the dead node 4, so the job polls. The request meets each phase of a round.
+    for delay in (0..5_000).step_by(250) {
+        let targets = [0, 2].map(NodeId).into();
+        let mut world = World::with_targets(racked_cluster(RACKS), targets, Policy::default());
+        let duration_ms = 10 * MINUTE;
+        world.set_behaviour(0, NodeBehaviour { duration_ms, ..NodeBehaviour::default() });
+        world.down.extend([0, 4].map(NodeId));
+        world.run(MINUTE + delay);
+        assert_eq!(*world.job.admitted_while_down(), [NodeId(0)].into());
+        world.running.remove(&NodeId(0));
+        world.handle(JobEvent::ReadmitRequested(NodeId(0)));
+        world.show_down_for_one_round(NodeId(0));
+        world.advance(MINUTE);
+        assert_eq!(world.continued, [], "after {delay} ms");
+    }
+}
+
+#[test]
+fn blocked_run_that_is_down_is_not_the_only_observer() {
+    let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1").vnodes(8).keyspace("shop", "dc1=1");
+    let mut policy = Policy { strategy: Strategy::Quorum, ..Policy::default() };
+    (policy.guarantee.max_out, policy.stable_ms) = (MaxOut::Nodes(2), 60 * MINUTE);
+    let mut world = World::new(cluster, policy);
+    world.set_behaviour(0, NodeBehaviour { prepare_ms: 60 * MINUTE, ..NodeBehaviour::default() });
+    world.run(5 * MINUTE);
+    world.cluster = world.cluster.clone().keyspace("late", "dc1=2");
+    world.handle(JobEvent::TopologyRead(world.topology().into()));
+    assert!(world.job.needs_readmission().contains(&NodeId(0)));
+    world.down.insert(NodeId(0));
+    world.advance(MINUTE);
+    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Confirming);
+    world.handle(JobEvent::ReadmitRequested(NodeId(0)));
+    world.advance(MINUTE);
+    assert_eq!(world.continued.len(), 1, "{:?}", world.job.holds());
 }
 
 #[test]

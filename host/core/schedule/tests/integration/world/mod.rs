@@ -276,17 +276,6 @@ impl World {
         self.end.clone()
     }
 
-    /// Shows a node as down until the next round has ended.
-    pub fn show_down_for_one_round(&mut self, node: NodeId) {
-        self.forced_statuses.insert(node, NodeStatus::DOWN_NORMAL);
-        let (rounds, until) = (self.rounds, self.now + 60_000);
-        while self.rounds == rounds {
-            assert!(self.now < until, "no round followed");
-            self.step(until);
-        }
-        self.forced_statuses.remove(&node);
-    }
-
     fn step(&mut self, until: u64) {
         if self.round.is_none() && self.job.next_round_at(self.now).is_some_and(|at| at <= self.now)
         {

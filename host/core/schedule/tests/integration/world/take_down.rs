@@ -1,6 +1,6 @@
 //! Commands that take their nodes down some time after their start, as the runner plays them.
 use super::{StartBatch, World};
-use quorate_ring::NodeId;
+use quorate_ring::{NodeId, NodeStatus};
 use quorate_schedule::JobEvent;
 use std::collections::BTreeSet;
 
@@ -9,6 +9,18 @@ impl World {
     pub fn occupy(&mut self, nodes: BTreeSet<NodeId>) {
         self.occupied.clone_from(&nodes);
         self.handle(JobEvent::OtherActions(nodes));
+    }
+
+    /// Shows a node as down until a round that begins from now on has ended.
+    pub fn show_down_for_one_round(&mut self, node: NodeId) {
+        self.forced_statuses.insert(node, NodeStatus::DOWN_NORMAL);
+        let rounds = self.rounds + 1 + usize::from(self.round.is_some());
+        let until = self.now + 60_000;
+        while self.rounds < rounds {
+            assert!(self.now < until, "no round followed");
+            self.step(until);
+        }
+        self.forced_statuses.remove(&node);
     }
 
     /// Lets a command prepare until then.
