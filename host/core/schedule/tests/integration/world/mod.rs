@@ -115,6 +115,8 @@ pub struct World {
     pub down_for_one_observer: BTreeSet<NodeId>,
     /// Nodes that were down when they were started.
     pub rescued: BTreeSet<NodeId>,
+    /// Commands that the guard has readmitted since they began to prepare.
+    readmitted: BTreeSet<NodeId>,
     pub running: BTreeMap<NodeId, u64>,
     pub ended: BTreeMap<NodeId, u64>,
     pub record: Vec<(u64, Transition)>,
@@ -196,6 +198,7 @@ impl World {
             slow: BTreeSet::new(),
             down_for_one_observer: BTreeSet::new(),
             rescued: BTreeSet::new(),
+            readmitted: BTreeSet::new(),
             running: BTreeMap::new(),
             ended: BTreeMap::new(),
             record: Vec::new(),
@@ -270,8 +273,12 @@ impl World {
 
     pub fn advance(&mut self, limit: u64) -> Option<JobEnd> {
         let until = self.now + limit;
+        let mut steps_at_once = 0;
         while self.end.is_none() && self.now < until {
+            let before = self.now;
             self.step(until);
+            steps_at_once = if self.now == before { steps_at_once + 1 } else { 0 };
+            assert!(steps_at_once < 10_000, "time stands still at {before}");
         }
         self.end.clone()
     }
@@ -580,6 +587,7 @@ impl World {
                     if self.held.remove(&node) {
                         readmitted.insert(node);
                         self.prepare(node, self.now);
+                        self.readmitted.insert(node);
                     }
                 }
                 Effect::ReadTopology(nodes) if nodes.is_empty() => {

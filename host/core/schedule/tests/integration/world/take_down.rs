@@ -26,6 +26,7 @@ impl World {
     /// Lets a command prepare until then.
     pub(super) fn prepare(&mut self, node: NodeId, until: u64) {
         self.preparing.insert(node, until);
+        self.readmitted.remove(&node);
         self.out_when_allowed.insert(node, self.observed_out());
     }
 
@@ -46,8 +47,10 @@ impl World {
         let due: Vec<_> = self.preparing.extract_if(.., |_, at| *at <= now).collect();
         for (node, _) in due {
             let is_up = self.status(node).is_up_normal();
-            let must_ask = self.job.needs_readmission().contains(&node)
-                || self.job.admitted_while_down().contains(&node);
+            // The runner asks once per action whether a node that was down may go down again.
+            let may_be_back =
+                self.job.admitted_while_down().contains(&node) && !self.readmitted.contains(&node);
+            let must_ask = may_be_back || self.job.needs_readmission().contains(&node);
             if is_up && must_ask {
                 self.held.insert(node);
                 self.handle(JobEvent::ReadmitRequested(node));
