@@ -1,7 +1,6 @@
 //! The `quorate` binary: parses the command line and dispatches to one file per verb in `verbs/`.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-#[cfg(feature = "mimalloc")]
 mod allocator;
 mod args;
 mod clock;
@@ -45,6 +44,11 @@ use verbs::{
 const SHUTDOWN_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 
 fn main() -> ExitCode {
+    let words: Vec<OsString> = std::env::args_os().collect();
+    let (_, normalized) = command_line::normalize(words.clone());
+    if ["serve", SERVE_ALIAS].contains(&command_line::first_word(&normalized)) {
+        allocator::limit_arenas();
+    }
     raise_descriptor_limit();
     // Before anything is started.
     if let Err(error) = control::signals::install_handlers() {
@@ -61,7 +65,6 @@ fn main() -> ExitCode {
             return ExitCode::from(error_output::ExitStatus::NotStarted as u8);
         }
     };
-    let words: Vec<OsString> = std::env::args_os().collect();
     let is_json = wants_json(&words);
     if is_json {
         ui::stdout_stderr::set_json_mode();

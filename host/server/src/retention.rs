@@ -2,7 +2,7 @@
 use crate::{blobs, clients::ServerClient, problem::Problem, state::State};
 use quorate_engine::CleanupRequest;
 use quorate_fleet::{Phase, Task};
-use quorate_ports::JobId;
+use quorate_ports::{JobId, JobPosition};
 use std::{sync::Arc, time::Duration};
 use tokio::time::sleep;
 
@@ -33,7 +33,11 @@ async fn remove_old_jobs(state: &Arc<State>) -> Result<(), Problem> {
     let (store, max_age_ms) = (&state.session.store, state.options.keep_jobs.as_millis() as u64);
     let oldest_kept = state.now().saturating_sub(max_age_ms);
     let mut has_removed = false;
-    for job in [store.jobs_being_removed().await?, store.jobs().await?].concat() {
+    // A job that began later has not ended long ago, so its task need not be read.
+    let first_kept = JobPosition { created_at: oldest_kept, job: JobId(String::new()) };
+    let old = store.newest_jobs(Some(first_kept), usize::MAX).await?;
+    let oldest_first = old.into_iter().rev().map(|position| position.job);
+    for job in store.jobs_being_removed().await?.into_iter().chain(oldest_first) {
         let Some(task) = state.task(&job.0).await? else { continue };
         if task.phase == Phase::Ended && task.ended_at.is_some_and(|at| at < oldest_kept) {
             has_removed = true;
