@@ -130,6 +130,13 @@ impl Job {
     /// overrules an event that it pushed.
     fn round_observers(&self, down: &BTreeSet<NodeId>) -> Vec<NodeId> {
         let mut observers = self.best_observers(down, MAX_OBSERVERS);
+        let has_no_view = observers.is_empty() && self.watched.is_empty();
+        if has_no_view && !self.awaiting_readmission.is_disjoint(down) {
+            // Only a round can show whether that node is still down, so out nodes must do.
+            let running: BTreeSet<NodeId> = self.in_phase(NodePhase::Running).collect();
+            let busy = &running - &self.awaiting_readmission;
+            return round::pick_observers(&self.topology, &busy, self.rounds.count, MAX_OBSERVERS);
+        }
         if observers.len() == MAX_OBSERVERS && self.liveness.is_working() {
             observers.retain(|node| !self.reporters.contains(node));
             observers.truncate(MAX_OBSERVERS - self.reporters.len());

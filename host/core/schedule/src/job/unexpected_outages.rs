@@ -189,12 +189,13 @@ impl Job {
         self.scheduling = Some(scheduling);
     }
 
-    /// Returns `true` if the node has a running command, and two rounds in a row have not shown it
-    /// as down. One view may be wrong, and the command would then stop a node that serves. So only
-    /// the second round exempts it from the guard and from the lease.
+    /// Returns `true` if the node has a running command and does not count as down. One view may be
+    /// wrong or old, and the command would then stop a node that serves. So the node is exempt from
+    /// the guard and the lease only after two rounds in a row since it asked for readmission.
     pub(super) fn may_still_serve(&self, node: NodeId) -> bool {
-        self.phase(node) == Some(NodePhase::Running)
-            && self.external_outages.rounds_down.get(&node).is_none_or(|rounds| *rounds < 2)
+        let is_down = self.awaiting_readmission.contains(&node)
+            && self.external_outages.rounds_down.get(&node).is_some_and(|rounds| *rounds >= 2);
+        self.phase(node) == Some(NodePhase::Running) && !is_down
     }
 
     /// Returns the nodes that have become out or suspect since the last event. The job's own nodes

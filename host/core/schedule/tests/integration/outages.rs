@@ -73,8 +73,8 @@ fn rounds_from_before_a_node_came_back_do_not_count() {
     }
 }
 
-#[test]
-fn blocked_run_that_is_down_is_not_the_only_observer() {
+/// Two nodes that have come to share a range. Node 1 is being confirmed, and shows node 0 as down.
+fn both_nodes_out() -> World {
     let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1").vnodes(8).keyspace("shop", "dc1=1");
     let mut policy = Policy { strategy: Strategy::Quorum, ..Policy::default() };
     (policy.guarantee.max_out, policy.stable_ms) = (MaxOut::Nodes(2), 60 * MINUTE);
@@ -87,9 +87,48 @@ fn blocked_run_that_is_down_is_not_the_only_observer() {
     world.down.insert(NodeId(0));
     world.advance(MINUTE);
     assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Confirming);
+    world
+}
+
+#[test]
+fn blocked_run_that_is_down_is_not_the_only_observer() {
+    for is_other_skipped in [false, true] {
+        let mut world = both_nodes_out();
+        if is_other_skipped {
+            world.instruct(Instruction::Skip(NodeId(1)));
+        }
+        world.handle(JobEvent::ReadmitRequested(NodeId(0)));
+        world.advance(MINUTE);
+        assert_eq!(world.continued.len(), 1, "{is_other_skipped}: {:?}", world.job.holds());
+    }
+}
+
+#[test]
+fn job_stops_when_a_returned_node_has_only_a_skipped_neighbour() {
+    let mut world = both_nodes_out();
+    world.instruct(Instruction::Skip(NodeId(1)));
+    world.down.clear();
     world.handle(JobEvent::ReadmitRequested(NodeId(0)));
+    world.handle(JobEvent::SafeToInterrupt(NodeId(0)));
     world.advance(MINUTE);
-    assert_eq!(world.continued.len(), 1, "{:?}", world.job.holds());
+    assert_eq!(world.continued, []);
+    assert_eq!(world.job.stopping(), Some(&StopCause::Stuck));
+}
+
+#[test]
+fn old_rounds_do_not_exempt_a_run_from_asking() {
+    let mut world = preparing(RACKS, &[0, 1], Strategy::Topology);
+    world.preparing.insert(NodeId(0), world.now + 60 * MINUTE);
+    // The rounds that confirm node 1 show node 0 as down, and are the last ones.
+    world.set_behaviour(1, NodeBehaviour { up_after_ms: MINUTE, ..NodeBehaviour::default() });
+    world.down.insert(NodeId(0));
+    world.advance(5 * MINUTE);
+    assert!(world.confirmed_at(1).is_some() && world.job.needs_readmission().is_empty());
+    world.down = [NodeId(4)].into();
+    world.rounds_fail = true;
+    world.advance(1_000);
+    world.advance(MINUTE);
+    assert_eq!(*world.job.needs_readmission(), [NodeId(0)].into());
 }
 
 #[test]
