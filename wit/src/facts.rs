@@ -79,6 +79,9 @@ pub struct RunContext {
     /// that a person has skipped earlier, or that have left the ring.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub left_out: u32,
+    /// The keys of the new hosts that were not in the ring when the job was created.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub new_hosts: Vec<String>,
 }
 
 /// What `cluster.wait` waits for on the current node.

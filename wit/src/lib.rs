@@ -19,6 +19,7 @@ mod files;
 mod manifest;
 mod plan;
 mod replicas;
+mod ring_change;
 mod strategy;
 pub mod wishes;
 
@@ -28,6 +29,7 @@ pub use files::{FileFacts, Upload, WriteOptions};
 pub use manifest::{Argument, ArgumentKind, Impact, Manifest};
 pub use plan::{AfterFailure, PlanContext, PlanDocument, Select, Stage};
 pub use replicas::{Claim, Claimed, Keyspace, Range, Unmet};
+pub use ring_change::{ChangeKind, RingChange};
 pub use strategy::{Group, Proposal, StrategyManifest, StrategyNode, StrategyView};
 
 /// The version of the contract that this crate describes.
@@ -40,6 +42,9 @@ pub const STAYS_OUT: &str = "stays-out";
 /// As the last argument of a script, this word stands for the words that call nodetool on the node,
 /// with the operator's path, port and login. A password is in a file that one of the words names.
 pub const NODETOOL_CALL: &str = "{quorate:nodetool}";
+
+/// The [`NodeState`] of a new host that has not begun to join, and of a node that has left.
+pub const NOT_IN_RING: &str = "--";
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()

@@ -93,6 +93,10 @@ pub struct Argument {
     /// `programs`. A default has to begin with one of those.
     #[serde(default, skip_serializing_if = "is_default")]
     pub program: bool,
+    /// The value, a `file` or a `text`, lists hosts that are to join the cluster, one on each line:
+    /// `ADDRESS [dc=NAME] [rack=NAME] [ssh=DESTINATION]`. The host makes them targets of the job.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub new_hosts: bool,
     /// Names of arguments that can't be given beside this one.
     #[serde(default)]
     pub conflicts: Vec<String>,

@@ -1,5 +1,5 @@
 //! The stages of a command.
-use crate::{Impact, NodeFacts, is_default};
+use crate::{Impact, NodeFacts, RingChange, is_default};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -13,12 +13,15 @@ pub struct PlanContext {
     pub cluster: String,
     /// The command's arguments by name.
     pub arguments: BTreeMap<String, Value>,
-    /// Every node of the cluster; empty where no ring is read yet.
+    /// Every node of the cluster, then the new hosts; empty where no ring is read yet.
     #[serde(default, skip_serializing_if = "is_default")]
     pub nodes: Vec<NodeFacts>,
     /// The keys of the job's targets.
     #[serde(default, skip_serializing_if = "is_default")]
     pub targets: Vec<String>,
+    /// The keys of the new hosts that were not in the ring when the job was created.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub new_hosts: Vec<String>,
 }
 
 /// The answer of `plan`.
@@ -91,6 +94,15 @@ pub struct Stage {
     /// What follows where a node fails.
     #[serde(skip_serializing_if = "is_default")]
     pub after_failure: AfterFailure,
+    /// With the impact `load` or `down`: each run changes the ring in this way.
+    #[serde(skip_serializing_if = "is_default")]
+    pub change: Option<RingChange>,
+    /// With the impact `load` or `down`: no run starts while a node joins, leaves or moves.
+    #[serde(skip_serializing_if = "is_default")]
+    pub needs_stable_ring: bool,
+    /// The state that a job leaves if it ends in this stage or right after it, and how to undo that.
+    #[serde(skip_serializing_if = "is_default")]
+    pub if_stopped: Option<String>,
 }
 
 impl Stage {

@@ -254,6 +254,7 @@ mod tests {
             secret: false,
             tunable: false,
             program: false,
+            new_hosts: false,
             trailing: name == "argv",
             conflicts: Vec::new(),
         };

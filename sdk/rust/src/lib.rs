@@ -71,11 +71,11 @@ pub use host::{Content, Files, Host, Level, Nodetool, Replicas, Script, Shell, T
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
-    ActionOptions, AfterFailure, Argument, ArgumentKind, Claim, Claimed, Condition, ErrorExtra,
-    FileFacts, Group, Impact, Keyspace, LiveFacts, Manifest, NodeFacts, NodeState, OnLost, Outcome,
-    PlanContext, PlanDocument, Proposal, Range, RunContext, STAYS_OUT, Select, Stage,
-    StrategyManifest, StrategyNode, StrategyView, Topology, Unmet, Upload, WaitResult,
-    WriteOptions,
+    ActionOptions, AfterFailure, Argument, ArgumentKind, ChangeKind, Claim, Claimed, Condition,
+    ErrorExtra, FileFacts, Group, Impact, Keyspace, LiveFacts, Manifest, NOT_IN_RING, NodeFacts,
+    NodeState, OnLost, Outcome, PlanContext, PlanDocument, Proposal, Range, RingChange, RunContext,
+    STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, Topology, Unmet,
+    Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
 

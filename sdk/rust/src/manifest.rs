@@ -46,6 +46,7 @@ pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
         secret: false,
         tunable: false,
         program: false,
+        new_hosts: false,
         conflicts: Vec::new(),
     }
 }

@@ -106,6 +106,7 @@ impl Scripted {
             arguments: BTreeMap::new(),
             timeout_ms: None,
             left_out: 0,
+            new_hosts: Vec::new(),
         };
         Node::new(self.clone(), facts(state), context)
     }

@@ -113,6 +113,7 @@ impl DryRun {
             arguments: arguments.clone(),
             nodes: nodes.clone(),
             targets: nodes.iter().map(|node| node.key.clone()).collect(),
+            new_hosts: Vec::new(),
         };
         let plan =
             command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
@@ -191,6 +192,7 @@ impl DryRun {
             arguments: arguments.clone(),
             timeout_ms: spec.limits.timeout_ms,
             left_out: 0,
+            new_hosts: Vec::new(),
         };
         RunInput { seed: 1, now_ms: START_MS, node: node.clone(), context }
     }

@@ -120,6 +120,7 @@ impl Driver {
                 arguments: self.definition.command.arguments.clone(),
                 timeout_ms,
                 left_out: self.job.left_out_of_stage(),
+                new_hosts: Vec::new(),
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());

@@ -255,7 +255,13 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
     let planned = |given, versions: [&str; 2]| {
         let nodes = versions.map(|it| NodeFacts { version: Some(it.into()), ..facts("UN") }).into();
         let (cluster, targets) = ("test".into(), vec!["n1".into()]);
-        plan(&PlanContext { cluster, arguments: arguments(given), nodes, targets })
+        plan(&PlanContext {
+            cluster,
+            arguments: arguments(given),
+            nodes,
+            targets,
+            ..Default::default()
+        })
     };
     assert!(planned(json!({}), ["4.1.8", "4.1.9"]).unwrap().stages[1].summary.contains("1 of 2"));
     assert!(planned(json!({}), ["4.0.17", "4.1.9"]).unwrap_err().message.contains("4.0 and 4.1"));

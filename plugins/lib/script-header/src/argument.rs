@@ -111,6 +111,7 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         secret: false,
         tunable: false,
         program: false,
+        new_hosts: false,
         conflicts: Vec::new(),
     };
     Ok(Given { line, variable: variable.into(), shown })

@@ -140,6 +140,7 @@ pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
             arguments: serde_json::from_value::<BTreeMap<_, _>>(arguments).unwrap(),
             timeout_ms: None,
             left_out: 0,
+            new_hosts: Vec::new(),
         },
     }
 }

@@ -189,6 +189,7 @@ async fn check_plan(
         arguments: defaults.clone().into_iter().chain(created.command.arguments.clone()).collect(),
         nodes: nodes.map(|(node, host)| node_facts(node, host)).collect(),
         targets: created.targets.iter().map(|id| view.key(*id).0.clone()).collect(),
+        new_hosts: Vec::new(),
     };
     let plan = command.plan(context).await.map_err(|error| error.message)?;
     let planned = stage_validation::validate_plan(command.manifest(), plan)?;

@@ -14,6 +14,7 @@ fn plan(releases: &str, arguments: Value) -> Result<Vec<Stage>, Failure> {
         arguments: serde_json::from_value(arguments).unwrap(),
         nodes: nodes.collect(),
         targets: vec!["0".into()],
+        ..Default::default()
     };
     command_upgrade::plan(&context).map(|plan| plan.stages)
 }
