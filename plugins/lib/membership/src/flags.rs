@@ -1,0 +1,63 @@
+//! Flags that several commands share. The host's messages name some of them.
+use crate::nodes;
+use quorate_lifecycle::check_keyspace;
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, ChangeKind, Failure, PlanContext, RingChange, argument,
+};
+
+/// Describes `--also-dead`.
+pub fn also_dead() -> Argument {
+    let help = "Proceed although this other node is down too";
+    Argument { repeated: true, ..argument("also-dead", ArgumentKind::Text, help) }
+}
+
+/// Describes `--accept-loss`.
+pub fn accept_loss() -> Argument {
+    let help = "Let this keyspace lose ranges that have no live replica";
+    Argument { repeated: true, ..argument("accept-loss", ArgumentKind::Text, help) }
+}
+
+/// Describes `--allow-rack-change`.
+pub fn allow_rack_change() -> Argument {
+    argument("allow-rack-change", ArgumentKind::Flag, "Allow the number of racks to change")
+}
+
+/// Describes `--stall-after`.
+pub fn stall_after() -> Argument {
+    let help = "Report a stall if nothing streams for this long (default: 30m)";
+    argument("stall-after", ArgumentKind::Duration, help)
+}
+
+/// Describes `--keep-seeds`.
+pub fn keep_seeds() -> Argument {
+    argument("keep-seeds", ArgumentKind::Flag, "Do not edit seed lists: another tool manages them")
+}
+
+/// Describes `--assume-stopped`.
+pub fn assume_stopped() -> Argument {
+    let help = "Proceed if the dead node's machine answers but cannot be checked";
+    argument("assume-stopped", ArgumentKind::Flag, help)
+}
+
+/// Creates a change with the exceptions that the flags allow. The caller sets `dead`.
+///
+/// # Errors
+/// Code `usage`: a value is invalid.
+pub fn ring_change(kind: ChangeKind, context: &PlanContext) -> Result<RingChange, Failure> {
+    let args = Args::new(context.arguments.clone());
+    let accept_loss = args.texts("accept-loss")?;
+    accept_loss.iter().try_for_each(|name| check_keyspace(name))?;
+    let stall_ms = args.duration_ms("stall-after")?;
+    if stall_ms == Some(0) {
+        return Err(Failure::usage("--stall-after must be longer than 0"));
+    }
+    let names = if context.nodes.is_empty() { Vec::new() } else { args.texts("also-dead")? };
+    let also_dead = nodes::resolve_all(&context.nodes, "also-dead", &names)?;
+    Ok(RingChange {
+        also_dead: also_dead.iter().map(|node| node.key.clone()).collect(),
+        accept_loss,
+        allow_rack_change: args.flag("allow-rack-change")?,
+        stall_ms,
+        ..RingChange::new(kind)
+    })
+}

@@ -1,0 +1,149 @@
+//! The state of single endpoints in a node's gossip.
+use crate::{
+    endpoint::{Endpoint, same},
+    probe,
+};
+use quorate_sdk::{Failure, Host, NODETOOL_CALL, Node, NodeFacts, PeerScript, Script};
+
+/// Long enough for a heartbeat, which rises every second, to reach an observer.
+const HEARTBEAT_WAIT_MS: u64 = 5000;
+
+/// One endpoint in `nodetool gossipinfo`. After a restart of the whole cluster, most fields of a
+/// dead node are absent.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GossipState {
+    /// `NORMAL`, `LEFT`, `hibernate`, `removing`, `removed`, …; empty if gossip has none.
+    pub status: String,
+    /// The time at which gossip drops an endpoint that has left, in milliseconds since 1970.
+    pub expires_ms: Option<u64>,
+    /// The host id.
+    pub host_id: Option<String>,
+    /// The size of the node's SSTables.
+    pub load_bytes: Option<u64>,
+    /// A number that rises with each start of the node.
+    pub generation: Option<u64>,
+    /// A number that rises while the node runs.
+    pub heartbeat: Option<u64>,
+    /// The address of another node that is replacing this one.
+    pub replaced_by: Option<String>,
+    /// The host id of the node that coordinates this one's removal.
+    pub removed_by: Option<String>,
+}
+
+impl GossipState {
+    /// Returns `true` if the endpoint was decommissioned, removed or assassinated.
+    pub fn has_left(&self) -> bool {
+        self.status == "LEFT" || self.status == "removed"
+    }
+
+    fn parse(lines: &[String], address: &str) -> Option<Self> {
+        let entries = || lines.iter().filter_map(|line| line.split_once(' '));
+        let (_, fields) = entries().find(|entry| same(entry.0, address))?;
+        let replacement = entries().find(|entry| {
+            status(entry.1).strip_prefix("BOOT_REPLACE,").is_some_and(|old| same(old, address))
+        });
+        let number = |name| field(fields, name)?.parse().ok();
+        let remover = versioned(fields, "REMOVAL_COORDINATOR").and_then(|it| it.split_once(','));
+        let mut status = status(fields).split(',');
+        Some(Self {
+            status: status.next().unwrap_or_default().into(),
+            expires_ms: status.nth(1).and_then(|time| time.parse().ok()),
+            host_id: versioned(fields, "HOST_ID").map(Into::into),
+            load_bytes: versioned(fields, "LOAD")
+                .and_then(|it| Some(it.parse::<f64>().ok()? as u64)),
+            generation: number("generation"),
+            heartbeat: number("heartbeat"),
+            replaced_by: replacement.map(|entry| Endpoint::parse(entry.0).host),
+            removed_by: remover.map(|(_, host_id)| host_id.into()),
+        })
+    }
+}
+
+fn field<'a>(fields: &'a str, name: &str) -> Option<&'a str> {
+    fields.split(' ').find_map(|field| field.strip_prefix(name)?.strip_prefix(':'))
+}
+
+/// Returns the value of `NAME:VERSION:VALUE`.
+fn versioned<'a>(fields: &'a str, name: &str) -> Option<&'a str> {
+    Some(field(fields, name)?.split_once(':')?.1)
+}
+
+fn status(fields: &str) -> &str {
+    versioned(fields, "STATUS_WITH_PORT").or(versioned(fields, "STATUS")).unwrap_or_default()
+}
+
+/// Reads several endpoints with one nodetool call on `peer`, which may be the run's node. An
+/// endpoint that is not in its gossip is `None`.
+///
+/// # Errors
+/// The peer cannot be reached, or nodetool fails.
+pub fn states_of<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    addresses: &[&str],
+) -> Result<Vec<Option<GossipState>>, Failure> {
+    let wanted: Vec<_> = addresses.iter().map(|it| Endpoint::parse(it).java_host()).collect();
+    let words = ["gossip", &wanted.join(" "), NODETOOL_CALL];
+    let lines = probe::on(node, peer, "nodetool gossipinfo", &words)?;
+    Ok(addresses.iter().map(|address| GossipState::parse(&lines, address)).collect())
+}
+
+/// Reads one endpoint, like [`states_of`].
+///
+/// # Errors
+/// Those of [`states_of`].
+pub fn state_of<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    address: &str,
+) -> Result<Option<GossipState>, Failure> {
+    Ok(states_of(node, peer, &[address])?.pop().flatten())
+}
+
+/// Returns the load that a node, which may be dead, last reported to `peer`.
+///
+/// # Errors
+/// Those of [`states_of`].
+pub fn load_bytes<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    of: &NodeFacts,
+) -> Result<Option<u64>, Failure> {
+    Ok(state_of(node, peer, &of.address)?.and_then(|state| state.load_bytes))
+}
+
+/// Waits five seconds. Returns `true` if the run's node has had a heartbeat since `before`.
+///
+/// # Errors
+/// Those of [`states_of`].
+pub fn has_new_heartbeat<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    address: &str,
+    before: &GossipState,
+) -> Result<bool, Failure> {
+    node.sleep_ms(HEARTBEAT_WAIT_MS);
+    let now = state_of(node, node.facts(), address)?;
+    Ok(now.is_some_and(|it| (it.generation, it.heartbeat) != (before.generation, before.heartbeat)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parses_status_load_and_replacement() {
+        let lines = [
+            "192.0.2.1 STATUS:1:NORMAL,5 STATUS_WITH_PORT:9:LEFT,-5,1700 LOAD:3:1.25E10",
+            "0:0:0:0:0:0:0:2 generation:0 heartbeat:7 HOST_ID:2:id2",
+            "0:0:0:0:0:0:0:3 STATUS_WITH_PORT:9:BOOT_REPLACE,[0:0:0:0:0:0:0:2]:7000",
+        ]
+        .map(String::from);
+        let left = GossipState::parse(&lines, "192.0.2.1").unwrap();
+        assert!(left.has_left() && left.replaced_by.is_none());
+        assert_eq!((left.expires_ms, left.load_bytes), (Some(1700), Some(12_500_000_000)));
+        let dead = GossipState::parse(&lines, "::2").unwrap();
+        assert_eq!((dead.status.as_str(), dead.heartbeat), ("", Some(7)));
+        assert_eq!([dead.host_id.unwrap(), dead.replaced_by.unwrap()], ["id2", "::3"]);
+        assert_eq!(GossipState::parse(&lines, "192.0.2.9"), None);
+    }
+}

@@ -1,0 +1,26 @@
+//! Shared steps of the commands that change a cluster's members or seeds.
+//!
+//! The host enforces the rule for topology changes. This crate has what only a component can do: it
+//! edits seed lists, reads gossip, checks dead machines, waits and repairs.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+pub mod dead;
+pub mod endpoint;
+pub mod flags;
+pub mod gossip;
+pub mod nodes;
+pub mod probe;
+pub mod repair;
+pub mod seeds;
+#[cfg(not(target_family = "wasm"))]
+pub mod testing;
+pub mod text;
+pub mod wait;
+
+use quorate_sdk::{Files, Host, Nodetool, PeerScript, Replicas, Script};
+
+/// A host with every interface that this crate uses.
+pub trait MembershipHost: Host + Nodetool + Script + Files + Replicas + PeerScript {}
+
+impl<H: Host + Nodetool + Script + Files + Replicas + PeerScript> MembershipHost for H {}

@@ -1,0 +1,131 @@
+//! Runs `probe.sh` on the run's node or on a peer.
+use quorate_sdk::{
+    Call, Failure, Host, NODETOOL_CALL, Node, NodeFacts, OnLost, PeerScript, Script,
+};
+
+const PROBE: &str = include_str!("probe.sh");
+/// A Cassandra that hangs may accept a JMX connection and never answer.
+const TIMEOUT_MS: u64 = 120_000;
+
+/// Runs a step on the run's node, and returns the lines of its answer.
+pub(crate) fn local<H: Host + Script>(
+    node: &Node<H>,
+    title: &str,
+    words: &[&str],
+) -> Result<Vec<String>, Failure> {
+    answer(
+        node.script(PROBE, words.iter().copied()).titled(title).on_lost(OnLost::Again).internal(),
+    )
+}
+
+/// Runs a step on `peer`, which may be the run's node.
+pub(crate) fn on<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    title: &str,
+    words: &[&str],
+) -> Result<Vec<String>, Failure> {
+    if peer.key == node.facts().key {
+        return local(node, title, words);
+    }
+    let title = format!("{title} on {}", peer.address);
+    answer(node.peer_script(&peer.key, PROBE, words.iter().copied()).titled(title))
+}
+
+fn answer(call: Call<'_>) -> Result<Vec<String>, Failure> {
+    let output = call.timeout_ms(Some(TIMEOUT_MS)).check()?.stdout.text()?;
+    Ok(output.lines().filter_map(|line| line.strip_prefix("= ")).map(str::to_owned).collect())
+}
+
+/// Returns the mode that `nodetool netstats` shows on `peer`, or `None` if Cassandra is stopped.
+///
+/// # Errors
+/// The machine cannot be reached, or nodetool fails for another reason.
+pub fn mode<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+) -> Result<Option<String>, Failure> {
+    let mode = on(node, peer, "nodetool netstats", &["mode", NODETOOL_CALL])?.pop();
+    let mode = mode.ok_or_else(|| Failure::new("nodetool", "nodetool netstats shows no mode"))?;
+    Ok((mode != "stopped").then_some(mode))
+}
+
+/// Returns the status of the removal that `peer` coordinates, or `None` if there is none.
+///
+/// # Errors
+/// The machine cannot be reached, or nodetool fails.
+pub fn removal_status<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+) -> Result<Option<String>, Failure> {
+    let status = on(node, peer, "nodetool removenode status", &["removal", NODETOOL_CALL])?.pop();
+    Ok(status.filter(|status| !status.starts_with("No ")))
+}
+
+/// Returns the free space of these directories together. Each file system counts once.
+///
+/// # Errors
+/// A directory does not exist, or `df` prints no number.
+pub fn total_free_bytes<H: Host + Script>(node: &Node<H>, dirs: &[String]) -> Result<u64, Failure> {
+    let words: Vec<_> = ["free"].into_iter().chain(dirs.iter().map(String::as_str)).collect();
+    let lines = local(node, "checking free disk space", &words)?;
+    let kibibytes = lines.iter().filter_map(|line| line.parse().ok()).reduce(u64::saturating_add);
+    kibibytes.map(|it| it.saturating_mul(1024)).ok_or_else(|| {
+        Failure::new("disk", format!("cannot read the free space of {} from df", dirs.join(", ")))
+    })
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::PROBE;
+    use std::process::Command;
+
+    /// Runs a step with a shell line in the place of nodetool. Returns stdout, or else stderr.
+    fn run(step: &[&str], nodetool: &str) -> Result<String, String> {
+        let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/cassandra/samples");
+        let mut command = Command::new("sh");
+        command.current_dir(samples).env("QUORATE_TEST_PROC", samples);
+        command.args(["-c", PROBE, "probe"]).args(step);
+        if !nodetool.is_empty() {
+            command.args(["sh", "-c", nodetool]);
+        }
+        let output = command.output().unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+    }
+
+    #[test]
+    fn filters_real_gossip() {
+        for (sample, address, lines, expected) in [
+            ("3.11.17/normal", "127.0.0.2", 1, ":NORMAL,"),
+            ("4.1.9/left_and_stopped", "127.0.0.5", 1, ":LEFT,-2879032019860470026,1795775595860"),
+            ("5.0.4/replacing", "127.0.0.4", 2, ":BOOT_REPLACE,127.0.0.4:7000"),
+            ("5.0.4/normal", "27.0.0.1", 0, ""),
+        ] {
+            let output = run(&["gossip", address], &format!("cat {sample}/$0.txt")).unwrap();
+            assert!(output.lines().count() == lines && output.contains(expected), "{output}");
+        }
+        for header in ["/0:0:0:0:0:0:0:1", "db/[0:0:0:0:0:0:0:1]:7000"] {
+            let nodetool = format!("echo '{header}\n  heartbeat:1'");
+            let output = run(&["gossip", "0:0:0:0:0:0:0:1"], &nodetool);
+            assert_eq!(output.unwrap(), "= 0:0:0:0:0:0:0:1 heartbeat:1\n");
+        }
+    }
+
+    #[test]
+    fn unreadable_output_is_not_an_answer() {
+        for step in [&["gossip", "127.0.0.1"][..], &["mode"], &["removal"]] {
+            assert_eq!(run(step, "echo hi").unwrap_err(), "unexpected output of nodetool: hi\n");
+            assert_eq!(run(step, "echo 'error: no\n at x'; exit 2").unwrap_err(), "error: no\n");
+        }
+    }
+
+    #[test]
+    fn reads_mode_names_and_free_space() {
+        assert_eq!(run(&["mode"], "cat 3.11.17/normal/$0.txt").unwrap(), "= NORMAL\n");
+        let refused = "echo 'nodetool: Failed to connect to x: Connection refused' >&2; exit 1";
+        assert_eq!(run(&["mode"], refused).unwrap(), "= stopped\n");
+        assert!(run(&["resolve", "localhost"], "").unwrap().contains("= localhost 127.0.0.1\n"));
+        assert_eq!(run(&["free", ".", "5.0.4"], "").unwrap().lines().count(), 1);
+    }
+}

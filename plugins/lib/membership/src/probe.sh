@@ -1,0 +1,87 @@
+#!/bin/sh
+# Reads a node's state and changes nothing. Each line of the answer starts with "= ".
+#   gossip 'ADDRESS...' NODETOOL...  the gossip state of these endpoints and of all replacements
+#   mode NODETOOL...                 the mode of netstats, or "stopped"
+#   removal NODETOOL...              the status of removenode
+#   resolve NAME...                  NAME ADDRESS, for each address of a name
+#   free DIRECTORY...                free KiB, once for each file system
+# The filters run here, because nodetool's output in a large cluster is too long for the journal.
+set -u
+
+# Fails with nodetool's own message in $output, which may stand before a stack trace.
+fail_with_output() {
+    printf '%s\n' "$output" | awk '
+        NF { last = $0 }
+        /^(error|nodetool): / { report = $0 }
+        END { print (report ? report : "unexpected output of nodetool: " last) }' >&2
+    exit 1
+}
+
+# With hidepid, an account sees neither the first process nor Cassandra's.
+has_no_process() (
+    cd "${QUORATE_TEST_PROC:-/proc}" && grep -qs . 1/cmdline &&
+        ! grep -qs 'service[.]CassandraDaemon' [0-9]*/cmdline
+)
+
+step=$1
+shift
+case $step in
+gossip)
+    wanted=$1
+    shift
+    output=$("$@" gossipinfo 2>&1) || fail_with_output
+    printf '%s\n' "$output" | awk -v wanted=" $wanted " '
+        function flush() {
+            if (fields != "" && (index(wanted, " " address " ") || fields ~ /BOOT_REPLACE/))
+                print "= " address fields
+            fields = ""
+        }
+        { sub(/\r$/, "") }
+        /^[^ \/]*\/[^ \/]+$/ {
+            flush()
+            address = $0
+            sub(/.*\/\[?/, "", address)
+            sub(/(%|\]).*/, "", address)
+            if (address ~ /\./) sub(/:.*/, "", address)
+        }
+        /^ +(generation|heartbeat|STATUS|STATUS_WITH_PORT|LOAD|HOST_ID|REMOVAL_COORDINATOR):/ {
+            fields = fields " " $1
+            if (address != "") is_gossip = 1
+        }
+        END { flush(); exit !is_gossip }' || fail_with_output
+    ;;
+mode)
+    output=$("$@" netstats 2>&1)
+    status=$?
+    case $output in
+    *'Mode: '*) printf '%s\n' "$output" | sed -n 's/^Mode: /= /p' ;;
+    *'Failed to connect'*'Connection refused'*) echo '= stopped' ;;
+    *)
+        # A reinstalled machine may have no nodetool that works.
+        if [ "$status" != 0 ] && has_no_process; then echo '= stopped'; else fail_with_output; fi
+        ;;
+    esac
+    ;;
+removal)
+    output=$("$@" removenode status 2>&1)
+    printf '%s\n' "$output" | sed -n 's/^RemovalStatus: /= /p' | cut -c 1-300 | grep . || fail_with_output
+    ;;
+resolve)
+    command -v getent >/dev/null || {
+        echo 'getent is not installed' >&2
+        exit 1
+    }
+    for name; do
+        case $name in -*) continue ;; esac
+        getent ahosts "$name" | awk -v name="$name" '!seen[$1]++ { print "= " name " " $1 }'
+    done
+    ;;
+free)
+    output=$(LC_ALL=C df -Pk "$@") || exit
+    printf '%s\n' "$output" | awk '!seen[$1]++' | sed -nE 's/.* ([0-9]+) +[0-9]+% +\/.*/= \1/p'
+    ;;
+*)
+    echo "unknown step $step" >&2
+    exit 1
+    ;;
+esac

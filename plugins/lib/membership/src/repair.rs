@@ -1,0 +1,64 @@
+//! Full repairs after a change of the ring.
+use crate::nodes;
+use quorate_lifecycle::{Release, full_repair_options, repair};
+use quorate_sdk::{Failure, Host, Node, NodeFactsExt, Nodetool, Replicas};
+
+/// Returns the keyspaces with several replicas, except Cassandra's traces and repair history.
+///
+/// # Errors
+/// The host cannot list the keyspaces.
+pub fn keyspaces(host: &impl Replicas) -> Result<Vec<String>, Failure> {
+    let names = host.keyspaces()?.into_iter().filter(|it| it.replicas > 1).map(|it| it.name);
+    Ok(names.filter(|name| name != "system_traces" && name != "system_distributed").collect())
+}
+
+/// Repairs all ranges of the run's node with the replicas that are up. Returns how many keyspaces
+/// were repaired.
+///
+/// # Errors
+/// The first repair that fails.
+pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<usize, Failure> {
+    let all = node.host().topology()?.nodes;
+    // The facts of the run's node date from before it joined.
+    let others = || all.iter().filter(|it| nodes::is_member(it) && it.key != node.facts().key);
+    let options = if others().all(NodeFactsExt::is_up) {
+        full_repair_options(node, others().find_map(|it| Release::of(it).ok()).as_ref())?
+    } else {
+        let live = others().filter(|it| it.is_up()).chain([node.facts()]);
+        let hosts = live.flat_map(|it| ["-hosts".to_owned(), it.address.clone()]);
+        ["-full".to_owned()].into_iter().chain(hosts).collect()
+    };
+    let names = keyspaces(node.host())?;
+    let (total, mut repaired) = (names.len() as u64, 0);
+    for (name, done) in names.into_iter().zip(0..) {
+        node.progress_of(&format!("repairing {name}"), done, total);
+        match repair(node, &[&options[..], &[name]].concat(), None) {
+            Ok(()) => repaired += 1,
+            // The keyspace has no replica in this data center.
+            Err(failure) if failure.message.contains("No repair is needed") => {}
+            Err(failure) => return Err(failure),
+        }
+    }
+    Ok(repaired)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::ring;
+    use quorate_sdk::testing::{Reply, Scripted, printed};
+    use serde_json::json;
+
+    #[test]
+    fn repairs_only_keyspaces_replicated_here() {
+        let keyspaces = [("one", 1), ("system_traces", 2), ("far", 3), ("shop", 3)]
+            .map(|(name, replicas)| json!({"name": name, "replicas": replicas}));
+        let host = Scripted::new([
+            ("topology", Reply::Node(ring(&["UN", "UN"]).remove(1))),
+            ("keyspaces", Reply::Json(json!(keyspaces))),
+            ("nodetool repair -full far", printed("Replication factor is 1. No repair is needed")),
+            ("nodetool repair -full shop", printed("Repair completed successfully")),
+        ]);
+        assert_eq!(all_keyspaces(&host.node("--")), Ok(1));
+    }
+}
