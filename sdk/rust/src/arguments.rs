@@ -35,6 +35,7 @@ use std::time::Duration;
 /// takes all that follows `--`. `quorate set` may change an `#[argument(tunable)]`, whose newest
 /// value [`Node::tuned`](crate::Node::tuned) gives. An [`Upload`] is a file to put on nodes.
 /// `#[argument(program)]` is a command line, whose first word `shell` may run.
+/// `#[argument(new_hosts)]` lists hosts that are to join the cluster; they become targets.
 pub trait Arguments: Sized {
     /// For the manifest.
     fn describe() -> Vec<Argument>;
@@ -163,7 +164,7 @@ mod tests {
         /// A time.
         limit: Option<Duration>,
         /// A list.
-        #[argument(file)]
+        #[argument(file, new_hosts)]
         list: Option<String>,
         /// Words.
         #[argument(trailing, program)]
@@ -190,7 +191,7 @@ mod tests {
                 ..plain("at-most", ArgumentKind::Integer, "Nodes that may be out together")
             },
             plain("limit", ArgumentKind::Duration, "A time"),
-            plain("list", ArgumentKind::File, "A list"),
+            Argument { new_hosts: true, ..plain("list", ArgumentKind::File, "A list") },
             Argument {
                 repeated: true,
                 trailing: true,

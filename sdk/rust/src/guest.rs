@@ -6,11 +6,13 @@
 use crate::{
     Args, Arguments, CallError, Claim, Claimed, Condition, Content, ErrorExtra, Exit, Failure,
     FileFacts, Files, Finished, Host, Keyspace, Level, Manifest, Node, NodeFacts, Nodetool,
-    Outcome, Output, PlanContext, PlanDocument, Proposal, Range, Replicas, Request, RunContext,
-    Script, Shell, StrategyManifest, StrategyView, Topology, Tunables, WaitResult, WriteOptions,
+    Outcome, Output, PeerFiles, PeerScript, PlanContext, PlanDocument, Proposal, Range, Replicas,
+    Request, RunContext, Script, Shell, StrategyManifest, StrategyView, Topology, Tunables,
+    WaitResult, WriteOptions,
 };
 use bindings::quorate::plugin::{
-    cluster, files, flow, log, nodetool, replicas, script, shell, tunables,
+    cluster, files, flow, log, nodetool, peer_files, peer_script, replicas, script, shell,
+    tunables,
     types::{self, Error},
 };
 use serde::Serialize;
@@ -31,6 +33,8 @@ pub mod bindings {
                 import quorate:plugin/shell@0.1.0;
                 import quorate:plugin/script@0.1.0;
                 import quorate:plugin/files@0.1.0;
+                import quorate:plugin/peer-files@0.1.0;
+                import quorate:plugin/peer-script@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
             }
@@ -234,6 +238,24 @@ impl Files for Real {
 
     fn remove(&self, path: &str, sha256: &str) -> Result<(), CallError> {
         files::remove(path, sha256).map_err(call_error)
+    }
+}
+
+impl PeerFiles for Real {
+    fn read_peer(&self, node: &str, path: &str, max_bytes: u64) -> Result<Vec<u8>, CallError> {
+        peer_files::read(node, path, max_bytes).map_err(call_error)
+    }
+}
+
+impl PeerScript for Real {
+    fn query_peer(
+        &self,
+        node: &str,
+        text: &[u8],
+        args: &[String],
+        request: &Request,
+    ) -> Result<Finished, CallError> {
+        finished(peer_script::query(node, text, args, &asked(&request.options)?))
     }
 }
 

@@ -122,6 +122,34 @@ pub trait Files {
     fn remove(&self, path: &str, sha256: &str) -> Result<(), CallError>;
 }
 
+/// The permission to read files on any target of the job. Paths are absolute.
+pub trait PeerFiles {
+    /// Reads a whole file of the target with the key `node`. A replay reads the file again, and
+    /// ends the run if the file has changed.
+    ///
+    /// # Errors
+    /// `absent`, `too-large`, `file`, `unreachable` or `transport`; `invalid` if the node is not a
+    /// target.
+    fn read_peer(&self, node: &str, path: &str, max_bytes: u64) -> Result<Vec<u8>, CallError>;
+}
+
+/// The permission to run scripts of the component's own text on any target of the job.
+pub trait PeerScript {
+    /// Runs a script on the target with the key `node`. See
+    /// [`Node::peer_script`](crate::Node::peer_script).
+    ///
+    /// # Errors
+    /// `unreachable`, `transport`, `timed-out` or `too-large`; `invalid` if the node is not a
+    /// target. A non-zero exit is not an error.
+    fn query_peer(
+        &self,
+        node: &str,
+        text: &[u8],
+        args: &[String],
+        request: &Request,
+    ) -> Result<Finished, CallError>;
+}
+
 /// Token ranges, and turns on their replicas. Always granted.
 pub trait Replicas {
     /// The keyspaces whose replicas follow from the ring.

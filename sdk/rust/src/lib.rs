@@ -67,15 +67,17 @@ pub use arguments::{ArgumentValue, Arguments};
 pub use call::{CallError, Exit, Finished, Output, Request};
 pub use facts::NodeFactsExt;
 pub use failure::Failure;
-pub use host::{Content, Files, Host, Level, Nodetool, Replicas, Script, Shell, Tunables};
+pub use host::{
+    Content, Files, Host, Level, Nodetool, PeerFiles, PeerScript, Replicas, Script, Shell, Tunables,
+};
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
     ActionOptions, AfterFailure, Argument, ArgumentKind, ChangeKind, Claim, Claimed, Condition,
-    ErrorExtra, FileFacts, Group, Impact, Keyspace, LiveFacts, Manifest, NOT_IN_RING, NodeFacts,
-    NodeState, OnLost, Outcome, PlanContext, PlanDocument, Proposal, Range, RingChange, RunContext,
-    STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, Topology, Unmet,
-    Upload, WaitResult, WriteOptions,
+    ErrorExtra, FileFacts, Group, Impact, Keyspace, LiveFacts, Manifest, NODETOOL_CALL,
+    NOT_IN_RING, NodeFacts, NodeState, OnLost, Outcome, PlanContext, PlanDocument, Proposal, Range,
+    RingChange, RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView,
+    Topology, Unmet, Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
 

@@ -1,7 +1,7 @@
 //! The node that a command runs on.
 use crate::{
     Args, CallError, Condition, Failure, Finished, Host, Level, NodeFacts, Nodetool, OnLost,
-    Request, RunContext, Script, Shell, Tunables, WaitResult,
+    PeerScript, Request, RunContext, Script, Shell, Tunables, WaitResult,
 };
 use core::{cell::RefCell, mem};
 use std::rc::Rc;
@@ -158,6 +158,29 @@ impl<H: Host> Node<H> {
         let act = move |request: &Request| self.host.run_script(&text, &args, request);
         self.call("script".into(), Box::new(act))
     }
+
+    /// Prepares a script for the target with the key `node`, like [`Node::script`].
+    ///
+    /// The script must only read: it does not wait for that node's turn, and may run again after a
+    /// crash. Its output is journalled, so it must not print secrets.
+    pub fn peer_script<S: Into<String>>(
+        &self,
+        node: &str,
+        text: impl Into<Vec<u8>>,
+        args: impl IntoIterator<Item = S>,
+    ) -> Call<'_>
+    where
+        H: PeerScript,
+    {
+        let title = format!("script on {node}");
+        let (node, text) = (node.to_owned(), text.into());
+        let args: Vec<String> = args.into_iter().map(Into::into).collect();
+        let act = move |request: &Request| match request.stdin.is_empty() {
+            true => self.host.query_peer(&node, &text, &args, request),
+            false => Err(CallError::new("invalid", "peer-script does not accept standard input")),
+        };
+        self.call(title, Box::new(act))
+    }
 }
 
 /// Runs an action. A closure, so that only a component that makes one of it imports its interface.
@@ -262,6 +285,16 @@ fn succeeded(title: String, finished: Finished) -> Result<Finished, Failure> {
 mod tests {
     use super::*;
     use crate::testing::{Scripted, exit, ok};
+
+    #[test]
+    fn peer_script_names_peer_and_rejects_stdin() {
+        let host = Scripted::new([("peer-script n2 [] a", exit(3, "no"))]);
+        let node = host.node("UN");
+        let failed = node.peer_script("n2", "true", ["a"]).check().unwrap_err();
+        assert!(failed.message.starts_with("script on n2: "), "{failed:?}");
+        let refused = node.peer_script("n2", "cat", ["a"]).stdin("x").check().unwrap_err();
+        assert_eq!(refused.code, "invalid");
+    }
 
     #[test]
     fn an_action_that_is_dropped_was_never_run() {

@@ -1,9 +1,9 @@
 //! For native tests of logic: a host that plays a script to a command, and views for a strategy.
 use crate::{
     CallError, Claim, Claimed, Condition, Content, Exit, FileFacts, Files, Finished, Host,
-    Keyspace, Level, Node, NodeFacts, NodeState, Nodetool, Output, Range, Replicas, Request,
-    RunContext, Script, Shell, StrategyNode, StrategyView, Topology, Tunables, WaitResult,
-    WriteOptions,
+    Keyspace, Level, Node, NodeFacts, NodeState, Nodetool, Output, PeerFiles, PeerScript, Range,
+    Replicas, Request, RunContext, Script, Shell, StrategyNode, StrategyView, Topology, Tunables,
+    WaitResult, WriteOptions,
 };
 use serde_json::Value;
 use std::{
@@ -18,7 +18,9 @@ use std::{
 /// Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
 /// `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `sleep 500`, `stat PATH`,
 /// `read PATH`, `write PATH`, `put PATH`, `copy SOURCE PATH`, `remove PATH`, `keyspaces`,
-/// `ranges KEYSPACE`, `claim KEY KEY`, `release 500`, `tunables`.
+/// `ranges KEYSPACE`, `claim KEY KEY`, `release 500`, `tunables`,
+/// `peer-script KEY [INTERPRETER] ARGS`, `peer-read KEY PATH`. A `peer-read` is answered with
+/// [`peer_file`].
 #[derive(Clone, Debug, Default)]
 pub struct Scripted(Rc<RefCell<State>>);
 
@@ -68,6 +70,11 @@ pub fn exit(code: i32, stderr: &str) -> Reply {
         stdout: Output::default(),
         stderr: Output::whole(stderr),
     })
+}
+
+/// Returns the reply to a `peer-read` of a file with this content.
+pub fn peer_file(content: impl Into<Vec<u8>>) -> Reply {
+    Reply::Json(content.into().into())
 }
 
 /// Facts of a node `n1` in a state such as `UN`.
@@ -334,6 +341,26 @@ impl Files for Scripted {
 
     fn remove(&self, path: &str, _sha256: &str) -> Result<(), CallError> {
         self.document(&format!("remove {path}"))
+    }
+}
+
+impl PeerFiles for Scripted {
+    fn read_peer(&self, node: &str, path: &str, _max_bytes: u64) -> Result<Vec<u8>, CallError> {
+        self.document(&format!("peer-read {node} {path}"))
+    }
+}
+
+impl PeerScript for Scripted {
+    fn query_peer(
+        &self,
+        node: &str,
+        _text: &[u8],
+        args: &[String],
+        request: &Request,
+    ) -> Result<Finished, CallError> {
+        self.0.borrow_mut().requests.push(request.clone());
+        let interpreter = request.options.interpreter.as_deref().unwrap_or_default();
+        self.action(&format!("peer-script {node} [{interpreter}] {}", args.join(" ")))
     }
 }
 

@@ -66,8 +66,11 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
                 changes.push(quote! { argument.tunable = true; });
             } else if is("program") {
                 changes.push(quote! { argument.program = true; });
+            } else if is("new_hosts") {
+                changes.push(quote! { argument.new_hosts = true; });
             } else {
-                let known = "expected default, conflicts, file, program, trailing or tunable";
+                let known =
+                    "expected default, conflicts, file, new_hosts, program, trailing or tunable";
                 return Err(meta.error(known));
             }
             Ok(())
