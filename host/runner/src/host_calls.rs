@@ -9,6 +9,7 @@
 //! - `unsettled_actions` and `terminate_actions` track and terminate actions that may still run.
 //! - `wait_conditions` waits for conditions, and reads fresh facts of a node.
 //! - `claim_calls` answers calls for token ranges, claims on replicas and tunables.
+//! - `peer_calls` runs scripts and reads files on other targets.
 //! - `node_access` reaches the node.
 //! - `call_log` numbers the calls and journals their answers.
 //! - `driver_link` sends messages to the driver, and reads the state that the driver publishes.
@@ -26,6 +27,7 @@ mod job_copy_check;
 pub(crate) mod login_slot;
 mod node_access;
 mod outage_hold;
+mod peer_calls;
 mod reboot_wait;
 mod run_config;
 mod state;
@@ -39,6 +41,7 @@ pub(crate) use action_runner::{CleanupTasks, EXIT_GRACE};
 pub(crate) use call_log::log;
 pub(crate) use driver_link::{DriverLink, DriverMessage};
 pub(crate) use node_access::NodeAccess;
+pub(crate) use peer_calls::PeerTargets;
 pub(crate) use run_config::NodeRunConfig;
 pub(crate) use state::RunState;
 pub(crate) use unsettled_actions::UnsettledActions;
@@ -53,6 +56,7 @@ use action_runner::ActionRunner;
 use call_log::CallLog;
 use claim_calls::ReplicaClaims;
 use outage_hold::OutageHold;
+use peer_calls::PeerCalls;
 use quorate_contract::{Condition, NodeFacts, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
 use quorate_ports::{ActionOutcome, ActionRequest, BoxFuture, CallError, HostCalls, ProgressCount};
@@ -73,6 +77,7 @@ pub(crate) struct JobResources {
     /// Present in a stage with claims.
     pub(crate) readings: Option<Arc<ClaimReadings>>,
     pub(crate) uploads: Uploads,
+    pub(crate) peers: Arc<PeerTargets>,
     pub(crate) forgets: CleanupTasks,
     pub(crate) handed_on: Arc<UnsettledActions>,
 }
@@ -85,6 +90,7 @@ pub(crate) struct NodeCalls {
     pub(crate) log: Arc<CallLog>,
     pub(crate) actions: ActionRunner,
     pub(crate) claims: Arc<ReplicaClaims>,
+    pub(crate) peers: PeerCalls,
     conditions: ConditionWaiter,
 }
 
@@ -112,7 +118,7 @@ impl NodeCalls {
         builder: ActionBuilder,
         job: JobResources,
     ) -> Self {
-        let JobResources { journal, ranges, readings, uploads, forgets, handed_on } = job;
+        let JobResources { journal, ranges, readings, uploads, peers, forgets, handed_on } = job;
         let (state, access, settings) =
             (access.state.clone(), Arc::new(access), Arc::new(settings));
         let log = Arc::new(CallLog::new(access.node, journal, link.clone()));
@@ -165,7 +171,13 @@ impl NodeCalls {
             uploads,
             forgets,
         };
-        Self { state, access, link, log, actions, claims, conditions }
+        let peers = PeerCalls {
+            access: access.clone(),
+            link: link.clone(),
+            log: log.clone(),
+            targets: peers,
+        };
+        Self { state, access, link, log, actions, claims, peers, conditions }
     }
 
     /// Terminates what still runs of a killed command. See [`ActionTerminator::kill`].

@@ -12,7 +12,7 @@ use quorate_contract::{Condition, NodeFacts, Topology, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, PastCall, RunHistory};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, FileCall, FileResponse, HostCalls,
-    LogLevel, ProgressCount,
+    LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use std::{
     collections::VecDeque,
@@ -124,6 +124,24 @@ impl HostCalls for Replay {
 
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
         Box::pin(self.file_call(call))
+    }
+
+    fn peer_script(&self, script: PeerScript) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        Box::pin(async move {
+            match recalled!(self, CallRequest::PeerScript(script.clone()), CallAnswer::PeerScript) {
+                Some(answer) => answer,
+                None => self.calls.peers.run_script(script).await,
+            }
+        })
+    }
+
+    fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
+        Box::pin(async move {
+            match recalled!(self, CallRequest::PeerRead(read.clone()), CallAnswer::PeerRead) {
+                Some(digest) => Ok(self.calls.peers.read_again(&read, &digest?).await),
+                None => self.calls.peers.read(read).await,
+            }
+        })
     }
 
     fn wait(

@@ -5,7 +5,7 @@
 use quorate_contract::{Condition, NodeFacts, Topology, WaitResult};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, FileCall, FileResponse, HostCalls, JobCall,
-    LogLevel, ProgressCount,
+    LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use std::{
     future::{pending, poll_fn},
@@ -75,6 +75,14 @@ impl HostCalls for CallRelay {
 
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
         self.relay(|calls| calls.files(call))
+    }
+
+    fn peer_script(&self, script: PeerScript) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        self.relay(|calls| calls.peer_script(script))
+    }
+
+    fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
+        self.relay(|calls| calls.peer_read(read))
     }
 
     fn wait(

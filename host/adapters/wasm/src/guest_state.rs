@@ -54,7 +54,7 @@ pub(crate) struct GuestState {
     actions: u64,
     /// Sleeps, and readings of the clock.
     pauses: u64,
-    /// Bytes of all requests.
+    /// Bytes of all requests, and of the output of peer scripts.
     requested_bytes: u64,
     memory: MemoryLimiter,
     random: SplitMix64,
@@ -166,6 +166,11 @@ impl GuestState {
     /// Like [`Self::check_size`], and also counts the request against the run's journal limit.
     pub(crate) fn count_request(&mut self, bytes: usize) -> wasmtime::Result<()> {
         self.check_size(bytes)?;
+        self.count_journalled(bytes)
+    }
+
+    /// Counts bytes against the run's journal limit, and traps above it.
+    pub(crate) fn count_journalled(&mut self, bytes: usize) -> wasmtime::Result<()> {
         self.requested_bytes = self.requested_bytes.saturating_add(bytes as u64);
         match self.requested_bytes > self.limits.journal_bytes {
             true => Err(GuestAbort::Limit(ExceededLimit::Journal).into()),

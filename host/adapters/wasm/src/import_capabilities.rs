@@ -23,11 +23,16 @@ pub enum Capability {
     Script,
     /// Read and write files on nodes.
     Files,
+    /// Run scripts on any target of the job, without waiting for that node's turn.
+    PeerScript,
+    /// Read files on any target of the job.
+    PeerFiles,
 }
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Self; 4] = [Self::Nodetool, Self::Shell, Self::Script, Self::Files];
+    pub const ALL: [Self; 6] =
+        [Self::Nodetool, Self::Shell, Self::Script, Self::Files, Self::PeerScript, Self::PeerFiles];
 
     /// Returns the name of its interface, as `--grant` takes it.
     pub fn name(self) -> &'static str {
@@ -36,6 +41,8 @@ impl Capability {
             Self::Shell => "shell",
             Self::Script => "script",
             Self::Files => "files",
+            Self::PeerScript => "peer-script",
+            Self::PeerFiles => "peer-files",
         }
     }
 }
@@ -48,6 +55,11 @@ impl fmt::Display for Capability {
             Self::Shell => "run commands on your nodes",
             Self::Script => "run any script on your nodes",
             Self::Files => "read and write any file on your nodes",
+            Self::PeerScript => {
+                "run any script on any target at any time, without the quorum check; quorate \
+                 cannot check that it only reads"
+            }
+            Self::PeerFiles => "read any file on any target",
         })
     }
 }
@@ -183,6 +195,8 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "shell" => ContractInterface::Granted(Capability::Shell),
             "script" => ContractInterface::Granted(Capability::Script),
             "files" => ContractInterface::Granted(Capability::Files),
+            "peer-script" => ContractInterface::Granted(Capability::PeerScript),
+            "peer-files" => ContractInterface::Granted(Capability::PeerFiles),
             _ => {
                 return Err(format!(
                     "it imports {import}, which this version of quorate does not provide; try a \
@@ -231,6 +245,15 @@ mod tests {
     }
 
     #[test]
+    fn each_interface_needs_its_own_capability() {
+        for capability in Capability::ALL {
+            let import = format!("quorate:plugin/{}@0.1.0", capability.name());
+            let imports = CheckedImports(parse_imports(&[&import]).unwrap());
+            assert_eq!(imports.capabilities(), [capability]);
+        }
+    }
+
+    #[test]
     fn unknown_imports_are_rejected_by_name() {
         for refused in [
             "quorate:plugin/secrets@0.1.0",
@@ -258,7 +281,7 @@ mod tests {
             "quorate:plugin/log@0.1.0",
         ];
         assert_eq!(check(&harmless), Ok(()));
-        for served in ["flow", "cluster", "nodetool", "shell", "script", "files"] {
+        for served in ["flow", "cluster"].into_iter().chain(Capability::ALL.map(Capability::name)) {
             let import = format!("quorate:plugin/{served}@0.1.0");
             let error = check(&[harmless[2], harmless[3], &import]).unwrap_err();
             let name = format!("quorate:plugin/{served}, but a strategy may import");

@@ -127,6 +127,9 @@ impl ComponentManifest for StrategyManifest {
         check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
         check_minimum_host(self.minimum_host.as_deref())?;
         check_arguments(&self.arguments)?;
+        if let Some(Argument { name, .. }) = self.arguments.iter().find(|it| it.new_hosts) {
+            return Err(format!("the argument '{name}' of a strategy cannot be `new-hosts`"));
+        }
         match self.arguments.iter().find(|argument| argument.trailing) {
             Some(argument) => Err(format!(
                 "the argument '{}' cannot be `trailing`: everything after -- belongs to the \
@@ -217,6 +220,14 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     if argument.program && (argument.kind != ArgumentKind::Text || argument.tunable) {
         return Err("cannot be a `program`: only a text that is not tunable can".into());
     }
+    let is_text = matches!(argument.kind, ArgumentKind::Text | ArgumentKind::File);
+    if argument.new_hosts && (!is_text || argument.tunable) {
+        return Err("cannot be `new-hosts`: only a file, or a text that is not tunable, can".into());
+    }
+    // A default would let the component choose machines that quorate logs in to.
+    if argument.new_hosts && argument.default.is_some() {
+        return Err("is `new-hosts`, so it cannot have a default".into());
+    }
     if argument.secret {
         // A job's journal holds what it was given.
         return Err("is `secret`, which this version of quorate does not support".into());
@@ -291,6 +302,21 @@ mod tests {
             }
         }
         parse(&manifest.to_string())
+    }
+
+    #[test]
+    fn only_the_operator_can_name_new_hosts() {
+        for (members, is_valid) in [
+            (r#""kind": "file""#, true),
+            (r#""kind": "text", "repeated": true"#, true),
+            (r#""kind": "text", "default": "192.0.2.9""#, false),
+            (r#""kind": "text", "tunable": true"#, false),
+            (r#""kind": "integer""#, false),
+        ] {
+            let text = format!(r#"{{"name": "a", "help": "", "new-hosts": true, {members}}}"#);
+            let argument = serde_json::from_str(&text).unwrap();
+            assert_eq!(check_argument(&argument, &[]).is_ok(), is_valid, "{members}");
+        }
     }
 
     #[test]

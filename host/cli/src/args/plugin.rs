@@ -140,7 +140,8 @@ pub(crate) struct TestArgs {
 /// Who agrees.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ConsentArgs {
-    /// Permissions to give without asking, separated by commas: nodetool, shell, script, files
+    /// Permissions to give without asking, separated by commas: nodetool, shell, script, files,
+    /// peer-script, peer-files
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
     /// Do not ask about permissions; fail if a new one is not in --grant

@@ -20,26 +20,36 @@ pub struct ActionUsage {
     pub times: usize,
 }
 
-/// Returns the distinct actions of a job, in the order in which each was first sent.
+/// Returns the distinct actions and peer calls of a job, in the order of their first use.
 ///
 /// # Errors
 /// Records are missing or inconsistent.
 pub fn action_usage(records: &[JournalEntry]) -> Result<Vec<ActionUsage>, RecordError> {
     let mut blobs = BTreeMap::new();
     let mut all: Vec<ActionUsage> = Vec::new();
+    let mut targets = BTreeMap::new();
     let mut indexes = BTreeMap::new();
     for JournalEntry { record, .. } in records {
         if let Record::Blob(blob) = record {
             blobs.insert(blob.digest.as_str(), blob.text.as_str());
         }
-        let Record::Intended { node, summary, details, .. } = record else { continue };
-        let request =
-            details.as_ref().map(|details| details.request.resolve(&blobs)).transpose()?;
-        let (capability, argv, script) = match request {
-            Some(CallRequest::Act(work)) => describe_action(work.kind),
-            _ => (None, vec![summary.clone()], None),
+        if let Record::Created(job) = record {
+            let key = |id: &NodeId| Some((job.hosts.get(id.index())?.key.0.as_str(), *id));
+            targets = job.targets.iter().filter_map(key).collect();
+        }
+        let (node, key) = if let Record::Intended { node, summary, details, .. } = record {
+            match details.as_ref().map(|details| details.request.resolve(&blobs)).transpose()? {
+                Some(CallRequest::Act(work)) => (node, describe_action(work.kind)),
+                _ => (node, (None, vec![summary.clone()], None)),
+            }
+        } else if let Record::Answered { request: Some(request), .. } = record
+            && let Some((peer, description)) = describe_peer_call(request.resolve(&blobs)?)
+            && let Some(node) = targets.get(peer.as_str())
+        {
+            (node, description)
+        } else {
+            continue;
         };
-        let key = (capability, argv, script);
         let index = *indexes.entry(key.clone()).or_insert(all.len());
         if index == all.len() {
             let (capability, argv, script) = key;
@@ -51,7 +61,20 @@ pub fn action_usage(records: &[JournalEntry]) -> Result<Vec<ActionUsage>, Record
     Ok(all)
 }
 
-fn describe_action(kind: ActionKind) -> (Option<&'static str>, Vec<String>, Option<String>) {
+/// The `capability`, `argv` and `script` of an [`ActionUsage`].
+type Description = (Option<&'static str>, Vec<String>, Option<String>);
+
+/// Returns the peer's key and the call's description, or `None` if this is not a peer call.
+fn describe_peer_call(request: CallRequest) -> Option<(String, Description)> {
+    if let CallRequest::PeerRead(read) = request {
+        return Some((read.node, (Some("peer-files"), vec!["read".into(), read.path], None)));
+    }
+    let CallRequest::PeerScript(script) = request else { return None };
+    let (_, argv, text) = describe_action(script.to_work().kind);
+    Some((script.node, (Some("peer-script"), argv, text)))
+}
+
+fn describe_action(kind: ActionKind) -> Description {
     match kind {
         ActionKind::Shell(argv) => (Some("shell"), argv, None),
         ActionKind::Nodetool(args) => (Some("nodetool"), args, None),

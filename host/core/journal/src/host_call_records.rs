@@ -30,6 +30,52 @@ pub enum CallRequest {
     Job(JobCall),
     /// A call of this name, such as `shell.run`, that the host refused before it had any effect.
     Refused(String),
+    /// Runs a script on a target of the job.
+    PeerScript(PeerScript),
+    /// Reads a file on a target of the job.
+    PeerRead(PeerRead),
+}
+
+/// A call of `peer-script.query`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PeerScript {
+    /// The key of the target.
+    pub node: String,
+    /// The whole script.
+    #[serde(with = "text")]
+    pub text: Vec<u8>,
+    /// The interpreter; empty: the text's own shebang, else `sh`.
+    pub interpreter: String,
+    /// The script's arguments.
+    pub args: Vec<String>,
+    /// Variables added to the script's environment.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub env: Vec<(String, String)>,
+    /// The time limit in milliseconds; `None` for the host's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout_ms: Option<u64>,
+}
+
+impl PeerScript {
+    /// Returns the same script as an action, for display.
+    pub fn to_work(&self) -> ActionRequest {
+        let Self { node: _, text, interpreter, args, env, timeout_ms } = self.clone();
+        let (kind, on_lost) = (ActionKind::Script { text, interpreter, args }, OnLost::Fail);
+        ActionRequest { kind, stdin: Vec::new(), env, timeout_ms, on_lost, internal: false }
+    }
+}
+
+/// A call of `peer-files.read`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PeerRead {
+    /// The key of the target.
+    pub node: String,
+    /// The absolute path of the file.
+    pub path: String,
+    /// The size above which the file is refused.
+    pub max_bytes: u64,
 }
 
 /// A call of `replicas` or `tunables`.
@@ -69,6 +115,11 @@ pub enum CallAnswer {
     Job(Result<serde_json::Value, CallError>),
     /// To [`CallRequest::Refused`].
     Refused(CallError),
+    /// To [`CallRequest::PeerScript`].
+    PeerScript(Result<ActionOutcome, CallError>),
+    /// To [`CallRequest::PeerRead`]: the SHA-256 of the content. The content may hold passwords,
+    /// so it is never journalled.
+    PeerRead(Result<String, CallError>),
 }
 
 impl CallAnswer {
@@ -84,6 +135,8 @@ impl CallAnswer {
                 | (CallRequest::Now, Self::Now(_))
                 | (CallRequest::Job(_), Self::Job(_))
                 | (CallRequest::Refused(_), Self::Refused(_))
+                | (CallRequest::PeerScript(_), Self::PeerScript(_))
+                | (CallRequest::PeerRead(_), Self::PeerRead(_))
         )
     }
 }
@@ -301,6 +354,14 @@ impl fmt::Display for CallRequest {
             Self::Sleep(ms) => write!(f, "sleep {ms} ms"),
             Self::Now => f.write_str("time"),
             Self::Refused(call) => write!(f, "{call}, which was refused"),
+            Self::PeerScript(PeerScript { node, text, .. }) => {
+                let text = String::from_utf8_lossy(text);
+                let first_line = text.lines().next().unwrap_or_default();
+                write!(f, "peer-script {} {first_line:?}", node.escape_debug())
+            }
+            Self::PeerRead(PeerRead { node, path, .. }) => {
+                write!(f, "peer-files read {} {path}", node.escape_debug())
+            }
         }
     }
 }
@@ -309,7 +370,8 @@ impl fmt::Display for CallRequest {
 impl fmt::Display for CallAnswer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Act(Ok(outcome)) => write!(f, "{}", outcome.exit),
+            Self::PeerRead(Ok(digest)) => write!(f, "SHA-256 {digest}"),
+            Self::Act(Ok(outcome)) | Self::PeerScript(Ok(outcome)) => write!(f, "{}", outcome.exit),
             Self::Wait(Ok(result)) => write!(f, "met after {} ms", result.waited_ms),
             Self::Refresh(Ok(facts)) => {
                 let version = facts.version.as_deref().unwrap_or("an unknown version");
@@ -318,6 +380,8 @@ impl fmt::Display for CallAnswer {
             Self::Topology(Ok(topology)) => write!(f, "{} nodes", topology.nodes.len()),
             Self::Job(Ok(document)) => write!(f, "{document}"),
             Self::Act(Err(error))
+            | Self::PeerScript(Err(error))
+            | Self::PeerRead(Err(error))
             | Self::Job(Err(error))
             | Self::Wait(Err(error))
             | Self::Refresh(Err(error))

@@ -29,7 +29,7 @@ pub use error::RecordError;
 pub use held_nodes::HoldCause;
 pub use host_call_records::{
     ActionKind, ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CapturedOutput,
-    JobCall, ProgressCount,
+    JobCall, PeerRead, PeerScript, ProgressCount,
 };
 pub use job_view::{ActionView, FoldError, JobMessage, JobView};
 pub use large_values::{Blob, RecordValue};

@@ -1,7 +1,7 @@
 //! Ports for running a command's component, and for the calls that it makes to the host.
 use crate::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, FileCall, FileResponse, JobCall, LogLevel,
-    Outcome, ProgressCount,
+    Outcome, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use quorate_contract::{Condition, Manifest, NodeFacts, PlanContext, PlanDocument, RunContext};
 use std::{fmt, sync::Arc};
@@ -77,6 +77,16 @@ pub trait HostCalls: Send + Sync {
     /// Reads or changes a file on the current node. A host that serves no files denies the call.
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
         let reason = format!("cannot access {}: file calls are not available", call.path);
+        Box::pin(std::future::ready(Err(CallError::Denied(reason))))
+    }
+    /// Runs a script on a target of the job. A host that reaches no peers denies the call.
+    fn peer_script(&self, script: PeerScript) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        let reason = format!("cannot reach {}: peer calls are not available", script.node);
+        Box::pin(std::future::ready(Err(CallError::Denied(reason))))
+    }
+    /// Reads a file on a target of the job. A host that reaches no peers denies the call.
+    fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
+        let reason = format!("cannot reach {}: peer calls are not available", read.node);
         Box::pin(std::future::ready(Err(CallError::Denied(reason))))
     }
     /// Waits for a condition of the current node.

@@ -106,7 +106,11 @@ impl FileCall {
     }
 }
 
-fn check_path(text: &str) -> Result<(), CallError> {
+/// Validates the path of a file on a node.
+///
+/// # Errors
+/// [`CallError::Invalid`] if the path is relative or has a control character.
+pub fn check_path(text: &str) -> Result<(), CallError> {
     let is_valid = text.starts_with('/') && !text.contains(char::is_control);
     require(is_valid, text, "an absolute path without control characters")
 }

@@ -31,7 +31,7 @@ pub use cql::{
     EventSubscription, Heartbeats, PushedEvent, TopologyDifferences,
 };
 pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir};
-pub use files::{FileCall, FileOperation, FileResponse, UploadFile};
+pub use files::{FileCall, FileOperation, FileResponse, UploadFile, check_path};
 pub use lease::{Lease, Leases};
 pub use logins::LoginTransport;
 pub use node_reports::{OwnState, SchemaReport};
@@ -40,7 +40,7 @@ pub use preflight::{Preflight, ProbeRequest};
 pub use quorate_contract::OnLost;
 pub use quorate_journal::{
     ActionId, ActionKind, ActionOutcome, ActionRequest, BootId, CallError, CapturedOutput, Exit,
-    JobCall, LogLevel, NodeHost, Nonce, PastAction, ProgressCount,
+    JobCall, LogLevel, NodeHost, Nonce, PastAction, PeerRead, PeerScript, ProgressCount,
 };
 pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, Gauge, Instruction, IssuedInstruction, JobId,
@@ -55,7 +55,7 @@ pub use store_error::StoreError;
 pub use strategy::{StrategyHost, StrategyResponse};
 pub use transport::{
     Action, ActionEnd, ActionListener, KnownActions, Program, Query, QueryOutput, ReadyNode,
-    Transport, TransportError, TransportErrorKind,
+    Transport, TransportError, TransportErrorKind, shebang,
 };
 
 use std::{future::Future, pin::Pin};

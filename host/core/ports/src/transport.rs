@@ -45,6 +45,26 @@ pub enum Program {
     },
 }
 
+/// Parses a script's first line as the kernel would: a program and at most one argument. This is
+/// done here because the file may be on a file system that forbids execution.
+pub fn shebang(text: &[u8]) -> Option<Vec<String>> {
+    let line = text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
+    let line = String::from_utf8_lossy(line);
+    let line = line.trim();
+    let (program, argument) = line.split_once([' ', '\t']).unwrap_or((line, ""));
+    if program.is_empty() {
+        return None;
+    }
+    let argument = argument.trim();
+    Some(
+        [program, argument]
+            .iter()
+            .filter(|word| !word.is_empty())
+            .map(|word| (*word).to_owned())
+            .collect(),
+    )
+}
+
 /// One thing to do at most once on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {

@@ -16,7 +16,8 @@ use quorate_journal::{
     Exit, JobCall, LogLevel, NodeHost, ProgressCount,
 };
 use quorate_ports::{
-    BoxFuture, CommandHost, FileCall, FileResponse, HostCalls, Outcome, RunInput, StrategyHost,
+    BoxFuture, CommandHost, FileCall, FileOperation, FileResponse, HostCalls, Outcome, PeerRead,
+    PeerScript, RunInput, Secret, StrategyHost,
 };
 use quorate_ring::NodeId;
 use quorate_runner::PrimaryRanges;
@@ -118,8 +119,8 @@ impl DryRun {
         let plan =
             command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
         let uploads = upload_arguments::open(command.manifest(), spec, &arguments)?;
-        let disk = || Arc::new(Mutex::new(SimulatedDisk::new(&self.files, uploads.clone())));
-        let disks: Vec<_> = nodes.iter().map(|_| disk()).collect();
+        let disk = || Mutex::new(SimulatedDisk::new(&self.files, uploads.clone()));
+        let disks: Arc<[_]> = nodes.iter().map(|_| disk()).collect();
         let stages = stage_validation::validate_plan(command.manifest(), plan)
             .map_err(EngineError::usage)?;
         let mut policy = policy::with_stages(Policy::default(), spec, command.manifest(), &stages)?;
@@ -133,12 +134,12 @@ impl DryRun {
             let (mut run, mut runs) = (StageRun::default(), Vec::new());
             let selected = if policy.stages.is_empty() { &targets } else { &selected };
             for id in selected {
-                let (node, disk) = (&nodes[id.index()], disks[id.index()].clone());
+                let node = &nodes[id.index()];
                 let calls = Arc::new(DryRunCalls::new(
                     self.clone(),
                     *id,
                     nodes.clone(),
-                    disk,
+                    disks.clone(),
                     ranges.clone(),
                 ));
                 let mut input = self.run_input(node, &stage.name, &arguments, spec);
@@ -166,6 +167,9 @@ impl DryRun {
             runs.iter().flat_map(|(_, event, _)| event).filter_map(|event| match event {
                 DryRunEvent::Call(call) => match &call.0 {
                     CallRequest::Act(work) => Some(action_line(work)),
+                    peer @ (CallRequest::PeerScript(_) | CallRequest::PeerRead(_)) => {
+                        Some(peer.to_string())
+                    }
                     _ => None,
                 },
                 DryRunEvent::Log(..) | DryRunEvent::Progress(..) => None,
@@ -256,7 +260,8 @@ struct DryRunCalls {
     dry_run: DryRun,
     node: NodeId,
     nodes: Vec<NodeFacts>,
-    disk: Arc<Mutex<SimulatedDisk>>,
+    /// The disk of each node.
+    disks: Arc<[Mutex<SimulatedDisk>]>,
     ranges: Arc<PrimaryRanges>,
     events: Mutex<Vec<DryRunEvent>>,
     /// The simulated time that the run has slept.
@@ -268,14 +273,14 @@ impl DryRunCalls {
         dry_run: DryRun,
         node: NodeId,
         nodes: Vec<NodeFacts>,
-        disk: Arc<Mutex<SimulatedDisk>>,
+        disks: Arc<[Mutex<SimulatedDisk>]>,
         ranges: Arc<PrimaryRanges>,
     ) -> Self {
         Self {
             dry_run,
             node,
             nodes,
-            disk,
+            disks,
             ranges,
             events: Mutex::default(),
             slept_ms: AtomicU64::new(0),
@@ -295,9 +300,32 @@ impl DryRunCalls {
         NodeFacts { state: NodeState("UN".into()), ..self.nodes[self.node.index()].clone() }
     }
 
-    fn action_outcome(&self, work: &ActionRequest) -> ActionOutcome {
-        let line = action_line(work);
-        let fails = self.dry_run.failing.iter().any(|prefix| line.starts_with(prefix));
+    fn fails(&self, line: &str) -> bool {
+        self.dry_run.failing.iter().any(|prefix| line.starts_with(prefix))
+    }
+
+    fn peer_index(&self, key: &str) -> Result<usize, CallError> {
+        self.nodes.iter().position(|node| node.key == key).ok_or_else(|| {
+            CallError::Invalid(format!("cannot reach {key:?}: it is not a target of this job"))
+        })
+    }
+
+    /// Answers a file call from the disk of the node with this index.
+    fn file_answer(
+        &self,
+        line: &str,
+        index: usize,
+        call: &FileCall,
+    ) -> Result<FileResponse, CallError> {
+        if self.fails(line) {
+            let message = format!("{}: simulated failure (--failing)", call.path);
+            return Err(CallError::Other { code: "file".into(), message });
+        }
+        self.disks[index].lock().unwrap_or_else(PoisonError::into_inner).answer(call)
+    }
+
+    fn action_outcome(&self, line: &str, work: &ActionRequest) -> ActionOutcome {
+        let fails = self.fails(line);
         let given = self.dry_run.printing.iter().find(|(prefix, _)| line.starts_with(prefix));
         let response = match (given, &work.kind) {
             (Some((_, text)), _) => text.clone(),
@@ -314,7 +342,7 @@ impl DryRunCalls {
 
 impl HostCalls for DryRunCalls {
     fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
-        let outcome = Ok(self.action_outcome(&work));
+        let outcome = Ok(self.action_outcome(&action_line(&work), &work));
         self.record(DryRunEvent::Call(Box::new((
             CallRequest::Act(work),
             CallAnswer::Act(outcome.clone()),
@@ -324,16 +352,34 @@ impl HostCalls for DryRunCalls {
 
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
         let work = call.to_work(None);
-        let outcome = self.action_outcome(&work);
-        let answer = if outcome.exit == Exit::Code(0) {
-            self.disk.lock().unwrap_or_else(PoisonError::into_inner).answer(&call)
-        } else {
-            let message = format!("{}: simulated failure (--failing)", call.path);
-            Err(CallError::Other { code: "file".into(), message })
-        };
+        let line = action_line(&work);
+        let outcome = self.action_outcome(&line, &work);
+        let answer = self.file_answer(&line, self.node.index(), &call);
         let response = CallAnswer::Act(answer.clone().map(|_| outcome));
         self.record(DryRunEvent::Call(Box::new((CallRequest::Act(work), response))));
         Box::pin(ready(answer))
+    }
+
+    fn peer_script(&self, script: PeerScript) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        let (peer, work) = (self.peer_index(&script.node), script.to_work());
+        let request = CallRequest::PeerScript(script);
+        let outcome = peer.map(|_| self.action_outcome(&request.to_string(), &work));
+        self.record(DryRunEvent::Call(Box::new((
+            request,
+            CallAnswer::PeerScript(outcome.clone()),
+        ))));
+        Box::pin(ready(outcome))
+    }
+
+    fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
+        let request = CallRequest::PeerRead(read.clone());
+        let call = FileCall { path: read.path, operation: FileOperation::Read(read.max_bytes) };
+        let peer = self.peer_index(&read.node);
+        let file = peer.and_then(|index| self.file_answer(&request.to_string(), index, &call));
+        let digest =
+            file.clone().map(|file| file.facts.and_then(|it| it.sha256).unwrap_or_default());
+        self.record(DryRunEvent::Call(Box::new((request, CallAnswer::PeerRead(digest)))));
+        Box::pin(ready(file.map(|file| file.content.unwrap_or_else(|| Secret::new("")))))
     }
 
     fn wait(

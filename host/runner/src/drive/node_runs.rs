@@ -7,7 +7,7 @@ use crate::{
     action_io::output_storage::RunOutputs,
     host_calls::{
         ActionBuilder, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess, NodeCalls,
-        NodeRunConfig, RunState, connection_release::ConnectionRelease,
+        NodeRunConfig, PeerTargets, RunState, connection_release::ConnectionRelease,
     },
     observe::claim_readings::ClaimReadings,
     replay::Replay,
@@ -237,6 +237,7 @@ impl Driver {
             ranges: self.ranges.clone(),
             readings: self.readings.clone(),
             uploads: self.deps.uploads.clone(),
+            peers: Arc::new(PeerTargets::new(&self.definition, &self.deps.variables)),
             forgets: self.cleanup_tasks.clone(),
             handed_on: unsettled,
         };

@@ -17,13 +17,23 @@ pub(super) fn action_program(
             (Program::Argv(argv), private_files)
         }
         ActionKind::Script { text, interpreter, mut args } => {
-            let mut private_files = Vec::new();
-            if args.pop_if(|last| last.as_str() == NODETOOL_CALL).is_some() {
-                let call = cluster.nodetool_command(host, &[]);
-                args.extend(call.argv);
-                private_files = call.private_files;
-            }
+            let private_files = expand_nodetool_call(&mut args, cluster, host);
             (Program::Script { text, interpreter, args }, private_files)
         }
     }
+}
+
+/// Replaces a last argument [`NODETOOL_CALL`] with the host's nodetool command. Returns the private
+/// files that the command needs.
+pub(super) fn expand_nodetool_call(
+    args: &mut Vec<String>,
+    cluster: &dyn Cluster,
+    host: &str,
+) -> Vec<PrivateFile> {
+    if args.pop_if(|last| last.as_str() == NODETOOL_CALL).is_none() {
+        return Vec::new();
+    }
+    let call = cluster.nodetool_command(host, &[]);
+    args.extend(call.argv);
+    call.private_files
 }

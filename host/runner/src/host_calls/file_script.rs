@@ -16,11 +16,40 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
 /// The number of bytes of error output that a fetch may print.
 const MAX_ERROR_BYTES: usize = 4 << 10;
 
-/// Returns the script with these arguments, stripped of comments and indentation.
-pub(super) fn program(args: Vec<String>) -> Program {
+/// The size of the largest file that a component can read.
+pub(crate) const MAX_READ_BYTES: u64 = 16 << 20;
+
+/// Returns the script, stripped of comments and indentation.
+fn script_text() -> String {
     let lines = include_str!("files.sh").lines().map(str::trim_start);
-    let text: String = lines.filter(|l| !l.starts_with('#')).flat_map(|l| [l, "\n"]).collect();
-    Program::Script { text: text.into(), interpreter: String::new(), args }
+    lines.filter(|l| !l.starts_with('#')).flat_map(|l| [l, "\n"]).collect()
+}
+
+/// Returns the script with these arguments.
+pub(super) fn program(args: Vec<String>) -> Program {
+    Program::Script { text: script_text().into(), interpreter: String::new(), args }
+}
+
+/// Returns the query that prints a file. A file that grows meanwhile may exceed `max_bytes` by one.
+pub(super) fn print_query(path: &str, max_bytes: u64) -> Query {
+    let argv = ["sh", "-c", &script_text(), "sh", "print", path, &format!("most={max_bytes}")];
+    Query {
+        argv: argv.map(str::to_owned).into(),
+        timeout: FETCH_TIMEOUT,
+        max_output_bytes: MAX_ERROR_BYTES + max_bytes as usize,
+        private_files: Vec::new(),
+    }
+}
+
+/// Returns the error that a failure of the script stands for.
+pub(super) fn script_error(stderr: &[u8], exit: Exit) -> CallError {
+    let code = match exit {
+        Exit::Code(3) => "absent",
+        Exit::Code(4) => "too-large",
+        Exit::Code(5) => "changed",
+        Exit::Code(_) | Exit::Signal(_) => "file",
+    };
+    call_error(code, failure_text(stderr, exit))
 }
 
 /// The script's report on a file.
@@ -33,19 +62,15 @@ pub(crate) struct FileReport {
 impl FileReport {
     /// Parses the script's outcome. Returns `None` if there is no file to report on.
     pub(crate) fn from_outcome(outcome: &ActionOutcome) -> Result<Option<Self>, CallError> {
-        let code = match outcome.exit {
-            Exit::Code(0) if outcome.stdout.head.is_empty() => return Ok(None),
-            Exit::Code(0) => {
-                let unparsable =
-                    || call_error("file", "cannot parse the file's metadata from the node".into());
-                return Self::parse(&outcome.stdout.head).map(Some).ok_or_else(unparsable);
-            }
-            Exit::Code(3) => "absent",
-            Exit::Code(4) => "too-large",
-            Exit::Code(5) => "changed",
-            Exit::Code(_) | Exit::Signal(_) => "file",
-        };
-        Err(call_error(code, failure_text(&outcome.stderr.head, outcome.exit)))
+        if outcome.exit != Exit::Code(0) {
+            return Err(script_error(&outcome.stderr.head, outcome.exit));
+        }
+        if outcome.stdout.head.is_empty() {
+            return Ok(None);
+        }
+        let unparsable =
+            || call_error("file", "cannot parse the file's metadata from the node".into());
+        Self::parse(&outcome.stdout.head).map(Some).ok_or_else(unparsable)
     }
 
     fn parse(printed: &[u8]) -> Option<Self> {

@@ -2,6 +2,8 @@
 # standard input. The script prints a file's facts, each ended by NUL, and never its content. Each
 # verb may run again after it was killed. The exit status tells the error's code: 3 is `absent`, 4
 # `too-large`, 5 `changed`, and any other `file`.
+#
+# The verb `print` serves `peer-files`. It runs as a query, and prints only the file's content.
 umask 077
 export LC_ALL=C
 verb=$1 given=$2
@@ -242,12 +244,16 @@ open_store() {
   [ -d "$store" ] || mkdir "$store" || fail "$store can't be made"
 }
 
-# The copy is what the run reads, now and whenever the run is repeated.
-keep_copy() {
+readable() {
   look "$given" unread
   regular
   [ "$size" -le "$most" ] || fail "$path has $size bytes, more than $most" 4
   [ -r "$path" ] || fail "$path can't be read by this account (see --sudo)"
+}
+
+# The copy is what the run reads, now and whenever the run is repeated.
+keep_copy() {
+  readable
   open_store
   work=$store/reading
   head -c "$((most + 1))" "$path" >"$work" || fail "$path can't be copied to $store"
@@ -269,6 +275,10 @@ stat)
   [ -z "$mode" ] || tell
   ;;
 read) keep_copy ;;
+print)
+  readable
+  head -c "$((most + 1))" "$path" || fail "$path can't be read"
+  ;;
 write | put | copy) write ;;
 send)
   open_store

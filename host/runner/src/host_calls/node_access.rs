@@ -9,10 +9,10 @@ use quorate_ring::NodeId;
 use std::{sync::Arc, time::Duration};
 
 /// How long to wait for a node that is unreachable in the middle of its command.
-const RECONNECT_TIMEOUT_MS: u64 = 600_000;
+pub(super) const RECONNECT_TIMEOUT_MS: u64 = 600_000;
 
 /// The pause between two attempts to reach the node.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// A run's node, and the ports through which it is reached.
 pub(crate) struct NodeAccess {

@@ -3,7 +3,7 @@
 use super::Replay;
 use crate::{
     action_io::upload_content::{CHUNK_BYTES, Payload, sha256},
-    host_calls::file_script::FileReport,
+    host_calls::file_script::{FileReport, MAX_READ_BYTES},
 };
 use quorate_contract::WriteOptions;
 use quorate_journal::CallRequest;
@@ -11,9 +11,6 @@ use quorate_ports::{
     ActionKind, ActionRequest, CallError, FileCall, FileOperation, FileResponse, HostCalls, Secret,
 };
 use std::sync::PoisonError;
-
-/// The size of the largest file that a component can read.
-const MAX_READ_BYTES: u64 = 16 << 20;
 
 /// The call name under which refusals of file calls are journalled.
 const REFUSED_CALL_NAME: &str = "files";

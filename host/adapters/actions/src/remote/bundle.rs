@@ -2,7 +2,7 @@
 use super::{lease_scripts, private_files, strip_script};
 use crate::shell_quote;
 use bytes::Bytes;
-use quorate_ports::{Action, PrivateFile, Program, TransportErrorKind};
+use quorate_ports::{Action, PrivateFile, Program, TransportErrorKind, shebang};
 use quorate_ssh::TransportFault;
 use std::{sync::LazyLock, time::Duration};
 
@@ -169,26 +169,6 @@ fn required_program(program: &Program) -> Option<String> {
         }
         Program::Script { interpreter, .. } => Some(interpreter.clone()),
     }
-}
-
-/// Parses a script's first line as the kernel would: a program and at most one argument. This is
-/// done here because the file may be on a file system that forbids execution.
-fn shebang(text: &[u8]) -> Option<Vec<String>> {
-    let line = text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
-    let line = String::from_utf8_lossy(line);
-    let line = line.trim();
-    let (program, argument) = line.split_once([' ', '\t']).unwrap_or((line, ""));
-    if program.is_empty() {
-        return None;
-    }
-    let argument = argument.trim();
-    Some(
-        [program, argument]
-            .iter()
-            .filter(|word| !word.is_empty())
-            .map(|word| (*word).to_owned())
-            .collect(),
-    )
 }
 
 fn check_variable_name(name: &str) -> Result<&str, TransportFault> {

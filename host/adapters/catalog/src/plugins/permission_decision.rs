@@ -227,11 +227,15 @@ impl PolicyRule {
                 format!("{name} needs the capability {forbidden}, which is not allowed"),
             )?;
         }
-        let runs_scripts = request.capabilities.contains("script");
-        if runs_scripts && self.programs.is_some() && self.capabilities.is_none() {
+        let script =
+            ["script", "peer-script"].into_iter().find(|it| request.capabilities.contains(*it));
+        if let Some(script) = script
+            && self.programs.is_some()
+            && self.capabilities.is_none()
+        {
             let what = format!(
-                "{name} needs the capability script, which can run any program, but the policy \
-                 allows only listed programs; to allow scripts anyway, add \"script\" to \
+                "{name} needs the capability {script}, which can run any program, but the policy \
+                 allows only listed programs; to allow scripts anyway, add \"{script}\" to \
                  `capabilities`"
             );
             location.deny("programs", what)?;
@@ -242,6 +246,15 @@ impl PolicyRule {
                 "{name} needs the capability files, which can replace any program, but the policy \
                  allows only listed programs; to allow writing files anyway, add \"files\" to \
                  `capabilities`"
+            );
+            location.deny("programs", what)?;
+        }
+        let reads_files = request.capabilities.contains("peer-files");
+        if reads_files && self.programs.is_some() && self.capabilities.is_none() {
+            let what = format!(
+                "{name} needs the capability peer-files, which can read any file, but the policy \
+                 allows only listed programs; to allow reading files anyway, add \"peer-files\" \
+                 to `capabilities`"
             );
             location.deny("programs", what)?;
         }

@@ -56,6 +56,10 @@ fn each_policy_narrows_the_others() {
         // A script runs what it likes.
         (&["programs = [\"rm\"]"], "script", "rm", None, "programs in 0"),
         (&["programs = [\"rm\"]"], "files", "", None, "programs in 0"),
+        (&["programs = [\"rm\"]"], "peer-script", "", None, "programs in 0"),
+        (&["programs = [\"rm\"]"], "peer-files", "", None, "programs in 0"),
+        (&["capabilities = [\"script\"]"], "peer-script", "", None, "capabilities in 0"),
+        (&["programs = []\ncapabilities = [\"peer-script\"]"], "peer-script", "", None, ""),
         (&["programs = [\"rm\"]\ncapabilities = [\"script\"]"], "script", "", None, ""),
         (&["plugins = [\"clear\"]"], "shell", "", None, ""),
         (&["plugins = [\"other\"]"], "", "", None, "plugins in 0"),

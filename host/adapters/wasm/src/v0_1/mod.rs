@@ -3,6 +3,7 @@
 mod file_imports;
 mod guest_exports;
 mod host_imports;
+mod peer_imports;
 pub(crate) mod type_conversion;
 
 pub(crate) use guest_exports::{CommandPlugin, Exports, GuestRefusal, StrategyPlugin};
@@ -13,7 +14,7 @@ use crate::{
     wasi_linker,
 };
 use bindings::quorate::plugin::{
-    cluster, flow, log, nodetool, replicas, script, shell, tunables, types,
+    cluster, flow, log, nodetool, peer_files, peer_script, replicas, script, shell, tunables, types,
 };
 use wasmtime::{
     Engine,
@@ -36,6 +37,8 @@ mod bindings {
                 import quorate:plugin/shell@0.1.0;
                 import quorate:plugin/files@0.1.0;
                 import quorate:plugin/script@0.1.0;
+                import quorate:plugin/peer-script@0.1.0;
+                import quorate:plugin/peer-files@0.1.0;
             }
         ",
         world: "quorate:host/everything",
@@ -100,6 +103,12 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
                 linker,
                 |state| state,
             )
+        }
+        ContractInterface::Granted(Capability::PeerScript) => {
+            peer_script::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::PeerFiles) => {
+            peer_files::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Granted(Capability::Script) => {
             script::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

@@ -2,8 +2,8 @@
 use super::bindings::quorate::plugin::{log::Level, types};
 use quorate_contract::{ActionOptions, Claim, Condition, ErrorExtra, wishes};
 use quorate_ports::{
-    ActionKind, ActionOutcome, ActionRequest, CallError, CapturedOutput, Exit, LogLevel,
-    ProgressCount,
+    ActionKind, ActionOutcome, ActionRequest, CallError, CapturedOutput, Exit, LogLevel, OnLost,
+    PeerScript, ProgressCount,
 };
 
 /// The maximum number of characters from the end of a stream that an error carries.
@@ -48,12 +48,32 @@ pub(super) fn script_work(
     stdin: Vec<u8>,
     options: &str,
 ) -> Result<ActionRequest, CallError> {
+    check_script(&text, &args)?;
+    let (options, interpreter) = read_options(options, true)?;
+    Ok(build_work(ActionKind::Script { text, interpreter, args }, stdin, options))
+}
+
+/// Builds a call of `peer-script`. Its output is always internal, and it may always be repeated.
+pub(super) fn peer_script(
+    node: String,
+    text: Vec<u8>,
+    args: Vec<String>,
+    options: &str,
+) -> Result<PeerScript, CallError> {
+    check_script(&text, &args)?;
+    let (options, interpreter) = read_options(options, true)?;
+    if options.on_lost == OnLost::Expected {
+        return Err(invalid("a peer script must only read, so on-lost cannot be `expected`"));
+    }
+    let env = options.env.into_iter().collect();
+    Ok(PeerScript { node, text, interpreter, args, env, timeout_ms: options.timeout_ms })
+}
+
+fn check_script(text: &[u8], args: &[String]) -> Result<(), CallError> {
     if text.trim_ascii().is_empty() {
         return Err(invalid("the script is empty"));
     }
-    check_no_nul("args", &args)?;
-    let (options, interpreter) = read_options(options, true)?;
-    Ok(build_work(ActionKind::Script { text, interpreter, args }, stdin, options))
+    check_no_nul("args", args)
 }
 
 /// An action of `nodetool`.
@@ -232,6 +252,22 @@ mod tests {
 
     fn words(argv: &[&str]) -> Vec<String> {
         argv.iter().map(|&word| word.to_owned()).collect()
+    }
+
+    #[test]
+    fn peer_script_rejects_bad_requests() {
+        let build = |text: &str, arg: &str, options| {
+            peer_script("n2".into(), text.into(), vec![arg.into()], options)
+        };
+        assert_eq!(build("id", "a", r#"{"timeout-ms": 5}"#).unwrap().timeout_ms, Some(5));
+        for (text, arg, options) in [
+            (" ", "a", ""),
+            ("id", "a\0", ""),
+            ("id", "a", r#"{"on-lost": "expected"}"#),
+            ("id", "a", r#"{"env": {"A B": ""}}"#),
+        ] {
+            assert!(matches!(build(text, arg, options), Err(CallError::Invalid(_))), "{options}");
+        }
     }
 
     #[test]

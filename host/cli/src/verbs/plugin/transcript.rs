@@ -79,7 +79,14 @@ fn call_lines(request: &CallRequest, answer: &CallAnswer) -> Vec<String> {
         CallRequest::Wait { timeout_ms, .. } => {
             (Vec::new(), format!("{request}{}", timeout_suffix(*timeout_ms)))
         }
-        CallRequest::Job(_) => (Vec::new(), request.to_string()),
+        CallRequest::PeerScript(script) => {
+            let (text, line) = action_lines(&script.to_work());
+            (
+                text,
+                line.replacen("script", &format!("peer-script {}", script.node.escape_debug()), 1),
+            )
+        }
+        CallRequest::Job(_) | CallRequest::PeerRead(_) => (Vec::new(), request.to_string()),
         CallRequest::Refresh(node) => (Vec::new(), format!("refresh {node}")),
         CallRequest::Topology => (Vec::new(), "topology".into()),
         CallRequest::Sleep(ms) => (Vec::new(), format!("sleep {ms} ms")),
@@ -94,15 +101,24 @@ fn call_lines(request: &CallRequest, answer: &CallAnswer) -> Vec<String> {
 /// Describes an answer if it is not the usual success.
 fn answer_suffix(answer: &CallAnswer) -> String {
     match answer {
-        CallAnswer::Act(Ok(outcome)) if outcome.exit == Exit::Code(0) => String::new(),
-        CallAnswer::Act(Ok(outcome)) => format!(" -> {}", outcome.exit),
+        CallAnswer::Act(Ok(outcome)) | CallAnswer::PeerScript(Ok(outcome))
+            if outcome.exit == Exit::Code(0) =>
+        {
+            String::new()
+        }
+        CallAnswer::Act(Ok(outcome)) | CallAnswer::PeerScript(Ok(outcome)) => {
+            format!(" -> {}", outcome.exit)
+        }
         CallAnswer::Act(Err(error))
+        | CallAnswer::PeerScript(Err(error))
+        | CallAnswer::PeerRead(Err(error))
         | CallAnswer::Job(Err(error))
         | CallAnswer::Wait(Err(error))
         | CallAnswer::Refresh(Err(error))
         | CallAnswer::Topology(Err(error))
         | CallAnswer::Refused(error) => format!(" -> {error}"),
         CallAnswer::Wait(Ok(_))
+        | CallAnswer::PeerRead(Ok(_))
         | CallAnswer::Job(Ok(_))
         | CallAnswer::Refresh(Ok(_))
         | CallAnswer::Topology(Ok(_))

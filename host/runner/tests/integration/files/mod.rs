@@ -1,11 +1,12 @@
 //! Files on a node, from a component's call to the disk.
 mod node;
+mod peers;
 mod script;
 
 use crate::fake::{RunnerEnv, command};
 use quorate_contract::WriteOptions;
 use quorate_journal::{JournalEntry, Record, encode};
-use quorate_ports::{BootId, CommandHost, FileCall, FileOperation, Outcome, Secret, UploadFile};
+use quorate_ports::{CommandHost, FileCall, FileOperation, Outcome, Secret, UploadFile};
 use quorate_ring::NodeId;
 use quorate_runner::RetryOptions;
 use quorate_schedule::{JobEnd, Policy};
@@ -18,8 +19,7 @@ fn sha256(bytes: &[u8]) -> String {
 
 fn env_in(root: &Path, command: Arc<dyn CommandHost>) -> RunnerEnv {
     let mut env = RunnerEnv::new(1, Policy::default(), command);
-    let (boot, rest) = (BootId("b1".into()), env.cluster.clone());
-    env.deps.transport = Arc::new(node::DirectoryNode { root: root.into(), boot, rest });
+    env.deps.transport = node::DirectoryNode::new(root, env.cluster.clone());
     env
 }
 

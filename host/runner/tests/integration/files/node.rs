@@ -1,14 +1,15 @@
 //! A node that is a directory: its actions and queries really run, under `sh`.
 use quorate_ports::{
     Action, ActionEnd, ActionId, ActionListener, BootId, BoxFuture, Exit, JobId, NodeHost, Nonce,
-    OutputStream, PastAction, Program, Query, QueryOutput, ReadyNode, Transport, TransportError,
+    OutputStream, PastAction, PrivateFile, Program, Query, QueryOutput, ReadyNode, Transport,
+    TransportError, TransportErrorKind,
 };
 use std::{
     fs::{self, File},
     future::ready,
     path::{Path, PathBuf},
     process::Command,
-    sync::Arc,
+    sync::{Arc, Mutex},
 };
 
 type Reply<'a, T> = BoxFuture<'a, Result<T, TransportError>>;
@@ -35,6 +36,17 @@ pub(crate) struct DirectoryNode {
     pub(crate) boot: BootId,
     /// Answers everything but actions and queries.
     pub(crate) rest: Arc<dyn Transport>,
+    /// The queries that were sent, each with its node's key.
+    pub(crate) queries: Mutex<Vec<(String, Query)>>,
+    /// Each of the next queries fails with one of these.
+    pub(crate) faults: Mutex<Vec<TransportErrorKind>>,
+}
+
+impl DirectoryNode {
+    pub(crate) fn new(root: &Path, rest: Arc<dyn Transport>) -> Arc<Self> {
+        let (queries, faults) = Default::default();
+        Arc::new(Self { root: root.into(), boot: BootId("b1".into()), rest, queries, faults })
+    }
 }
 
 impl ReadyNode for &DirectoryNode {
@@ -59,8 +71,20 @@ impl ReadyNode for &DirectoryNode {
 }
 
 impl Transport for DirectoryNode {
-    fn query<'a>(&'a self, _: &'a NodeHost, query: Query) -> Reply<'a, QueryOutput> {
-        Box::pin(ready(Ok(run(Command::new(&query.argv[0]).args(&query.argv[1..])))))
+    fn query<'a>(&'a self, target: &'a NodeHost, query: Query) -> Reply<'a, QueryOutput> {
+        self.queries.lock().unwrap().push((target.key.0.clone(), query.clone()));
+        if let Some(kind) = self.faults.lock().unwrap().pop() {
+            let (host, message, hint) = (target.host.clone(), "fault".into(), String::new());
+            return Box::pin(ready(Err(TransportError { host, kind, message, hint })));
+        }
+        for file in &query.private_files {
+            fs::write(self.root.join(file.name), file.bytes.expose()).unwrap();
+        }
+        let args = query.argv[1..].iter().map(|word| {
+            let file = PrivateFile::find_by_placeholder(&query.private_files, word);
+            file.map_or(word.into(), |file| self.root.join(file.name))
+        });
+        Box::pin(ready(Ok(run(Command::new(&query.argv[0]).args(args)))))
     }
 
     fn prepare_action<'a>(&'a self, _: &'a NodeHost) -> Reply<'a, Box<dyn ReadyNode + 'a>> {
