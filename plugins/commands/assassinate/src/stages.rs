@@ -1,0 +1,148 @@
+//! The manifest and the plan. The endpoint is a dead member, or a *ghost*: an entry in gossip
+//! that is not in the ring, and that perhaps only some nodes have.
+use crate::{check, steps};
+use quorate_membership::{MembershipHost, endpoint::Endpoint, flags, nodes};
+use quorate_sdk::{
+    Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
+    PlanContext, PlanDocument, RingChange, Select, Stage,
+};
+
+/// The most nodes from which a ghost is assassinated again.
+const MAX_RETRIES: u32 = 5;
+
+#[derive(Arguments)]
+struct AssassinateOptions {
+    /// Address of the endpoint.
+    node: String,
+    /// For a node that still owns data: its host id, as confirmation.
+    accept_data_loss: Option<String>,
+}
+
+/// Returns the manifest of `assassinate`.
+pub fn manifest() -> Manifest {
+    let mut arguments = AssassinateOptions::describe();
+    arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
+    arguments.push(flags::assume_stopped());
+    let summary = "Force a dead endpoint out of gossip";
+    Manifest {
+        arguments,
+        dc_parallel: true,
+        lighter_stages: ["check", "survey", "verify"].map(Into::into).into(),
+        ..quorate_sdk::manifest("assassinate", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+/// Plans the stages `check`, `assassinate` and `verify`, and for a ghost also `survey` and `retry`.
+///
+/// # Errors
+/// The arguments are invalid, the endpoint is up, or its data would be lost without consent.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    let all = &context.nodes;
+    let options = AssassinateOptions::read(&Args::new(context.arguments.clone()))?;
+    nodes::require_all_targets(context)?;
+    let member = if all.is_empty() { None } else { dead_member(all, &options)? };
+    let live = nodes::select(all.iter().filter(|node| nodes::is_normal(node)));
+    let done_of =
+        |stage: &str, first| Select { done_of: Some(stage.into()), first, ..live.clone() };
+    let (checked, no_way_back, if_stopped) = match member {
+        Some(dead) => (
+            nodes::select([nodes::coordinator(all, dead)?]),
+            "its ranges go to nodes that do not have the data, so reads miss rows until a repair",
+            "The node may be out of the ring, which cannot be undone. If it is, run `quorate \
+             repair` at once, and then `quorate seeds`.",
+        ),
+        None => (
+            live.clone(),
+            "gossip shows it as LEFT for the next 72 hours",
+            "No data has moved, and there is nothing to undo. Some nodes may still have the old \
+             gossip entry.",
+        ),
+    };
+    let check = Stage {
+        select: checked,
+        if_stopped: Some("Nothing was changed.".into()),
+        ..Stage::at_once("check", "Check that the endpoint is dead, and did not leave recently")
+    };
+    let change = RingChange {
+        dead: member.map(|dead| dead.key.clone()),
+        ..flags::ring_change(ChangeKind::Assassinate, context)?
+    };
+    let acting = |name, summary, select| Stage {
+        select,
+        change: Some(change.clone()),
+        if_stopped: Some(if_stopped.into()),
+        ..Stage::new(name, summary)
+    };
+    let reading = |name, summary, select| Stage {
+        select,
+        if_stopped: Some(if_stopped.into()),
+        ..Stage::at_once(name, summary)
+    };
+    let assassinate = Stage {
+        no_way_back: Some(format!("{} is forced out: {no_way_back}", options.node)),
+        ..acting("assassinate", "Run nodetool assassinate", done_of("check", Some(1)))
+    };
+    let verify = |select| reading("verify", "Check that no node has the old entry", select);
+    let mut stages = vec![check, assassinate];
+    match member {
+        Some(_) => stages.push(verify(live.clone())),
+        None => stages.extend([
+            reading("survey", "Find nodes that still have the old entry", done_of("check", None)),
+            acting("retry", "Run it again on those nodes", done_of("survey", Some(MAX_RETRIES))),
+            verify(done_of("survey", None)),
+        ]),
+    }
+    Ok(PlanDocument { stages })
+}
+
+/// Returns the member that `--node` names, or `None` for a ghost.
+fn dead_member<'a>(
+    all: &'a [NodeFacts],
+    options: &AssassinateOptions,
+) -> Result<Option<&'a NodeFacts>, Failure> {
+    let (name, consent) = (&options.node, options.accept_data_loss.as_deref());
+    let Some(member) = nodes::find(all, name) else {
+        let fix = match (Endpoint::parse(name).ip(), consent) {
+            (Some(_), None) => return Ok(None),
+            (Some(_), Some(_)) => "check the address, or leave out --accept-data-loss",
+            (None, _) => "give the IP address that `nodetool gossipinfo` shows",
+        };
+        return Err(Failure::usage(format!("--node {name} is not in the ring: {fix}")));
+    };
+    let address = &member.address;
+    let id = member.host_id.as_ref().unwrap_or(address);
+    let message = if member.is_up() {
+        format!("{address} is up: use `quorate shrink` to remove a live node")
+    } else if consent.is_none_or(|consent| !consent.eq_ignore_ascii_case(id)) {
+        format!(
+            "{address} still owns data, and assassinate streams none of it: use `quorate \
+             remove-node`, or if that fails, add --accept-data-loss {id}"
+        )
+    } else {
+        return Ok(Some(member));
+    };
+    Err(Failure::new("refused", message))
+}
+
+/// Runs one node's part of a stage.
+///
+/// # Errors
+/// The endpoint must not be assassinated, or is still in gossip afterwards.
+pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    let options = AssassinateOptions::read(args)?;
+    // The plan allows this flag exactly for a member.
+    let member = match options.accept_data_loss {
+        Some(_) => {
+            Some(nodes::resolve(&node.host().topology()?.nodes, "node", &options.node)?.clone())
+        }
+        None => None,
+    };
+    let member = member.as_ref();
+    let address = Endpoint::parse(member.map_or(&options.node, |it| &it.address)).to_string();
+    match node.context().stage.as_str() {
+        "assassinate" | "retry" => steps::assassinate(node, args, &address, member),
+        "survey" => steps::survey(node, &address),
+        "verify" => steps::verify(node, &address),
+        _ => check::run(node, args, &address, member),
+    }
+}

@@ -1,0 +1,119 @@
+//! The manifest and the plan.
+use crate::{remove, repair};
+use quorate_lifecycle::Paths;
+use quorate_membership::{MembershipHost, flags, nodes, seeds, text};
+use quorate_sdk::{
+    AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
+    NodeFactsExt, Outcome, PlanContext, PlanDocument, RingChange, Stage,
+};
+
+#[derive(Arguments)]
+struct RemoveOptions {
+    /// Dead node to remove (address or host id).
+    node: String,
+    /// Do not repair afterwards; reads may miss rows until you do.
+    no_repair: bool,
+}
+
+/// Returns the manifest of `remove-node`.
+pub fn manifest() -> Manifest {
+    let mut arguments = RemoveOptions::describe();
+    arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
+    arguments.extend([flags::assume_stopped(), flags::keep_seeds(), flags::stall_after()]);
+    arguments.push(Paths::argument());
+    let summary = "Remove a dead node and restore its replicas";
+    Manifest {
+        arguments,
+        dc_parallel: true,
+        lighter_stages: ["check", "seeds", "repair"].map(Into::into).into(),
+        ..quorate_sdk::manifest("remove-node", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+/// Plans the stages `check`, `seeds`, `remove` and `repair`.
+///
+/// # Errors
+/// The arguments are invalid, or the node is up.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    let (args, all) = (Args::new(context.arguments.clone()), &context.nodes);
+    let options = RemoveOptions::read(&args)?;
+    Paths::check(&args)?;
+    nodes::require_all_targets(context)?;
+    if !options.no_repair && !args.texts("also-dead")?.is_empty() {
+        return Err(Failure::usage(
+            "--also-dead needs --no-repair, because a repair needs all replicas: repair when the \
+             last dead node is gone",
+        ));
+    }
+    let dead = (!all.is_empty()).then(|| dead_node(all, &options.node)).transpose()?;
+    let coordinator = nodes::select(dead.map(|dead| nodes::coordinator(all, dead)).transpose()?);
+    let mut stages = vec![Stage {
+        select: coordinator.clone(),
+        if_stopped: Some("Nothing was changed.".into()),
+        ..Stage::at_once("check", "Check that the dead node neither runs nor is being replaced")
+    }];
+    stages.extend(seeds::removal_stage(&args, all, dead.as_slice())?);
+    stages.push(Stage {
+        select: coordinator,
+        change: Some(RingChange {
+            dead: dead.map(|dead| dead.key.clone()),
+            ..flags::ring_change(ChangeKind::Remove, context)?
+        }),
+        no_way_back: Some(format!(
+            "{} must never start with its old data again, and writes that only it has are lost",
+            text::addresses(dead.as_slice())
+        )),
+        if_stopped: Some(
+            "A removal goes on in Cassandra, and cannot be undone. While the node is DL, `quorate \
+             remove-node` follows or restarts the removal. Once it is gone, run `quorate repair`."
+                .into(),
+        ),
+        ..Stage::new("remove", "Run nodetool removenode; the other replicas stream the data")
+    });
+    stages.extend((!options.no_repair).then(|| Stage {
+        select: nodes::select(all.iter().filter(|node| nodes::is_normal(node))),
+        refresh: true,
+        claims: true,
+        after_failure: AfterFailure::GoOn,
+        if_stopped: Some(
+            "The node is removed. Reads may miss rows until `quorate repair` has run.".into(),
+        ),
+        ..Stage::at_once("repair", "Repair each node's primary ranges, one repair per replica")
+    }));
+    Ok(PlanDocument { stages })
+}
+
+fn dead_node<'a>(all: &'a [NodeFacts], name: &str) -> Result<&'a NodeFacts, Failure> {
+    let node = nodes::resolve(all, "node", name)?;
+    if node.is_up() {
+        let message = format!("{} is up: use `quorate shrink` to remove a live node", node.address);
+        return Err(Failure::new("refused", message));
+    }
+    remove::host_id(node)?;
+    Ok(node)
+}
+
+/// Runs one node's part of a stage.
+///
+/// # Errors
+/// The step that failed, and what to do next.
+pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    let (options, stage) = (RemoveOptions::read(args)?, node.context().stage.as_str());
+    if stage == "repair" {
+        return repair::run(node);
+    }
+    let all = node.host().topology()?.nodes;
+    let dead = nodes::resolve(&all, "node", &options.node)?;
+    match stage {
+        "seeds" => seeds::run_removal(node, args, &all, &[dead]),
+        "remove" => {
+            remove::run(node, args, &all, dead)?;
+            let todo = if options.no_repair { "; now run `quorate repair`" } else { "" };
+            Ok(Outcome::done(format!("removed {}{todo}", dead.address)))
+        }
+        _ => {
+            remove::check(node, args, dead)?;
+            Ok(Outcome::done(format!("{} can be removed", dead.address)))
+        }
+    }
+}

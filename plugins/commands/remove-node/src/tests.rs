@@ -1,0 +1,109 @@
+//! The command against a scripted host.
+use crate::{remove, repair};
+use quorate_membership::testing::{plan_context, ring};
+use quorate_sdk::{
+    CallError, Node, NodeFacts, Outcome, PlanContext, Stage,
+    testing::{Reply, Scripted, args, exit, facts, ok, printed},
+};
+use serde_json::{Value, json};
+
+type Call = (&'static str, Reply);
+const REMOVE: &str = "nodetool removenode id2";
+const STATUS: &str = "script [] removal {quorate:nodetool}";
+const REMOVING: &str = "removing,id2 REMOVAL_COORDINATOR:1:REMOVER,id3";
+const IDLE: &str = "= No token removals in process.";
+
+fn plan(arguments: Value) -> Result<Vec<Stage>, String> {
+    let arguments = serde_json::from_value(arguments).unwrap();
+    let context = PlanContext { arguments, ..plan_context(&["UN a", "DN b", "UN b", "DN a"]) };
+    crate::plan(&context).map(|plan| plan.stages).map_err(|failure| failure.message)
+}
+
+fn gossip(status: &str) -> Call {
+    let line = format!("= 192.0.2.2 STATUS:1:{status}");
+    ("script [] gossip 192.0.2.2 {quorate:nodetool}", printed(&line))
+}
+
+fn stopped() -> Call {
+    ("peer-script n2 [] mode {quorate:nodetool}", printed("= stopped"))
+}
+
+fn run_remove(calls: &[Call]) -> Result<(), String> {
+    let (host, nodes) = (Scripted::new(calls.to_vec()), ring(&["UN", "DN", "UN"]));
+    let end = remove::run(&host.node("UN"), &args([]), &nodes, &nodes[1]);
+    host.assert_finished();
+    end.map_err(|failure| failure.message)
+}
+
+#[test]
+fn coordinator_is_in_the_same_data_center() {
+    let stages = plan(json!({"node": "id2"})).unwrap();
+    assert!(stages.iter().all(|stage| stage.if_stopped.is_some()));
+    let keys = Vec::from_iter(stages.into_iter().map(|it| it.select.keys.unwrap().join(" ")));
+    assert_eq!(keys, ["n3", "n1 n3", "n3", "n1 n3"]);
+}
+
+#[test]
+fn second_dead_node_rules_out_the_repair() {
+    assert!(plan(json!({"node": "n2", "also-dead": ["id4"]})).unwrap_err().contains("--no-repair"));
+    let stages = plan(json!({"node": "n2", "also-dead": ["id4"], "no-repair": true}));
+    assert_eq!(stages.unwrap().pop().unwrap().change.unwrap().also_dead, ["n4"]);
+}
+
+#[test]
+fn follows_removal_that_outlives_nodetool() {
+    let end = run_remove(&[
+        gossip("NORMAL"),
+        stopped(),
+        (REMOVE, Reply::Error(CallError::lost("gone"))),
+        gossip("removing"),
+        (STATUS, printed("= Removing token (1).")),
+        ("sleep 1000", ok()),
+        (STATUS, printed(IDLE)),
+        gossip("removed"),
+    ]);
+    assert_eq!((end, run_remove(&[gossip("removed")])), (Ok(()), Ok(())));
+}
+
+#[test]
+fn restarts_removal_whose_coordinator_forgot_it() {
+    let end = run_remove(&[
+        gossip(REMOVING),
+        stopped(),
+        ("peer-script n3 [] removal {quorate:nodetool}", printed(IDLE)),
+        ("sleep 3000", ok()),
+        gossip(REMOVING),
+        (REMOVE, exit(2, "error: null")),
+        gossip("removed"),
+    ]);
+    assert_eq!(end, Ok(()));
+}
+
+#[test]
+fn exit_status_0_is_no_proof() {
+    let normal = || gossip("NORMAL");
+    let calls = [normal(), stopped(), (REMOVE, ok()), normal(), (STATUS, printed(IDLE)), normal()];
+    assert!(run_remove(&calls).unwrap_err().starts_with("192.0.2.2 was not removed"));
+}
+
+#[test]
+fn refuses_node_that_is_being_replaced() {
+    let end = run_remove(&[gossip("NORMAL\n= 192.0.2.9 STATUS:1:BOOT_REPLACE,192.0.2.2")]);
+    assert!(end.unwrap_err().starts_with("192.0.2.2 is being replaced by 192.0.2.9"));
+}
+
+#[test]
+fn repair_lists_ranges_before_4_0() {
+    let ranges = [("1", "2", "n2"), ("5", "6", "n3")]
+        .map(|(start, end, other)| json!({"start": start, "end": end, "replicas": ["n1", other]}));
+    let host = Scripted::new([
+        ("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": 2}]))),
+        ("ranges shop", Reply::Json(json!(ranges))),
+        ("claim n1 n2 n3", Reply::Json(json!({}))),
+        ("nodetool repair -full -st 1 -et 2,5:6 shop", printed("Repair completed successfully")),
+        ("release 0", Reply::Json(Value::Null)),
+    ]);
+    let facts = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
+    let node = Node::new(host.clone(), facts, host.node("UN").context().clone());
+    assert_eq!(repair::run(&node), Ok(Outcome::done("repaired 1 keyspace")));
+}
