@@ -1,8 +1,9 @@
 //! State machine of all nodes over simulated time. It takes commands and the time, and records
 //! events. It does no I/O and reads no clock.
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
+
+use quorate_oracle::HeldRange;
 
 use crate::background_work::{BackgroundWork, POOLS};
 use crate::heartbeat::HeartbeatCounter;
@@ -10,7 +11,10 @@ use crate::node_events::SimEvent;
 use crate::node_properties::SimMember;
 use crate::quorum_judge::QuorumJudge;
 use crate::repair_history::RepairRecord;
-use crate::sim_spec::{FreshView, Timings};
+use crate::ring::node_membership::{NodeMembership, RingState};
+use crate::ring::row_ledger::RowLedger;
+use crate::ring::start_config::DiskWrite;
+use crate::sim_spec::{FreshView, KeyspaceSpec, SimSpec, Timings};
 
 /// The phase of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,6 +67,9 @@ pub(crate) struct NodeState {
     serving_at: Option<Duration>,
     /// While set, only the own data center is known.
     fresh_until: Option<Duration>,
+    pub(crate) ring: NodeMembership,
+    /// The service starts with the machine.
+    pub(crate) service_enabled: bool,
     // Faults and settings.
     pub(crate) never_comes_back: bool,
     /// The newest process can't run with its installation.
@@ -89,13 +96,22 @@ pub(crate) struct NodeState {
 /// All nodes.
 #[derive(Debug)]
 pub(crate) struct ClusterState {
-    members: Arc<[SimMember]>,
-    timings: Timings,
+    /// The current identity of every machine, spares included.
+    pub(crate) members: Vec<SimMember>,
+    pub(crate) keyspaces: Vec<KeyspaceSpec>,
+    pub(crate) timings: Timings,
     fresh_view: FreshView,
     /// Unix time at the start of the simulation.
-    epoch_s: u64,
-    nodes: Vec<NodeState>,
-    judge: QuorumJudge,
+    pub(crate) epoch_s: u64,
+    pub(crate) nodes: Vec<NodeState>,
+    pub(crate) judge: QuorumJudge,
+    /// The number of changes of ring state so far.
+    pub(crate) ring_version: u64,
+    /// `None` while every row is still on exactly its replicas.
+    pub(crate) rows: Option<RowLedger>,
+    pub(crate) overlapping_changes: Vec<String>,
+    /// Changes of files that the caller has yet to apply, by node.
+    pub(crate) disk_writes: Vec<(usize, DiskWrite)>,
     history: Vec<HistoryEntry>,
     pub(crate) repairs: Vec<RepairRecord>,
     /// The members of the metadata service, on 6.0.
@@ -103,31 +119,43 @@ pub(crate) struct ClusterState {
 }
 
 impl ClusterState {
-    /// Every node is up and has been for a day or so.
+    /// Creates a cluster that has been up for about a day. Machines without tokens are stopped
+    /// spares. `held` has the ranges of the spec's keyspaces.
     pub(crate) fn new(
-        members: Arc<[SimMember]>,
-        timings: Timings,
-        fresh_view: FreshView,
+        spec: &SimSpec,
+        members: Vec<SimMember>,
+        held: &[Vec<HeldRange>],
         epoch_s: u64,
-        judge: QuorumJudge,
     ) -> Self {
         let nodes = (0..members.len() as u64)
             .map(|number| {
                 let uptime_s = 86_400 - number * 37 % 3600;
                 let generation = epoch_s.saturating_sub(uptime_s);
+                let is_member = !members[number as usize].tokens.is_empty();
+                let mut heartbeat =
+                    HeartbeatCounter::new(generation, Duration::from_secs(uptime_s));
+                let mut ring = NodeMembership::default();
+                if is_member {
+                    ring.state = RingState::Normal;
+                    ring.seeds.push(members[0].address.to_string());
+                } else {
+                    heartbeat.stop(Duration::ZERO);
+                }
                 NodeState {
-                    phase: ProcessPhase::Up,
+                    phase: if is_member { ProcessPhase::Up } else { ProcessPhase::Down },
+                    ring,
+                    service_enabled: is_member,
                     since: Duration::ZERO,
                     until: None,
                     generation,
                     launched: Duration::ZERO,
                     uptime_before: Duration::from_secs(uptime_s),
-                    live: true,
-                    seen_up: true,
+                    live: is_member,
+                    seen_up: is_member,
                     seen_up_at: None,
                     seen_down_at: None,
                     announced: false,
-                    serving: true,
+                    serving: is_member,
                     serving_at: None,
                     fresh_until: None,
                     never_comes_back: false,
@@ -142,18 +170,23 @@ impl ClusterState {
                     pending_compactions: 0,
                     compaction_throughput: 64,
                     background: BackgroundWork::default(),
-                    heartbeat: HeartbeatCounter::new(generation, Duration::from_secs(uptime_s)),
+                    heartbeat,
                     misreported: BTreeMap::new(),
                 }
             })
             .collect();
         Self {
+            judge: QuorumJudge::new(&members, &spec.keyspaces, held),
             members,
-            timings,
-            fresh_view,
+            keyspaces: spec.keyspaces.clone(),
+            timings: spec.timings,
+            fresh_view: spec.fresh_view,
             epoch_s,
             nodes,
-            judge,
+            ring_version: 0,
+            rows: None,
+            overlapping_changes: Vec::new(),
+            disk_writes: Vec::new(),
             history: Vec::new(),
             repairs: Vec::new(),
             metadata_members: vec![0],
@@ -200,10 +233,6 @@ impl ClusterState {
         &self.history
     }
 
-    pub(crate) const fn judge(&self) -> &QuorumJudge {
-        &self.judge
-    }
-
     pub(crate) fn record_event(&mut self, at: Duration, node: usize, event: SimEvent) {
         self.history.push((at, node, event));
     }
@@ -238,6 +267,9 @@ impl ClusterState {
             self.finish_phase(at, node);
         } else if due(&mut state.seen_down_at) {
             state.seen_up = false;
+            if !state.announced {
+                self.log_crash(node);
+            }
             self.record_event(at, node, SimEvent::SeenDown);
         } else if due(&mut state.seen_up_at) {
             state.seen_up = true;
@@ -249,24 +281,27 @@ impl ClusterState {
             self.record_event(at, node, SimEvent::Serving);
         } else if due(&mut state.fresh_until) {
             self.record_event(at, node, SimEvent::ViewComplete);
+        } else if let Some((_, step)) = state.ring.step.take() {
+            self.run_step(at, node, step);
         }
     }
 
     fn finish_phase(&mut self, at: Duration, node: usize) {
         let timings = self.timings;
+        let state = &self.nodes[node];
+        let comes_up = state.phase == ProcessPhase::Starting
+            && !state.never_comes_back
+            && !state.launch_fails
+            && self.admit(at, node);
         let state = &mut self.nodes[node];
         let (phase, event) = match state.phase {
             ProcessPhase::Draining => (ProcessPhase::Drained, SimEvent::Drained),
             ProcessPhase::Stopping => (ProcessPhase::Down, SimEvent::Stopped),
-            ProcessPhase::Starting if state.never_comes_back || state.launch_fails => {
-                (ProcessPhase::Down, SimEvent::StartFailed)
-            }
+            ProcessPhase::Starting if !comes_up => (ProcessPhase::Down, SimEvent::StartFailed),
             ProcessPhase::Starting => {
                 state.seen_down_at = None;
                 state.announced = false;
                 state.heartbeat.restart(at, state.generation);
-                state.seen_up_at = Some(at + timings.gossip_up);
-                state.serving_at = Some(at + timings.gossip_up + timings.native_after_up);
                 state.fresh_until = Some(at + timings.fresh_view);
                 (ProcessPhase::Up, SimEvent::Up)
             }
@@ -277,6 +312,36 @@ impl ClusterState {
         state.phase = phase;
         state.since = at;
         self.record_event(at, node, event);
+        if comes_up {
+            self.enter_service(at, node);
+        }
+    }
+
+    /// Lets peers see the node as up and lets it serve clients, as far as its ring state allows.
+    pub(crate) fn enter_service(&mut self, at: Duration, node: usize) {
+        let (state, seen) = (&mut self.nodes[node], at + self.timings.gossip_up);
+        if state.ring.state.can_be_up() && !state.live {
+            state.seen_up_at = Some(seen);
+        }
+        if !state.ring.state.is_bootstrapping() {
+            state.serving_at = Some(seen + self.timings.native_after_up);
+        }
+    }
+
+    /// Makes all peers treat the node as down at once, whether or not its process runs.
+    pub(crate) fn mark_down(&mut self, at: Duration, node: usize) {
+        let state = &mut self.nodes[node];
+        (state.live, state.seen_up_at, state.seen_down_at) = (false, None, None);
+        if std::mem::take(&mut state.seen_up) {
+            self.record_event(at, node, SimEvent::SeenDown);
+        }
+        self.judge.set_live(at, node, false);
+    }
+
+    /// Ends a process that gossips already, but cannot bootstrap.
+    pub(crate) fn exit_during_start(&mut self, at: Duration, node: usize) {
+        self.leave_service(at, node, self.timings.gossip_down);
+        self.enter_phase(at, node, ProcessPhase::Down, None, SimEvent::StartFailed);
     }
 
     fn enter_phase(
@@ -296,7 +361,7 @@ impl ClusterState {
 
     /// Takes the node out of service. Its peers notice after `lag`, or earlier if they were about
     /// to.
-    fn leave_service(&mut self, at: Duration, node: usize, lag: Duration) {
+    pub(crate) fn leave_service(&mut self, at: Duration, node: usize, lag: Duration) {
         let state = &mut self.nodes[node];
         state.live = false;
         state.heartbeat.stop(at);
@@ -310,6 +375,7 @@ impl ClusterState {
                 Some(state.seen_down_at.map_or(noticed, |earlier| earlier.min(noticed)));
         }
         self.judge.set_live(at, node, false);
+        self.interrupt_changes(at, node);
     }
 
     /// Begins a drain; `false` where nothing runs that could be drained.
@@ -362,6 +428,7 @@ impl ClusterState {
         state.generation = (self.epoch_s + at.as_secs()).max(state.generation + 1);
         state.launched = at;
         state.binary_disabled = false;
+        state.ring.failed = false;
         state.started_empty = state.data_is_missing;
         state.uptime_before = Duration::ZERO;
         let duration = state.start_duration.unwrap_or(self.timings.start);
@@ -377,11 +444,17 @@ impl ClusterState {
         self.enter_phase(at, node, ProcessPhase::Down, None, SimEvent::Killed);
     }
 
-    /// Returns the nodes that `observer` shows, in order. It always shows itself.
+    /// Returns the nodes in the gossip of `observer`, in order. It always has itself.
     pub(crate) fn view(&self, observer: usize) -> Vec<PeerView> {
+        if self.ring_state(observer) == RingState::Outside {
+            return vec![PeerView { node: observer, up: true }];
+        }
         let fresh = self.nodes[observer].fresh_until.is_some();
         let own_dc = &self.members[observer].dc;
         let seen = |(node, state): (usize, &NodeState)| {
+            if state.ring.state == RingState::Outside {
+                return None;
+            }
             let up = node == observer || state.seen_up;
             if fresh && self.members[node].dc != *own_dc {
                 return (self.fresh_view == FreshView::Down)
@@ -411,7 +484,8 @@ impl ClusterState {
 
 impl NodeState {
     fn next_deadline(&self) -> Option<Duration> {
-        [self.until, self.seen_up_at, self.seen_down_at, self.serving_at, self.fresh_until]
+        let step = self.ring.step.map(|(due, _)| due);
+        [self.until, self.seen_up_at, self.seen_down_at, self.serving_at, self.fresh_until, step]
             .into_iter()
             .flatten()
             .min()
@@ -446,145 +520,5 @@ impl NodeState {
             }
             ProcessPhase::Up | ProcessPhase::Draining | ProcessPhase::Drained => true,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::net::Ipv4Addr;
-
-    use super::*;
-    use crate::node_properties::members;
-    use crate::oracle_placement::place;
-    use crate::sim_spec::SimSpec;
-
-    fn ms(millis: u64) -> Duration {
-        Duration::from_millis(millis)
-    }
-
-    fn cluster(spec: &SimSpec) -> ClusterState {
-        let members: Arc<[SimMember]> =
-            members(spec, &vec![Ipv4Addr::LOCALHOST; spec.node_count()]).into();
-        let held: Vec<_> =
-            spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-        let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
-        ClusterState::new(members, Timings::fast(), spec.fresh_view, 1_800_000_000, judge)
-    }
-
-    fn timeline(cluster: &ClusterState) -> Vec<(u128, SimEvent)> {
-        cluster.history().iter().map(|(at, _, event)| (at.as_millis(), *event)).collect()
-    }
-
-    #[test]
-    fn graceful_restart_passes_every_phase_on_time() {
-        use SimEvent::{
-            DrainStarted, Drained, Launched, SeenDown, SeenUp, Serving, StopStarted, Stopped, Up,
-            ViewComplete,
-        };
-        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
-        let before = cluster.node(0).generation;
-        assert!(cluster.drain(ms(0), 0));
-        cluster.advance(ms(20));
-        cluster.stop(ms(20), 0);
-        cluster.advance(ms(40));
-        cluster.start(ms(40), 0);
-        cluster.advance(ms(1000));
-        let expected = [
-            (0, DrainStarted),
-            (10, SeenDown),
-            (20, Drained),
-            (20, StopStarted),
-            (40, Stopped),
-            (40, Launched),
-            (80, Up),
-            (110, SeenUp),
-            (130, Serving),
-            (140, ViewComplete),
-        ];
-        assert_eq!(timeline(&cluster), expected);
-        assert!(cluster.node(0).generation > before);
-        assert_eq!(cluster.node(0).uptime_s(ms(3040)), 3);
-        assert!(cluster.judge().losses().is_empty());
-        assert_eq!(cluster.next_deadline(), None);
-    }
-
-    #[test]
-    fn killed_node_looks_up_until_noticed() {
-        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
-        cluster.kill(ms(0), 0);
-        cluster.advance(ms(199));
-        assert!(cluster.view(1)[0].up);
-        assert!(!cluster.is_live(0));
-        cluster.advance(ms(200));
-        assert!(!cluster.view(1)[0].up);
-    }
-
-    #[test]
-    fn quick_restart_never_looks_down() {
-        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
-        cluster.kill(ms(0), 0);
-        cluster.start(ms(1), 0);
-        cluster.advance(ms(60));
-        assert!(cluster.view(1)[0].up);
-        assert!(!cluster.is_live(0), "up in gossip, but not answering its peers yet");
-        cluster.advance(ms(1000));
-        assert!(cluster.is_live(0));
-        assert!(!timeline(&cluster).iter().any(|(_, event)| *event == SimEvent::SeenDown));
-    }
-
-    #[test]
-    fn second_kill_does_not_delay_detection() {
-        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
-        cluster.kill(ms(0), 0);
-        cluster.start(ms(100), 0);
-        cluster.kill(ms(120), 0);
-        cluster.advance(ms(199));
-        assert!(cluster.view(1)[0].up);
-        cluster.advance(ms(200));
-        assert!(!cluster.view(1)[0].up);
-    }
-
-    #[test]
-    fn fresh_node_sees_only_its_data_center() {
-        let mut spec = SimSpec::uniform(2, 3, 1);
-        for (fresh_view, shown) in [(FreshView::Absent, 3), (FreshView::Down, 6)] {
-            spec.fresh_view = fresh_view;
-            let mut cluster = cluster(&spec);
-            cluster.kill(ms(0), 0);
-            cluster.start(ms(0), 0);
-            cluster.advance(ms(40));
-            let view = cluster.view(0);
-            assert_eq!(view.len(), shown);
-            assert!(view.iter().all(|seen| seen.up == (seen.node < 3)));
-            cluster.advance(ms(100));
-            assert_eq!(cluster.view(0).iter().filter(|seen| seen.up).count(), 6);
-        }
-    }
-
-    #[test]
-    fn a_start_that_fails_leaves_the_node_down() {
-        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
-        cluster.node_mut(0).never_comes_back = true;
-        cluster.stop(ms(0), 0);
-        cluster.advance(ms(20));
-        cluster.start(ms(20), 0);
-        cluster.advance(ms(1000));
-        assert_eq!(cluster.node(0).phase, ProcessPhase::Down);
-        assert_eq!(timeline(&cluster).last(), Some(&(60, SimEvent::StartFailed)));
-    }
-
-    #[test]
-    fn two_racks_out_lose_quorum_despite_gossip() {
-        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
-        cluster.stop(ms(0), 0);
-        cluster.advance(ms(20));
-        cluster.start(ms(20), 0);
-        // Up in its own view at 60, in the peers' at 90: a second node that leaves in between is
-        // too early.
-        cluster.advance(ms(80));
-        assert_eq!(cluster.node(0).phase, ProcessPhase::Up);
-        cluster.stop(ms(80), 1);
-        assert_eq!(cluster.judge().losses().len(), 1);
-        assert_eq!(cluster.judge().max_down("dc1"), 2);
     }
 }

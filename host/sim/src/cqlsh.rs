@@ -8,7 +8,7 @@ use crate::tool_reply::ToolReply;
 
 /// Runs `cqlsh ARGV` on `node`. Without a host it asks 127.0.0.1, where no node listens.
 pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {
-    let own = world.members[node].address.to_string();
+    let own = world.machines[node].address.to_string();
     let statement = argv.iter().skip_while(|word| *word != "-e").nth(1);
     let open = world.with_cluster(|cluster, _| cluster.node(node).serves_clients());
     if !open || !argv.contains(&own) {
@@ -29,7 +29,7 @@ pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {
     table(
         &mut out,
         ["host_id", "schema_version"],
-        &[(world.members[node].host_id.clone(), schema)],
+        &[(world.with_cluster(|cluster, _| cluster.members[node].host_id.clone()), schema)],
     );
     let rows: Vec<(String, String)> = world
         .keyspaces()

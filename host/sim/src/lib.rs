@@ -1,7 +1,8 @@
 //! An in-process simulated Cassandra cluster for `quorate demo` and for tests. Each node has an SSH
 //! server on its own loopback address, with real shells behind it. Its nodetool, `service` and
 //! `systemctl` print what real ones print, from a model of how restarts and crashes look to the
-//! node and to its peers. Faults are injected on demand, and a judge records every lost quorum.
+//! node and to its peers. Faults are injected on demand. Nodes join and leave the ring, and a judge
+//! records every lost quorum and every missing row.
 //!
 //! Replica placement and the judge use only the oracle, so that a bug of the product cannot hide
 //! here as well.
@@ -9,6 +10,8 @@
 
 mod background_work;
 mod cluster_state;
+#[cfg(test)]
+mod cluster_state_tests;
 mod cql;
 mod cqlsh;
 mod disk;
@@ -22,12 +25,14 @@ mod node_properties;
 mod nodetool;
 mod oracle_placement;
 mod path_shims;
+mod port_tools;
 mod proc_and_mounts;
 mod procedure_controls;
 mod process_cleanup;
 mod quorum_judge;
 mod reboot;
 mod repair_history;
+mod ring;
 mod schema;
 mod seeded_rng;
 mod service_systemctl;
@@ -48,6 +53,7 @@ pub use node_events::SimEvent;
 pub use nodetool::NodetoolFault;
 pub use proc_and_mounts::{DataMount, RebootBehavior};
 pub use repair_history::RepairRecord;
+pub use ring::node_membership::RingState;
 pub use sim::{Sim, SimNode};
 pub use sim_spec::{
     CqlSpec, CqlTls, DcSpec, FreshView, KeyspaceSpec, RackSpec, SimRelease, SimReplication,

@@ -1,6 +1,8 @@
 //! Events in the history of a node.
 use core::fmt;
 
+use crate::ring::node_membership::RingState;
+
 /// Something that happened to a node, as the simulator knows it (not as a peer sees it).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SimEvent {
@@ -41,6 +43,20 @@ pub enum SimEvent {
     MachineDown,
     /// Its machine is back, in another boot.
     MachineUp,
+    /// Its state in the ring changed to this one.
+    Ring(RingState),
+    /// It became an owner of tokens.
+    JoinedRing,
+    /// It ceased to own tokens.
+    LeftRing,
+    /// The streams of its join, decommission or removal began.
+    StreamsStarted,
+    /// Those streams stopped halfway.
+    StreamsStalled,
+    /// Those streams failed.
+    StreamsFailed,
+    /// Its decommission is complete; the process still runs.
+    Decommissioned,
 }
 
 impl fmt::Display for SimEvent {
@@ -64,6 +80,13 @@ impl fmt::Display for SimEvent {
             Self::HostKeyChanged => "host key changed",
             Self::MachineDown => "machine down",
             Self::MachineUp => "machine up",
+            Self::Ring(state) => return write!(f, "ring state {state:?}"),
+            Self::JoinedRing => "joined the ring",
+            Self::LeftRing => "left the ring",
+            Self::StreamsStarted => "streams started",
+            Self::StreamsStalled => "streams stalled",
+            Self::StreamsFailed => "streams failed",
+            Self::Decommissioned => "decommissioned",
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The fixed properties of the simulated nodes.
+//! The identities of the simulated nodes.
 use std::net::Ipv4Addr;
 
 use crate::seeded_rng::SeededRng;
@@ -29,7 +29,7 @@ impl SimMember {
     }
 }
 
-/// The nodes of `spec` on `addresses` (as many as it has nodes), in the order of the spec.
+/// Returns the nodes of `spec` on `addresses`, in order, and then its spares, which have no tokens.
 pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<SimMember> {
     let mut random = SeededRng::new(spec.seed);
     let mut taken = std::collections::HashSet::new();
@@ -38,12 +38,15 @@ pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<SimMember> 
             std::iter::repeat_n((dc.name.as_str(), rack.name.as_str()), rack.nodes)
         })
     });
+    let spares = places.clone().cycle().take(spec.spares);
+    let nodes = spec.node_count();
     places
+        .chain(spares)
         .zip(addresses)
-        .zip(1_u32..)
+        .zip(1_usize..)
         .map(|(((dc, rack), address), number)| {
             let mut tokens = Vec::with_capacity(spec.vnodes);
-            while tokens.len() < spec.vnodes {
+            while number <= nodes && tokens.len() < spec.vnodes {
                 let token = random.next().cast_signed();
                 // The smallest token is the partitioner's own.
                 if token != i64::MIN && taken.insert(token) {

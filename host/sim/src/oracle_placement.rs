@@ -5,7 +5,7 @@ use quorate_oracle::{HeldRange, MemberMode, OracleFactor};
 use crate::node_properties::SimMember;
 use crate::sim_spec::SimReplication;
 
-/// The nodes as the oracle wants them; here nobody joins or leaves.
+/// Returns the nodes as the oracle wants them, all in the normal mode.
 pub(crate) fn oracle_members(members: &[SimMember]) -> Vec<quorate_oracle::Member> {
     let member = |member: &SimMember| quorate_oracle::Member {
         dc: member.dc.clone(),

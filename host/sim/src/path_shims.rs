@@ -5,6 +5,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::proc_and_mounts;
+use crate::sim_spec::SimRelease;
 use crate::tool_call_fifo::{calls_folder, quoted, request_fifo};
 
 /// Asks the simulator and does as it says. Both ends of the answer's FIFO are opened before the
@@ -27,7 +28,7 @@ exit "$code"
 const AUTHORISE: &str = r#"
 if [ -e "$QUORATE_TEST_PROC/ordinary-login" ] && [ -z "$SUDO_USER" ]; then
     for word; do
-        case $word in start | stop | restart)
+        case $word in start | stop | restart | kill | enable | disable)
             echo "Failed to $word cassandra.service: Access denied" >&2
             echo "See system logs and 'systemctl status cassandra.service' for details." >&2
             exit 4
@@ -115,6 +116,14 @@ pub(crate) fn install(root: &Path, node: usize, cqlsh: bool) -> std::io::Result<
     std::os::unix::fs::symlink(&bin, proc(root, node).join("sbin"))?;
     write_program(&bin.join("pkcheck"), PKCHECK.as_bytes())?;
     write_program(&bin.join("sudo"), SUDO.as_bytes())
+}
+
+/// Gives a node a `java` that fits its release, and only prints its version.
+pub(crate) fn install_java(root: &Path, node: usize, release: SimRelease) -> std::io::Result<()> {
+    let version = if release < SimRelease::V4_0_17 { "1.8.0_402" } else { "11.0.22" };
+    let text =
+        format!("#!/bin/sh\necho 'openjdk version \"{version}\"' >&2\n[ \"$*\" = -version ]\n");
+    write_program(&bin(root, node).join("java"), text.as_bytes())
 }
 
 /// Makes the node's login an ordinary one, which controls the service only through sudo.

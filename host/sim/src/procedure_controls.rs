@@ -9,16 +9,22 @@ use crate::sim::Sim;
 use crate::sim_spec::SimRelease;
 
 /// Installs a release on a node: the name of the one jar says which release starts.
-const INSTALL_SCRIPT: &str = r#"#!/bin/sh
+const INSTALL_SCRIPT: &str = concat!(
+    r#"#!/bin/sh
 # Installs Cassandra $VERSION on a simulated node.
 set -eu
+mkdir -p "$CASSANDRA_HOME/lib" "$CASSANDRA_HOME/conf" "$CASSANDRA_HOME/logs"
 cd "$CASSANDRA_HOME/lib"
 rm -f apache-cassandra-*.jar
 echo classes >"apache-cassandra-$VERSION.jar"
-"#;
+[ -f ../conf/cassandra.yaml ] || cat >../conf/cassandra.yaml <<'END'
+"#,
+    include_str!("disk/stock_cassandra.yaml"),
+    "END\n"
+);
 
 impl Sim {
-    /// Writes a script for `upgrade --install-script`, and returns its path. The file is removed
+    /// Writes a script for `--install-script`, and returns its path. The file is removed
     /// with the simulation.
     ///
     /// # Errors

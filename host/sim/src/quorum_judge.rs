@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use quorate_oracle::{ConsistencyLevel, Demand, HeldRange, demands};
+use quorate_oracle::{ConsistencyLevel, Demand, HeldRange, Member, demands};
 
 use crate::node_properties::SimMember;
 use crate::oracle_placement::{oracle_members, oracle_replication};
@@ -21,20 +21,47 @@ struct WatchedQuorum {
 #[derive(Debug)]
 pub(crate) struct QuorumJudge {
     quorums: Vec<WatchedQuorum>,
-    names: Vec<(String, String)>,
+    addresses: Vec<String>,
+    /// Each node's data center; `None` outside the ring.
+    dcs: Vec<Option<String>>,
     live: Vec<bool>,
     losses: Vec<String>,
     max_down: BTreeMap<String, usize>,
 }
 
 impl QuorumJudge {
-    /// `held` has the ranges of `keyspaces` in the same order. Everybody is live at first.
+    /// `held` has the ranges of `keyspaces` in the same order. All members are live at first.
     pub(crate) fn new(
         members: &[SimMember],
         keyspaces: &[KeyspaceSpec],
         held: &[Vec<HeldRange>],
     ) -> Self {
-        let nodes = oracle_members(members);
+        let mut judge = Self {
+            quorums: Vec::new(),
+            addresses: members.iter().map(|member| member.address.to_string()).collect(),
+            dcs: Vec::new(),
+            live: members.iter().map(|member| !member.tokens.is_empty()).collect(),
+            losses: Vec::new(),
+            max_down: BTreeMap::new(),
+        };
+        judge.follow_ring(Duration::ZERO, &oracle_members(members), keyspaces, held);
+        judge
+    }
+
+    /// Watches the quorums of a changed ring. Each pending replica raises a quorum by one.
+    pub(crate) fn follow_ring(
+        &mut self,
+        at: Duration,
+        nodes: &[Member],
+        keyspaces: &[KeyspaceSpec],
+        held: &[Vec<HeldRange>],
+    ) {
+        let reported: BTreeSet<_> = self
+            .quorums
+            .iter()
+            .filter(|it| it.lost)
+            .map(|it| (&it.keyspace, &it.demand.natural))
+            .collect();
         let mut quorums = Vec::new();
         for (keyspace, ranges) in
             keyspaces.iter().zip(held).filter(|(keyspace, _)| keyspace.guarded)
@@ -42,26 +69,20 @@ impl QuorumJudge {
             // Ranges with the same holders stand and fall together.
             let mut known = BTreeSet::new();
             let replication = oracle_replication(&keyspace.replication);
-            for demand in demands(&nodes, ranges, &replication, ConsistencyLevel::LocalQuorum) {
+            for demand in demands(nodes, ranges, &replication, ConsistencyLevel::LocalQuorum) {
                 // Too few nodes even when all are up: no order of restarts can help or harm it.
                 if demand.members.len() >= demand.required
-                    && known.insert((demand.dc.clone(), demand.members.clone()))
+                    && known.insert((demand.dc.clone(), demand.members.clone(), demand.required))
                 {
+                    let lost = reported.contains(&(&keyspace.name, &demand.natural));
                     let keyspace = keyspace.name.clone();
-                    quorums.push(WatchedQuorum { keyspace, demand, lost: false });
+                    quorums.push(WatchedQuorum { keyspace, demand, lost });
                 }
             }
         }
-        Self {
-            quorums,
-            names: members
-                .iter()
-                .map(|member| (member.address.to_string(), member.dc.clone()))
-                .collect(),
-            live: vec![true; members.len()],
-            losses: Vec::new(),
-            max_down: BTreeMap::new(),
-        }
+        self.quorums = quorums;
+        self.dcs = nodes.iter().map(|it| (!it.tokens.is_empty()).then(|| it.dc.clone())).collect();
+        self.record_losses(at);
     }
 
     /// Records that a node became or ceased to be a live replica at `at`, counted from the start of
@@ -71,15 +92,16 @@ impl QuorumJudge {
             return;
         }
         self.live[node] = live;
-        let dc = self.names[node].1.clone();
-        let down = self
-            .names
-            .iter()
-            .zip(&self.live)
-            .filter(|((_, other), live)| *other == dc && !**live)
-            .count();
-        let max = self.max_down.entry(dc).or_default();
-        *max = (*max).max(down);
+        if let Some(dc) = &self.dcs[node] {
+            let nodes = self.dcs.iter().zip(&self.live);
+            let down = nodes.filter(|(other, live)| !**live && other.as_ref() == Some(dc)).count();
+            let max = self.max_down.entry(dc.clone()).or_default();
+            *max = (*max).max(down);
+        }
+        self.record_losses(at);
+    }
+
+    fn record_losses(&mut self, at: Duration) {
         for WatchedQuorum { keyspace, demand, lost } in &mut self.quorums {
             let alive = demand.members.iter().filter(|member| self.live[**member]).count();
             let is_lost = alive < demand.required;
@@ -88,7 +110,7 @@ impl QuorumJudge {
                     .members
                     .iter()
                     .filter(|member| !self.live[**member])
-                    .map(|member| self.names[*member].0.as_str())
+                    .map(|member| self.addresses[*member].as_str())
                     .collect();
                 self.losses.push(format!(
                     "at {:.3} s: range ({}, {}] of {keyspace} had {alive} of {} live replicas in {} where {} are needed; out: {}",

@@ -63,6 +63,9 @@ async fn reboot(world: Arc<World>, sshd: Arc<Sshd>, node: usize) {
     sshd.up().await.expect("somebody else has taken the node's address");
     world.with_cluster(|cluster, now| {
         cluster.record_event(now, node, SimEvent::MachineUp);
+        if !cluster.node(node).service_enabled {
+            return;
+        }
         if behavior.starts_cassandra
             && behavior.exits_without_data
             && behavior.data != DataMount::Ready

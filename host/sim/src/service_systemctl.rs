@@ -47,7 +47,8 @@ pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> To
     if words.first() == Some(&"show") {
         return show(world, node, words.last().copied().unwrap_or_default());
     }
-    let quiet = argv.iter().any(|word| word == "-q" || word == "--quiet");
+    let has = |flag: &str| argv.iter().any(|word| word == flag);
+    let quiet = has("-q") || has("--quiet");
     let (action, unit) = match words.as_slice() {
         [action, unit] => (*action, unit.trim_end_matches(".service")),
         ["daemon-reload"] => return ToolReply::out(""),
@@ -78,6 +79,25 @@ pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> To
             stop(world, node).await;
             start(world, node).await
         }
+        "enable" | "disable" => {
+            let enables = action == "enable";
+            world.with_cluster(|cluster, _| cluster.node_mut(node).service_enabled = enables);
+            match (has("--now"), enables) {
+                (true, true) => start(world, node).await,
+                (true, false) => stop(world, node).await,
+                (false, _) => ToolReply::out(""),
+            }
+        }
+        "is-enabled" => {
+            let enabled = world.with_cluster(|cluster, _| cluster.node(node).service_enabled);
+            let (code, state) = if enabled { (0, "enabled\n") } else { (1, "disabled\n") };
+            ToolReply::new(code, if quiet { "" } else { state }, "")
+        }
+        "kill" if has("--signal=KILL") || has("--signal=SIGKILL") => {
+            world.with_cluster(|cluster, now| cluster.kill(now, node));
+            ToolReply::out("")
+        }
+        "kill" => stop(world, node).await,
         "is-active" | "status" => {
             let (state, code) = match phase(world, node) {
                 ProcessPhase::Down => ("inactive", 3),

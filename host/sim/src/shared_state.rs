@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_oracle::HeldRange;
 use tokio::sync::{Notify, broadcast};
 
 use crate::cluster_state::{ClusterState, HistoryEntry, ProcessPhase};
@@ -13,6 +12,7 @@ use crate::disk::NodeDisk;
 use crate::held_calls::CallHolds;
 use crate::node_properties::SimMember;
 use crate::nodetool::NodetoolFault;
+use crate::oracle_placement::place;
 use crate::proc_and_mounts::RebootControl;
 use crate::schema::{PlacedKeyspace, Schema};
 use crate::sim_spec::{SimRelease, SimSpec};
@@ -28,6 +28,7 @@ const EVENT_BUFFER: usize = 4096;
 pub(crate) struct NodeAccess {
     pub(crate) fault: Option<NodetoolFault>,
     pub(crate) refuses_tunnels: bool,
+    pub(crate) drops_probes: bool,
     pub(crate) commands_run: usize,
     pub(crate) commands: VecDeque<String>,
     pub(crate) nodetool_calls: usize,
@@ -55,7 +56,8 @@ impl NodeAccess {
 pub(crate) struct World {
     pub(crate) spec: SimSpec,
     pub(crate) root: PathBuf,
-    pub(crate) members: Arc<[SimMember]>,
+    /// The nodes and spares as they were created. The cluster has their current identities.
+    pub(crate) machines: Vec<SimMember>,
     schema: Mutex<Schema>,
     /// The nodes' installations; empty where the spec asks for none.
     pub(crate) disks: Vec<NodeDisk>,
@@ -80,11 +82,13 @@ impl World {
     pub(crate) fn new(
         spec: SimSpec,
         root: PathBuf,
-        members: Arc<[SimMember]>,
-        keyspace_ranges: Vec<Vec<HeldRange>>,
-        cluster: ClusterState,
+        members: Vec<SimMember>,
+        epoch_s: u64,
         reboots: RebootControl,
     ) -> Self {
+        let keyspace_ranges: Vec<_> =
+            spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
+        let cluster = ClusterState::new(&spec, members.clone(), &keyspace_ranges, epoch_s);
         let access = Mutex::new(members.iter().map(|_| NodeAccess::default()).collect());
         let ports = Mutex::new(CqlPorts::new(members.len()));
         let (events, _) = broadcast::channel(EVENT_BUFFER);
@@ -95,7 +99,7 @@ impl World {
             schema: Mutex::new(Schema::new(&spec.keyspaces, keyspace_ranges)),
             spec,
             root,
-            members,
+            machines: members,
             started: Instant::now(),
             cluster: Mutex::new(cluster),
             access,
@@ -112,8 +116,8 @@ impl World {
         let mut cluster = lock(&self.cluster);
         let now = self.started.elapsed();
         let (known, deadline) = (cluster.history().len(), cluster.next_deadline());
-        cluster.advance(now);
-        let result = act(&mut cluster, now);
+        self.apply(&mut cluster, |cluster| cluster.advance(now));
+        let result = self.apply(&mut cluster, |cluster| act(cluster, now));
         self.with_ports(|ports| ports.apply_events(&cluster, &cluster.history()[known..]));
         for entry in &cluster.history()[known..] {
             // Nobody needs to listen.
@@ -125,17 +129,40 @@ impl World {
         result
     }
 
+    /// Runs `change`, and then updates the nodes' files and the keyspaces' ranges.
+    fn apply<T>(
+        &self,
+        cluster: &mut ClusterState,
+        change: impl FnOnce(&mut ClusterState) -> T,
+    ) -> T {
+        let ring_version = cluster.ring_version;
+        let result = change(cluster);
+        for (node, write) in cluster.disk_writes.drain(..) {
+            if let Some(disk) = self.disks.get(node) {
+                disk.apply(&write, &cluster.members[node].host_id);
+            }
+        }
+        if cluster.ring_version != ring_version {
+            for placed in &mut self.schema().keyspaces {
+                *placed =
+                    Arc::new((placed.0.clone(), cluster.natural_ranges(&placed.0.replication)));
+            }
+        }
+        result
+    }
+
     /// Launches a node's process from its installation, where no process runs.
     pub(crate) fn launch(&self, cluster: &mut ClusterState, now: Duration, node: usize) {
         let was_down = cluster.node(node).phase == ProcessPhase::Down;
         cluster.start(now, node);
         let Some(disk) = self.disks.get(node).filter(|_| was_down) else { return };
-        let (opened, state) = (disk.launch(), cluster.node_mut(node));
-        state.launch_fails = opened.is_none();
-        if let Some(opened) = opened {
-            state.started_empty |= !opened.has_host_id;
-            lock(&self.versions)[node] = opened.version;
+        let config = disk.launch();
+        if let Some(config) = &config {
+            cluster.node_mut(node).started_empty |= cluster.returns_empty(node, config);
+            lock(&self.versions)[node] = config.version;
         }
+        let state = cluster.node_mut(node);
+        (state.launch_fails, state.ring.launched_with) = (config.is_none(), config);
     }
 
     pub(crate) fn version_of(&self, node: usize) -> SimRelease {

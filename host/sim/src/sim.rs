@@ -8,12 +8,10 @@ use tempfile::TempDir;
 use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 
-use crate::cluster_state::{ClusterState, HistoryEntry, ProcessPhase};
+use crate::cluster_state::{HistoryEntry, ProcessPhase};
 use crate::disk::NodeDisk;
 use crate::node_properties::{SimMember, members};
-use crate::oracle_placement::place;
 use crate::proc_and_mounts::RebootControl;
-use crate::quorum_judge::QuorumJudge;
 use crate::reboot;
 use crate::shared_state::World;
 use crate::sim_spec::SimSpec;
@@ -64,7 +62,7 @@ impl Sim {
         // Nodes don't inherit from whoever started the simulation, in the background or behind
         // nohup.
         quorate_signals::restore_defaults_for_children();
-        let bound = loopback_addresses::bind_addresses(spec.node_count()).await?;
+        let bound = loopback_addresses::bind_addresses(spec.node_count() + spec.spares).await?;
         let (cql_listeners, cql_port) = match &spec.cql {
             Some(wanted) if wanted.direct => {
                 loopback_addresses::bind_another_port(&bound.addresses).await?
@@ -165,9 +163,20 @@ impl Sim {
 
     // What it is made of.
 
-    /// The nodes, in the order of the spec.
+    /// The nodes that the cluster began with, in the order of the spec.
     #[must_use]
     pub fn nodes(&self) -> Vec<SimNode> {
+        self.machines().take(self.spec().node_count()).collect()
+    }
+
+    /// The spare machines, as they were made. A spare gets its real data center, rack and host id
+    /// when it starts: see [`Self::location`] and [`Self::host_id`].
+    #[must_use]
+    pub fn spares(&self) -> Vec<SimNode> {
+        self.machines().skip(self.spec().node_count()).collect()
+    }
+
+    fn machines(&self) -> impl Iterator<Item = SimNode> {
         let node = |(member, sshd): (&SimMember, &Arc<Sshd>)| SimNode {
             address: member.address,
             ssh_address: sshd.address(),
@@ -175,13 +184,13 @@ impl Sim {
             rack: member.rack.clone(),
             host_id: member.host_id.clone(),
         };
-        self.world.members.iter().zip(&self.sshds).map(node).collect()
+        self.world.machines.iter().zip(&self.sshds).map(node)
     }
 
     /// The node with this address.
     #[must_use]
     pub fn index_of(&self, address: &str) -> Option<usize> {
-        self.world.members.iter().position(|member| member.address.to_string() == address)
+        self.world.machines.iter().position(|member| member.address.to_string() == address)
     }
 
     /// The spec it was started with.
@@ -266,7 +275,7 @@ impl Sim {
         let last = history.iter().skip(history.len().saturating_sub(SHOWN_ENTRIES));
         let last: Vec<String> = last
             .map(|(at, node, what)| {
-                format!("{:.3} s {} {what}", at.as_secs_f64(), self.world.members[*node].address)
+                format!("{:.3} s {} {what}", at.as_secs_f64(), self.world.machines[*node].address)
             })
             .collect();
         Err(SimError::Timeout { waited_ms: limit.as_millis(), last: last.join("; ") })
@@ -300,13 +309,13 @@ impl Sim {
     /// Every moment at which a range of a guarded keyspace lost its quorum, as sentences.
     #[must_use]
     pub fn quorum_losses(&self) -> Vec<String> {
-        self.world.with_cluster(|cluster, _| cluster.judge().losses().to_vec())
+        self.world.with_cluster(|cluster, _| cluster.judge.losses().to_vec())
     }
 
     /// The most nodes of a data center that were no live replicas at the same time.
     #[must_use]
     pub fn max_down(&self, dc: &str) -> usize {
-        self.world.with_cluster(|cluster, _| cluster.judge().max_down(dc))
+        self.world.with_cluster(|cluster, _| cluster.judge.max_down(dc))
     }
 
     /// How many SSH connections to a node are open.
@@ -367,27 +376,38 @@ fn inner_address(address: Ipv4Addr) -> Ipv4Addr {
 }
 
 fn world(spec: SimSpec, root: PathBuf, addresses: &[Ipv4Addr], reboots: RebootControl) -> World {
-    let members: Arc<[SimMember]> = members(&spec, addresses).into();
-    let held: Vec<_> =
-        spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-    let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
+    let members = members(&spec, addresses);
     let epoch_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-    let cluster =
-        ClusterState::new(Arc::clone(&members), spec.timings, spec.fresh_view, epoch_s, judge);
-    World::new(spec, root, members, held, cluster, reboots)
+    World::new(spec, root, members, epoch_s, reboots)
 }
 
 fn install(world: &World) -> std::io::Result<Vec<NodeDisk>> {
+    let mut configs = Vec::new();
     let install = |node| {
-        path_shims::install_tool(&world.root, node, "sstablescrub")?;
-        NodeDisk::install(
-            path_shims::cassandra(&world.root, node),
-            &world.spec,
-            &world.members,
-            node,
-        )
+        for tool in ["sstablescrub", "ss", "nc"] {
+            path_shims::install_tool(&world.root, node, tool)?;
+        }
+        let (spec, version) = (&world.spec, world.spec.version_of(node));
+        path_shims::install_java(&world.root, node, version)?;
+        let disk = NodeDisk::new(path_shims::cassandra(&world.root, node), spec)?;
+        if node < spec.node_count() {
+            let (member, seed) = (&world.machines[node], world.machines[0].address.to_string());
+            disk.install(spec, version)?;
+            disk.configure(spec, member, &seed)?;
+            configs.push(disk.launch_with_data(&member.host_id)?);
+        } else if spec.spares_installed {
+            disk.install(spec, version)?;
+            disk.write_stock_configuration()?;
+        }
+        Ok(disk)
     };
-    (0..world.members.len()).map(install).collect()
+    let disks = (0..world.machines.len()).map(install).collect();
+    world.with_cluster(|cluster, _| {
+        for (node, config) in configs.into_iter().enumerate() {
+            cluster.load_config(node, config);
+        }
+    });
+    disks
 }
 
 fn drive(world: &Arc<World>) -> JoinHandle<()> {

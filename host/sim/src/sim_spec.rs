@@ -45,6 +45,11 @@ pub struct SimSpec {
     /// The data directories of each node's [installation](crate::NodeDisk). With 0 the nodes have
     /// no installation, which keeps large clusters cheap.
     pub data_directories: usize,
+    /// Machines outside the ring, with SSH and a stopped service. They have the indexes after the
+    /// nodes, and need `data_directories`.
+    pub spares: usize,
+    /// Whether the spares have Cassandra, with a stock configuration and no data.
+    pub spares_installed: bool,
 }
 
 /// The CQL ports. A tunnel through a node's SSH server reaches any node's address, port 9042.
@@ -129,6 +134,11 @@ pub enum SimRelease {
 }
 
 impl SimRelease {
+    /// Formats an address as this release's messages do.
+    pub(crate) fn endpoint(self, address: impl fmt::Display) -> String {
+        if self < Self::V4_0_17 { format!("/{address}") } else { format!("/{address}:7000") }
+    }
+
     /// The release as gossip spells it.
     pub(crate) fn in_gossip(self) -> String {
         if self == Self::V6_0_ALPHA2 { "6.0.0-alpha2".into() } else { self.to_string() }
@@ -167,6 +177,10 @@ pub struct Timings {
     pub nodetool: Duration,
     /// One `nodetool repair`.
     pub repair: Duration,
+    /// Each wait for gossip to settle during a change of the ring.
+    pub ring_delay: Duration,
+    /// The streams of one change of the ring.
+    pub stream: Duration,
 }
 
 const fn ms(millis: u64) -> Duration {
@@ -187,6 +201,8 @@ impl Timings {
             fresh_view: ms(700),
             native_after_up: ms(300),
             repair: ms(100),
+            ring_delay: ms(500),
+            stream: ms(4000),
             nodetool: ms(0),
         }
     }
@@ -204,6 +220,8 @@ impl Timings {
             fresh_view: ms(60),
             native_after_up: ms(20),
             repair: ms(20),
+            ring_delay: ms(50),
+            stream: ms(200),
             nodetool: ms(0),
         }
     }
@@ -246,6 +264,8 @@ impl SimSpec {
             inner_addresses: false,
             cql: None,
             data_directories: 0,
+            spares: 0,
+            spares_installed: true,
         }
     }
 
@@ -291,6 +311,9 @@ impl SimSpec {
         let is_6 = |node| self.version_of(node) == SimRelease::V6_0_ALPHA2;
         if (0..self.node_count()).any(|node| is_6(node) != self.has_metadata_service()) {
             return wrong("a mix of 6.0 and older releases is not simulated".to_owned());
+        }
+        if self.spares > 0 && self.data_directories == 0 {
+            return wrong("spare machines need at least one data directory".to_owned());
         }
         if self.vnodes == 0 {
             return wrong("a node needs at least one token".to_owned());

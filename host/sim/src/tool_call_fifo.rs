@@ -12,7 +12,7 @@ use tokio::net::unix::pipe;
 use tokio::task::JoinSet;
 
 use crate::shared_state::World;
-use crate::{SimError, cqlsh, nodetool, service_systemctl, sstablescrub};
+use crate::{SimError, cqlsh, nodetool, port_tools, service_systemctl, sstablescrub};
 
 /// Where the calls of the scripts under `root` arrive.
 pub(crate) fn request_fifo(root: &Path) -> PathBuf {
@@ -69,7 +69,7 @@ impl RequestFifo {
 /// A call whose caller is gone has nobody to be told of an error, so errors end it silently; its
 /// order stands.
 async fn answer(world: Arc<World>, line: Vec<u8>) {
-    let Some((tool, node, pid)) = parse(&line).filter(|(_, node, _)| *node < world.members.len())
+    let Some((tool, node, pid)) = parse(&line).filter(|(_, node, _)| *node < world.machines.len())
     else {
         return;
     };
@@ -94,6 +94,8 @@ async fn answer(world: Arc<World>, line: Vec<u8>) {
         "nodetool" => nodetool::run(&world, node, &argv).await,
         "cqlsh" => cqlsh::run(&world, node, &argv),
         "sstablescrub" => sstablescrub::run(&world, node, &argv).await,
+        "ss" => port_tools::ss(&world, node, &argv),
+        "nc" => port_tools::nc(&world, node, &argv),
         "service" => service_systemctl::service(&world, node, &argv).await,
         _ => service_systemctl::systemctl(&world, node, &argv).await,
     };

@@ -19,7 +19,12 @@ impl ToolReply {
 
     /// What nodetool makes of an exception in the server.
     pub(crate) fn exception(why: &str) -> Self {
-        Self::new(2, "", format!("error: {why}\n-- StackTrace --\njava.io.IOException: {why}\n\n"))
+        Self::thrown("java.io.IOException", why)
+    }
+
+    /// Reports an exception of this class.
+    pub(crate) fn thrown(class: &str, why: &str) -> Self {
+        Self::new(2, "", format!("error: {why}\n-- StackTrace --\n{class}: {why}\n\n"))
     }
 }
 

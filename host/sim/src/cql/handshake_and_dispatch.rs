@@ -55,7 +55,7 @@ impl ServerSession {
     }
 
     pub(super) fn event(&self, event: &CqlEvent) -> Vec<u8> {
-        response(-1, EVENT, event.body(&self.world.members), self.lz4)
+        response(-1, EVENT, event.body(&self.world.machines), self.lz4)
     }
 
     /// The frame that answers a request; `None` from a mute node.

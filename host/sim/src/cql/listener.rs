@@ -33,7 +33,7 @@ impl CqlServer {
     /// Connects from the node `from` to the CQL port at `host`; `None` if that is refused.
     pub(crate) fn connect_from(&self, from: usize, host: &str) -> Option<ServerConnection> {
         let is_localhost = host == "127.0.0.1";
-        let named = self.world.members.iter().position(|it| it.address.to_string() == host);
+        let named = self.world.machines.iter().position(|it| it.address.to_string() == host);
         let node = if is_localhost { from } else { named? };
         let accepts = match self.world.with_ports(|ports| ports.faults[node]) {
             Some(CqlPortFault::LocalhostOnly) => is_localhost,

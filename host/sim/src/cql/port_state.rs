@@ -85,7 +85,15 @@ impl CqlPorts {
                 let (observer, fault) = (open.node, self.faults[open.node]);
                 match event {
                     SimEvent::SeenDown => open.update_peer(node, false, fault),
-                    SimEvent::SeenUp => {
+                    SimEvent::JoinedRing => {
+                        open.push(CqlEvent::NewNode(cluster.members[node].address), fault);
+                        open.update_peer(node, cluster.sees_up(observer, node), fault);
+                    }
+                    SimEvent::LeftRing => {
+                        open.push(CqlEvent::RemovedNode(cluster.members[node].address), fault);
+                    }
+                    // Clients learn of a new node only after its bootstrap.
+                    SimEvent::SeenUp if cluster.ring_state(node).owns_tokens() => {
                         open.update_peer(node, cluster.knows_node(observer, node), fault)
                     }
                     SimEvent::ViewComplete if node == observer => {

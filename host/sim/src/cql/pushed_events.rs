@@ -21,6 +21,8 @@ pub enum CqlEvent {
     Down(usize),
     /// `TOPOLOGY_CHANGE NEW_NODE` with this address.
     NewNode(Ipv4Addr),
+    /// `TOPOLOGY_CHANGE REMOVED_NODE` with this address.
+    RemovedNode(Ipv4Addr),
     /// `SCHEMA_CHANGE UPDATED KEYSPACE` with this name.
     KeyspaceChanged(String),
 }
@@ -29,7 +31,7 @@ impl CqlEvent {
     pub(super) const fn topic(&self) -> &'static str {
         match self {
             Self::Up(_) | Self::Down(_) => STATUS,
-            Self::NewNode(_) => TOPOLOGY,
+            Self::NewNode(_) | Self::RemovedNode(_) => TOPOLOGY,
             Self::KeyspaceChanged(_) => SCHEMA,
         }
     }
@@ -41,6 +43,7 @@ impl CqlEvent {
             Self::Up(node) => ("UP", members[*node].address),
             Self::Down(node) => ("DOWN", members[*node].address),
             Self::NewNode(address) => ("NEW_NODE", *address),
+            Self::RemovedNode(address) => ("REMOVED_NODE", *address),
             Self::KeyspaceChanged(name) => {
                 return out.string("UPDATED").string("KEYSPACE").string(name).finish();
             }

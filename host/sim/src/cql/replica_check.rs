@@ -29,12 +29,12 @@ pub(super) fn check_replicas(
     range: &HeldRange,
     (level, is_write): (u16, bool),
 ) -> Result<(), ErrorResponse> {
-    let QueryContext { world, cluster, node: own, .. } = *context;
+    let QueryContext { cluster, node: own, .. } = *context;
     let name = *LEVELS.get(usize::from(level)).ok_or_else(ErrorResponse::malformed)?;
     // Each group of replicas that the level counts by itself, with its replication factor.
     let groups: Vec<(Option<&String>, usize)> = match replication {
         SimReplication::NetworkTopology(all) if name.starts_with("LOCAL_") => {
-            let local = &world.members[own].dc;
+            let local = &cluster.members[own].dc;
             vec![(Some(local), all.iter().find(|it| it.0 == *local).map_or(0, |it| it.1))]
         }
         SimReplication::NetworkTopology(all) if name == "EACH_QUORUM" => {
@@ -59,7 +59,7 @@ pub(super) fn check_replicas(
         };
         let mut up = range.replicas.clone();
         up.retain(|it| {
-            dc.is_none_or(|dc| world.members[*it].dc == *dc) && cluster.sees_up(own, *it)
+            dc.is_none_or(|dc| cluster.members[*it].dc == *dc) && cluster.sees_up(own, *it)
         });
         let answers = up.iter().filter(|it| cluster.is_live(**it)).count();
         let mut details = BodyWriter::default();

@@ -7,7 +7,7 @@ use super::PORT;
 use super::column_types::{CellValue, scalar};
 use super::port_faults::CqlPortFault;
 use crate::background_work::STREAM_ID;
-use crate::cluster_state::ClusterState;
+use crate::cluster_state::{ClusterState, PeerView};
 use crate::seeded_rng::SeededRng;
 use crate::shared_state::World;
 use crate::sim_spec::{KeyspaceSpec, SimReplication};
@@ -35,10 +35,10 @@ pub(super) struct QueryContext<'a> {
 
 /// The facts of a node, under all the names that the tables have for a fact.
 pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
-    let (member, state) = (&context.world.members[node], context.cluster.node(node));
+    let (member, state) = (&context.cluster.members[node], context.cluster.node(node));
     match column {
         "key" => scalar("local"),
-        "bootstrapped" => scalar("COMPLETED"),
+        "bootstrapped" => scalar(context.cluster.bootstrap_state(node).name()),
         "cluster_name" => scalar(context.world.spec.cluster_name.as_str()),
         "partitioner" => scalar("org.apache.cassandra.dht.Murmur3Partitioner"),
         "data_center" | "dc" => scalar(member.dc.as_str()),
@@ -62,7 +62,7 @@ pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> C
 }
 
 pub(super) fn peer(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
-    let ghost = row.checked_sub(context.world.members.len());
+    let ghost = row.checked_sub(context.cluster.members.len());
     match (ghost, column) {
         (None, "tokens") if context.fault == Some(CqlPortFault::WrongTokens(row)) => {
             other_tokens(context)
@@ -182,13 +182,13 @@ pub(super) fn gossip(context: &QueryContext<'_>, node: usize, column: &str) -> C
         // Real peers give the highest heartbeat to a node that has announced its shutdown.
         "heartbeat" if shut_down => scalar(i32::MAX),
         "heartbeat" => scalar(state.heartbeat.beats(context.now)),
-        "load" => scalar(format!("{}.0", context.world.members[node].load_bytes)),
+        "load" => scalar(format!("{}.0", context.cluster.members[node].load_bytes)),
         "rpc_ready" => {
             scalar(context.cluster.sees_up(context.node, node) && state.serves_clients())
         }
-        "status" | "status_with_port" if shut_down => scalar("shutdown,true"),
         "status" | "status_with_port" => {
-            scalar(format!("NORMAL,{}", context.world.members[node].tokens[0]))
+            let seen = PeerView { node, up: state.seen_up };
+            context.cluster.gossip_status(seen, column != "status").map_or(CellValue::Null, scalar)
         }
         _ => member(context, node, column),
     }
@@ -204,20 +204,14 @@ pub(super) fn hints(context: &QueryContext<'_>, target: usize, column: &str) -> 
     }
 }
 
-/// A stream comes from the next node of the spec.
 pub(super) fn stream(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
-    let peer = context.world.members[(node + 1) % context.world.members.len()].address;
+    let sessions = context.cluster.stream_sessions(context.now, node);
+    let peers = sessions.iter().map(|it| context.cluster.members[it.peer].address);
     match column {
         "id" => scalar(STREAM_ID),
         "follower" => scalar(false),
-        "operation" => context
-            .cluster
-            .node(node)
-            .background
-            .streaming
-            .as_deref()
-            .map_or(CellValue::Null, scalar),
-        "peers" => CellValue::Many(vec![format!("/{peer}:7000")]),
+        "operation" => sessions.first().map_or(CellValue::Null, |it| scalar(it.operation)),
+        "peers" => CellValue::Many(peers.map(|peer| format!("/{peer}:7000")).collect()),
         "status" => scalar("start"),
         _ => CellValue::Null,
     }

@@ -195,7 +195,8 @@ impl SystemTable {
             }
             "streaming" => Self::new(
                 STREAMING,
-                chores.streaming.is_some().then_some(context.node),
+                (!context.cluster.stream_sessions(context.now, context.node).is_empty())
+                    .then_some(context.node),
                 table_contents::stream,
             ),
             _ => return None,
@@ -216,10 +217,12 @@ fn known_nodes(context: &QueryContext<'_>) -> Vec<usize> {
 fn peers(context: &QueryContext<'_>) -> Vec<usize> {
     let mut rows = known_nodes(context);
     rows.retain(|node| {
-        *node != context.node && context.fault != Some(CqlPortFault::LacksPeer(*node))
+        *node != context.node
+            && context.cluster.ring_state(*node).owns_tokens()
+            && context.fault != Some(CqlPortFault::LacksPeer(*node))
     });
     if context.fault == Some(CqlPortFault::Ghost) {
-        let nodes = context.world.members.len();
+        let nodes = context.world.machines.len();
         rows.extend([nodes, nodes + 1]);
     }
     rows

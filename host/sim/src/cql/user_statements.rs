@@ -9,7 +9,6 @@ use super::pushed_events::CqlEvent;
 use super::replica_check::check_replicas;
 use super::statement_parser::{Literal, SelectStatement};
 use super::table_contents::QueryContext;
-use crate::oracle_placement::place;
 use crate::schema::{PlacedKeyspace, Schema, UserTable, UserType};
 use crate::seeded_rng::SeededRng;
 use crate::sim_spec::{KeyspaceSpec, SimReplication};
@@ -158,7 +157,7 @@ fn changed(
     schema.changes += 1;
     if let [keyspace] = names {
         let event = CqlEvent::KeyspaceChanged((*keyspace).into());
-        let nodes = 0..context.world.members.len();
+        let nodes = 0..context.world.machines.len();
         context.world.with_ports(|ports| nodes.for_each(|node| ports.push(node, &event)));
     }
     let mut out = BodyWriter::default();
@@ -204,7 +203,7 @@ pub(super) fn create_keyspace(
     if schema.keyspace(name).is_some() {
         return Err(already_exists(name, ""));
     }
-    let ranges = place(&context.world.members, &replication);
+    let ranges = context.cluster.natural_ranges(&replication);
     schema.keyspaces.push(Arc::new((KeyspaceSpec::new(name, replication), ranges)));
     for disk in &context.world.disks {
         disk.created_keyspaces().insert(name.into());

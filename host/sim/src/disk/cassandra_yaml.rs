@@ -7,7 +7,10 @@ use std::path::{Path, PathBuf};
 use crate::sim_spec::SimRelease;
 
 /// The keys of every release. A real node knows hundreds more.
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 23] = [
+    "auto_bootstrap",
+    "broadcast_address",
+    "broadcast_rpc_address",
     "client_encryption_options",
     "cluster_name",
     "commitlog_directory",
@@ -19,11 +22,15 @@ const KEYS: [&str; 16] = [
     "endpoint_snitch",
     "hints_directory",
     "listen_address",
+    "max_hint_window_in_ms",
+    "native_transport_port",
     "num_tokens",
     "partitioner",
     "read_request_timeout_in_ms",
+    "rpc_address",
     "saved_caches_directory",
     "seed_provider",
+    "storage_port",
 ];
 
 /// Each key with its value, or with the items of its list.
@@ -85,7 +92,9 @@ fn scalar(text: &str) -> Option<String> {
 fn is_known_key(version: SimRelease, key: &str) -> bool {
     match key {
         "rpc_port" | "start_rpc" => version < SimRelease::V4_0_17,
-        "compaction_throughput" | "read_request_timeout" => version >= SimRelease::V4_1_9,
+        "compaction_throughput" | "max_hint_window" | "read_request_timeout" => {
+            version >= SimRelease::V4_1_9
+        }
         "storage_compatibility_mode" => version >= SimRelease::V5_0_4,
         _ => KEYS.contains(&key),
     }

@@ -5,8 +5,10 @@ use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
+use super::ring_files::{RACK_FILE, jvm_options_file};
 use super::{DiskTable, NodeDisk};
 use crate::node_properties::SimMember;
+use crate::ring::start_config::StartConfig;
 use crate::seeded_rng::SeededRng;
 use crate::sim_spec::{SimRelease, SimSpec};
 
@@ -14,45 +16,73 @@ impl NodeDisk {
     /// The password of the key store in every node's `cassandra.yaml`.
     pub const KEYSTORE_PASSWORD: &'static str = "key-store-7c1e9b";
 
-    /// Installs a node. Every table gets one SSTable of one row in each data directory.
-    pub(crate) fn install(
-        home: PathBuf,
-        spec: &SimSpec,
-        members: &[SimMember],
-        node: usize,
-    ) -> io::Result<Self> {
-        let (version, member) = (spec.version_of(node), &members[node]);
-        for folder in ["conf", "lib", "logs", "data/commitlog", "data/hints", "data/saved_caches"] {
-            fs::create_dir_all(home.join(folder))?;
-        }
-        let jvm = if version < SimRelease::V4_0_17 { "jvm.options" } else { "jvm-server.options" };
-        let place = format!("dc={}\nrack={}\n", member.dc, member.rack);
-        for (name, text) in [
-            ("cassandra.yaml", yaml(&home, spec, &members[0], member).as_str()),
-            (jvm, "# The heap\n-Xms4G\n-Xmx4G\n-ea\n"),
-            ("cassandra-env.sh", "JMX_PORT=\"7199\"\n"),
-            ("cassandra-rackdc.properties", place.as_str()),
-        ] {
-            let path = home.join("conf").join(name);
-            fs::write(&path, text)?;
-            // The first process has been up for a day, and has read the file.
-            fs::File::open(path)?.set_modified(SystemTime::now() - Duration::from_hours(48))?;
-        }
-        fs::write(home.join(format!("lib/apache-cassandra-{version}.jar")), "classes\n")?;
-        let disk = Self {
+    /// Creates an empty Cassandra home.
+    pub(crate) fn new(home: PathBuf, spec: &SimSpec) -> io::Result<Self> {
+        fs::create_dir_all(&home)?;
+        Ok(Self {
             home,
             tables: tables(spec),
             created_keyspaces: Mutex::default(),
             process: Mutex::default(),
-        };
-        disk.launch().ok_or_else(|| io::Error::other("the new installation doesn't start"))?;
-        for table in &disk.tables {
-            for directory in 0..spec.data_directories {
-                let row = format!("{} {directory} of {}\n", table.name, member.host_id);
-                disk.flush(table, directory, &row)?;
+        })
+    }
+
+    /// Installs the files that are the same on all nodes.
+    pub(crate) fn install(&self, spec: &SimSpec, version: SimRelease) -> io::Result<()> {
+        for folder in ["conf", "lib", "logs", "data/commitlog", "data/hints", "data/saved_caches"] {
+            fs::create_dir_all(self.home.join(folder))?;
+        }
+        let ring_delay =
+            format!("-Dcassandra.ring_delay_ms={}", spec.timings.ring_delay.as_millis());
+        let options = format!("{ring_delay}\n# The heap\n-Xms4G\n-Xmx4G\n-ea\n");
+        self.write_conf(jvm_options_file(version), &options)?;
+        self.write_conf("cassandra-env.sh", "JMX_PORT=\"7199\"\n")?;
+        fs::write(self.home.join(format!("lib/apache-cassandra-{version}.jar")), "classes\n")
+    }
+
+    pub(crate) fn write_stock_configuration(&self) -> io::Result<()> {
+        self.write_conf("cassandra.yaml", include_str!("stock_cassandra.yaml"))?;
+        self.write_conf("cassandra-topology.properties", "default=DC1:r1\n")?;
+        self.write_conf(RACK_FILE, "dc=dc1\nrack=rack1\n")
+    }
+
+    /// Writes the yaml and the rack file of a member.
+    pub(crate) fn configure(
+        &self,
+        spec: &SimSpec,
+        member: &SimMember,
+        seeds: &str,
+    ) -> io::Result<()> {
+        self.write_conf("cassandra.yaml", &yaml(&self.home, spec, seeds, member))?;
+        self.write_conf(RACK_FILE, &format!("dc={}\nrack={}\n", member.dc, member.rack))
+    }
+
+    fn write_conf(&self, name: &str, text: &str) -> io::Result<()> {
+        let path = self.conf().join(name);
+        fs::write(&path, text)?;
+        // The first process has been up for a day, and has read the file.
+        fs::File::open(path)?.set_modified(SystemTime::now() - Duration::from_hours(48))
+    }
+
+    /// Launches the first process of a node that the cluster begins with.
+    pub(crate) fn launch_with_data(&self, host_id: &str) -> io::Result<StartConfig> {
+        let config =
+            self.launch().ok_or_else(|| io::Error::other("the new installation doesn't start"))?;
+        self.fill_tables(host_id).map(|()| config)
+    }
+
+    /// Gives every table one SSTable of one row in each data directory.
+    pub(super) fn fill_tables(&self, host_id: &str) -> io::Result<()> {
+        for table in &self.tables {
+            for directory in 0..self.data_directories().len() {
+                self.flush(
+                    table,
+                    directory,
+                    &format!("{} {directory} of {host_id}\n", table.name),
+                )?;
             }
         }
-        Ok(disk)
+        Ok(())
     }
 }
 
@@ -77,7 +107,7 @@ fn tables(spec: &SimSpec) -> Vec<DiskTable> {
     tables
 }
 
-fn yaml(home: &Path, spec: &SimSpec, seed: &SimMember, member: &SimMember) -> String {
+fn yaml(home: &Path, spec: &SimSpec, seeds: &str, member: &SimMember) -> String {
     let home = home.display();
     let mut data = format!("    - {home}/data/data");
     for number in 2..=spec.data_directories {
@@ -85,7 +115,7 @@ fn yaml(home: &Path, spec: &SimSpec, seed: &SimMember, member: &SimMember) -> St
     }
     let (cluster, tokens, password) =
         (&spec.cluster_name, spec.vnodes, NodeDisk::KEYSTORE_PASSWORD);
-    let (seed, address) = (seed.address, member.address);
+    let address = member.address;
     format!(
         r#"# Cassandra storage config YAML
 cluster_name: '{cluster}'
@@ -97,7 +127,7 @@ commitlog_directory: {home}/data/commitlog
 seed_provider:
     - class_name: org.apache.cassandra.locator.SimpleSeedProvider
       parameters:
-          - seeds: "{seed}"
+          - seeds: "{seeds}"
 
 concurrent_reads: 32 # 16 for each drive
 concurrent_writes: 32

@@ -2,6 +2,7 @@
 //! the settings once, when it is launched.
 mod cassandra_yaml;
 mod initial_files;
+mod ring_files;
 mod snapshots;
 mod sstables;
 
@@ -12,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use crate::ring::start_config::StartConfig;
 use crate::sim_spec::SimRelease;
 use cassandra_yaml::YamlSettings;
 
@@ -42,13 +44,6 @@ pub(crate) struct DiskTable {
     pub(crate) name: &'static str,
     /// `KEYSPACE/NAME-ID`, below every data directory.
     folder: PathBuf,
-}
-
-/// The result of a successful launch.
-pub(crate) struct LaunchResult {
-    pub(crate) version: SimRelease,
-    /// Whether `system.local` was there, which holds the host id.
-    pub(crate) has_host_id: bool,
 }
 
 impl NodeDisk {
@@ -105,25 +100,26 @@ impl NodeDisk {
     }
 
     /// Reads what a starting Cassandra reads. With `None` the process dies, and its log says why.
-    pub(crate) fn launch(&self) -> Option<LaunchResult> {
+    pub(crate) fn launch(&self) -> Option<StartConfig> {
         let opened = self.open();
         let (level, text) = match &opened {
-            Ok(opened) => ("INFO ", format!("Cassandra version: {}", opened.version)),
+            Ok(opened) => ("INFO", format!("Cassandra version: {}", opened.version)),
             Err(why) => ("ERROR", format!("Exception encountered during startup: {why}")),
         };
-        let log = fs::File::options().append(true).create(true).open(self.log());
-        // A real node runs without its log as well.
-        let _ = log.and_then(|mut log| {
-            writeln!(
-                log,
-                "{level} [main] {} CassandraDaemon.java:1 - {text}",
-                log_time(SystemTime::now())
-            )
-        });
+        self.append_log(level, &text);
         opened.ok()
     }
 
-    fn open(&self) -> io::Result<LaunchResult> {
+    fn append_log(&self, level: &str, text: &str) {
+        let time = log_time(SystemTime::now());
+        let line = format!("{level:5} [main] {time} CassandraDaemon.java:1 - {text}\n");
+        // A real node runs without its log as well.
+        let _ = fs::create_dir_all(self.home.join("logs"))
+            .and_then(|()| fs::File::options().append(true).create(true).open(self.log()))
+            .and_then(|mut log| log.write_all(line.as_bytes()));
+    }
+
+    fn open(&self) -> io::Result<StartConfig> {
         let version = self.installed_version()?;
         let settings = YamlSettings::read(&fs::read_to_string(self.yaml())?, version)?;
         let sstables = self.open_sstables(&settings.data_directories(&self.home), version)?;
@@ -134,12 +130,11 @@ impl NodeDisk {
             return Err(io::Error::other(what));
         }
         *self.process() = ProcessState { format, settings, sstables };
-        let has_host_id = !self.rows("system", "local").is_empty();
         // Every start flushes this table, so a new release leaves files in its own format at once.
         if let Some(local) = self.table("system", "local") {
             self.flush(local, 0, "")?;
         }
-        Ok(LaunchResult { version, has_host_id })
+        self.start_config(version)
     }
 
     fn installed_version(&self) -> io::Result<SimRelease> {

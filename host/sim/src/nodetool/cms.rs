@@ -4,7 +4,7 @@ use super::CallContext;
 impl CallContext<'_> {
     pub(super) fn cms_describe(&self) -> String {
         let members = &self.cluster.metadata_members;
-        let endpoint = |node: &usize| format!("/{}:7000", self.world.members[*node].address);
+        let endpoint = |node: &usize| format!("/{}:7000", self.cluster.members[*node].address);
         let is_member = members.contains(&self.node);
         format!(
             "Cluster Metadata Service:\nCMS Identifier: 2147000153\nMembers: {}\nNeeds reconfiguration: {}\nIs Member: {is_member}\nService State: {}\nIs Migrating: false\nEpoch: 9\nLocal Pending Count: 0\nCommits Paused: false\nReplication factor: ReplicationParams{{class=org.apache.cassandra.locator.MetaStrategy, {}}}\n",

@@ -27,7 +27,15 @@ impl<'a> CommandOptions<'a> {
     }
 
     pub(super) fn value(&self, name: &str) -> Option<&'a str> {
-        self.given.iter().find(|(option, _)| is_called(option, name)).map(|(_, value)| *value)
+        self.values(name).next()
+    }
+
+    /// Returns every value of an option that may be repeated.
+    pub(super) fn values(&self, name: &str) -> impl Iterator<Item = &'a str> {
+        self.given
+            .iter()
+            .filter(move |(option, _)| is_called(option, name))
+            .map(|(_, value)| *value)
     }
 
     pub(super) fn has(&self, name: &str) -> bool {

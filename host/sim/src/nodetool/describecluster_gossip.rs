@@ -4,12 +4,13 @@ use std::fmt::Write as _;
 
 use super::{CallContext, MEANINGLESS};
 use crate::cluster_state::ProcessPhase;
+use crate::ring::node_membership::RingState;
 use crate::sim_spec::SimRelease;
 
 impl CallContext<'_> {
     pub(super) fn describecluster(&self) -> String {
         let world = self.world;
-        let view = self.cluster.view(self.node);
+        let view = self.cluster.monitored(self.node);
         let proximity = match world.spec.has_metadata_service() {
             true => {
                 "\tNodeProximity: org.apache.cassandra.locator.GossipingPropertyFileSnitch\n\tLegacySnitchAdapter: enabled\n"
@@ -43,10 +44,12 @@ impl CallContext<'_> {
         if self.version() < SimRelease::V4_0_17 {
             return out;
         }
+        let joining = self.cluster.nodes_in(RingState::is_joining).len();
+        let leaving = self.cluster.nodes_in(RingState::is_leaving).len();
         let live = view.iter().filter(|seen| seen.up).count();
         let _ = writeln!(
             out,
-            "Stats for all nodes:\n\tLive: {live}\n\tJoining: 0\n\tMoving: 0\n\tLeaving: 0\n\tUnreachable: {}",
+            "Stats for all nodes:\n\tLive: {live}\n\tJoining: {joining}\n\tMoving: 0\n\tLeaving: {leaving}\n\tUnreachable: {}",
             view.len() - live
         );
         let meaningless = self.keyspace.is_none() && self.ownership() == Err(MEANINGLESS);
@@ -54,8 +57,8 @@ impl CallContext<'_> {
             let _ = writeln!(out, "Error: {MEANINGLESS}");
         }
         let mut dcs: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
-        for seen in &view {
-            let (nodes, down) = dcs.entry(&world.members[seen.node].dc).or_default();
+        for seen in self.cluster.listed(self.node) {
+            let (nodes, down) = dcs.entry(&self.cluster.members[seen.node].dc).or_default();
             *nodes += 1;
             *down += usize::from(!seen.up);
         }
@@ -65,7 +68,7 @@ impl CallContext<'_> {
         }
         let mut releases: BTreeMap<SimRelease, Vec<String>> = BTreeMap::new();
         for seen in &view {
-            let address = format!("{}:7000", world.members[seen.node].address);
+            let address = format!("{}:7000", self.cluster.members[seen.node].address);
             releases.entry(world.version_of(seen.node)).or_default().push(address);
         }
         out.push_str("\nDatabase versions:\n");
@@ -94,20 +97,19 @@ impl CallContext<'_> {
         let world = self.world;
         let mut out = String::new();
         for seen in self.cluster.view(self.node) {
-            let member = &world.members[seen.node];
+            let member = &self.cluster.members[seen.node];
             let state = self.cluster.node(seen.node);
-            let down = !seen.up && state.announced;
-            let status = match member.tokens.first() {
-                _ if down => "shutdown,true".to_owned(),
-                Some(token) => format!("NORMAL,{token}"),
-                None => "NORMAL".to_owned(),
-            };
             let serving = seen.up && state.serves_clients();
-            let heartbeat = state.uptime_s(self.now) + 60;
+            let heartbeat = state.heartbeat.beats(self.now) + 60;
             let _ = writeln!(out, "/{}", self.address(seen.node));
-            let _ = writeln!(out, "  generation:{}\n  heartbeat:{heartbeat}", state.generation);
+            let _ = writeln!(
+                out,
+                "  generation:{}\n  heartbeat:{heartbeat}",
+                state.heartbeat.generation
+            );
             let old = self.version() < SimRelease::V4_0_17;
-            if old {
+            let status = self.cluster.gossip_status(seen, !old);
+            if let (Some(status), true) = (&status, old) {
                 let _ = writeln!(out, "  STATUS:22:{status}");
             }
             let _ = writeln!(out, "  LOAD:{}:{}.0", heartbeat - 10, member.load_bytes);
@@ -119,21 +121,29 @@ impl CallContext<'_> {
             if old {
                 let _ = writeln!(out, "  INTERNAL_IP:8:{0}\n  RPC_ADDRESS:4:{0}", member.address);
             }
+            if let RingState::Removing(coordinator) = state.ring.state {
+                let remover = self.cluster.host_id(coordinator);
+                let _ = writeln!(out, "  REMOVAL_COORDINATOR:23:REMOVER,{remover}");
+            }
             let net = if old { 11 } else { 12 };
             let _ = writeln!(
                 out,
                 "  NET_VERSION:2:{net}\n  HOST_ID:3:{}",
                 self.cluster.host_id(seen.node)
             );
-            let _ = writeln!(out, "  RPC_READY:25:{serving}");
+            if !state.ring.state.is_bootstrapping() {
+                let _ = writeln!(out, "  RPC_READY:25:{serving}");
+            }
             if !old {
                 let _ = writeln!(
                     out,
                     "  INTERNAL_ADDRESS_AND_PORT:9:{0}:7000\n  NATIVE_ADDRESS_AND_PORT:4:{0}:9042",
                     member.address
                 );
-                let _ =
-                    writeln!(out, "  STATUS_WITH_PORT:22:{status}\n  SSTABLE_VERSIONS:7:big-nb");
+                if let Some(status) = &status {
+                    let _ = writeln!(out, "  STATUS_WITH_PORT:22:{status}");
+                }
+                out.push_str("  SSTABLE_VERSIONS:7:big-nb\n");
             }
             out.push_str("  TOKENS:21:<hidden>\n");
         }
@@ -158,7 +168,9 @@ impl CallContext<'_> {
 
     pub(super) fn failuredetector(&self) -> String {
         let mut out = String::from("  Endpoint,             Phi\n");
-        for seen in self.cluster.view(self.node).into_iter().filter(|seen| seen.node != self.node) {
+        for seen in
+            self.cluster.monitored(self.node).into_iter().filter(|seen| seen.node != self.node)
+        {
             let address = self.address(seen.node);
             // The suspicion grows while nothing is heard; a node is taken as down at 8.
             let phi = match self.cluster.node(seen.node).phase {

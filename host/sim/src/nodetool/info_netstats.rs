@@ -2,7 +2,7 @@
 use std::fmt::Write as _;
 
 use super::CallContext;
-use crate::cluster_state::ProcessPhase;
+use crate::ring::node_membership::RingState;
 use crate::sim_spec::SimRelease;
 
 impl CallContext<'_> {
@@ -16,7 +16,7 @@ impl CallContext<'_> {
             let _ = writeln!(out, "{name:<23}: {value}");
         };
         line("ID", &self.cluster.host_id(self.node));
-        line("Gossip active", if state.phase == ProcessPhase::Up { "true" } else { "false" });
+        line("Gossip active", &self.cluster.gossips(self.node).to_string());
         if version < SimRelease::V4_0_17 {
             line("Thrift active", "false");
         }
@@ -25,7 +25,8 @@ impl CallContext<'_> {
         if five {
             line("Uncompressed load", "146.42 KiB");
         }
-        line("Generation No", &state.generation.to_string());
+        let generation = if state.ring.decommissioned { 0 } else { state.generation };
+        line("Generation No", &generation.to_string());
         line("Uptime (seconds)", &state.uptime_s(self.now).to_string());
         line("Heap Memory (MB)", "130.85 / 247.50");
         line("Off Heap Memory (MB)", "0.00");
@@ -54,6 +55,9 @@ impl CallContext<'_> {
         }
         line("Percent Repaired", "100.0%");
         match member.tokens.as_slice() {
+            _ if !state.ring.state.owns_tokens() && state.ring.state != RingState::Outside => {
+                line("Token", "(node is not joined to the cluster)");
+            }
             tokens if self.tokens || tokens.len() == 1 => {
                 tokens.iter().for_each(|token| line("Token", &token.to_string()))
             }
@@ -63,22 +67,18 @@ impl CallContext<'_> {
             ),
         }
         if five {
-            line("Bootstrap state", "COMPLETED");
-            line("Bootstrap failed", "false");
-            line("Decommissioning", "false");
-            line("Decommission failed", "false");
+            let mode = self.cluster.mode(self.node, version);
+            line("Bootstrap state", self.cluster.bootstrap_state(self.node).name());
+            line("Bootstrap failed", &(mode == "JOINING_FAILED").to_string());
+            line("Decommissioning", &state.ring.is_decommissioning().to_string());
+            line("Decommission failed", &(mode == "DECOMMISSION_FAILED").to_string());
         }
         out
     }
 
     pub(super) fn netstats(&self) -> String {
         let state = self.cluster.node(self.node);
-        let mode = match state.phase {
-            ProcessPhase::Draining => "DRAINING",
-            ProcessPhase::Drained => "DRAINED",
-            ProcessPhase::Starting => "STARTING",
-            ProcessPhase::Up | ProcessPhase::Down | ProcessPhase::Stopping => "NORMAL",
-        };
+        let mode = self.cluster.mode(self.node, self.version());
         let streams = self.streams();
         let uptime = state.uptime_s(self.now);
         let mut out = format!(

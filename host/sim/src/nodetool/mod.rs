@@ -9,6 +9,9 @@ mod nodetool_faults;
 #[cfg(test)]
 mod real_output_tests;
 mod repair;
+#[cfg(test)]
+mod ring_change_samples;
+mod ring_changes;
 mod ring_describering;
 mod sstable_commands;
 mod status_output;
@@ -57,12 +60,12 @@ impl CallContext<'_> {
     }
 
     fn member(&self) -> &SimMember {
-        &self.world.members[self.node]
+        &self.cluster.members[self.node]
     }
 
     /// A node's address as this call prints it; the port is that of the storage protocol.
     fn address(&self, node: usize) -> String {
-        let address = self.world.members[node].address;
+        let address = self.world.machines[node].address;
         if self.with_ports { format!("{address}:7000") } else { address.to_string() }
     }
 
@@ -89,7 +92,7 @@ impl CallContext<'_> {
         if keyspace.replication == crate::sim_spec::SimReplication::Local {
             return Err(MEANINGLESS_LOCAL);
         }
-        let mut owned = vec![0.0; world.members.len()];
+        let mut owned = vec![0.0; world.machines.len()];
         for range in ranges {
             for node in &range.replicas {
                 owned[*node] += fraction(range);
@@ -143,12 +146,15 @@ pub(crate) fn is_call_of(argv: &[String], command: &str) -> bool {
     arguments(argv).words.first() == Some(&command)
 }
 
-const COMMANDS: [&str; 37] = [
+const COMMANDS: [&str; 42] = [
+    "assassinate",
+    "bootstrap",
     "cleanup",
     "clearsnapshot",
     "cms",
     "compact",
     "compactionstats",
+    "decommission",
     "describecluster",
     "describering",
     "disablebinary",
@@ -165,6 +171,8 @@ const COMMANDS: [&str; 37] = [
     "listsnapshots",
     "netstats",
     "refresh",
+    "reloadseeds",
+    "removenode",
     "repair",
     "ring",
     "scrub",
@@ -209,7 +217,8 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
     let version = world.version_of(node);
     let too_new = (*command == "listpendinghints" && version < SimRelease::V4_1_9)
         || (*command == "cms" && version < SimRelease::V6_0_ALPHA2)
-        || (*command == "import" && version < SimRelease::V4_0_17);
+        || (matches!(*command, "import" | "getseeds" | "reloadseeds")
+            && version < SimRelease::V4_0_17);
     if too_new || !COMMANDS.contains(command) {
         return unexpected(&parsed.words);
     }
@@ -227,6 +236,9 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
     }
     if *command == "repair" {
         return repair::run(world, node, rest).await.unwrap_or_else(|failed| failed);
+    }
+    if let Some(reply) = ring_changes::run(world, node, command, rest).await {
+        return reply;
     }
     let disk = world.disks.get(node);
     if let Some(reply) = disk.and_then(|disk| sstable_commands::run(disk, version, command, rest)) {
@@ -272,12 +284,9 @@ impl CallContext<'_> {
             "statusbinary" => {
                 ToolReply::out(running(self.cluster.node(self.node).serves_clients()))
             }
-            "statusgossip" => {
-                ToolReply::out(running(self.cluster.node(self.node).phase == ProcessPhase::Up))
-            }
+            "statusgossip" => ToolReply::out(running(self.cluster.gossips(self.node))),
             "statusbackup" => ToolReply::out(running(false)),
             "statushandoff" => ToolReply::out("Hinted handoff is running\n"),
-            "getseeds" => ToolReply::out("Seed node list does not contain any remote node IPs\n"),
             "getcompactionthroughput" => {
                 let mb = self.cluster.node(self.node).compaction_throughput;
                 ToolReply::out(format!("Current compaction throughput: {mb} MB/s\n"))
@@ -354,7 +363,7 @@ fn connect(
     arguments: &NodetoolArgs<'_>,
     password: Option<&str>,
 ) -> Result<(), ToolReply> {
-    let own = world.members[node].address.to_string();
+    let own = world.machines[node].address.to_string();
     let host = arguments.host.unwrap_or(&own);
     let refused = || {
         ToolReply::new(

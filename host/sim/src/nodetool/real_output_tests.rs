@@ -2,17 +2,13 @@
 //! tokens and loads of a sample. It must print the same bytes, apart from row order and numbers
 //! that depend on time.
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::run;
-use crate::cluster_state::ClusterState;
 use crate::node_properties::SimMember;
-use crate::oracle_placement::place;
 use crate::proc_and_mounts::RebootControl;
-use crate::quorum_judge::QuorumJudge;
 use crate::shared_state::World;
-use crate::sim_spec::{FreshView, KeyspaceSpec, SimRelease, SimReplication, SimSpec, Timings};
+use crate::sim_spec::{KeyspaceSpec, SimRelease, SimReplication, SimSpec, Timings};
 use crate::tool_reply::ToolReply;
 
 struct Sample {
@@ -78,34 +74,24 @@ impl Sample {
     }
 }
 
-fn world(spec: SimSpec, members: Vec<SimMember>) -> World {
-    let members: Arc<[SimMember]> = members.into();
-    let held: Vec<_> =
-        spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-    let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
-    let cluster = ClusterState::new(
-        Arc::clone(&members),
-        Timings::fast(),
-        FreshView::Absent,
-        1_795_308_475,
-        judge,
-    );
+pub(super) fn world(spec: SimSpec, members: Vec<SimMember>) -> World {
+    let spec = SimSpec { timings: Timings::fast(), ..spec };
     let (reboots, _) = RebootControl::new(members.len());
-    World::new(spec, PathBuf::new(), members, held, cluster, reboots)
+    World::new(spec, PathBuf::new(), members, 1_795_308_475, reboots)
 }
 
-fn text(reply: &ToolReply) -> String {
+pub(super) fn text(reply: &ToolReply) -> String {
     String::from_utf8(reply.out.clone()).unwrap()
 }
 
-fn sorted(text: &str) -> Vec<&str> {
+pub(super) fn sorted(text: &str) -> Vec<&str> {
     let mut lines: Vec<&str> = text.split('\n').collect();
     lines.sort_unstable();
     lines
 }
 
 /// Every run of digits (and the blanks that align it) as one sign.
-fn without_numbers(text: &str) -> String {
+pub(super) fn without_numbers(text: &str) -> String {
     let mut out = String::new();
     for sign in text.chars() {
         let sign = if sign.is_ascii_digit() { '#' } else { sign };
@@ -120,7 +106,7 @@ fn without_numbers(text: &str) -> String {
 }
 
 /// The addresses of each list in order, which means nothing in 4.0.
-fn lists_in_order(text: &str) -> String {
+pub(super) fn lists_in_order(text: &str) -> String {
     let line = |line: &str| match line.split_once(": [") {
         Some((name, list)) => {
             let mut items: Vec<&str> = list.trim_end_matches(']').split(", ").collect();
@@ -165,7 +151,7 @@ fn members(status: &str, ring: &str, gossip: &str) -> Vec<SimMember> {
     members
 }
 
-fn keyspaces(describecluster: &str) -> Vec<KeyspaceSpec> {
+pub(super) fn keyspaces(describecluster: &str) -> Vec<KeyspaceSpec> {
     let lines = describecluster
         .lines()
         .filter_map(|line| line.trim().split_once(" -> Replication class: "));

@@ -8,13 +8,14 @@ use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 use crate::tool_reply::ToolReply;
 
-const OPTIONS: [&str; 8] = [
+const OPTIONS: [&str; 9] = [
     "-full|--full",
     "-pr|--partitioner-range",
     "-st|--start-token=",
     "-et|--end-token=",
     "-j|--job-threads=",
     "-dc|--in-dc=",
+    "-hosts|--in-hosts=",
     "-seq|--sequential",
     "-dcpar|--dc-parallel",
 ];
@@ -49,6 +50,9 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
     world.with_cluster(|cluster, now| {
         let repair = &mut cluster.repairs[number - 1];
         (repair.ended, repair.succeeded) = (Some(now), succeeded);
+        if let Some(rows) = cluster.rows.as_mut().filter(|_| succeeded) {
+            rows.repair(repair);
+        }
     });
     world.holds.wake();
     if !succeeded {
@@ -107,7 +111,18 @@ fn requested_repair(
             !options.has("-full")
         }
     };
-    let replicas: BTreeSet<_> = own.iter().flat_map(|range| range.replicas.clone()).collect();
+    let mut replicas: BTreeSet<_> = own.iter().flat_map(|range| range.replicas.clone()).collect();
+    if options.has("-hosts") {
+        let hosts: Vec<_> = options.values("-hosts").flat_map(|list| list.split(',')).collect();
+        let is_named = |node: &usize| hosts.contains(&&*world.machines[*node].address.to_string());
+        if !is_named(&node) {
+            return Err(failed("The current host must be part of the repair"));
+        }
+        if own.iter().any(|range| range.replicas.iter().filter(|it| is_named(it)).count() < 2) {
+            return Err(failed("Specified hosts do not share a range needed for repair"));
+        }
+        replicas.retain(is_named);
+    }
     let keyspace = keyspace.to_owned();
     Ok(RepairRecord {
         coordinator: node,

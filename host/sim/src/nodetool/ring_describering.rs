@@ -19,17 +19,17 @@ impl CallContext<'_> {
             Err(why) => (None, format!("Note: {why}\n")),
         };
         let up: BTreeMap<usize, bool> =
-            self.cluster.view(self.node).into_iter().map(|seen| (seen.node, seen.up)).collect();
+            self.cluster.listed(self.node).into_iter().map(|seen| (seen.node, seen.up)).collect();
         let mut by_dc: BTreeMap<&str, Vec<(i64, usize)>> = BTreeMap::new();
-        for (token, node) in ring(&self.world.members) {
+        for (token, node) in ring(&self.cluster.members) {
             if up.contains_key(&node) {
-                by_dc.entry(&self.world.members[node].dc).or_default().push((token, node));
+                by_dc.entry(&self.cluster.members[node].dc).or_default().push((token, node));
             }
         }
         // The widest endpoint counts with its port, printed or not.
         let width = up
             .keys()
-            .map(|node| format!("{}:7000", self.world.members[*node].address).len())
+            .map(|node| format!("{}:7000", self.cluster.members[*node].address).len())
             .max()
             .unwrap_or_default();
         let mut out = String::from("\n");
@@ -49,13 +49,15 @@ impl CallContext<'_> {
                 _ => out.push('\n'),
             }
             for (token, node) in tokens {
-                let member = &self.world.members[node];
+                let member = &self.cluster.members[node];
+                let state = self.cluster.ring_state(node);
                 let owns = owned
                     .as_ref()
+                    .filter(|_| state.owns_tokens())
                     .map_or_else(|| "?".to_owned(), |owned| format!("{:.2}%", owned[node] * 100.0));
                 let status = if up[&node] { "Up" } else { "Down" };
                 let (address, load, token) = (self.address(node), member.load(), token.to_string());
-                let cells = [&*address, &member.rack, status, "Normal", &load, &owns, &token];
+                let cells = [&*address, &member.rack, status, state.column(), &load, &owns, &token];
                 line(&mut out, cells);
             }
             out.push('\n');
@@ -97,8 +99,9 @@ impl CallContext<'_> {
 
     /// With `LocalStrategy` a node shows every range as its own.
     fn own_ranges(&self) -> Vec<HeldRange> {
-        let ring = ring(&self.world.members);
-        let before = ring.iter().cycle().skip(ring.len() - 1);
+        let mut ring = ring(&self.cluster.members);
+        ring.retain(|(_, node)| self.cluster.ring_state(*node).owns_tokens());
+        let before = ring.iter().cycle().skip(ring.len().saturating_sub(1));
         ring.iter()
             .zip(before)
             .map(|((end, _), (start, _))| HeldRange {
@@ -112,7 +115,7 @@ impl CallContext<'_> {
     }
 
     fn describe_range(&self, out: &mut String, range: &HeldRange) {
-        let members = &self.world.members;
+        let members = &self.cluster.members;
         let endpoints: Vec<String> =
             range.replicas.iter().map(|node| self.address(*node)).collect();
         let endpoints = endpoints.join(", ");

@@ -29,7 +29,6 @@ pub(super) fn run(
         "refresh" => each_table(disk, rest, &[], |table, _| disk.refresh(table)),
         // Nobody writes, so the memtables are empty.
         "flush" => each_table(disk, rest, &[], |_, _| Ok(())),
-        "cleanup" => each_table(disk, rest, &[JOBS], |table, _| disk.rewrite(table, true)),
         "compact" => {
             each_table(disk, rest, &["-s|--split-output"], |table, _| disk.rewrite(table, true))
         }

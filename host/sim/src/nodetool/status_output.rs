@@ -31,9 +31,9 @@ impl CallContext<'_> {
             ["--", "Address", "Load", "Tokens", owns, "Host ID", "Rack"].map(str::to_owned).to_vec()
         };
         let mut by_dc: BTreeMap<&str, Vec<Vec<String>>> = BTreeMap::new();
-        for seen in self.shuffled(self.cluster.view(self.node)) {
+        for seen in self.shuffled(self.cluster.listed(self.node)) {
             let row = self.status_row(seen, owned.as_deref(), single);
-            by_dc.entry(&self.world.members[seen.node].dc).or_default().push(row);
+            by_dc.entry(&self.cluster.members[seen.node].dc).or_default().push(row);
         }
         // One set of widths for all data centers.
         let mut widths: Vec<usize> = header.iter().map(String::len).collect();
@@ -62,10 +62,13 @@ impl CallContext<'_> {
     }
 
     fn status_row(&self, seen: PeerView, owned: Option<&[f64]>, single: bool) -> Vec<String> {
-        let member = &self.world.members[seen.node];
+        let member = &self.cluster.members[seen.node];
         let lie = self.cluster.node(self.node).misreported.get(&seen.node).copied();
-        let state = if lie.unwrap_or(seen.up) { "UN" } else { "DN" }.to_owned();
+        let ring = self.cluster.ring_state(seen.node);
+        let status = if lie.unwrap_or(seen.up) { "U" } else { "D" };
+        let state = format!("{status}{}", &ring.column()[..1]);
         let owns = owned
+            .filter(|_| ring.owns_tokens())
             .map_or_else(|| "?".to_owned(), |owned| format!("{:.1}%", owned[seen.node] * 100.0));
         let (address, load) = (self.address(seen.node), member.load());
         let (host_id, rack) = (self.cluster.host_id(seen.node), member.rack.clone());

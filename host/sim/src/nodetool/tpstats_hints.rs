@@ -3,7 +3,11 @@ use std::fmt::Write as _;
 
 use super::CallContext;
 use crate::background_work::STREAM_ID;
+use crate::ring::node_membership::StreamSession;
 use crate::sim_spec::SimRelease;
+
+/// The number of files in every stream session.
+const SESSION_FILES: u64 = 12;
 
 /// When every hint was written.
 const WRITTEN: &str = "2026-12-25 03:50:20,588";
@@ -38,7 +42,7 @@ impl CallContext<'_> {
             ["Host ID", "Address", "Rack", "DC", "Status", "Total files", "Newest", "Oldest"];
         let mut rows = vec![header.map(str::to_owned)];
         for (target, files) in hints {
-            let member = &self.world.members[*target];
+            let member = &self.cluster.members[*target];
             let status = if self.cluster.sees_up(self.node, *target) { "UP" } else { "DOWN" };
             rows.push([
                 self.cluster.host_id(*target),
@@ -54,16 +58,35 @@ impl CallContext<'_> {
         table(&rows)
     }
 
-    /// A stream comes from the next node of the spec.
     pub(super) fn streams(&self) -> String {
-        let Some(operation) = &self.cluster.node(self.node).background.streaming else {
+        let sessions = self.cluster.stream_sessions(self.now, self.node);
+        if sessions.is_empty() {
             return "Not sending any streams.".to_owned();
+        }
+        let mut lines = Vec::new();
+        for plan in sessions.chunk_by(|a, b| a.operation == b.operation) {
+            lines.push(format!("{} {STREAM_ID}", plan[0].operation));
+            for with_peer in plan.chunk_by(|a, b| a.peer == b.peer) {
+                lines.push(format!("    /{}", self.address(with_peer[0].peer)));
+                lines.extend(with_peer.iter().rev().map(|session| self.session_line(session)));
+            }
+        }
+        lines.join("\n")
+    }
+
+    fn session_line(&self, session: &StreamSession<'_>) -> String {
+        let done = |total: u64, unit: &str| {
+            let count = (total as f64 * session.progress) as u64;
+            match self.version() {
+                SimRelease::V3_11_17 => format!("{count} {unit}"),
+                _ => format!("{count} {unit} ({:.2}%)", count as f64 * 100.0 / total as f64),
+            }
         };
-        let peer = self.address((self.node + 1) % self.world.members.len());
-        let part = if self.version() < SimRelease::V4_0_17 { "" } else { " (25.00%)" };
-        format!(
-            "{operation} {STREAM_ID}\n    /{peer}\n        Receiving 12 files, 52428800 bytes total. Already received 3 files{part}, 13107200 bytes total{part}"
-        )
+        let (verb, past) =
+            if session.receives { ("Receiving", "received") } else { ("Sending", "sent") };
+        let total = format!("{SESSION_FILES} files, {} bytes total", session.bytes);
+        let (files, bytes) = (done(SESSION_FILES, "files"), done(session.bytes, "bytes total"));
+        format!("        {verb} {total}. Already {past} {files}, {bytes}")
     }
 }
 

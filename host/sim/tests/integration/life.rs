@@ -28,6 +28,8 @@ fn frozen_timings() -> Timings {
         fresh_view: long,
         native_after_up: long,
         repair: long,
+        ring_delay: long,
+        stream: long,
         nodetool: Duration::ZERO,
     }
 }

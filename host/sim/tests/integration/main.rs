@@ -2,5 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 mod life;
+mod ring_departures;
+mod ring_helpers;
+mod ring_joins;
 mod ssh;
 mod sshd;

@@ -63,7 +63,7 @@ pub fn fast(spec: SimSpec) -> SimSpec {
 }
 
 async fn reach(sim: &Sim, node: usize) -> Result<Handle<HostKeyVerifier>, russh::Error> {
-    let address = sim.nodes()[node].address;
+    let address = sim.address(node).parse().unwrap();
     let known_hosts = sim.ssh_config().with_file_name("known_hosts");
     let verifier = HostKeyVerifier { sim_port: sim.port(), address, known_hosts };
     client::connect(Arc::new(client::Config::default()), (address, sim.port()), verifier).await

@@ -1,0 +1,143 @@
+//! The rows of the user keyspaces and the nodes that hold them. A row is only a token; it is
+//! separate from the SSTable files and from the tables that CQL statements write.
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_oracle::HeldRange;
+
+use crate::repair_history::{RepairRecord, contains};
+use crate::seeded_rng::SeededRng;
+
+/// Rows at random tokens in each write, so that later tokens split ranges that have rows.
+const SCATTERED_ROWS: usize = 256;
+
+#[derive(Debug)]
+struct Row {
+    keyspace: usize,
+    token: i64,
+    holders: BTreeSet<usize>,
+}
+
+/// One row on its way between two nodes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Transfer {
+    row: usize,
+    pub(crate) source: usize,
+    pub(crate) target: usize,
+}
+
+/// All rows, with the current placement.
+#[derive(Debug)]
+pub(crate) struct RowLedger {
+    /// Each keyspace's name and ascending ranges, with pending replicas.
+    pub(super) placement: Vec<(String, Vec<HeldRange>)>,
+    rows: Vec<Row>,
+}
+
+fn range_of(ranges: &[HeldRange], token: i64) -> Option<&HeldRange> {
+    ranges.get(ranges.partition_point(|range| range.end < token)).or(ranges.first())
+}
+
+impl RowLedger {
+    /// Creates rows that are on all of their replicas.
+    pub(super) fn new(placement: Vec<(String, Vec<HeldRange>)>) -> Self {
+        let mut ledger = Self { placement, rows: Vec::new() };
+        ledger.write(|_| true);
+        ledger
+    }
+
+    /// Writes rows into every range, on the natural and pending replicas that are live.
+    pub(super) fn write(&mut self, is_live: impl Fn(usize) -> bool) {
+        let mut random = SeededRng::new(!(self.rows.len() as u64));
+        for (keyspace, (_, ranges)) in self.placement.iter().enumerate() {
+            let scattered = (0..SCATTERED_ROWS).map(|_| random.next().cast_signed());
+            for token in ranges.iter().map(|range| range.end).chain(scattered) {
+                let Some(range) = range_of(ranges, token) else { continue };
+                if range.replicas.iter().any(|node| is_live(*node)) {
+                    let all = range.replicas.iter().chain(&range.pending).copied();
+                    let holders = all.filter(|node| is_live(*node)).collect();
+                    self.rows.push(Row { keyspace, token, holders });
+                }
+            }
+        }
+    }
+
+    fn placed_rows(&self) -> impl Iterator<Item = (usize, &Row, &HeldRange)> {
+        self.rows.iter().enumerate().filter_map(|(index, row)| {
+            Some((index, row, range_of(&self.placement[row.keyspace].1, row.token)?))
+        })
+    }
+
+    /// Plans to copy each row to the `targets` of its range, from a replica that may be a source.
+    pub(super) fn plan(
+        &self,
+        targets: impl Fn(&HeldRange) -> Vec<usize>,
+        is_source: impl Fn(usize) -> bool,
+    ) -> Vec<Transfer> {
+        let mut transfers = Vec::new();
+        for (row, Row { holders, .. }, range) in self.placed_rows() {
+            let source = range.replicas.iter().copied().find(|node| is_source(*node));
+            // One replica streams a range, so the target lacks whatever that replica lacks.
+            if let Some(source) = source.filter(|source| holders.contains(source)) {
+                let to = |target| Transfer { row, source, target };
+                transfers.extend(targets(range).into_iter().map(to));
+            }
+        }
+        transfers
+    }
+
+    pub(super) fn deliver(&mut self, transfers: &[Transfer]) {
+        for transfer in transfers {
+            self.rows[transfer.row].holders.insert(transfer.target);
+        }
+    }
+
+    pub(super) fn wipe(&mut self, node: usize) {
+        for row in &mut self.rows {
+            row.holders.remove(&node);
+        }
+    }
+
+    /// Drops the rows of which `node` is no natural replica, those of pending ranges included.
+    pub(crate) fn cleanup(&mut self, node: usize, keyspace: Option<&str>) {
+        for row in &mut self.rows {
+            let (name, ranges) = &self.placement[row.keyspace];
+            let owns = range_of(ranges, row.token).is_some_and(|it| it.replicas.contains(&node));
+            if !owns && keyspace.is_none_or(|keyspace| keyspace == name) {
+                row.holders.remove(&node);
+            }
+        }
+    }
+
+    pub(crate) fn repair(&mut self, repair: &RepairRecord) {
+        for row in &mut self.rows {
+            let (name, ranges) = &self.placement[row.keyspace];
+            let token = (row.token.wrapping_sub(1), row.token);
+            if *name != repair.keyspace || !repair.ranges.iter().any(|it| contains(*it, token)) {
+                continue;
+            }
+            let replicas = range_of(ranges, row.token).into_iter().flat_map(|it| &it.replicas);
+            let participants = replicas.filter(|node| repair.replicas.contains(node));
+            if participants.clone().any(|node| row.holders.contains(node)) {
+                row.holders.extend(participants);
+            }
+        }
+    }
+
+    /// Counts rows by range and finding. `findings` gets a row's replicas and its holders.
+    pub(super) fn report(
+        &self,
+        findings: impl Fn(&[usize], &BTreeSet<usize>) -> Vec<String>,
+    ) -> Vec<String> {
+        let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+        for (_, row, range) in self.placed_rows() {
+            let keyspace = &self.placement[row.keyspace].0;
+            for finding in findings(&range.replicas, &row.holders) {
+                *counts.entry((finding, keyspace, range.start, range.end)).or_default() += 1;
+            }
+        }
+        let lines = counts.into_iter().map(|((finding, keyspace, start, end), count)| {
+            format!("{finding} {count} rows of {keyspace} in range ({start}, {end}]")
+        });
+        lines.collect()
+    }
+}
