@@ -100,44 +100,54 @@ class Cluster:
         self.directory.mkdir(parents=True)
         self.owner = own(self.directory)
         places = shape.places()
-        members = len(places)
-        places += places[:1] * shape.spares
         addresses = free_addresses(len(places))
         self.all_nodes = [
             Node(self.directory / f"node{n}", address, *place)
             for n, (address, place) in enumerate(zip(addresses, places, strict=True), start=1)
         ]
         # `nodes` are those in the ring.
-        self.nodes, self.spares = self.all_nodes[:members], self.all_nodes[members:]
+        self.nodes = list(self.all_nodes)
         login_key = self.directory / "login"
         make_key(login_key, "quorate test")
         self.sshds = [Sshd(node, login_key, shape.forwarding) for node in self.all_nodes]
         self.ssh_config = self.directory / "ssh_config"
         self.tls = Authority(self.directory / "tls", installation.java) if shape.tls else None
         self.cql_access = self.directory / "cql-access.json"
-        self.write_nodes(flags)
+        # A node that leaves waits this long for batches, which nobody sends here.
+        self.flags = [f"-Dcassandra.batchlog.replay_timeout_in_ms={shape.leaving_seconds * 1000}", *flags]
+        self.releases = [installation, *(install(installation.cache, version) for version in shape.upgrades)]
+        self.certificates = iter(shape.tls)
+        for node in self.nodes:
+            self.write_node(node, bootstrap=False)
         self.write_cql_access()
 
-    def write_nodes(self, flags: tuple[str, ...]) -> None:
+    def write_node(self, node: Node, bootstrap: bool) -> None:
         shape = self.shape
-        # A node that leaves waits this long for batches, which nobody sends here.
-        pause = f"-Dcassandra.batchlog.replay_timeout_in_ms={shape.leaving_seconds * 1000}"
-        releases = [self.installation, *(install(self.installation.cache, version) for version in shape.upgrades)]
-        certificates = iter(shape.tls)
-        for node in self.all_nodes:
-            node.jmx_login = shape.jmx_login
-            settings = node.settings([self.nodes[0].address], shape.tokens)
-            if node in self.spares:
-                settings["auto_bootstrap"] = True
-            if shape.own_reads:
-                settings["dynamic_snitch"] = False
-            if shape.second_disk:
-                settings["data_file_directories"].append(str(node.directory / "data2"))
-            if shape.cql_login:
-                settings |= {"authenticator": "PasswordAuthenticator", "authorizer": "CassandraAuthorizer"}
-            if self.tls:
-                settings |= self.tls.equip(node, next(certificates, "good"), shape.client_certificate)
-            node.write(releases, settings, [pause, *flags])
+        node.jmx_login = shape.jmx_login
+        settings = node.settings([self.nodes[0].address], shape.tokens) | {"auto_bootstrap": bootstrap}
+        if shape.own_reads:
+            settings["dynamic_snitch"] = False
+        if shape.second_disk:
+            settings["data_file_directories"].append(str(node.directory / "data2"))
+        if shape.cql_login:
+            settings |= {"authenticator": "PasswordAuthenticator", "authorizer": "CassandraAuthorizer"}
+        if self.tls:
+            settings |= self.tls.equip(node, next(self.certificates, "good"), shape.client_certificate)
+        node.write(self.releases, settings, self.flags)
+
+    def add_spare(self, neighbour: Node, bootstrap: bool = True) -> Node:
+        """Adds a host with an sshd and a stopped Cassandra, which is configured to join the neighbour's rack."""
+        number = len(self.all_nodes) + 1
+        address = f"{neighbour.address.rpartition('.')[0]}.{number}"
+        if not is_free(address):
+            raise NodeFault(f"one of the ports {PORTS} is in use on {address}")
+        node = Node(self.directory / f"node{number}", address, neighbour.data_center, neighbour.rack)
+        self.write_node(node, bootstrap)
+        self.all_nodes.append(node)
+        self.sshds.append(Sshd(node, self.directory / "login", self.shape.forwarding))
+        self.sshds[-1].start()
+        write_client_config(self.ssh_config, self.directory / "login", self.sshds)
+        return node
 
     def write_cql_access(self) -> None:
         """Writes what `cql.driver_options` reads."""
@@ -199,8 +209,8 @@ class Cluster:
         """Ends what was started for this cluster; logs stay, data goes."""
         end_all(self.directory, self.all_nodes, self.sshds)
         for node in self.all_nodes:
-            for name in ("data", "data2", "commitlog", "hints", "caches", "cdc", "tmp"):
-                shutil.rmtree(node.directory / name, ignore_errors=True)
+            node.wipe()
+            shutil.rmtree(node.directory / "tmp", ignore_errors=True)
         (self.directory / "owner").unlink()
         self.owner.close()
 

@@ -92,7 +92,7 @@ LONG = [
     Scenario(
         f"cql_and_nodetool_agree_through_a_join_and_a_leave_on_{version}",
         same_ring_through_changes,
-        Shape(data_centers=2, version=version, spares=1, leaving_seconds=90),
+        Shape(data_centers=2, version=version, leaving_seconds=90),
     )
     for version in VERSIONS
 ]

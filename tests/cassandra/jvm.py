@@ -14,7 +14,7 @@ SCRUBBER = "org.apache.cassandra.tools.StandaloneScrubber"
 JMX_PORT = 7199
 
 # The two files in a node's `conf` that `bin/server` reads at each start.
-OPTIONS = "# The heap\n-Xms256M\n-Xmx256M\n\n-Xss512k\n"
+OPTIONS = "# The heap\n-Xms256M\n-Xmx256M\n\n-Xss512k\n-Dcassandra.ring_delay_ms=5000\n"
 ENVIRONMENT = 'JVM_OPTS="$JVM_OPTS -XX:MaxDirectMemorySize=128M"\n'
 
 # What Cassandra reaches of the JDK's insides on Java 17.
@@ -96,7 +96,7 @@ def server(node: Node, installation: Installation, extra: list[str]) -> list[str
         f"{jmx}.access.file={node.jmx_access_file}",
         f"{jmx}.ssl=false",
         # Waits that protect large clusters and cost a small one seconds each.
-        "-Dcassandra.ring_delay_ms=5000",
+        "-Dcassandra.broadcast_interval_ms=5000",
         "-Dcassandra.skip_wait_for_gossip_to_settle=0",
         # Also the pause between tries: with none, a node that sees no other yet tries without rest.
         "-Dcassandra.superuser_setup_delay_ms=1000",

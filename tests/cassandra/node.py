@@ -3,18 +3,27 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 import jvm
 from install import HERE, Installation
 
 STORAGE_PORT = 7000
 CQL_PORT = 9042
+
+ADDRESS = r"\d+\.\d+\.\d+\.\d+"
+
+# The settings that a fresh installation has too. It names no directories.
+STOCK_KEYS = """
+    num_tokens partitioner seed_provider listen_address rpc_address commitlog_sync commitlog_sync_period_in_ms
+""".split()
 
 # With what a shell or a file of words might trip over; nodetool's password files hold no white
 # space.
@@ -28,7 +37,7 @@ CQL_SUPERUSER = ("cassandra", "cassandra")
 SERVER_LOG = """<configuration>
   <appender name="file" class="ch.qos.logback.core.FileAppender">
     <file>{file}</file>
-    <encoder><pattern>%-5level %date{{HH:mm:ss.SSS}} [%thread] %logger{{0}} %msg%n</pattern></encoder>
+    <encoder><pattern>%-5level [%thread] %date{{ISO8601}} %logger{{0}} - %msg%n</pattern></encoder>
   </appender>
   <root level="INFO"><appender-ref ref="file"/></root>
 </configuration>
@@ -95,6 +104,13 @@ def yaml_lines(value: dict | list) -> Iterator[str]:
             yield f"{key}: {json.dumps(item)}"
 
 
+class Identity(NamedTuple):
+    """A node's place in the ring."""
+
+    host_id: str
+    tokens: frozenset[str]
+
+
 class Node:
     """A node; `directory` is its whole world, `bin` in it stands first on the PATH of its logins."""
 
@@ -124,11 +140,37 @@ class Node:
         self.write_jmx_files()
         for release in releases:
             place = self.directory / "releases" / release.version
-            place.mkdir(parents=True)
+            (place / "lib").mkdir(parents=True)
+            (jar,) = (jar for jar in release.jars if jar.name.startswith("cassandra-all-"))
+            (place / "lib" / f"apache-cassandra-{release.version}.jar").symlink_to(jar)
             jvm.write_args(place / "server.args", jvm.server(self, release, flags))
             jvm.write_args(place / "nodetool.args", jvm.nodetool(self, release))
             jvm.write_args(place / "sstablescrub.args", jvm.sstablescrub(self, release))
+        (self.directory / "lib").symlink_to("release/lib")
         self.install(releases[0].version)
+
+    def wipe(self) -> None:
+        """Deletes all data of a stopped node."""
+        for name in ("data", "data2", "commitlog", "hints", "caches", "cdc"):
+            shutil.rmtree(self.directory / name, ignore_errors=True)
+
+    def reinstall(self) -> None:
+        """Makes a stopped node a fresh installation: no data, and the settings for a cluster of its own."""
+        self.wipe()
+        usual = self.settings([f"{self}:{STORAGE_PORT}"], tokens=16)
+        stock = {"cluster_name": "Test Cluster", "endpoint_snitch": "SimpleSnitch"}
+        stock |= {key: usual[key] for key in STOCK_KEYS}
+        self.yaml.write_text("\n".join(["# As installed", *yaml_lines(stock), ""]))
+        conf = self.yaml.parent
+        (conf / "cassandra-rackdc.properties").write_text("dc=stock\nrack=stock\n")
+        (conf / "cassandra-topology.properties").write_text("default=DC1:r1\n")
+        (conf / "jvm-server.options").write_text("-Xmx200M\n")
+        (conf / "cassandra-env.sh").write_text("# As installed\n")
+
+    def seeds(self) -> set[str]:
+        """Returns the addresses in the seed list of the node's yaml."""
+        (line,) = re.findall(r"^[ -]*seeds:.*", self.yaml.read_text(), re.M)
+        return set(re.findall(ADDRESS, line))
 
     def install(self, version: str) -> None:
         """What `install-cassandra VERSION` does in a login on this node."""
@@ -149,7 +191,7 @@ class Node:
 
     def sstables(self, keyspace: str) -> set[Path]:
         """The data files of a keyspace's tables, without those of snapshots and indexes."""
-        return set(self.directory.glob(f"data*/{keyspace}/*/*-Data.db"))
+        return {path for disk in ("data", "data2") for path in self.directory.glob(f"{disk}/{keyspace}/*/*-Data.db")}
 
     def snapshots(self) -> set[str]:
         """The tags of all snapshots on the node's disk."""
@@ -246,10 +288,19 @@ class Node:
             raise NodeFault(f"{self}: nodetool {' '.join(args)}: {(answer.stdout + answer.stderr).strip()[:500]}")
         return answer.stdout
 
+    def identity(self) -> Identity:
+        host_id, *tokens = re.findall(r"^(?:ID|Token) +: (\S+)", self.tell("info", "-T"), re.M)
+        assert tokens, f"{self} has no tokens"
+        return Identity(host_id, frozenset(tokens))
+
+    def count_logged(self, text: str) -> int:
+        """Returns how often the server's log has this text, over all starts."""
+        return self.log.read_bytes().count(text.encode()) if self.log.is_file() else 0
+
     def wait_logged(self, text: str, timeout: float = 300) -> None:
         """Until the server's log has this in it, from whichever start."""
         until = time.monotonic() + timeout
-        while not (self.log.is_file() and text.encode() in self.log.read_bytes()):
+        while not self.count_logged(text):
             if self.pid() is None or time.monotonic() > until:
                 raise NodeFault(f"{self} didn't log {text!r}: {self.log}")
             time.sleep(0.2)

@@ -23,7 +23,7 @@ TABLE = ("--keyspace-name", KEYSPACE, "--table", "rows")
 
 
 class Oracle:
-    """Rows with values that no earlier oracle wrote. Each of three nodes is a replica of all of them."""
+    """Rows with values that no earlier oracle wrote. Each row has three replicas."""
 
     def __init__(self, cluster: Cluster, keyspace: str = KEYSPACE):
         """Writes the rows at QUORUM, through the nodes that serve."""

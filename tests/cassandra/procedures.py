@@ -112,16 +112,13 @@ def flatten_keeps_the_node(cluster: Cluster, quorate: Quorate) -> None:
     def disks() -> set[str]:
         return {path.relative_to(node.directory).parts[0] for path in node.sstables(KEYSPACE)}
 
-    def identity() -> list[str]:
-        return sorted(re.findall(r"^(?:ID|Token) .*", node.tell("info", "-T"), re.M))
-
-    before = identity()
+    before = node.identity()
     assert disks() == {"data", "data2"}, f"the rows lie only in {disks()}"
     with harmless("flatten", oracle, stops=1):
         # The first directory has the node's identity, which so has to move too.
         quorate.perform("flatten", "--host", node.address, "--into", str(node.directory / "data2"))
     assert disks() == {"data2"}, f"the rows lie in {disks()}"
-    assert before and identity() == before, f"{node} was {before}, and is {identity()}"
+    assert node.identity() == before, f"{node} was {before}, and is {node.identity()}"
 
 
 SHORT = [Scenario("configure_rolls_back_an_unknown_key", unknown_key_is_rolled_back, SHAPE)]

@@ -16,7 +16,7 @@ def shown_as(cluster: Cluster, node: Node, status: str) -> dict[str, str]:
 @contextlib.contextmanager
 def joining(cluster: Cluster) -> Iterator[Node]:
     """A spare that all show as UJ while the `with` lasts; afterwards one of `cluster.nodes`."""
-    node = cluster.spares.pop(0)
+    node = cluster.add_spare(cluster.nodes[0])
     options = node.directory / "conf" / "jvm-server.options"
     usual = options.read_text()
     # With this a node fetches its data, and then waits for `nodetool join`.

@@ -24,8 +24,6 @@ class Shape(NamedTuple):
     """Whether TLS wants a certificate of the client too."""
     forwarding: bool = True
     """Whether the sshds forward TCP connections at first."""
-    spares: int = 0
-    """Further nodes, in the first rack, which only `ring.joining` starts."""
     leaving_seconds: int = 30
     """How long a node that is decommissioned stays UL at least."""
     upgrades: tuple[str, ...] = ()
