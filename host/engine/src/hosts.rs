@@ -5,6 +5,7 @@ pub(crate) mod destination;
 pub(crate) mod dns_lookup;
 pub(crate) mod host_map;
 mod host_map_entry;
+pub(crate) mod new_host_list;
 pub(crate) mod reverse_dns;
 pub(crate) mod strict_json;
 pub(crate) mod unique_pairs;

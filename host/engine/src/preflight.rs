@@ -140,10 +140,21 @@ impl PreflightContext<'_> {
         &self,
         created: &JobDefinition,
         mut nodes: BTreeSet<NodeId>,
-        PreflightChecks { restarts, allow_long_down, never_skipped }: PreflightChecks,
+        PreflightChecks { restarts, allow_long_down, mut never_skipped }: PreflightChecks,
     ) -> Result<Vec<String>, EngineError> {
+        // A new host may lack nodetool, and a dead node may be gone or start without its data.
+        let down = self.down();
+        let is_left_to_command = |node: &NodeId| {
+            let is_outside = self.topology.gone.contains(node) || down.contains(node);
+            is_outside && created.policy.changes_membership_of(*node)
+                || created.policy.changes().any(|change| change.is_named_dead(*node))
+        };
+        let has_run = |node: &NodeId| {
+            created.policy.stages.is_empty() || created.policy.may_select_from(0, *node)
+        };
+        nodes.retain(|node| has_run(node) && !is_left_to_command(node));
+        never_skipped.retain(|node| !is_left_to_command(node));
         if created.policy.ignore_down_nodes {
-            let down = self.down();
             nodes.retain(|node| !down.contains(node));
         }
         let mut warnings = Vec::new();

@@ -17,7 +17,7 @@ use crate::{
     action_io::output_storage::RunOutputs,
     clock_wait::SuspendDetector,
     host_calls::{
-        CleanupTasks, DriverMessage, UnsettledActions, login_slot::LoginSlots,
+        CleanupTasks, DriverMessage, PeerTargets, UnsettledActions, login_slot::LoginSlots,
         token_ranges::PrimaryRanges,
     },
     journal_writer::RunnerJournal,
@@ -123,6 +123,7 @@ pub async fn drive(
     let suspend_detector = SuspendDetector::new(deps.clock.clone());
     let driver = Driver {
         login_slots: LoginSlots::new(&*deps.transport),
+        peers: Arc::new(PeerTargets::new(&definition, &deps.variables)),
         deps,
         definition,
         copy_nonce,
@@ -175,6 +176,7 @@ struct Driver {
     copy_nonce: Option<Nonce>,
     job: Job,
     ranges: Arc<PrimaryRanges>,
+    peers: Arc<PeerTargets>,
     /// Set once a run of a stage with claims has started.
     readings: Option<Arc<ClaimReadings>>,
     journal: RunnerJournal,

@@ -36,7 +36,7 @@ pub use journal_writer::RunnerEvent;
 pub use locate::gossip_addresses::{
     GossipAddresses, LocateError, read_gossip_addresses, verify_hosts,
 };
-pub use locate::locator::node_facts;
+pub use locate::locator::{new_host_keys, node_facts};
 pub use locate::node_identity::query_mismatch;
 pub use node_probes::lease_holders::{lease_holders, other_lease_holders};
 pub use node_probes::{PreflightOptions, run_preflight};

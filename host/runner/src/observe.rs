@@ -8,3 +8,4 @@ pub(crate) mod node_queries;
 pub(crate) mod rounds;
 pub(crate) mod schema_reader;
 pub(crate) mod second_view_query;
+pub(crate) mod stream_monitor;

@@ -10,7 +10,9 @@ use quorate_ports::{
     BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
     CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
 };
-use quorate_ring::{Address, ClusterName, Keyspace, Node, RingMember, Topology, is_release_before};
+use quorate_ring::{
+    Address, ClusterName, Keyspace, Node, RingMember, Topology, is_release_before, parse::NetStats,
+};
 use std::sync::Arc;
 
 /// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
@@ -236,8 +238,11 @@ impl Cluster for CqlFirstCluster {
         self.nodetool.metadata_members(observer)
     }
 
-    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        self.nodetool.mode(node)
+    fn net_stats<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<NetStats, ClusterError>> {
+        self.nodetool.net_stats(node)
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {

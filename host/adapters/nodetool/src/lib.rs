@@ -219,8 +219,11 @@ impl Cluster for Nodetool {
         Box::pin(async move { Ok(read_schema_versions::read_schema(self, node).await?) })
     }
 
-    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { Ok(self.query(node, &["netstats"], parse::netstats).await?.mode) })
+    fn net_stats<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<parse::NetStats, ClusterError>> {
+        Box::pin(async move { Ok(self.query(node, &["netstats"], parse::netstats).await?) })
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {

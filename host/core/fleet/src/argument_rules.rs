@@ -3,7 +3,10 @@
 use quorate_contract::{Argument, ArgumentKind};
 
 /// Text arguments that name a thing or choose a mode, and never a program or a path.
-const NAME_ARGUMENTS: [&str; 14] = [
+const NAME_ARGUMENTS: [&str; 19] = [
+    "accept-data-loss",
+    "accept-loss",
+    "also-dead",
     "apply",
     "heap",
     "intensity",
@@ -11,7 +14,9 @@ const NAME_ARGUMENTS: [&str; 14] = [
     "keyspace-name",
     "label",
     "mode",
+    "node",
     "parallelism",
+    "seed",
     "sstable",
     "storage-mode",
     "table",

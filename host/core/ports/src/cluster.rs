@@ -2,7 +2,9 @@
 use crate::{
     BoxFuture, Cql, CqlError, CqlErrorKind, Gauge, NodeHost, OwnState, PrivateFile, SchemaReport,
 };
-use quorate_ring::{Address, ClusterName, KeyspaceName, Replication, RingMember, Topology};
+use quorate_ring::{
+    Address, ClusterName, KeyspaceName, Replication, RingMember, Topology, parse::NetStats,
+};
 use std::collections::BTreeMap;
 
 /// The replication of keyspaces as the operator gave it with `--rf`.
@@ -156,7 +158,13 @@ pub trait Cluster: Send + Sync {
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>>;
 
     /// Returns a node's mode as `netstats` prints it, such as `NORMAL`.
-    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>>;
+    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
+        Box::pin(async move { Ok(self.net_stats(node).await?.mode) })
+    }
+
+    /// Returns a node's mode, and its streams with their bytes.
+    fn net_stats<'a>(&'a self, node: &'a NodeHost)
+    -> BoxFuture<'a, Result<NetStats, ClusterError>>;
 
     /// Reads a gauge of a node.
     fn measure<'a>(

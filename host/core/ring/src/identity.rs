@@ -198,9 +198,10 @@ impl Topology {
             && matches!(self.identity().compare(&other.identity()), RingMatch::Same(_))
     }
 
-    /// Returns what a host must report to count as this node; `None` if the node has no host id.
+    /// Returns what a host must report to count as this node; `None` if the node has no lasting
+    /// host id.
     pub fn expected_node(&self, id: NodeId) -> Option<ExpectedNode> {
-        let host_id = self.node(id).host_id.clone()?;
+        let host_id = self.node(id).host_id.clone().filter(|_| !self.new_hosts.contains(&id))?;
         let find_token = || self.ring.owned().iter().find(|(_, owner)| *owner == id);
         let first = host_id.is_counter().then(find_token).flatten();
         let first_token = first.map(|(token, _)| token.to_string());

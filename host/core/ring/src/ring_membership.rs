@@ -40,6 +40,11 @@ impl RingShape {
         self.0.iter()
     }
 
+    /// Returns `true` if a member has this address.
+    pub fn contains(&self, address: Address) -> bool {
+        self.members().any(|member| member.address == address)
+    }
+
     /// Returns an address that the two shapes show differently, if there is one.
     pub fn first_difference(&self, other: &Self) -> Option<Address> {
         self.0.symmetric_difference(&other.0).next().map(|member| member.address)

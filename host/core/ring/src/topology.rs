@@ -1,7 +1,8 @@
 //! The cluster as one observer shows it.
 use crate::{
-    Address, ClusterName, DataCenter, HostId, InferredReplication, Keyspace, KeyspaceName, Node,
-    NodeId, NodeMode, Partitioner, ReplicaMismatch, Replication, RingShape, Token, TokenRing,
+    Address, ClusterName, DataCenter, HostId, InferredReplication, Keyspace, KeyspaceName,
+    Liveness, Node, NodeId, NodeMode, NodeStatus, Partitioner, Rack, ReplicaMismatch, Replication,
+    RingShape, Token, TokenRing,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -20,8 +21,12 @@ pub struct Topology {
     /// The nodes, indexed by [`NodeId`]. In the first topology they are sorted by data center, rack
     /// and address. A later one keeps the indexes and appends; see [`Topology::renumbered`].
     pub nodes: Vec<Node>,
-    /// Nodes that an earlier topology had and this one no longer has.
+    /// Nodes that the ring does not list: an earlier topology had them, or they are new hosts.
     pub gone: BTreeSet<NodeId>,
+    /// Hosts that a job adds to the ring, until they have joined. They are recognised by their
+    /// address, since a host that starts its join again gets another host id.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub new_hosts: BTreeSet<NodeId>,
     /// Every keyspace that the observer lists, guarded or not.
     pub keyspaces: Vec<Keyspace>,
     /// Keyspaces whose replication was inferred from their ranges, because no node reported it.
@@ -217,12 +222,41 @@ impl Topology {
 
     /// Returns all members' ids, sorted by data center, rack and address.
     pub fn sorted_ids(&self) -> Vec<NodeId> {
-        let mut ids: Vec<NodeId> = self.ids().collect();
+        self.sorted(self.ids())
+    }
+
+    /// Sorts nodes, which need not be members, by data center, rack and address.
+    pub fn sorted(&self, ids: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
+        let mut ids = Vec::from_iter(ids);
         ids.sort_by_key(|id| {
             let node = self.node(*id);
             (&node.data_center, &node.rack, node.address)
         });
         ids
+    }
+
+    /// Adds a host that is to join the ring. It is no member until a later topology lists it.
+    pub fn add_new_host(
+        &mut self,
+        address: Address,
+        data_center: DataCenter,
+        rack: Rack,
+    ) -> NodeId {
+        let id = NodeId(self.nodes.len() as u32);
+        let status = NodeStatus { liveness: Liveness::Unknown, mode: NodeMode::Unknown };
+        self.nodes.push(Node { host_id: None, address, data_center, rack, status, version: None });
+        self.gone.insert(id);
+        self.new_hosts.insert(id);
+        id
+    }
+
+    /// Returns the member or the new host at an address.
+    pub fn member_or_new_host(&self, address: Address) -> Option<NodeId> {
+        self.by_address(address).or_else(|| self.new_host_at(address))
+    }
+
+    fn new_host_at(&self, address: Address) -> Option<NodeId> {
+        self.new_hosts.iter().copied().find(|id| self.node(*id).address == address)
     }
 
     /// The member at an address.
@@ -271,8 +305,8 @@ impl Topology {
     }
 
     /// Returns this topology with the node ids of `earlier`. A node is matched by its host id, or
-    /// by its address if it has none. New nodes are appended. Missing nodes stay and are marked as
-    /// gone.
+    /// by its address if it has none or is a new host. Other nodes are appended. Missing nodes stay
+    /// and are marked as gone.
     pub fn renumbered(mut self, earlier: &Self) -> Self {
         let key = |node: &Node| match &node.host_id {
             Some(host) => Ok(host.clone()),
@@ -298,6 +332,7 @@ impl Topology {
         let mut numbers = Vec::with_capacity(self.nodes.len());
         for mut node in core::mem::take(&mut self.nodes) {
             let id = known.get(&key(&node)).copied().or_else(|| by_address(&node));
+            let id = id.or_else(|| earlier.new_host_at(node.address));
             let id = id.unwrap_or(NodeId(nodes.len() as u32));
             match nodes.get_mut(id.index()) {
                 Some(slot) => {
@@ -314,6 +349,9 @@ impl Topology {
         self.ring.renumber(number);
         self.mismatches.iter_mut().for_each(|mismatch| mismatch.renumber(number));
         self.metadata_service.iter_mut().for_each(number);
-        Self { nodes, gone, ..self }
+        let is_new =
+            |id: &NodeId| gone.contains(id) || nodes[id.index()].status.mode == NodeMode::Joining;
+        let new_hosts = earlier.new_hosts.iter().copied().filter(is_new).collect();
+        Self { nodes, gone, new_hosts, ..self }
     }
 }

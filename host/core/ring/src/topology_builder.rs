@@ -148,6 +148,7 @@ impl Topology {
             partitioner,
             nodes,
             gone: BTreeSet::new(),
+            new_hosts: BTreeSet::new(),
             keyspaces: cluster.keyspaces,
             inferred: Vec::new(),
             schema_versions: cluster.schema_versions,

@@ -26,6 +26,8 @@ pub struct TopologyDiff {
     #[serde(skip_serializing_if = "Option::is_none")]
     gone: Option<BTreeSet<NodeId>>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    new_hosts: Option<BTreeSet<NodeId>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     keyspaces: Option<Vec<Keyspace>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     inferred: Option<Vec<InferredReplication>>,
@@ -63,6 +65,7 @@ impl Topology {
             partitioner,
             nodes,
             gone,
+            new_hosts,
             keyspaces,
             inferred,
             schema_versions,
@@ -79,6 +82,7 @@ impl Topology {
             partitioner: if_changed(partitioner, &earlier.partitioner),
             nodes: numbered.filter(other).map(|(id, node)| (id, node.clone())).collect(),
             gone: if_changed(gone, &earlier.gone),
+            new_hosts: if_changed(new_hosts, &earlier.new_hosts),
             keyspaces: if_changed(keyspaces, &earlier.keyspaces),
             inferred: if_changed(inferred, &earlier.inferred),
             schema_versions: if_changed(schema_versions, &earlier.schema_versions),
@@ -102,6 +106,7 @@ impl Topology {
         set_if_some(&mut self.cluster, diff.cluster);
         set_if_some(&mut self.partitioner, diff.partitioner);
         set_if_some(&mut self.gone, diff.gone);
+        set_if_some(&mut self.new_hosts, diff.new_hosts);
         set_if_some(&mut self.keyspaces, diff.keyspaces);
         set_if_some(&mut self.inferred, diff.inferred);
         set_if_some(&mut self.schema_versions, diff.schema_versions);

@@ -61,6 +61,20 @@ pub enum GateFailure {
         #[serde(rename = "is")]
         new: HostId,
     },
+    /// An observer still lists a node that was to leave the ring.
+    StillInRing {
+        /// The node that was to leave.
+        node: NodeId,
+        /// The observer.
+        observer: NodeId,
+    },
+    /// The replacement has joined with other tokens than the dead node had.
+    OtherTokens {
+        /// The dead node.
+        dead: NodeId,
+    },
+    /// The observers show the change of the ring, and the topology is being read again.
+    TopologyOutdated,
 }
 
 impl GateFailure {
@@ -80,6 +94,9 @@ impl GateFailure {
             Self::Suspected(_) => "suspected",
             Self::NoRound(_) => "no-round",
             Self::HostIdChanged { .. } => "other-node",
+            Self::StillInRing { .. } => "still-in-ring",
+            Self::OtherTokens { .. } => "other-tokens",
+            Self::TopologyOutdated => "new-map",
         }
     }
 
@@ -94,6 +111,15 @@ impl GateFailure {
             Self::NotUp { observer, status } => {
                 format!("{} shows it {}", name(*observer), shows(status))
             }
+            Self::StillInRing { node, observer } => {
+                format!("{} still lists {}", name(*observer), name(*node))
+            }
+            Self::OtherTokens { dead } => format!(
+                "it joined as an additional node, without the tokens of {0}: cancel this job, \
+                 and run `quorate remove-node --node {0}`",
+                name(*dead)
+            ),
+            Self::TopologyOutdated => String::from("reading the changed topology"),
             Self::NoAnswer(why) => format!("no answer ({why})"),
             Self::NotQueried => String::from("waiting for the first health check"),
             Self::PeerNotSeen { other, status } => {

@@ -3,7 +3,9 @@
 //! Each replica set tolerates a certain number of its members being out. [`Outages`] keeps that
 //! count up to date per set, so [`may_start`] only looks at the sets of one node.
 use crate::{
-    HoldReason, OutCause, Policy, ReplicaSetHold, ReplicationGroup, guarded_sets::GuardedSets,
+    HoldReason, OutCause, Policy, ReplicaSetHold, ReplicationGroup,
+    guarded_sets::GuardedSets,
+    ring_change::{ChangeRule, find_changing_node},
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -17,8 +19,11 @@ use quorate_ring::{
 /// topology.
 #[derive(Clone, Debug, Default)]
 pub struct Guard {
-    /// `false` for commands without an impact, and if the guard was switched off.
+    /// See [`Policy::checks_quorum`].
     is_enabled: bool,
+    /// The rule for the stage's change of the ring, which nothing switches off.
+    change_rule: Option<ChangeRule>,
+    needs_stable_ring: bool,
     pub(crate) sets: GuardedSets,
     /// The index of each node's data center. `None` for nodes that left together with their data
     /// center.
@@ -49,9 +54,11 @@ pub enum Verdict {
 pub struct Outages {
     out: BTreeMap<NodeId, OutCause>,
     /// Nodes that count as down: every observer shows them so, for a running node in two rounds.
-    down: BTreeSet<NodeId>,
+    pub(crate) down: BTreeSet<NodeId>,
     /// Nodes that some observer does not show as `UN`, with the status that it shows.
-    not_up: BTreeMap<NodeId, Option<NodeStatus>>,
+    pub(crate) not_up: BTreeMap<NodeId, Option<NodeStatus>>,
+    /// Nodes on which this job may have begun the stage's change of the ring.
+    pub(crate) changes_started: BTreeSet<NodeId>,
     /// Per set, how many of its members are out.
     out_per_set: Vec<u16>,
     /// Per set, how many more of its members may go out: all that a decision looks at.
@@ -81,7 +88,9 @@ impl Guard {
             GuardedDataCenter { name: (*name).clone(), cap, unclear: unclear(Some(*name)) }
         };
         Self {
-            is_enabled: policy.is_guarded(),
+            is_enabled: policy.checks_quorum(),
+            change_rule: policy.change.as_ref().map(|change| ChangeRule::new(topology, change)),
+            needs_stable_ring: policy.needs_stable_ring,
             sets: GuardedSets::new(topology, &policy.guarantee),
             center_of_node: topology.nodes.iter().map(|node| number(&node.data_center)).collect(),
             centers: names.iter().map(center).collect(),
@@ -225,7 +234,17 @@ impl Guard {
 /// it, because the command may be what fixes that status.
 ///
 /// A set that tolerates no outage in any order may lose one member at a time.
+///
+/// A stage that changes the ring must first pass the rule for topology changes.
 pub fn may_start(topology: &Topology, guard: &Guard, outages: &Outages, node: NodeId) -> Verdict {
+    let violation = match &guard.change_rule {
+        Some(rule) => rule.check(topology, outages, node),
+        None if guard.needs_stable_ring => find_changing_node(topology, outages, |_, _| false),
+        None => None,
+    };
+    if let Some(violation) = violation {
+        return Verdict::Hold(HoldReason::RingChange(violation));
+    }
     if !guard.is_enabled || outages.down.contains(&node) {
         return Verdict::Admit;
     }

@@ -1,6 +1,9 @@
 //! The reasons why a node waits. They are values, so the plan, the board, JSON and explanations all
 //! show the same one.
-use crate::{Consistency, GaugeExcess, MissingLease, NodePhase, StopCause, Suspicion, ZonedTime};
+use crate::{
+    ChangeViolation, Consistency, GaugeExcess, MissingLease, NodePhase, StopCause, Suspicion,
+    ZonedTime,
+};
 use alloc::{
     boxed::Box,
     format,
@@ -21,6 +24,8 @@ pub enum HoldReason {
     ReplicaSet(Box<ReplicaSetHold>),
     /// The ring is changing, and the pending replicas are unknown.
     TopologyChange(UnknownPendingCause),
+    /// The rule for topology changes does not hold.
+    RingChange(ChangeViolation),
     /// The maximum number of nodes of its data center is out already (`--max-out`).
     MaxOut {
         /// The data center.
@@ -252,6 +257,7 @@ impl HoldReason {
             Self::ReplicaSet(_)
             | Self::MaxOut { has_external_outages: false, .. }
             | Self::NeighbourRuns { .. }
+            | Self::RingChange(ChangeViolation::After(_))
             | Self::DownFirst(_)
             | Self::OneAtATime(_)
             | Self::DataCenterFirst(_)
@@ -259,6 +265,7 @@ impl HoldReason {
             | Self::GroupFull(_)
             | Self::Concurrency(_) => ClearedBy::ThisJob,
             Self::TopologyChange(_)
+            | Self::RingChange(_)
             | Self::Unsettled(_)
             | Self::NoBaseline(_)
             | Self::Suspected(_)
@@ -285,6 +292,7 @@ impl HoldReason {
         let name = |id: NodeId| topology.node(id).address;
         match self {
             Self::ReplicaSet(set) => set.text(topology),
+            Self::RingChange(violation) => violation.text(topology),
             Self::TopologyChange(UnknownPendingCause::Moving(node)) => format!(
                 "{} is moving, and its new ranges are unknown (override: --allow-topology-change)",
                 name(*node)
@@ -355,6 +363,7 @@ impl HoldReason {
         match self {
             Self::ReplicaSet(_) => "replica-set",
             Self::TopologyChange(_) => "topology-change",
+            Self::RingChange(_) => "ring-change",
             Self::MaxOut { .. } => "max-out",
             Self::NeighbourRuns { .. } => "neighbour-runs",
             Self::Unsettled(_) => "unsettled",

@@ -10,6 +10,7 @@ mod confirmation;
 mod events;
 mod liveness_signals;
 mod neighbour_gauges;
+mod ring_changes;
 mod round_age;
 mod round_scheduling;
 mod stage_advance;
@@ -55,6 +56,8 @@ pub enum JobError {
 #[derive(Clone, Debug)]
 pub struct Job {
     topology: Arc<Topology>,
+    /// The topology at the start of a job that changes the ring.
+    first_topology: Option<Arc<Topology>>,
     policy: Policy,
     targets: BTreeSet<NodeId>,
     stage_gap: stage_advance::StageGap,
@@ -170,11 +173,13 @@ impl Job {
             return Err(JobError::UnknownTarget);
         }
         policy.enter_stage(0);
+        let first_topology = policy.changes().next().map(|_| Arc::clone(&topology));
         let has_stages = !policy.stages.is_empty();
         let nodes =
             targets.iter().filter(|_| !has_stages).map(|id| (*id, NodeRun::default())).collect();
         Ok(Self {
             schema_before: SchemaView::from_topology(&topology).versions_per_release(),
+            first_topology,
             topology,
             policy,
             targets: targets.clone(),
@@ -309,9 +314,9 @@ impl Job {
         out.map(|(id, run)| (*id, crate::OutCause::Job(run.phase))).collect()
     }
 
-    /// Returns the nodes that wait for confirmation. Each round queries them about themselves.
+    /// Returns the nodes that each round queries about themselves, to confirm them.
     pub fn watched(&self) -> impl Iterator<Item = NodeId> {
-        self.watched.keys().copied()
+        self.watched.keys().copied().filter(|id| !self.awaits_departure(*id))
     }
 
     /// Why each waiting node waits, as of the newest event.
@@ -501,7 +506,9 @@ impl Job {
             self.stop(cause, now);
         }
         self.pause_between_groups(now);
+        self.stop_after_failed_change(now);
         self.start_admitted(now);
+        self.stop_if_change_is_refused(now);
         self.readmit_waiting_runs(now);
     }
 

@@ -25,6 +25,7 @@ mod phase;
 mod policy;
 mod preflight_facts;
 mod preflight_issues;
+mod ring_change;
 mod round;
 mod round_request;
 mod second_view_rules;
@@ -64,6 +65,8 @@ pub use preflight_facts::{
     ProbeFailure, ProbeFailureKind, ServiceIssue, ServiceIssueKind, VersionFailure,
 };
 pub use preflight_issues::{PreflightIssue, PreflightIssueKind, preflight_issues};
+pub use quorate_contract::ChangeKind;
+pub use ring_change::{ChangeViolation, StageChange};
 pub use round::{RingView, Round, SchemaView, SubjectReport, SubjectState, pick_observers};
 pub use round_request::{RoundRequest, RoundWait};
 pub use second_view_rules::{SecondView, second_observer};

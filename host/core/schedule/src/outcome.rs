@@ -109,6 +109,8 @@ pub enum StopCause {
     /// The topology cannot be read for the next stage. Holds the error.
     #[serde(rename = "no-map")]
     TopologyUnreadable(String),
+    /// The next change of the ring cannot start without the operator. Holds the reason.
+    ChangeRefused(String),
 }
 
 impl StopCause {
@@ -129,6 +131,7 @@ impl StopCause {
             Self::BeforeStage { .. } => "before-stage",
             Self::NoWayBack { .. } => "no-way-back",
             Self::TopologyUnreadable(_) => "no-map",
+            Self::ChangeRefused(_) => "change-refused",
         }
     }
 }
@@ -143,6 +146,7 @@ impl fmt::Display for StopCause {
             Self::StopAfter(1) => f.write_str("one node only (--canary or --stop-after)"),
             Self::StopAfter(n) => write!(f, "{n} nodes only (--stop-after)"),
             Self::Requested => f.write_str("on request"),
+            Self::ChangeRefused(reason) => f.write_str(reason),
             Self::Cancelled(by) => write!(f, "cancelled by {by}"),
             Self::Stuck => {
                 f.write_str("the remaining nodes are blocked by nodes that did not come back")

@@ -1,6 +1,6 @@
 //! [`Policy`]: the guarantee, strategy, gates and limits that the operator and the command set for
 //! a job.
-use crate::{Consistency, Gate, Gauge, Windows, gates};
+use crate::{Consistency, Gate, Gauge, StageChange, Windows, gates};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -164,6 +164,12 @@ pub struct Policy {
     /// The job does not stop before any stage up to and including this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub yes_through: Option<String>,
+    /// The change of the ring that the present stage makes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub change: Option<StageChange>,
+    /// The present stage starts no node while the ring changes.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub needs_stable_ring: bool,
 }
 
 impl Default for Policy {
@@ -191,6 +197,8 @@ impl Default for Policy {
             stages: Vec::new(),
             stage_concurrency: None,
             yes_through: None,
+            change: None,
+            needs_stable_ring: false,
         }
     }
 }
@@ -244,6 +252,29 @@ impl Policy {
     pub fn is_guarded(&self) -> bool {
         self.observes() && !self.unguarded && !self.keeps_serving
     }
+
+    /// Returns `true` if the guard counts a started node as a missing replica. Most changes of the
+    /// ring take no replica away.
+    pub fn checks_quorum(&self) -> bool {
+        self.is_guarded() && self.change.as_ref().is_none_or(StageChange::stops_live_node)
+    }
+
+    /// Returns the changes of the ring that the job's stages make.
+    pub fn changes(&self) -> impl Iterator<Item = &StageChange> {
+        self.stages.iter().filter_map(|stage| stage.change.as_ref())
+    }
+
+    /// Returns `true` if the node joins, leaves or is replaced by a run of its own. The job then
+    /// works on it also while the ring does not list it.
+    pub fn changes_membership_of(&self, node: NodeId) -> bool {
+        self.changes().any(|change| !change.has_coordinator() && change.order.contains(&node))
+    }
+
+    /// Returns `true` if the stage at `index`, or a later one, may select the node.
+    pub fn may_select_from(&self, index: usize, node: NodeId) -> bool {
+        let mut stages = self.stages.iter().skip(index);
+        stages.any(|stage| stage.named_nodes.as_ref().is_none_or(|named| named.contains(&node)))
+    }
 }
 
 /// A stage, with what it replaces of the job's [`Policy`].
@@ -255,6 +286,9 @@ pub struct StagePolicy {
     /// The nodes that the selector's keys name.
     #[serde(rename = "named")]
     pub named_nodes: Option<BTreeSet<NodeId>>,
+    /// See [`Policy::change`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<StageChange>,
     /// See [`Policy::impact`].
     pub impact: Impact,
     /// See [`Policy::strategy`].

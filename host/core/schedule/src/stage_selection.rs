@@ -1,6 +1,6 @@
 //! The stages of a job: the results of those that have started, and the selection of nodes for the
 //! next one.
-use crate::{NodePhase, Policy};
+use crate::{Impact, NodePhase, Policy};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::{String, ToString as _},
@@ -32,6 +32,8 @@ impl Policy {
         self.dc_parallel = stage.dc_parallel;
         self.stable_ms = stage.stable_ms;
         self.stage_concurrency = stage.planned.max_concurrency;
+        self.change.clone_from(&stage.change);
+        self.needs_stable_ring = stage.planned.needs_stable_ring;
     }
 
     /// Returns the index of the stage with this name.
@@ -84,7 +86,15 @@ impl Policy {
                 && matches_topology(select, topology, *id)
                 && self.matches_earlier_stages(select, before, *id)
         };
-        let mut nodes: Vec<NodeId> = topology.ids().filter(fits).collect();
+        // A stage without an impact must not reach another node that has the address by now.
+        let may_be_outside = |id: &NodeId| {
+            let is_harmless = stage.impact == Impact::None && topology.successor_of(*id).is_none();
+            stage.named_nodes.is_some()
+                && self.changes_membership_of(*id)
+                && (is_harmless || stage.change.is_some())
+        };
+        let outside = topology.gone.iter().copied().filter(may_be_outside);
+        let mut nodes: Vec<NodeId> = topology.ids().chain(outside).filter(fits).collect();
         nodes.sort_by_key(|id| !topology.node(*id).status.is_up_normal());
         let max = if stage.planned.once { Some(1) } else { select.first };
         nodes.into_iter().take(max.map_or(usize::MAX, |max| max as usize)).collect()

@@ -1,7 +1,7 @@
 //! Chooses the order in which targets are tried. Any order is safe; a good one needs fewer waves.
 use crate::{
-    Guard, Policy, WavePlan, conflict_graph::ConflictGraph, wave_lower_bound::lower_bound,
-    waves::simulate_waves,
+    Bottleneck, Guard, Policy, WaveBound, WavePlan, conflict_graph::ConflictGraph,
+    wave_lower_bound::lower_bound, waves::simulate_waves,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +22,13 @@ impl WavePlan {
         policy: &Policy,
         targets: &BTreeSet<NodeId>,
     ) -> Self {
-        best_plan(topology, guard, policy, targets)
+        let Some(change) = &policy.change else {
+            return best_plan(topology, guard, policy, targets);
+        };
+        let order = change.ordered(topology, targets);
+        let bound = WaveBound { waves: order.len(), bottleneck: Bottleneck::RingChange };
+        let waves = order.iter().map(|node| [*node].into()).collect();
+        Self { order, waves, held: Vec::new(), bound }
     }
 }
 
@@ -36,7 +42,10 @@ fn best_plan(
 ) -> WavePlan {
     let conflicts = ConflictGraph::new(topology, guard, policy, targets);
     let bound = lower_bound(topology, guard, policy, targets, &conflicts);
-    let racks = by_rack(topology, targets);
+    let can_run = |id: &NodeId| {
+        !topology.gone.contains(id) || !policy.observes() && policy.changes_membership_of(*id)
+    };
+    let racks = by_rack(topology, &targets.iter().copied().filter(can_run).collect());
     let mut best: Option<WavePlan> = None;
     let mut attempt = |order: Vec<NodeId>| {
         let (waves, held) = simulate_waves(topology, guard, policy, &order, None);
@@ -67,7 +76,7 @@ fn best_plan(
 /// whole is shared between them.
 fn by_rack(topology: &Topology, targets: &BTreeSet<NodeId>) -> Vec<NodeId> {
     let mut centers: BTreeMap<&str, Vec<NodeId>> = BTreeMap::new();
-    for id in topology.sorted_ids().into_iter().filter(|id| targets.contains(id)) {
+    for id in topology.sorted(targets.iter().copied()) {
         centers.entry(topology.node(id).data_center.as_str()).or_default().push(id);
     }
     let longest = centers.values().map(Vec::len).max().unwrap_or(0);

@@ -59,6 +59,8 @@ pub enum Bottleneck {
     Groups(usize),
     /// Targets that are down go first, each alone.
     DownFirst(usize),
+    /// The ring changes by one node at a time.
+    RingChange,
 }
 
 impl Bottleneck {
@@ -66,6 +68,7 @@ impl Bottleneck {
     pub fn text(&self) -> String {
         match self {
             Self::Nothing => String::from("nothing"),
+            Self::RingChange => String::from("one topology change at a time"),
             Self::Clique { nodes, data_center, keyspace } => {
                 format!("{nodes} nodes of {data_center} all share data of keyspace {keyspace}")
             }

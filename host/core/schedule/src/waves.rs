@@ -8,7 +8,7 @@ use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
-use quorate_ring::{Liveness, NodeId, Topology};
+use quorate_ring::{Liveness, NodeId, NodeStatus, Topology};
 
 /// A schedule in waves: the nodes of one wave run together, the next begins when all are confirmed.
 /// The job itself doesn't wait for a wave's end: a node starts as soon as those that hold it are
@@ -25,16 +25,10 @@ pub struct WavePlan {
     pub bound: WaveBound,
 }
 
-/// Simulates the job. Each wave tries `order` from its front.
-pub(crate) fn simulate_waves(
+/// Returns the nodes that the topology does not show as `UN`, and those of them that are down.
+pub(crate) fn unhealthy_nodes(
     topology: &Topology,
-    guard: &Guard,
-    policy: &Policy,
-    order: &[NodeId],
-    proposed: Option<&CheckedProposal>,
-) -> (Vec<Vec<NodeId>>, Vec<(NodeId, HoldReason)>) {
-    let mut nodes: BTreeMap<NodeId, NodeRun> =
-        order.iter().map(|id| (*id, NodeRun::default())).collect();
+) -> (BTreeMap<NodeId, Option<NodeStatus>>, BTreeSet<NodeId>) {
     let (mut not_up, mut down) = (BTreeMap::new(), BTreeSet::new());
     for id in topology.ids() {
         let status = topology.node(id).status;
@@ -45,6 +39,20 @@ pub(crate) fn simulate_waves(
             down.insert(id);
         }
     }
+    (not_up, down)
+}
+
+/// Simulates the job. Each wave tries `order` from its front.
+pub(crate) fn simulate_waves(
+    topology: &Topology,
+    guard: &Guard,
+    policy: &Policy,
+    order: &[NodeId],
+    proposed: Option<&CheckedProposal>,
+) -> (Vec<Vec<NodeId>>, Vec<(NodeId, HoldReason)>) {
+    let mut nodes: BTreeMap<NodeId, NodeRun> =
+        order.iter().map(|id| (*id, NodeRun::default())).collect();
+    let (mut not_up, mut down) = unhealthy_nodes(topology);
     let mut outages = guard.no_outages();
     let mut separated = SeparatedNodes::default();
     let (mut waves, mut waiting) = (Vec::new(), order.to_vec());

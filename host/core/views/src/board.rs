@@ -155,7 +155,7 @@ impl Board {
         let mut lines = Vec::new();
         let mut current: Option<(&str, &str)> = None;
         let (mut line, mut used) = (String::new(), 0);
-        for id in topology.sorted_ids() {
+        for id in view.job.sorted_nodes() {
             let node = topology.node(id);
             let place = (node.data_center.as_str(), node.rack.as_str());
             if current.map(|(dc, _)| dc) != Some(place.0) {

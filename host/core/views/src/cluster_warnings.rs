@@ -19,7 +19,7 @@ pub(crate) fn is_initial_warning(view: &JobView, message: &JobMessage) -> bool {
 /// Returns one sentence for each finding; none if all is well.
 pub fn findings(topology: &Topology, guard: &Guard, policy: &Policy) -> Vec<String> {
     let mut found = Vec::new();
-    if policy.is_guarded() {
+    if policy.checks_quorum() {
         found.extend(no_tolerance_finding(guard, policy));
         found.extend(metadata_service_finding(topology, policy));
         found.extend(unknown_rf_findings(guard));

@@ -1,6 +1,7 @@
 //! Renders one plain line per event, in a stable form for searching: time, node, text.
 use crate::{
     failure_text::failure_text,
+    ring_change_text::{confirmed_text, confirms_departure},
     stage_text::{position_text, stage_started_text},
     time_format::{clock_time, duration},
 };
@@ -35,8 +36,12 @@ pub(crate) fn event_text(
         Record::Step(Transition::Healthy { .. }) if verbosity < 1 => None,
         Record::Step(step) => step_text(view, step, entry.at),
         Record::Claimed { .. } => None,
-        // The board shows each step.
-        Record::Progress { count: Some(part), .. } if part.percent() % 10 != 0 => None,
+        // The board shows each step. Streams are polled, so they seldom hit a round number.
+        Record::Progress { count: Some(part), .. }
+            if part.percent() % 10 != 0 && view.job.policy().change.is_none() =>
+        {
+            None
+        }
         Record::Progress { node, text, count: None } => line(*node, text.clone()),
         Record::Progress { node, text, count: Some(part) } => line(*node, format!("{text} {part}")),
         Record::Connection { node, text, .. } => line(*node, text.clone()),
@@ -172,7 +177,7 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
                 }
             }
         }
-        Transition::Confirmed { node } => some(node, "verified healthy".into()),
+        Transition::Confirmed { node } => some(node, confirmed_text(view, *node)),
         Transition::TimedOut { node, limit_ms, gate } => {
             let gate = gate.as_ref().map(|g| format!(": {}", g.text(topology))).unwrap_or_default();
             some(node, format!("failed: not verified healthy within {}{gate}", duration(*limit_ms)))
@@ -214,7 +219,8 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
         }
         Transition::Healthy { node } => some(node, "health checks pass".into()),
         Transition::Unconfirmed { node, gate } => {
-            some(node, format!("not healthy yet: {}", gate.text(topology)))
+            let state = if confirms_departure(view) { "verified" } else { "healthy" };
+            some(node, format!("not {state} yet: {}", gate.text(topology)))
         }
         Transition::Instructed { issued, refused } => {
             Some((issued.instruction.node(), instructed_text(issued, refused.as_deref())))

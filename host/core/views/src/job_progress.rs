@@ -2,6 +2,7 @@
 use crate::{
     counted,
     failure_advice::{advice_after_failure, advice_for_blocked_runs},
+    ring_change_text::unfinished_job_lines,
     stage_text::{dropped_targets, phases, position_text, stopped_between_stages_parts},
     time_format::duration,
 };
@@ -189,7 +190,7 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
         return vec![format!("{stages} done in {time}{without}{product}")];
     }
     if let Some(parts) = end.and_then(|_| stopped_between_stages_parts(view, &job)) {
-        return parts;
+        return [parts, unfinished_job_lines(view)].concat();
     }
     let stage =
         position_text(view, view.last_record_at).map(|it| format!("{it}: ")).unwrap_or_default();
@@ -204,6 +205,7 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
     if let Some(JobEnd::Failed { left, .. }) = end {
         parts.extend(advice_after_failure(view, &job, *left > 0));
     }
+    parts.extend(unfinished_job_lines(view));
     parts
 }
 

@@ -27,9 +27,11 @@ mod notice_message;
 mod output_line_splitter;
 mod plan;
 mod plural;
+mod ring_change_text;
 mod ring_overview;
 mod rolled_back_nodes;
 mod stage_text;
+mod stream_progress;
 mod stress_counts;
 mod svg;
 mod time_format;
@@ -70,6 +72,7 @@ pub use ring_overview::{
     FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOutages, RingOverview,
 };
 pub use stage_text::stage_lines;
+pub use stream_progress::{StreamProgress, StreamUpdate};
 pub use stress_counts::{RequestFault, StressCounts};
 pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};
 pub use timeline::{Timeline, TimelineEvent, TimelineExtent};

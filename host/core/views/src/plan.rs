@@ -217,7 +217,7 @@ impl PlanView<'_> {
     fn by_rack(&self, wave: &[NodeId]) -> Vec<(String, Vec<&str>)> {
         let topology = &self.created.topology;
         let mut racks: Vec<(String, Vec<&str>)> = Vec::new();
-        for id in topology.sorted_ids().into_iter().filter(|id| wave.contains(id)) {
+        for id in topology.sorted(wave.iter().copied()) {
             let node = topology.node(id);
             let place = format!("{} {}", node.data_center, node.rack);
             match racks.last_mut().filter(|(known, _)| *known == place) {
@@ -233,6 +233,9 @@ impl PlanView<'_> {
 pub(crate) fn guarantee_text(created: &JobDefinition) -> String {
     let policy = &created.policy;
     match (policy.observes(), policy.unguarded) {
+        _ if policy.change.is_some() && !policy.checks_quorum() => {
+            "replication: one topology change at a time, in a healthy cluster".into()
+        }
         _ if policy.keeps_serving => "availability: every node keeps serving".into(),
         (false, _) if policy.affects_clients() => {
             "availability: every node keeps serving, with one task per replica at a time".into()

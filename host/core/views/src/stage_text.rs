@@ -32,8 +32,11 @@ pub(crate) fn impact_json_text(impact: Impact) -> &'static str {
 pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
     let StagePolicy { planned, impact, gates, .. } = &policy.stages[index];
     let name = &planned.name;
-    let impact =
-        if planned.claims { "one task per replica at a time" } else { impact_text(*impact) };
+    let impact = match () {
+        () if planned.change.is_some() => "changes the topology",
+        () if planned.claims => "one task per replica at a time",
+        () => impact_text(*impact),
+    };
     let stops = |until: &str| match policy.is_stage_approved(index) {
         true => "approved by --yes-through".to_owned(),
         false => format!("the job stops before this stage until you {until}"),
@@ -54,6 +57,7 @@ pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
         planned.no_way_back.as_ref().map(|text| {
             format!("IRREVERSIBLE ({}): {text}", stops(&format!("pass --yes-through {name}")))
         }),
+        planned.if_stopped.as_ref().map(|text| format!("if you stop here: {text}")),
         (planned.soak_ms > 0)
             .then(|| format!("soak: {} after the previous stage", duration(planned.soak_ms))),
     ];
@@ -186,6 +190,8 @@ pub(crate) fn planned_json(stage: &StagePolicy) -> Value {
         "pause": planned.pause,
         "no_way_back": planned.no_way_back,
         "soak_ms": planned.soak_ms,
+        "change": planned.change.as_ref().map(|change| change.kind),
+        "if_stopped": planned.if_stopped,
     })
 }
 

@@ -60,6 +60,7 @@ pub fn reason_json(topology: &Topology, reason: &HoldReason) -> Value {
         }
         // The text says everything about these.
         HoldReason::TopologyChange(_)
+        | HoldReason::RingChange(_)
         | HoldReason::Unsettled(_)
         | HoldReason::NoBaseline(_)
         | HoldReason::Suspected(_)

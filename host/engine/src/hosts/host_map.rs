@@ -46,7 +46,9 @@ impl NodeIdentifiers {
     /// Returns the matching node of `topology`, if there is one.
     pub(crate) fn find_node(&self, topology: &Topology) -> Option<NodeId> {
         let plain = self.texts.iter().find_map(|text| node_by_id_or_address(topology, text));
-        plain.or_else(|| self.addresses.iter().find_map(|ip| topology.by_address(Address(*ip))))
+        plain.or_else(|| {
+            self.addresses.iter().find_map(|ip| topology.member_or_new_host(Address(*ip)))
+        })
     }
 
     /// Returns an identifier that is a host id of Cassandra 6, if there is one.
@@ -62,8 +64,11 @@ impl NodeIdentifiers {
     /// Returns `true` if the addresses belong to several nodes, so that SSH could reach any of
     /// them.
     pub(crate) fn is_ambiguous(&self, topology: &Topology) -> bool {
-        let nodes: BTreeSet<NodeId> =
-            self.addresses.iter().filter_map(|ip| topology.by_address(Address(*ip))).collect();
+        let nodes: BTreeSet<NodeId> = self
+            .addresses
+            .iter()
+            .filter_map(|ip| topology.member_or_new_host(Address(*ip)))
+            .collect();
         nodes.len() > 1
     }
 
@@ -275,7 +280,7 @@ impl HostMap {
         targets: &BTreeSet<NodeId>,
     ) -> Result<Option<String>, EngineError> {
         let mut elsewhere = Vec::new();
-        for node in targets.iter().copied() {
+        for node in targets.difference(&topology.new_hosts).copied() {
             let name = logins.host_name(&hosts[node.index()].host);
             let name = name?;
             let itself = name.parse() == Ok(topology.node(node).address.0);
@@ -413,7 +418,7 @@ pub(crate) fn is_host_id(text: &str) -> bool {
 /// Finds a node by host id or address, without a DNS lookup.
 pub(crate) fn node_by_id_or_address(topology: &Topology, text: &str) -> Option<NodeId> {
     if let Ok(ip) = text.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>() {
-        return topology.by_address(Address(ip));
+        return topology.member_or_new_host(Address(ip));
     }
     let is = |id: &NodeId| {
         topology

@@ -1,7 +1,7 @@
 //! Builds one [`PreparedJob`] per cluster from a spec: targets, policy, command and warnings.
 //! Changes nothing on a node or in a journal.
 use crate::{
-    EngineError, JobStatus, Session,
+    EngineError, Session,
     access::{
         nodetool_jmx_options,
         open_adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
@@ -9,12 +9,15 @@ use crate::{
     },
     clusters::named_cluster::NamedCluster,
     execute::notifier_setup,
+    hosts::new_host_list::{NewHost, parse_new_hosts},
     hosts::{
         ansible_inventory::connection_variables::LoginFlags, host_map::HostMap,
         reverse_dns::use_dns_names,
     },
     plugins::{bundled_lookup, parse_resource_limits::parse_plugin_limits},
     preflight::lease_check::LeaseSettings,
+    prepare::past_durations::past_durations,
+    prepare::ring_changes,
     prepare::{
         cluster_discovery::{
             ClusterReader, TargetCluster, check_data_centers, check_host_ids_are_unique,
@@ -30,14 +33,12 @@ use crate::{
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
 use quorate_nodetool::NodetoolCall;
-use quorate_ports::{
-    CommandHost, ComponentKind, JobId, JobPosition, PreemptedHolder, StrategyHost,
-};
-use quorate_ring::{HostId, NodeId, Topology};
-use quorate_runner::node_facts;
+use quorate_ports::{CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost};
+use quorate_ring::{NodeId, Topology};
+use quorate_runner::{new_host_keys, node_facts};
 use quorate_schedule::{Guard, ReplicationGroup};
 use quorate_spec::{ArgumentValue, ExecutionSite, JmxPassword, Spec};
-use quorate_store::{JobLock, new_nonce};
+use quorate_store::new_nonce;
 use quorate_views::findings;
 use serde_json::Value;
 use std::{
@@ -45,9 +46,6 @@ use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
-
-/// The number of past jobs that are searched for durations.
-const MAX_PAST_JOBS: usize = 20;
 
 /// Words which suggest that a command takes its node down.
 const RESTART_WORDS: [&str; 3] = ["reboot", "restart", "shutdown"];
@@ -62,6 +60,8 @@ pub(crate) struct LaunchRequest {
     named_hosts: Vec<String>,
     pub(crate) command: Arc<dyn CommandHost>,
     arguments: BTreeMap<String, Value>,
+    /// The hosts that are to join the cluster.
+    new_hosts: Vec<NewHost>,
     nodetool_call: NodetoolCall,
     host_map: HostMap,
     variables: HostVariables,
@@ -102,6 +102,7 @@ impl LaunchRequest {
             seeds: seed_hosts(&spec.targets)?,
             named_hosts: named_hosts(caller, &spec.targets, given)?,
             arguments: command_arguments::parse_command_arguments(command.manifest(), &spec)?,
+            new_hosts: Vec::new(),
             nodetool_call: NodetoolCall::default(),
             uploads: quorate_runner::Uploads::default(),
             needs_lease: false,
@@ -120,6 +121,7 @@ impl LaunchRequest {
             return Err(EngineError::usage(what));
         }
         request.check_keyspace_flag()?;
+        request.new_hosts = parse_new_hosts(request.command.manifest(), &request.arguments)?;
         // The cluster is not known yet.
         let plan =
             request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
@@ -290,6 +292,11 @@ pub(crate) async fn prepare_jobs_from(
     };
     let clusters = reader.read_clusters(seeds, named).await?;
     check_data_centers(&clusters, &request.spec.targets.data_centers)?;
+    if clusters.len() > 1 && request.stages.iter().any(|stage| stage.change.is_some()) {
+        let what =
+            format!("`{}` changes the topology of one cluster at a time", request.spec.command);
+        return Err(EngineError::usage(what).hint("name hosts of one cluster only"));
+    }
     let mut prepared = Vec::new();
     for found in clusters {
         prepared.extend(prepare_job(request, session, access, found).await?);
@@ -306,8 +313,9 @@ async fn prepare_job(
     request: &LaunchRequest,
     session: &Session,
     access: &ClusterAccess,
-    TargetCluster { discovered: found, named_hosts }: TargetCluster,
+    TargetCluster { discovered: mut found, named_hosts }: TargetCluster,
 ) -> Result<Option<PreparedJob>, EngineError> {
+    ring_changes::add_new_hosts(&mut found.topology, &request.new_hosts, &request.stages)?;
     let ResolvedHosts { hosts, targets, mut warnings } =
         resolve_hosts(request, access, &found.topology, &named_hosts).await?;
     if targets.is_empty() {
@@ -316,7 +324,8 @@ async fn prepare_job(
     let variables = request.variables.by_node(&*access.logins, &found.topology, &hosts).await?;
     let context = PlanContext {
         cluster: found.topology.cluster.to_string(),
-        nodes: found.topology.nodes.iter().zip(&hosts).map(|(a, b)| node_facts(a, b)).collect(),
+        nodes: node_facts(&found.topology, &hosts),
+        new_hosts: new_host_keys(&found.topology, &hosts),
         targets: targets.iter().map(|id| hosts[id.index()].key.0.clone()).collect(),
         ..PlanContext::default()
     };
@@ -325,6 +334,8 @@ async fn prepare_job(
     let draft = request.draft_policy(session, &stages).await?;
     let ClusterPolicy { policy, component, strategy } =
         policy::finalize_policy(draft, &request.spec, &found.topology, &hosts)?;
+    ring_changes::place_new_hosts(&mut found.topology, &request.new_hosts, &policy)?;
+    ring_changes::check_changes(&found.topology, &policy, &targets)?;
     let cluster = found.topology.cluster.as_str();
     session.components.check_policies(&*request.command, component.as_ref(), cluster)?;
     session.components.check_named_programs(&*request.command, &request.arguments, cluster)?;
@@ -333,7 +344,7 @@ async fn prepare_job(
     // A keyspace with an unknown replication factor counts as an outage only with `--strict`.
     let unsure =
         request.spec.guarantee.strict && guard.groups_with_unknown_rf().iter().any(is_unaccepted);
-    let causes_outage = policy.is_guarded()
+    let causes_outage = policy.checks_quorum()
         && (unsure || guard.groups_tolerating_no_outage().iter().any(is_unaccepted));
     warnings.extend(found.skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}")));
     warnings.extend(found.notes);
@@ -408,6 +419,11 @@ async fn resolve_hosts(
     if request.spec.addressing.resolve_hostnames {
         warnings.extend(use_dns_names(&mut hosts).await);
     }
+    for new in &request.new_hosts {
+        if let (Some(id), Some(ssh)) = (topology.member_or_new_host(new.address), &new.ssh) {
+            hosts[id.index()].host.clone_from(ssh);
+        }
+    }
     request.host_map.apply(&access.logins, topology, &mut hosts).await?;
     let mut targets: BTreeSet<NodeId> = topology.ids().collect();
     if !named.is_empty() {
@@ -415,6 +431,7 @@ async fn resolve_hosts(
             .await?;
     }
     filter_data_centers(topology, &request.spec.targets.data_centers, &mut targets);
+    targets.extend(&topology.new_hosts);
     warnings.extend(
         request
             .host_map
@@ -508,45 +525,6 @@ fn absolute_path(path: &Path) -> Result<PathBuf, EngineError> {
     }
     std::path::absolute(path)
         .map_err(|error| EngineError::usage(format!("{}: {error}", path.display())))
-}
-
-/// Returns each node's duration in milliseconds, from the newest job of this command that confirmed
-/// the node. Nodes are matched by host id.
-async fn past_durations(
-    session: &Session,
-    command: &str,
-    topology: &Topology,
-) -> Result<BTreeMap<NodeId, u64>, EngineError> {
-    let mut durations = BTreeMap::new();
-    let known: BTreeMap<&HostId, NodeId> =
-        topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
-    // The newest first.
-    for JobPosition { job, .. } in session.store.newest_jobs(None, MAX_PAST_JOBS).await? {
-        if durations.len() == known.len() {
-            break;
-        }
-        // A running job has not measured all its nodes, and its summary may have to be waited for.
-        if JobLock::is_held(&session.home, &job) == Ok(true) {
-            continue;
-        }
-        // Skip a job that this version cannot read.
-        let Ok(JobStatus { summary, .. }) = session.job_status(&job).await else { continue };
-        if summary.command_name != command || summary.cluster != topology.cluster.as_str() {
-            continue;
-        }
-        let Ok(past) = session.view(&job).await else { continue };
-        if !topology.is_same_cluster(past.job.topology()) {
-            continue;
-        }
-        for (id, run) in past.job.nodes() {
-            let host = past.job.topology().node(*id).host_id.as_ref();
-            let Some(node) = host.and_then(|host| known.get(host)) else { continue };
-            if let (Some(start), Some(end)) = (run.started_at, run.confirmed_at) {
-                durations.entry(*node).or_insert(end.saturating_sub(start));
-            }
-        }
-    }
-    Ok(durations)
 }
 
 fn mentions_restart(arguments: &BTreeMap<String, Value>) -> bool {

@@ -1,6 +1,6 @@
 //! Parses the arguments of a command or strategy: texts from the spec in, JSON values out. File
 //! arguments are read here, because a component cannot read local files.
-use crate::{EngineError, prepare::upload_arguments};
+use crate::{EngineError, prepare::upload_arguments, session::input_files::InputFiles};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_spec::{ArgumentValue, ExecutionSite, Spec, parse_duration, shell_quote};
 use serde_json::Value;
@@ -91,7 +91,17 @@ pub(crate) fn parse_command_arguments(
         if given.is_empty() && !argument.required {
             continue;
         }
-        let mut read = given.iter().map(|text| parse_value(argument, text));
+        let mut read = given.iter().map(|text| {
+            if !(argument.new_hosts && argument.kind == ArgumentKind::File) {
+                return parse_value(argument, text);
+            }
+            let list = InputFiles::default().read(
+                &format!("--{}", argument.name),
+                text.as_ref(),
+                || None,
+            )?;
+            Ok(Value::String(list.to_string()))
+        });
         let value = if argument.repeated || argument.trailing {
             Value::Array(read.collect::<Result<_, _>>()?)
         } else {

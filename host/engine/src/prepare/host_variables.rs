@@ -118,7 +118,7 @@ impl HostVariables {
             if node.is_none() && !is_host_id(host) {
                 // A name without an address matches no node; `check_all_used` reports it.
                 let ips = try_resolve_host(logins, host).await?.unwrap_or_default();
-                node = ips.into_iter().find_map(|ip| topology.by_address(Address(ip)));
+                node = ips.into_iter().find_map(|ip| topology.member_or_new_host(Address(ip)));
             }
             let Some(node) = node else { continue };
             used.insert(host.clone());

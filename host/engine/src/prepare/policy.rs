@@ -1,13 +1,14 @@
 //! Derives a job's policy from the spec, the command's manifest and the cluster's topology.
 use crate::{
     ComponentLoader, EngineError,
+    prepare::ring_changes,
     prepare::{command_arguments, gate_selection, stage_validation::is_single_pass},
 };
 use quorate_contract::{Impact, Manifest, Stage};
 use quorate_journal::{NodeHost, StrategyComponent};
 use quorate_ports::StrategyHost;
 use quorate_ring::{KeyspaceName, NodeId, Replication, Topology};
-use quorate_schedule::{self as schedule, Guarantee, Policy, StagePolicy, Strategy};
+use quorate_schedule::{self as schedule, Guarantee, Policy, StageChange, StagePolicy, Strategy};
 use quorate_spec::{GuaranteeSettings, Spec};
 use std::sync::Arc;
 
@@ -44,6 +45,7 @@ pub(crate) async fn draft_policy(
     manifest: &Manifest,
     stages: &[Stage],
 ) -> Result<PolicyDraft, EngineError> {
+    ring_changes::check_flags(spec, stages)?;
     let order = &spec.order;
     let is_read_only = |stage: &Stage| stage.read_only || stage.impact == Some(Impact::None);
     // Stages that only read put no node at risk, whatever the strategy is.
@@ -53,7 +55,9 @@ pub(crate) async fn draft_policy(
         heaviest_impact(manifest, stages)
     };
     let impact = spec.impact.unwrap_or(to_schedule_impact(declared));
-    if order.strategy.is_some() && stages.iter().all(|stage| stage.strategy.is_some()) {
+    if order.strategy.is_some()
+        && stages.iter().all(|stage| stage.strategy.is_some() || stage.change.is_some())
+    {
         let what = format!(
             "--strategy cannot be used: each stage of `{}` has its own strategy",
             manifest.name
@@ -172,12 +176,16 @@ pub(crate) fn with_stages(
         if requested.is_some() && !is_light {
             (planned.keeps_serving, planned.read_only) = (false, false);
         }
-        let own = stage.strategy.as_deref().and_then(Strategy::from_native_name);
+        let mut own = stage.strategy.as_deref().and_then(Strategy::from_native_name);
+        if stage.change.is_some() {
+            (own, planned.max_concurrency) = (Some(Strategy::One), Some(1));
+        }
         gates.retain(|_| !is_light);
         let at_once = is_light && own == Some(Strategy::All);
         StagePolicy {
             planned,
             named_nodes: None,
+            change: None,
             impact,
             strategy: own.unwrap_or(base.strategy),
             unguarded: base.unguarded && own.is_none(),
@@ -197,15 +205,22 @@ pub(crate) fn with_stages(
         );
         return Err(EngineError::usage(what));
     }
-    let weight = |index: &usize| (all[*index].impact, stages[*index].strategy.is_none());
-    let main = (0..all.len()).max_by_key(weight).unwrap_or_default();
+
     let yes_through = spec.order.yes_through.clone();
     let mut policy = Policy { stages: all, disabled_gates: all_gates.removed, yes_through, ..base };
-    policy.enter_stage(main);
+    enter_heaviest_stage(&mut policy);
     if is_single_pass(stages) {
         policy.stages.clear();
     }
     Ok(policy)
+}
+
+fn enter_heaviest_stage(policy: &mut Policy) {
+    let weight = |index: &usize| {
+        let StagePolicy { impact, planned, .. } = &policy.stages[*index];
+        (*impact, planned.change.is_some(), planned.strategy.is_none())
+    };
+    policy.enter_stage((0..policy.stages.len()).max_by_key(weight).unwrap_or_default());
 }
 
 /// Resolves the nodes that stages select by key, and checks the stage that `--yes-through` names.
@@ -214,7 +229,7 @@ pub(crate) fn resolve_stage_names(
     hosts: &[NodeHost],
 ) -> Result<(), EngineError> {
     for stage in &mut policy.stages {
-        let node = |key: &String| {
+        let node = |key: &str| {
             let index = hosts.iter().position(|host| host.key.0 == *key);
             let name = &stage.planned.name;
             let unknown = || {
@@ -225,8 +240,11 @@ pub(crate) fn resolve_stage_names(
             index.map(|index| NodeId(index as u32)).ok_or_else(unknown)
         };
         let keys = stage.planned.select.keys.as_ref();
-        stage.named_nodes = keys.map(|keys| keys.iter().map(node).collect()).transpose()?;
+        stage.named_nodes =
+            keys.map(|keys| keys.iter().map(|key| node(key)).collect()).transpose()?;
+        stage.change = StageChange::resolve(&stage.planned, node)?;
     }
+    enter_heaviest_stage(policy);
     let Some(name) = &policy.yes_through else { return Ok(()) };
     let refused = |why| Err(EngineError::usage(format!("--yes-through {name}: {why}")));
     policy.unknown_stage_error(name).map_or(Ok(()), refused)

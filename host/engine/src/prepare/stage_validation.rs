@@ -1,5 +1,5 @@
 //! Validates a command's plan: its stages must be consistent, and stay within the manifest.
-use quorate_contract::{Impact, Manifest, PlanDocument, Stage};
+use quorate_contract::{AfterFailure, ChangeKind, Impact, Manifest, PlanDocument, Stage};
 use quorate_ring::parse::is_unprintable;
 use quorate_schedule::Strategy;
 
@@ -49,6 +49,12 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
     let is_before = |name: &String| before.iter().any(|earlier| earlier.name == *name);
     let mut named = [&select.done_of, &select.failed_of, &select.rest_of].into_iter().flatten();
     let texts = [&stage.summary].into_iter().chain(&stage.pause).chain(&stage.no_way_back);
+    let change = stage.change.as_ref();
+    let dead = change.into_iter().flat_map(|change| change.dead.iter().chain(&change.also_dead));
+    let texts = texts
+        .chain(&stage.if_stopped)
+        .chain(dead.clone())
+        .chain(change.into_iter().flat_map(|change| &change.accept_loss));
     let is_unfit = |text: &String| text.len() > MAX_TEXT_BYTES || text.chars().any(is_unprintable);
     let has_impact = impact != Impact::None;
     let checks = [
@@ -84,6 +90,22 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
         (stage.read_only && !stage.keeps_serving, "sets `read-only`, which needs keeps-serving"),
         (stage.risks_data && !has_impact, "sets `risks-data`, which needs impact load or down"),
         (!stage.gates.is_empty() && !has_impact, "sets `gates`, which needs impact load or down"),
+        (
+            change.is_some()
+                && (!has_impact
+                    || stage.keeps_serving
+                    || stage.after_failure == AfterFailure::GoOn),
+            "sets `change`, which needs impact load or down, and excludes keeps-serving and go-on",
+        ),
+        (
+            change.is_some_and(|it| matches!(it.kind, ChangeKind::Join | ChangeKind::Leave))
+                && dead.count() > 0,
+            "names dead nodes, but a join or leave needs all nodes up",
+        ),
+        (
+            stage.needs_stable_ring && (!has_impact || stage.read_only),
+            "sets `needs-stable-ring`, which needs impact load or down and excludes read-only",
+        ),
         (stage.soak_ms > 0 && before.is_empty(), "has a soak, but no stage before it"),
         (stage.soak_ms > MAX_SOAK_MS, "has a soak of more than a year"),
     ];

@@ -304,7 +304,10 @@ impl Driver {
         let abandoned_jobs =
             preempted.iter().filter(|victim| victim.is_gone).map(|victim| victim.nonce);
         let abandoned_jobs = abandoned_jobs.collect();
-        let node = fence_id(self.job.topology(), node);
+        // A new host gets its host id while it is fenced, and the fence must keep its name.
+        let first = &self.definition.topology;
+        let is_new = first.new_hosts.contains(&node) && self.job.policy().change.is_some();
+        let node = fence_id(if is_new { first } else { self.job.topology() }, node);
         Some(Fence { shared_dir, node, identity, abandoned_jobs, is_first_action: true })
     }
 

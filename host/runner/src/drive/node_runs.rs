@@ -7,9 +7,11 @@ use crate::{
     action_io::output_storage::RunOutputs,
     host_calls::{
         ActionBuilder, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess, NodeCalls,
-        NodeRunConfig, PeerTargets, RunState, connection_release::ConnectionRelease,
+        NodeRunConfig, RunState, connection_release::ConnectionRelease,
     },
+    locate::locator::new_host_keys,
     observe::claim_readings::ClaimReadings,
+    observe::stream_monitor::StreamMonitor,
     replay::Replay,
 };
 use quorate_contract::{NodeFacts, NodeState, RunContext};
@@ -66,9 +68,10 @@ impl Driver {
     /// Returns the values for a component that starts on a node now.
     fn run_start(&self, node: NodeId, attempt: u32, now_ms: u64) -> RunStart {
         let mut node_facts = self.locator.facts()[node.index()].clone();
-        if let Some(status) = self.job.not_up().get(&node) {
+        let is_member = !self.job.topology().gone.contains(&node);
+        if let Some(status) = self.job.not_up().get(&node).filter(|_| is_member) {
             node_facts.state = NodeState(status.map_or("??".into(), |status| status.to_string()));
-        } else if self.job.policy().observes() {
+        } else if self.job.policy().observes() && is_member {
             // The topology may have been read while an earlier stage had the node down.
             node_facts.state = NodeState("UN".into());
         }
@@ -120,18 +123,33 @@ impl Driver {
                 arguments: self.definition.command.arguments.clone(),
                 timeout_ms,
                 left_out: self.job.left_out_of_stage(),
-                new_hosts: Vec::new(),
+                new_hosts: new_host_keys(&self.definition.topology, &self.definition.hosts),
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());
         // A job with status polls has logged in during its preflight, and a replay is urgent.
         let waits_for_login = !self.job.policy().observes() && !calls.is_replaying();
+        let monitor = StreamMonitor::for_run(
+            &self.job,
+            node,
+            &self.deps.cluster,
+            &self.locator,
+            &self.journal,
+        );
         let handle = self.runs.spawn(async move {
             let calls = Arc::new(calls);
             if waits_for_login {
                 calls.login_slot().take().await;
             }
-            let outcome = command.run(input, calls.clone()).await;
+            let run = command.run(input, calls.clone());
+            let outcome = match monitor {
+                Some(monitor) => tokio::select! {
+                    biased;
+                    outcome = run => outcome,
+                    never = Box::pin(monitor.run()) => never,
+                },
+                None => run.await,
+            };
             calls.finish().await;
             let unknown = calls.has_unknown_effects();
             // The job must learn that the claim has ended before another run on the node can make
@@ -214,6 +232,7 @@ impl Driver {
         };
         let settings = NodeRunConfig {
             observes: policy.observes(),
+            changes_ring: policy.change.is_some(),
             max_round_age_ms: max_round_age_ms(policy),
             windows: policy.windows.clone(),
             round_pause_ms: policy.round_pause_ms,
@@ -237,7 +256,7 @@ impl Driver {
             ranges: self.ranges.clone(),
             readings: self.readings.clone(),
             uploads: self.deps.uploads.clone(),
-            peers: Arc::new(PeerTargets::new(&self.definition, &self.deps.variables)),
+            peers: self.peers.clone(),
             forgets: self.cleanup_tasks.clone(),
             handed_on: unsettled,
         };

@@ -62,7 +62,7 @@ impl AdmissionControl {
         self.state.begin_admission();
         let is_allowed = self.state.is_admitted(slept) && !self.link.must_ask(self.access.node);
         let was_down = self.link.was_admitted_down(self.access.node) || self.state.was_found_down();
-        let may_be_back = was_down && self.state.may_take_down(kind);
+        let may_be_back = was_down && !self.settings.changes_ring && self.state.may_take_down(kind);
         if is_allowed && !may_be_back || !self.settings.observes {
             return Ok(false);
         }
@@ -70,7 +70,7 @@ impl AdmissionControl {
         if !is_allowed && !self.state.is_touched() {
             self.requeue().await;
         }
-        let is_stopped = self.hold.wait_for_guard().await?;
+        let is_stopped = self.hold.wait_for_guard(!self.settings.changes_ring).await?;
         match is_stopped {
             true => self.state.admit_as_down(slept),
             false => self.state.admit(slept),

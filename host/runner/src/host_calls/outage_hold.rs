@@ -1,7 +1,8 @@
 //! Holds a run between two actions until the guard allows its node to be out.
 //!
-//! A node whose Cassandra is drained or stopped is never held. A node that is held serves clients:
-//! if its command has closed the CQL port ahead of a stop, the port is opened for that time.
+//! A node whose Cassandra is drained or stopped is never held, unless its run changes the ring. A
+//! node that is held serves clients: if its command has closed the CQL port ahead of a stop, the
+//! port is opened for that time.
 use super::{
     call_log::CallLog,
     driver_link::{DriverLink, DriverMessage},
@@ -44,11 +45,11 @@ pub(super) struct OutageHold {
 }
 
 impl OutageHold {
-    /// Waits until the guard readmits the node, or its Cassandra is found down. Returns `true` in
-    /// the second case.
-    pub(super) async fn wait_for_guard(&self) -> Result<bool, CallError> {
+    /// Waits until the guard readmits the node, or, with `exempts_down`, until its Cassandra is
+    /// found down. Returns `true` in the second case.
+    pub(super) async fn wait_for_guard(&self, exempts_down: bool) -> Result<bool, CallError> {
         let mut state = self.probe_cassandra().await;
-        if state == CassandraState::Down {
+        if exempts_down && state == CassandraState::Down {
             return Ok(true);
         }
         let (wake, mut woken) = oneshot::channel();
@@ -80,7 +81,7 @@ impl OutageHold {
                 woken = &mut woken => break woken.map_err(|_| stopped_error())?,
                 state = probe => state,
             };
-            if state == CassandraState::Down {
+            if exempts_down && state == CassandraState::Down {
                 self.link.event(JobEvent::ContinuedWithoutGuard(self.access.node));
                 return Ok(true);
             }

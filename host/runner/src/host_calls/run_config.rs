@@ -10,6 +10,8 @@ const MAX_PAUSE_MS: u64 = 30_000;
 pub(crate) struct NodeRunConfig {
     /// `true` if the job runs observation rounds. Without them there is no health to wait for.
     pub(crate) observes: bool,
+    /// `true` if the run changes the ring. Starting a node that is down may then be that change.
+    pub(crate) changes_ring: bool,
     /// The longest delay between an action's admission and its sending, in milliseconds: the round
     /// that allowed it is too old afterwards.
     pub(crate) max_round_age_ms: Option<u64>,

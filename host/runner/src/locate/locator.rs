@@ -11,7 +11,7 @@ use crate::{
         node_identity::find_mismatch,
     },
 };
-use quorate_contract::{NodeFacts, NodeState};
+use quorate_contract::{NOT_IN_RING, NodeFacts, NodeState};
 use quorate_journal::{NodeHost, Record, Roster};
 use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, CqlNode, OwnState, StoreError};
 use quorate_ring::{Address, HostId, Node, NodeId, NodeMismatch, RingMember, Topology};
@@ -168,7 +168,7 @@ impl NodeLocator {
     /// Returns `true` if the node's host needs no verification.
     pub(crate) fn is_verified(&self, node: NodeId) -> bool {
         let roster = &self.state().roster;
-        !roster.unverified.contains(&node) || roster.topology.node(node).host_id.is_none()
+        !roster.unverified.contains(&node) || roster.topology.expected_node(node).is_none()
     }
 
     /// Marks the node's host as verified by something other than its host id.
@@ -391,29 +391,36 @@ pub(crate) fn is_shown_elsewhere(
     reported.any(|member| is_same(member) != (member.address == known.address))
 }
 
-/// Returns the facts that components get about a node of a topology.
-pub fn node_facts(node: &Node, target: &NodeHost) -> NodeFacts {
-    NodeFacts {
+/// Returns the facts that components get about the nodes of a topology.
+pub fn node_facts(topology: &Topology, hosts: &[NodeHost]) -> Vec<NodeFacts> {
+    let facts = |(id, (node, target)): (NodeId, (&Node, &NodeHost))| NodeFacts {
         key: target.key.0.clone(),
         host_id: node.host_id.as_ref().map(ToString::to_string),
         address: node.address.to_string(),
         data_center: node.data_center.to_string(),
         rack: node.rack.to_string(),
-        state: NodeState(node.status.to_string()),
+        state: NodeState(match topology.gone.contains(&id) {
+            true => NOT_IN_RING.into(),
+            false => node.status.to_string(),
+        }),
         version: node.version.clone(),
         live: None,
-    }
+    };
+    (0..).map(NodeId).zip(topology.nodes.iter().zip(hosts)).map(facts).collect()
+}
+
+/// Returns the keys of a topology's new hosts.
+pub fn new_host_keys(topology: &Topology, hosts: &[NodeHost]) -> Vec<String> {
+    topology.new_hosts.iter().map(|id| hosts[id.index()].key.0.clone()).collect()
 }
 
 fn targets_and_facts(roster: &Roster) -> (Arc<[NodeHost]>, Arc<[NodeFacts]>) {
     let targets: Arc<[NodeHost]> = roster.hosts.as_slice().into();
-    let fact = |(id, (node, target)): (NodeId, (&Node, &NodeHost))| NodeFacts {
-        address: roster.address(id).to_string(),
-        ..node_facts(node, target)
-    };
-    let nodes = roster.topology.nodes.iter().zip(targets.iter());
-    let facts = (0..).map(NodeId).zip(nodes).map(fact).collect();
-    (targets, facts)
+    let mut facts = node_facts(&roster.topology, &targets);
+    for (id, node) in (0..).map(NodeId).zip(&mut facts) {
+        node.address = roster.address(id).to_string();
+    }
+    (targets, facts.into())
 }
 
 #[cfg(test)]

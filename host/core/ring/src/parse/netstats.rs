@@ -38,6 +38,38 @@ pub struct StreamPlan {
     pub operation: StreamOperation,
     /// The plan's UUID.
     pub plan: String,
+    /// The bytes that the node receives, over all sessions.
+    pub received: StreamBytes,
+    /// The bytes that the node sends.
+    pub sent: StreamBytes,
+}
+
+/// The progress of a [`StreamPlan`] in one direction.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct StreamBytes {
+    /// Bytes transferred.
+    pub done: u64,
+    /// Bytes in all.
+    pub total: u64,
+}
+
+impl StreamPlan {
+    /// Adds the bytes of a session's summary line. Returns `None` for any other line.
+    fn add_session(&mut self, line: &str) -> Option<()> {
+        let sum = match line.split_whitespace().next()? {
+            "Receiving" => &mut self.received,
+            "Sending" => &mut self.sent,
+            _ => return None,
+        };
+        let mut numbers =
+            line.split(" bytes total").map(|part| part.rsplit(' ').next()?.parse().ok());
+        let (total, done): (u64, u64) = (numbers.next()??, numbers.next()??);
+        *sum = StreamBytes {
+            done: sum.done.saturating_add(done),
+            total: sum.total.saturating_add(total),
+        };
+        Some(())
+    }
 }
 
 /// What a stream is for.
@@ -117,7 +149,7 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
     if mode.is_empty() || mode.contains(char::is_whitespace) {
         return Err(lines.unexpected(line, "a mode of one word"));
     }
-    let mut streams = Vec::new();
+    let mut streams: Vec<StreamPlan> = Vec::new();
     let mut idle = false;
     let statistics = loop {
         let Some(line) = lines.next()? else { break false };
@@ -125,7 +157,9 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
             "Read Repair Statistics:" => break true,
             IDLE if streams.is_empty() && !idle => idle = true,
             // A session or a file of the stream above.
-            text if text.starts_with("    ") && !streams.is_empty() => {}
+            text if text.starts_with("    ") && !streams.is_empty() => {
+                streams.last_mut().and_then(|plan| plan.add_session(text));
+            }
             text => {
                 let stream = (!idle).then(|| stream(text)).flatten();
                 streams.push(stream.ok_or_else(|| lines.unexpected(line, STREAM))?);
@@ -146,7 +180,8 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
 fn stream(text: &str) -> Option<StreamPlan> {
     let (description, plan) = text.rsplit_once(' ')?;
     let operation = StreamOperation::from_description(description)?;
-    address::is_uuid(plan).then(|| StreamPlan { operation, plan: plan.into() })
+    let (received, sent) = Default::default();
+    address::is_uuid(plan).then(|| StreamPlan { operation, plan: plan.into(), received, sent })
 }
 
 fn read_statistics(lines: &mut LineReader<'_>) -> Result<(), ParseError> {
@@ -167,6 +202,22 @@ fn read_statistics(lines: &mut LineReader<'_>) -> Result<(), ParseError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sums_the_bytes_of_all_sessions() {
+        let text = "Mode: STARTING
+Bootstrap 5ad3c2f0-1111-2222-3333-444455556666
+    /10.0.0.1
+        Receiving 2 files, 900 bytes total. Already received 1 files, 300 bytes total
+            shop/orders-0 300/450 bytes(66%) received from idx:0/10.0.0.1
+    /10.0.0.2:7000
+        Receiving 1 files, 100 bytes total. Already received 0 files (0,00%), 5 bytes total (5,00%)
+        Sending 1 files, 70 bytes total. Already sent 0 files (0.00%), 7 bytes total (10.00%)
+";
+        let plan = netstats(text).unwrap().streams.remove(0);
+        assert_eq!(plan.received, StreamBytes { done: 305, total: 1000 });
+        assert_eq!(plan.sent, StreamBytes { done: 7, total: 70 });
+    }
     use alloc::{format, string::ToString};
 
     const END: &str = "Read Repair Statistics:

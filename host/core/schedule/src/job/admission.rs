@@ -1,8 +1,8 @@
 //! Admission: decides which waiting nodes start now, and why the others wait.
 use super::{Effect, Job, NodePhase, NodeRun, SchedulingState};
 use crate::{
-    ClearedBy, Guard, HoldReason, OutCause, Outages, StopCause, Transition, Verdict, WavePlan,
-    may_start,
+    ChangeViolation, ClearedBy, Guard, HoldReason, OutCause, Outages, StopCause, Transition,
+    Verdict, WavePlan, may_start,
     strategies::{Occupancy, SeparatedNodes},
 };
 use alloc::{
@@ -74,10 +74,10 @@ impl Job {
         let SchedulingState { guard, outages, .. } = &mut scheduling;
         self.refresh_outages_for_readmission(guard, outages);
         // Another lease holder may be about to take a neighbour down. A node that is down already
-        // can only come back, so it needs no lease.
+        // can only come back, so it needs no lease, unless its start changes the ring.
         let lease = self.lease_hold(now);
         for node in self.awaiting_readmission.clone() {
-            let is_up = self.may_still_serve(node);
+            let is_up = self.may_still_serve(node) || self.policy.change.is_some();
             let held = match may_start(&self.topology, guard, outages, node) {
                 // Only a fresh round shows whether the node was drained meanwhile.
                 Verdict::Admit => stale.clone().or_else(|| lease.clone().filter(|_| is_up)),
@@ -186,6 +186,7 @@ impl Job {
         let observes = self.policy.observes();
         // The first down target, and the one that runs now, if any: each goes alone.
         let down = observes.then(|| self.first_down_target(&waiting, now)).flatten();
+        let turn = self.next_to_change(&waiting);
         let mut occupancy = Occupancy::new(
             &self.topology,
             &self.policy,
@@ -218,6 +219,15 @@ impl Job {
             };
             let unblocks = selection.admitted.is_empty() && self.goes_before_held_runs(node);
             let held = match self.limit_hold(node, started, down, &occupancy) {
+                _ if turn.is_some() && turn != Some(node) => {
+                    let after = turn.map(ChangeViolation::After).map(HoldReason::RingChange);
+                    self.stop_hold(started).or(after)
+                }
+                // Of the other limits, only the pause after the previous change is left.
+                held if turn.is_some() => {
+                    let is_pause = |reason: &HoldReason| matches!(reason, HoldReason::Pause { .. });
+                    self.stop_hold(started).or(held.filter(is_pause))
+                }
                 _ if goes_first || unblocks => self.stop_hold(started),
                 // The guard's reason has more detail: the range, its level, and all nodes that are
                 // out.
@@ -280,6 +290,7 @@ impl Job {
         }
         let down = self.state.down.iter().copied().filter(|id| !self.may_still_serve(*id));
         outages.update(guard, &self.state.not_up, &down.collect(), out);
+        outages.changes_started = self.started_changes();
     }
 
     /// Returns the order in which targets are tried: the component's, if there is one.
@@ -395,7 +406,7 @@ impl Job {
 
     /// Returns a hold unless there is a fresh round. That round must have been queried after the
     /// last node was released, or have released that node itself.
-    fn stale_round_hold(&self, now: u64) -> Option<HoldReason> {
+    pub(super) fn stale_round_hold(&self, now: u64) -> Option<HoldReason> {
         if let Some(error) = &self.round_error {
             return Some(HoldReason::RoundFailed(error.clone()));
         }

@@ -14,7 +14,7 @@ impl Job {
     /// Returns the reason why an instruction is refused, if it is.
     fn refusal_reason(&self, instruction: &Instruction) -> Option<String> {
         let (node, is_allowed): (_, fn(NodePhase) -> bool) = match *instruction {
-            Instruction::Skip(node) if self.targets_for_later_stages().contains(&node) => {
+            Instruction::Skip(node) if self.remaining_targets().contains(&node) => {
                 return None;
             }
             Instruction::Skip(node) | Instruction::Retry(node)
@@ -28,6 +28,10 @@ impl Job {
                 return self.policy.unknown_stage_error(stage);
             }
             Instruction::Set(JobSetting::Soak(_)) => return self.next_soak_index().err(),
+            // The next change waits until a failed one is retried or skipped.
+            Instruction::Skip(node) if self.policy.change.is_some() => {
+                (node, |p| !matches!(p, NodePhase::Done | NodePhase::Skipped))
+            }
             Instruction::Skip(node) => (node, |p| {
                 matches!(p, NodePhase::Waiting | NodePhase::Running | NodePhase::Confirming)
             }),
@@ -56,7 +60,7 @@ impl Job {
             {
                 None
             }
-            Some(_) if self.topology.gone.contains(&node) => Some("it left the cluster".into()),
+            Some(_) if self.has_left_unplanned(node) => Some("it left the cluster".into()),
             Some(phase) if is_allowed(phase) => None,
             Some(phase) => Some(format!("it is {}", phase.as_str())),
         }

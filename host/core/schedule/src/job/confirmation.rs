@@ -101,6 +101,7 @@ impl Job {
             // A liveness signal that arrived during the round counts too.
             let suspicion = self.liveness.suspicion(node, queried_at).map(GateFailure::Suspected);
             let checked = checked.and(suspicion.map_or(Ok(()), Err));
+            let checked = self.check_change(round, node, checked);
             let since =
                 since.filter(|streak| self.liveness.suspicion(node, streak.proved_at).is_none());
             let streak = since.filter(|streak| {
@@ -183,7 +184,10 @@ impl Job {
             self.effects.push_back(Effect::Healthy(node));
         }
         let ended = self.state.nodes[&node].phase != NodePhase::Running;
-        if ended && stable_ms >= self.policy.stable_ms {
+        // A node that has left does not come back, so that needs no stable time.
+        let has_left =
+            self.awaits_departure(node) && self.phase(node) == Some(NodePhase::Confirming);
+        if has_left || ended && stable_ms >= self.policy.stable_ms {
             self.watched.remove(&node);
             self.record(Transition::Confirmed { node }, now);
             self.propose_if_dynamic();

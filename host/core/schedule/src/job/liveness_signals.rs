@@ -49,6 +49,15 @@ impl Job {
         if self.liveness.is_working() {
             connections.extend(self.near_coming_starts());
             connections.extend(self.out_nodes());
+            // The port of a node that joins or leaves is closed by plan.
+            let leaves = |id: NodeId| {
+                self.departure().is_some_and(|it| it.departing_node(id) == Some(id))
+                    && self.state.nodes.get(&id).is_some_and(|run| run.started_at.is_some())
+            };
+            connections.retain(|id| {
+                self.reporters.contains(id)
+                    || !(self.topology.new_hosts.contains(id) || leaves(*id))
+            });
         }
         let due = self
             .healthy_streaks()

@@ -104,7 +104,10 @@ impl Job {
             }
             () => RoundWait::Normal,
         };
-        let holding = self.watched.iter().filter(|(_, (_, since))| since.is_some());
+        let holding = self
+            .watched
+            .iter()
+            .filter(|(id, (_, since))| since.is_some() && !self.awaits_departure(**id));
         let steady: BTreeSet<NodeId> = holding.map(|(id, _)| *id).collect();
         let down = match self.newest_round {
             Some(_) => self.state.down.clone(),
@@ -116,7 +119,7 @@ impl Job {
         };
         RoundRequest {
             observers: self.round_observers(&down),
-            subjects: self.watched.keys().copied().collect(),
+            subjects: self.watched().collect(),
             starters,
             needs_views: views || !steady.is_empty(),
             steady,
@@ -153,7 +156,13 @@ impl Job {
     /// If no node has been started, any node may be chosen, serving or not.
     pub(super) fn best_observers(&self, down: &BTreeSet<NodeId>, max: usize) -> Vec<NodeId> {
         // Of three nodes with one dead, the third alone would be too few for a round.
-        let out = &self.out_nodes() - &(&self.held_by_outage() - down);
+        let mut out = &self.out_nodes() - &(&self.held_by_outage() - down);
+        match &self.policy.change {
+            Some(change) if change.has_coordinator() => out.retain(|id| !self.is_in_stage(*id)),
+            // A node that joins or has left knows too little of the ring.
+            Some(_) => out.extend(self.out_nodes()),
+            None => {}
+        }
         let unfit = [&out | down, out, BTreeSet::new()];
         let pick = |unfit: &BTreeSet<NodeId>| {
             round::pick_observers(&self.topology, unfit, self.rounds.count, max)
@@ -215,7 +224,11 @@ impl Job {
         // A blocked run reopens its CQL port, and only a later round clears the suspicion.
         let may_serve_again =
             self.up_awaiting_readmission().count() < self.awaiting_readmission.len();
-        self.needs_fresh_round() || may_serve_again || self.holds.values().any(by_cluster)
+        let awaits_departure = self.watched.keys().any(|id| self.awaits_departure(*id));
+        self.needs_fresh_round()
+            || may_serve_again
+            || awaits_departure
+            || self.holds.values().any(by_cluster)
     }
 
     /// Returns when the next regular round starts: normally after the pause. If only the rest of a

@@ -68,8 +68,17 @@ impl Job {
 
     /// The targets that later stages may select.
     pub fn targets_for_later_stages(&self) -> BTreeSet<NodeId> {
+        let mut targets = self.remaining_targets();
+        targets.retain(|id| self.policy.may_select_from(self.state.stages.len(), *id));
+        targets
+    }
+
+    /// Returns the targets that are still part of the job, if it has a further stage.
+    pub(super) fn remaining_targets(&self) -> BTreeSet<NodeId> {
         match self.next_stage() {
-            Some(_) => &(&self.targets - &self.state.dropped) - &self.topology.gone,
+            Some(_) => (self.targets.difference(&self.state.dropped).copied())
+                .filter(|id| !self.has_left_unplanned(*id))
+                .collect(),
             None => BTreeSet::new(),
         }
     }
@@ -90,7 +99,7 @@ impl Job {
     }
 
     fn is_held_by_failure(&self) -> bool {
-        let holds = |node: NodeId| self.may_retry(node) && !self.topology.gone.contains(&node);
+        let holds = |node: NodeId| self.may_retry(node) && !self.has_left_unplanned(node);
         !self.continues_after_failure() && self.in_phase(NodePhase::Failed).any(holds)
     }
 
@@ -137,13 +146,16 @@ impl Job {
             return false;
         }
         // Without rounds, only the topology shows which nodes are down.
-        let may_be_wrong = self.policy.impact == Impact::Down || self.policy.ignore_down_nodes;
+        let took_down = self.policy.impact == Impact::Down && self.departure().is_none();
+        let may_be_wrong = took_down || self.policy.ignore_down_nodes;
         let is_blind =
             stage.impact == Impact::None && may_be_wrong && !self.state.stages.is_empty();
         let Stage { refresh, pause, no_way_back, soak_ms, .. } = &stage.planned;
+        // Rounds do not show a change of release.
+        let checks_releases = stage.change.is_some();
         let may_be_days_later = pause.is_some() || no_way_back.is_some() || *soak_ms > 0;
         if may_run
-            && (*refresh || depends_on_topology || is_blind || may_be_days_later)
+            && (*refresh || depends_on_topology || is_blind || may_be_days_later || checks_releases)
             && !self.ensure_fresh_topology(now)
         {
             return false;
@@ -248,7 +260,7 @@ impl Job {
         let may_repeat = !planned.once || planned.again_elsewhere;
         let is_left_out = |id: &NodeId| {
             let run = &self.state.nodes[id];
-            let is_gone = self.is_dropped(*id) || self.topology.gone.contains(id);
+            let is_gone = self.is_dropped(*id) || self.has_left_unplanned(*id);
             is_gone && run.phase != NodePhase::Done && (may_repeat || run.started_at.is_none())
         };
         let is_for_few = planned.once || planned.select.first.is_some();

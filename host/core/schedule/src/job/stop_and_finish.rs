@@ -31,6 +31,7 @@ impl Job {
             | StopCause::BeforeStage { .. }
             | StopCause::NoWayBack { .. }
             | StopCause::TopologyUnreadable(_)
+            | StopCause::ChangeRefused(_)
             | StopCause::Strategy(_)
             | StopCause::LeaseStolen(_) => 3,
             StopCause::Cancelled(_) => 4,

@@ -148,11 +148,11 @@ impl Job {
         // A later stage needs the operator's consent too.
         let mut policy = self.policy.clone();
         for place in self.state.stages.len()..policy.stages.len() {
-            if !policy.is_guarded() {
+            if !policy.checks_quorum() {
                 policy.enter_stage(place);
             }
         }
-        if !policy.is_guarded() {
+        if !policy.checks_quorum() {
             return None;
         }
         let exposed_keyspaces = |topology: &Topology| -> BTreeSet<(String, String)> {
@@ -170,7 +170,9 @@ impl Job {
                 })
                 .collect()
         };
-        let (before, now) = (exposed_keyspaces(&self.topology), exposed_keyspaces(topology));
+        let (mut before, now) = (exposed_keyspaces(&self.topology), exposed_keyspaces(topology));
+        // The job's own pending replica hides such a keyspace for a while.
+        before.extend(self.first_topology.iter().flat_map(|first| exposed_keyspaces(first)));
         now.difference(&before).next().map(|(keyspace, _)| keyspace.clone())
     }
 
@@ -183,7 +185,7 @@ impl Job {
             .iter()
             .copied()
             .filter(|id| {
-                let run = self.state.nodes.get(id);
+                let run = self.state.nodes.get(id).filter(|run| !self.is_absent_by_plan(*id, run));
                 run.is_some_and(|run| match run.out {
                     true => {
                         run.phase != NodePhase::Running && self.topology.successor_of(*id).is_none()

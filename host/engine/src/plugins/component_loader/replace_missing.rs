@@ -15,7 +15,7 @@ use quorate_journal::{
     ComponentReplacement, ComponentRole, JobCommand, JobView, Record, StrategyComponent,
 };
 use quorate_ports::{CommandHost, ComponentKind, StrategyHost as _};
-use quorate_runner::{RecoveryPlan, node_facts};
+use quorate_runner::{RecoveryPlan, new_host_keys, node_facts};
 use quorate_wasm::ComponentBytes;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -183,13 +183,13 @@ async fn check_plan(
     defaults: &BTreeMap<String, Value>,
 ) -> Result<(), String> {
     let created = &view.definition;
-    let nodes = created.topology.nodes.iter().zip(&created.hosts);
+
     let context = PlanContext {
         cluster: created.topology.cluster.to_string(),
         arguments: defaults.clone().into_iter().chain(created.command.arguments.clone()).collect(),
-        nodes: nodes.map(|(node, host)| node_facts(node, host)).collect(),
+        nodes: node_facts(&created.topology, &created.hosts),
         targets: created.targets.iter().map(|id| view.key(*id).0.clone()).collect(),
-        new_hosts: Vec::new(),
+        new_hosts: new_host_keys(&created.topology, &created.hosts),
     };
     let plan = command.plan(context).await.map_err(|error| error.message)?;
     let planned = stage_validation::validate_plan(command.manifest(), plan)?;
@@ -217,6 +217,8 @@ async fn check_plan(
     let needs_more = |(old, new): &(&Stage, &Stage)| {
         impact(new) > impact(old)
             || new.claims && !old.claims
+            || new.change != old.change
+            || new.needs_stable_ring && !old.needs_stable_ring
             || old.keeps_serving && !new.keeps_serving
             || old.read_only && !new.read_only
     };

@@ -40,6 +40,7 @@ pub(super) fn build_topology(facts: &[NodeFacts]) -> Result<Topology, EngineErro
         cluster: ClusterName::new("test"),
         partitioner: Partitioner::Murmur3,
         gone: BTreeSet::new(),
+        new_hosts: BTreeSet::new(),
         keyspaces: vec![Keyspace { name: KeyspaceName::new("shop"), replication }],
         inferred: Vec::new(),
         schema_versions: BTreeMap::new(),

@@ -70,6 +70,10 @@ pub(crate) fn statuses_by_node(
     let status = |id: NodeId| {
         let node = topology.node(id);
         match &node.host_id {
+            // The topology may not know its present host id.
+            _ if topology.new_hosts.contains(&id) => {
+                rows.iter().find(|row| row.address == node.address).map(|row| row.status)
+            }
             Some(host) => by_host.get(host).copied(),
             // Match by address, unless another node has that address by now.
             None => rows
@@ -79,7 +83,8 @@ pub(crate) fn statuses_by_node(
                 .map(|r| r.status),
         }
     };
-    topology.ids().filter_map(|id| Some((id, status(id)?))).collect()
+    let nodes = topology.ids().chain(topology.new_hosts.iter().copied());
+    nodes.filter_map(|id| Some((id, status(id)?))).collect()
 }
 
 #[cfg(test)]

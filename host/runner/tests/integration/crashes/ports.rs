@@ -12,7 +12,7 @@ use quorate_ports::{
     PastAction, Program, Query, QueryOutput, ReadyNode, ReplicationOverrides, RunningAction,
     SchemaReport, SharedDir, Transport, TransportError, TransportErrorKind,
 };
-use quorate_ring::{Address, ClusterName, NodeStatus, RingMember, Topology};
+use quorate_ring::{Address, ClusterName, NodeStatus, RingMember, Topology, parse::NetStats};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -388,8 +388,15 @@ impl Cluster for FakePorts {
         panic!("no gate limits {gauge:?}")
     }
 
-    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { self.query_node(node).await.map(|_| "NORMAL".into()) })
+    fn net_stats<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<NetStats, ClusterError>> {
+        Box::pin(async move {
+            self.query_node(node)
+                .await
+                .map(|_| NetStats { mode: "NORMAL".into(), streams: Vec::new() })
+        })
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {

@@ -109,8 +109,9 @@ impl JobNodes<'_> {
     pub(super) fn grid(&self) -> Markup {
         let (topology, targets) = (self.view.job.topology(), &self.view.definition.targets);
         let is_target = BTreeSet::from_iter(targets);
-        let nodes =
-            Vec::from_iter(topology.sorted_ids().into_iter().filter(|it| is_target.contains(it)));
+        let nodes = Vec::from_iter(
+            self.view.job.sorted_nodes().into_iter().filter(|it| is_target.contains(it)),
+        );
         let (has_tiles, place) = (nodes.len() <= MAX_TILES, |node: &NodeId| topology.node(*node));
         let selected = self.selected().map_or("", |node| self.name(node));
         let rack = |nodes: &[NodeId]| {

@@ -52,7 +52,7 @@ fn lanes(periods: &NodePeriods, nodes: &[NodeId], (start, end): (u64, u64)) -> M
 pub(super) fn render(view: &JobView, periods: &NodePeriods, end: u64) -> Markup {
     let topology = view.job.topology();
     let mut nodes = Vec::from_iter(
-        topology.sorted_ids().into_iter().filter(|node| !periods.of(*node).is_empty()),
+        view.job.sorted_nodes().into_iter().filter(|node| !periods.of(*node).is_empty()),
     );
     let first = |node: &NodeId| periods.of(*node)[0].from;
     // Nodes that began in the same second stay in the order of their racks.

@@ -1,0 +1,156 @@
+//! Checks that replication factors, racks and data survive a change of the ring.
+use super::{ChangeViolation, StageChange};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
+use quorate_contract::ChangeKind;
+use quorate_ring::{DataCenter, KeyspaceName, Node, NodeId, NodeMode, Replication, Topology};
+
+/// Keyspaces that hold only traces and repair history. Their default factors exceed the size of
+/// small clusters.
+const EXPENDABLE_KEYSPACES: [&str; 2] = ["system_traces", "system_distributed"];
+
+/// Returns each possible replication of the keyspaces that matter, users' keyspaces first.
+fn replications(topology: &Topology) -> Vec<(KeyspaceName, Replication)> {
+    let mut all = Vec::new();
+    for (name, candidate) in topology.replication_candidates() {
+        if !EXPENDABLE_KEYSPACES.contains(&name.as_str()) {
+            all.push((name.clone(), candidate.replication));
+        }
+    }
+    all.sort_by_key(|(name, _)| name.as_str().starts_with("system_"));
+    all
+}
+
+/// Returns the nodes that own ranges, in one data center or in all, except those in `without`.
+fn owners<'a>(
+    topology: &'a Topology,
+    center: Option<&DataCenter>,
+    without: &[NodeId],
+) -> Vec<&'a Node> {
+    (topology.ids().filter(|id| !without.contains(id)).map(|id| topology.node(id)))
+        .filter(|node| node.status.mode != NodeMode::Joining)
+        .filter(|node| center.is_none_or(|center| node.data_center == *center))
+        .collect()
+}
+
+/// Returns a keyspace that has more replicas than `others` have racks, if none of them is in the
+/// rack of `node`. With `node` in the ring, its rack then holds every range of that keyspace.
+fn keyspace_needing_rack(
+    topology: &Topology,
+    node: &Node,
+    others: &[&Node],
+) -> Option<KeyspaceName> {
+    let racks: BTreeSet<_> = others.iter().map(|other| &other.rack).collect();
+    if racks.contains(&node.rack) {
+        return None;
+    }
+    replications(topology).into_iter().find_map(|(keyspace, replication)| {
+        let Replication::NetworkTopology(factors) = replication else { return None };
+        let factor = factors.get(&node.data_center)?.total as usize;
+        // With fewer nodes than replicas, every node holds everything in any case.
+        (racks.len() < factor && factor <= others.len()).then_some(keyspace)
+    })
+}
+
+impl StageChange {
+    /// Checks the ring as it will be after the runs on all of `nodes`.
+    pub(super) fn check_result(
+        &self,
+        topology: &Topology,
+        nodes: &[NodeId],
+    ) -> Vec<ChangeViolation> {
+        match self.kind {
+            ChangeKind::Join => {
+                nodes.iter().filter_map(|id| self.check_join(topology, *id)).collect()
+            }
+            ChangeKind::Replace => {
+                let place = |id: NodeId| (&topology.node(id).data_center, &topology.node(id).rack);
+                let pairs = nodes.iter().filter_map(|node| Some((*node, self.dead?)));
+                (pairs.filter(|(node, dead)| place(*node) != place(*dead)))
+                    .map(|(node, dead)| ChangeViolation::WrongRack { node, dead })
+                    .collect()
+            }
+            ChangeKind::Leave | ChangeKind::Remove | ChangeKind::Assassinate => {
+                let departing = nodes.iter().filter_map(|id| self.departing_node(*id));
+                let owns = |id: &NodeId| topology.node(*id).status.mode != NodeMode::Joining;
+                self.check_departures(topology, &departing.filter(owns).collect::<Vec<_>>())
+            }
+        }
+    }
+
+    fn check_join(&self, topology: &Topology, id: NodeId) -> Option<ChangeViolation> {
+        let node = topology.node(id);
+        let others = owners(topology, Some(&node.data_center), &[id]);
+        if others.is_empty() {
+            return Some(ChangeViolation::UnknownDataCenter(id));
+        }
+        let keyspace = keyspace_needing_rack(topology, node, &others)?;
+        (!self.allow_rack_change).then_some(ChangeViolation::NewRack(id, keyspace))
+    }
+
+    fn check_departures(&self, topology: &Topology, departing: &[NodeId]) -> Vec<ChangeViolation> {
+        let centers = departing.iter().flat_map(|id| [None, Some(&topology.node(*id).data_center)]);
+        let remaining: BTreeMap<Option<&DataCenter>, Vec<&Node>> = BTreeSet::from_iter(centers)
+            .into_iter()
+            .map(|center| (center, owners(topology, center, departing)))
+            .collect();
+        let mut violations = Vec::new();
+        for (keyspace, replication) in replications(topology) {
+            let below_factor = remaining.iter().find_map(|(center, nodes)| {
+                let factor = match &replication {
+                    Replication::NetworkTopology(factors) => factors.get((*center)?)?.total,
+                    Replication::Simple(factor) => center.is_none().then_some(factor.total)?,
+                    Replication::Everywhere | Replication::Local | Replication::Meta(_) => 0,
+                };
+                let nodes_left = nodes.len() as u32;
+                (nodes_left < factor).then(|| ChangeViolation::BelowFactor {
+                    keyspace: keyspace.clone(),
+                    data_center: center.cloned(),
+                    factor,
+                    nodes_left,
+                })
+            });
+            violations.extend(below_factor);
+        }
+        for id in departing.iter().filter(|_| !self.allow_rack_change) {
+            let node = topology.node(*id);
+            let keyspace =
+                keyspace_needing_rack(topology, node, &remaining[&Some(&node.data_center)]);
+            violations.extend(keyspace.map(|keyspace| ChangeViolation::LastOfRack(*id, keyspace)));
+        }
+        violations
+    }
+
+    /// Returns, for each node, the keyspaces of which it has ranges that no other live node has.
+    /// Empty unless the change streams a node's data from other replicas.
+    pub(super) fn sole_replicas(
+        &self,
+        topology: &Topology,
+    ) -> BTreeMap<NodeId, BTreeSet<KeyspaceName>> {
+        let mut sole: BTreeMap<NodeId, BTreeSet<KeyspaceName>> = BTreeMap::new();
+        if !matches!(self.kind, ChangeKind::Replace | ChangeKind::Remove) {
+            return sole;
+        }
+        let mut groups: BTreeMap<Replication, Vec<KeyspaceName>> = BTreeMap::new();
+        for (keyspace, replication) in replications(topology) {
+            // By default it has one replica, and the dead node's part is lost already.
+            let is_lost = keyspace.as_str() == "system_auth" && self.dead.is_some();
+            if !is_lost && !self.accept_loss.contains(&keyspace) {
+                groups.entry(replication).or_default().push(keyspace);
+            }
+        }
+        for (replication, keyspaces) in groups {
+            for set in topology.cluster_sets(&replication).iter() {
+                for node in set.full {
+                    if set.full.iter().all(|other| other == node || self.also_dead.contains(other))
+                    {
+                        sole.entry(*node).or_default().extend(keyspaces.iter().cloned());
+                    }
+                }
+            }
+        }
+        sole
+    }
+}

@@ -1,0 +1,168 @@
+//! The reasons why a change of the ring may not start.
+use crate::OutCause;
+use alloc::{format, string::String};
+use quorate_ring::{DataCenter, KeyspaceName, NodeId, NodeMode, Topology};
+use serde::{Deserialize, Serialize};
+
+/// A part of the rule for topology changes that does not hold.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", rename_all_fields = "kebab-case")]
+pub enum ChangeViolation {
+    /// The job's change on this node comes first, or is not finished.
+    After(NodeId),
+    /// This node joins, leaves or moves.
+    OtherChange(NodeId, NodeMode),
+    /// A node that is not named as dead is out.
+    NodeOut {
+        /// The node.
+        node: NodeId,
+        /// Why it is out.
+        cause: OutCause,
+        /// The operator could name it as dead too.
+        can_be_named: bool,
+    },
+    /// Some observer does not show the dead node as down.
+    NotDown(NodeId),
+    /// The live nodes have this many schema versions.
+    SchemaVersions(u32),
+    /// The live nodes run at least these two releases.
+    MixedReleases(String, String),
+    /// A node runs this release, whose ring is managed by the cluster metadata service.
+    UnsupportedRelease(String),
+    /// Every observer shows the node that is named as dead as up.
+    DeadIsUp(NodeId),
+    /// The node that is to be replaced has left the ring.
+    NothingToReplace(NodeId),
+    /// The ring has a node at this node's address, and the job did not start it.
+    AddressInUse(NodeId),
+    /// The data center of this new host has no node.
+    UnknownDataCenter(NodeId),
+    /// The replacement is not in the rack of the dead node.
+    WrongRack {
+        /// The replacement.
+        node: NodeId,
+        /// The dead node.
+        dead: NodeId,
+    },
+    /// Fewer nodes than a keyspace's replication factor would be left.
+    BelowFactor {
+        /// The keyspace.
+        keyspace: KeyspaceName,
+        /// The data center, or `None` for the whole cluster.
+        data_center: Option<DataCenter>,
+        /// The replication factor.
+        factor: u32,
+        /// The number of nodes that would be left.
+        nodes_left: u32,
+    },
+    /// This new host would be the first node of its rack, and hold every range of the keyspace.
+    NewRack(NodeId, KeyspaceName),
+    /// This node is the last of its rack, and the keyspace would have more replicas than racks.
+    LastOfRack(NodeId, KeyspaceName),
+    /// Some range of the keyspace has no live replica besides this node.
+    NoSource(NodeId, KeyspaceName),
+}
+
+impl ChangeViolation {
+    /// Returns `true` if waiting does not help, so that the job stops.
+    pub fn is_permanent(&self) -> bool {
+        !matches!(
+            self,
+            Self::After(_)
+                | Self::OtherChange(..)
+                | Self::NodeOut { .. }
+                | Self::NotDown(_)
+                | Self::SchemaVersions(_)
+        )
+    }
+
+    /// Describes the violation for the operator, with what to do about it.
+    pub fn text(&self, topology: &Topology) -> String {
+        let name = |id: &NodeId| topology.node(*id).address;
+        let rack = |id: &NodeId| {
+            let node = topology.node(*id);
+            format!("rack {} of {}", node.rack, node.data_center)
+        };
+        match self {
+            Self::After(node) => {
+                format!("one topology change at a time: {} must finish first", name(node))
+            }
+            Self::OtherChange(node, mode) => {
+                let verb = match mode {
+                    NodeMode::Joining => "joining",
+                    NodeMode::Leaving => "leaving",
+                    NodeMode::Moving => "moving",
+                    NodeMode::Normal | NodeMode::Stopped | NodeMode::Unknown => "changing",
+                };
+                format!("{} is {verb}: that topology change must finish first", name(node))
+            }
+            Self::NodeOut { node, cause, can_be_named } => {
+                let (node, state) = (name(node), cause.text());
+                let hint = can_be_named.then(|| format!(" (if it is dead: --also-dead {node})"));
+                let hint = hint.unwrap_or_default();
+                format!("{node} {state}, and a topology change needs it up{hint}")
+            }
+            Self::NotDown(node) => format!("not all polled nodes show {} as down", name(node)),
+            Self::SchemaVersions(count) => {
+                format!("the nodes have {count} schema versions, and a topology change needs one")
+            }
+            Self::MixedReleases(one, other) => {
+                format!("the nodes run Cassandra {one} and {other}: finish the upgrade first")
+            }
+            Self::UnsupportedRelease(release) => format!(
+                "Cassandra {release} changes its ring through the cluster metadata service; \
+                 quorate supports topology changes up to Cassandra 5.0"
+            ),
+            Self::DeadIsUp(node) => format!(
+                "{0} is up, and only a dead node can be replaced or removed; to take it out of \
+                 the cluster, run `quorate shrink --node {0}`",
+                name(node)
+            ),
+            Self::NothingToReplace(node) => format!(
+                "{} has left the ring and cannot be replaced; add a node with `quorate grow`",
+                name(node)
+            ),
+            Self::AddressInUse(node) => format!(
+                "the ring has a node at {} that this job did not start: find out who started it",
+                name(node)
+            ),
+            Self::UnknownDataCenter(node) => format!(
+                "{} would join data center {}, which the cluster does not have: check its dc=",
+                name(node),
+                topology.node(*node).data_center
+            ),
+            Self::WrongRack { node, dead } => format!(
+                "{} is in {}, but a replacement of {} must be in {}",
+                name(node),
+                rack(node),
+                name(dead),
+                rack(dead)
+            ),
+            Self::BelowFactor { keyspace, data_center, factor, nodes_left } => {
+                let place = data_center.as_ref().map(|dc| format!(" in {dc}")).unwrap_or_default();
+                let nodes = if *nodes_left == 1 { "node" } else { "nodes" };
+                format!(
+                    "keyspace {keyspace} has replication factor {factor}{place}, but {nodes_left} \
+                     {nodes} would be left: add or replace a node, or lower the factor first"
+                )
+            }
+            Self::NewRack(node, keyspace) => format!(
+                "{} would be the first node in {}, and would get all data of keyspace \
+                 {keyspace}: check its rack=, or pass --allow-rack-change",
+                name(node),
+                rack(node)
+            ),
+            Self::LastOfRack(node, keyspace) => format!(
+                "without {}, {} is empty, and keyspace {keyspace} has more replicas than racks: \
+                 add a node there first, or pass --allow-rack-change",
+                name(node),
+                rack(node)
+            ),
+            Self::NoSource(node, keyspace) => format!(
+                "some data of keyspace {keyspace} on {} has no other live replica, and would be \
+                 lost (to accept that: --accept-loss {keyspace})",
+                name(node)
+            ),
+        }
+    }
+}

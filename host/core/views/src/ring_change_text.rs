@@ -1,0 +1,59 @@
+//! Describes the changes of the ring that a job makes, and what it leaves if it ends early.
+use crate::stage_text::phases;
+
+use quorate_journal::JobView;
+use quorate_ring::NodeId;
+use quorate_schedule::{ChangeKind, NodePhase, StageChange};
+
+/// Says that the change of the run on `node` is done.
+fn done_text(view: &JobView, change: &StageChange, node: NodeId) -> String {
+    let (key, dead) = (view.key(node), change.dead.filter(|dead| *dead != node));
+    match (change.kind, dead.map(|dead| view.key(dead))) {
+        (ChangeKind::Join, _) => format!("{key} has joined the ring"),
+        (ChangeKind::Leave, _) => format!("{key} has left the ring"),
+        (ChangeKind::Replace, Some(dead)) => format!("{key} has replaced {dead}"),
+        (ChangeKind::Replace, None) => format!("{key} is replaced"),
+        (ChangeKind::Remove | ChangeKind::Assassinate, Some(dead)) => {
+            format!("{dead} is removed from the ring")
+        }
+        (ChangeKind::Remove | ChangeKind::Assassinate, None) => "the ring is unchanged".into(),
+    }
+}
+
+/// Returns `true` if the present stage confirms a departure, and not the health of its nodes.
+pub(crate) fn confirms_departure(view: &JobView) -> bool {
+    view.job.policy().change.as_ref().is_some_and(StageChange::is_departure)
+}
+
+/// Describes the confirmation of a node.
+pub(crate) fn confirmed_text(view: &JobView, node: NodeId) -> String {
+    let is_done = view.job.nodes().get(&node).is_some_and(|run| run.phase == NodePhase::Done);
+    let has_left = view.job.topology().gone.contains(&node);
+    match view.job.policy().change.as_ref().filter(|_| is_done || has_left) {
+        Some(change) => format!("verified: {}", done_text(view, change, node)),
+        None => "verified healthy".into(),
+    }
+}
+
+/// Returns lines on what an unfinished job has changed, and the command's advice for that state.
+pub(crate) fn unfinished_job_lines(view: &JobView) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (index, stage) in view.job.policy().stages.iter().enumerate() {
+        let Some(change) = &stage.change else { continue };
+        for (node, phase) in phases(view, index) {
+            lines.push(match phase {
+                NodePhase::Done => done_text(view, change, node),
+                NodePhase::Running | NodePhase::Confirming | NodePhase::Failed => format!(
+                    "the topology change of {} is not verified, and Cassandra may still be \
+                     working on it: see `quorate topology`",
+                    view.key(change.departing_node(node).unwrap_or(node))
+                ),
+                NodePhase::Waiting | NodePhase::Skipped => continue,
+            });
+        }
+    }
+    let advice = view.job.stage().and_then(|stage| stage.planned.if_stopped.as_ref());
+    let job = &view.definition.job;
+    lines.extend(advice.map(|text| format!("if you stop here: {}", text.replace("JOB", &job.0))));
+    lines
+}

@@ -1,0 +1,187 @@
+//! Prepares a job that changes the ring: places its new hosts, and refuses it if the rule for
+//! topology changes does not hold.
+use crate::{EngineError, hosts::new_host_list::NewHost};
+use quorate_contract::{ChangeKind, Stage};
+use quorate_ring::{DataCenter, Liveness, NodeId, NodeStatus, Rack, Topology};
+use quorate_schedule::Policy;
+use quorate_spec::Spec;
+use std::collections::BTreeSet;
+
+/// Refuses the flags that would weaken a stage which changes the ring or needs a stable one.
+pub(crate) fn check_flags(spec: &Spec, stages: &[Stage]) -> Result<(), EngineError> {
+    let changes = stages.iter().any(|stage| stage.change.is_some());
+    let needs_polls = changes || stages.iter().any(|stage| stage.needs_stable_ring);
+    let flags = [
+        ("--impact", needs_polls && spec.impact.is_some()),
+        ("--ignore-down-nodes", changes && spec.order.ignore_down_nodes),
+        ("--allow-topology-change", changes && spec.guarantee.allow_topology_change),
+    ];
+    match flags.into_iter().find(|(_, is_refused)| *is_refused) {
+        Some((flag, _)) => Err(EngineError::usage(format!(
+            "{flag} cannot be used: the topology checks of `{}` cannot be switched off",
+            spec.command
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Returns the only one of `names`, or an empty name.
+fn only_name<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    let mut names = BTreeSet::from_iter(names);
+    names.pop_first().filter(|_| names.is_empty()).unwrap_or_default().into()
+}
+
+/// Adds the new hosts to the topology. A data center or rack that is neither given nor the only one
+/// stays empty until [`place_new_hosts`].
+///
+/// # Errors
+/// A host is a member of the ring, and not a dead one that `stages` may replace.
+pub(crate) fn add_new_hosts(
+    topology: &mut Topology,
+    hosts: &[NewHost],
+    stages: &[Stage],
+) -> Result<(), EngineError> {
+    let mut changes = stages.iter().filter_map(|stage| stage.change.as_ref());
+    let replaces = changes.any(|change| change.kind == ChangeKind::Replace);
+    for host in hosts {
+        if let Some(member) = topology.by_address(host.address) {
+            if replaces && topology.node(member).status.liveness == Liveness::Down {
+                continue;
+            }
+            return Err(already_member_error(topology, member));
+        }
+        let members = || topology.ids().map(|id| topology.node(id));
+        let center = (host.data_center.clone())
+            .unwrap_or_else(|| only_name(members().map(|node| node.data_center.as_str())));
+        let neighbours = members().filter(|node| node.data_center.as_str() == center);
+        let rack =
+            host.rack.clone().unwrap_or_else(|| only_name(neighbours.map(|it| it.rack.as_str())));
+        topology.add_new_host(host.address, DataCenter::new(center), Rack::new(rack));
+    }
+    Ok(())
+}
+
+fn already_member_error(topology: &Topology, member: NodeId) -> EngineError {
+    let (address, status) = (topology.node(member).address, topology.node(member).status);
+    let what = format!("{address} is not a new host: the ring already has it, as {status}");
+    EngineError::not_started(what).hint(match status {
+        NodeStatus::DOWN_NORMAL => {
+            format!("if it has lost its data, run `quorate replace --node {address}`")
+        }
+        NodeStatus::UP_NORMAL => "remove it from the list of new hosts".into(),
+        _ => "continue the job that began its change, or wait until that change has ended".into(),
+    })
+}
+
+/// Gives each replacement the data center and rack of its dead node, unless its line names others.
+///
+/// # Errors
+/// The plan does not use a listed host, or the place of a host is not known.
+pub(crate) fn place_new_hosts(
+    topology: &mut Topology,
+    hosts: &[NewHost],
+    policy: &Policy,
+) -> Result<(), EngineError> {
+    let mut problems = Vec::new();
+    for host in hosts {
+        let Some(id) = topology.member_or_new_host(host.address) else { continue };
+        let change = policy.changes().find(|it| !it.is_departure() && it.order.contains(&id));
+        let Some(change) = change else {
+            if !topology.new_hosts.contains(&id) {
+                return Err(already_member_error(topology, id));
+            }
+            problems.push(format!("the command does not use {}", host.address));
+            continue;
+        };
+        if let Some(dead) = change.dead.map(|dead| topology.node(dead).clone()) {
+            let center =
+                host.data_center.as_ref().map_or(dead.data_center.clone(), DataCenter::new);
+            let rack = host.rack.as_ref().map_or(dead.rack.clone(), Rack::new);
+            if change.dead == Some(id) && (&center, &rack) != (&dead.data_center, &dead.rack) {
+                let (address, rack, center) = (dead.address, dead.rack, dead.data_center);
+                problems.push(format!("{address} must stay in rack {rack} of {center}"));
+                continue;
+            }
+            let node = &mut topology.nodes[id.index()];
+            (node.data_center, node.rack) = (center, rack);
+        }
+        problems.extend(place_problem(topology, id, change.allow_rack_change));
+    }
+    match problems.is_empty() {
+        true => Ok(()),
+        false => {
+            Err(EngineError::usage("the list of new hosts does not fit the cluster")
+                .causes(problems))
+        }
+    }
+}
+
+/// Describes a data center or rack that is missing or unknown. An unknown name is usually a typing
+/// mistake, and a node cannot change its rack later.
+fn place_problem(topology: &Topology, id: NodeId, allows_new_rack: bool) -> Option<String> {
+    let (node, centers) = (topology.node(id), topology.data_centers());
+    let address = node.address;
+    if !centers.contains(&&node.data_center) {
+        let names = Vec::from_iter(centers.iter().map(|center| center.as_str())).join(", ");
+        return Some(format!("{address} needs dc=NAME, with one of the data centers {names}"));
+    }
+    let members = topology.ids().map(|id| topology.node(id));
+    let neighbours = members.filter(|other| other.data_center == node.data_center);
+    let racks: BTreeSet<&str> = neighbours.map(|other| other.rack.as_str()).collect();
+    let names = Vec::from_iter(racks.iter().copied()).join(", ");
+    match node.rack.as_str() {
+        "" => Some(format!("{address} needs rack=NAME, with one of the racks {names}")),
+        rack if racks.contains(rack) || allows_new_rack => None,
+        rack => Some(format!(
+            "{address} has rack={rack}, but the racks of {} are {names} (to add a rack: `quorate \
+             grow --allow-rack-change`)",
+            node.data_center
+        )),
+    }
+}
+
+/// Checks that each change runs on the right kind of node, and that the first one may start now.
+///
+/// # Errors
+/// Names everything that stands in the way.
+pub(crate) fn check_changes(
+    topology: &Topology,
+    policy: &Policy,
+    targets: &BTreeSet<NodeId>,
+) -> Result<(), EngineError> {
+    for stage in &policy.stages {
+        let Some(change) = &stage.change else { continue };
+        let is_new = |id: &NodeId| topology.new_hosts.contains(id);
+
+        let fits = |id: &NodeId| {
+            change.adds(*id) == is_new(id)
+                && !(change.has_coordinator() && change.is_named_dead(*id))
+        };
+        let count = change.order.len();
+        let is_valid = match change.kind {
+            ChangeKind::Join | ChangeKind::Leave => count > 0,
+            ChangeKind::Replace => change.dead.is_none() || count == 1,
+            ChangeKind::Remove => {
+                change.dead.is_some()
+                    && (count == 1 || stage.planned.once || stage.planned.select.first == Some(1))
+            }
+            ChangeKind::Assassinate => true,
+        };
+        if !is_valid || !change.order.iter().all(fits) || change.dead.iter().any(is_new) {
+            return Err(EngineError::not_started(format!(
+                "the command's stage {} selects nodes that do not fit its topology change",
+                stage.planned.name
+            )));
+        }
+        let is_known = |name: &&_| topology.keyspaces.iter().any(|it| it.name == **name);
+        if let Some(name) = change.accept_loss.iter().find(|name| !is_known(name)) {
+            return Err(EngineError::usage(format!("--accept-loss: there is no keyspace {name}")));
+        }
+    }
+    let violations = policy.check_first_change(topology, targets);
+    if violations.is_empty() {
+        return Ok(());
+    }
+    let what = "the topology change is not safe; nothing was changed";
+    Err(EngineError::not_started(what).causes(violations.iter().map(|it| it.text(topology))))
+}
