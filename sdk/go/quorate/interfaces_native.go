@@ -2,8 +2,11 @@
 
 package quorate
 
-// In a unit test, the node's host also serves files, replicas and tunables.
+// In a unit test, the node's host also serves files, peers, replicas and tunables.
 
 func filesHost(host Host) FilesHost       { return host.(FilesHost) }
 func replicasHost(host Host) ReplicasHost { return host.(ReplicasHost) }
 func tunablesHost(host Host) TunablesHost { return host.(TunablesHost) }
+
+func peerFilesHost(host Host) PeerFilesHost   { return host.(PeerFilesHost) }
+func peerScriptHost(host Host) PeerScriptHost { return host.(PeerScriptHost) }

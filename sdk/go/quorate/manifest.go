@@ -21,6 +21,7 @@ type Argument struct {
 	Conflicts []string `json:"conflicts,omitempty"` // arguments that can't be given beside it
 	Program   bool     `json:"program,omitempty"`   // a command line, whose first word Shell may run
 	Tunable   bool     `json:"tunable,omitempty"`   // `quorate set` can change it while the job runs: see Tuned
+	NewHosts  bool     `json:"new-hosts,omitempty"` // lists hosts that are to join; they become targets
 }
 
 // Manifest is what a command says of itself.
@@ -48,11 +49,25 @@ type Manifest struct {
 // Stage is one pass over nodes, as the contract writes it: Stage{"name": "fetch", "impact": "none"}.
 type Stage map[string]any
 
+// RingChange is the value of a Stage's member "change". The host starts one run at a time, and only
+// while the change is safe.
+type RingChange struct {
+	Kind            string   `json:"kind"`                        // `join`, `replace`, `leave`, `remove`, `assassinate`
+	Dead            string   `json:"dead,omitempty"`              // the key of the replaced or removed node
+	AlsoDead        []string `json:"also-dead,omitempty"`         // other dead nodes, which do not hold it
+	AcceptLoss      []string `json:"accept-loss,omitempty"`       // keyspaces that may lose ranges
+	AllowRackChange bool     `json:"allow-rack-change,omitempty"` // it may add or remove a rack
+	StallMS         *int64   `json:"stall-ms,omitempty"`          // a stall is this long without a streamed byte
+}
+
 // PlanContext is what a plan knows. It is empty in the first call, which checks the arguments.
 type PlanContext struct {
 	Cluster string      `json:"cluster"`
 	Nodes   []NodeFacts `json:"nodes"`
 	Targets []string    `json:"targets"` // keys
+
+	// The keys of the new hosts that were not in the ring when the job was created.
+	NewHosts []string `json:"new-hosts"`
 }
 
 // StrategyManifest is what a strategy says of itself.

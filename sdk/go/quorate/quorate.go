@@ -44,6 +44,12 @@ type Failure struct {
 // counts as unavailable until its command has run again.
 const StaysOut = "stays-out"
 
+// NotInRing is the State of a new host that has not begun to join, and of a node that has left.
+const NotInRing = "--"
+
+// NodetoolCall expands to the job's nodetool command, as the last argument of a script.
+const NodetoolCall = "{quorate:nodetool}"
+
 // Extra is what belongs to a failure that the host tells: the end of what an action had printed,
 // and after how long the host gave up, where it did.
 type Extra struct {
@@ -87,6 +93,9 @@ type Context struct {
 	Cluster   string `json:"cluster"`
 	TimeoutMS *int64 `json:"timeout-ms"` // the node's time limit, where there is one
 	LeftOut   int    `json:"left-out"`   // the number of targets that take no part in this stage
+
+	// The keys of the new hosts that were not in the ring when the job was created.
+	NewHosts []string `json:"new-hosts"`
 }
 
 // Options are what belongs to an action beside its program.

@@ -9,7 +9,7 @@ export function commandPlugin(interfaces) {
     describe,
     plan: (context) =>
       answer(() => {
-        const given = { nodes: [], targets: [], ...fromContract(JSON.parse(context)) };
+        const given = { nodes: [], targets: [], newHosts: [], ...fromContract(JSON.parse(context)) };
         return toContract({ stages: theExported().plan(new Args(given.arguments), given) });
       }),
     run: (facts, context) =>
@@ -62,7 +62,7 @@ function place(error) {
 }
 
 /** The host's functions with JavaScript's types. */
-function hostOf({ log, flow, cluster, nodetool, shell, script, files, replicas, tunables }) {
+function hostOf({ log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables }) {
   const granted = (one, name) => {
     if (one) return one;
     throw new Failure('contract', `cannot use ${name}: add \`import quorate:plugin/${name}@0.1.0;\` to wit/world.wit`);
@@ -87,6 +87,9 @@ function hostOf({ log, flow, cluster, nodetool, shell, script, files, replicas, 
     put: (sha256, path, options) => asked(() => granted(files, 'files').put(sha256, path, options)),
     copy: (source, path, options) => asked(() => granted(files, 'files').copy(source, path, options)),
     remove: (path, sha256) => asked(() => granted(files, 'files').remove(path, sha256)),
+    readPeer: (key, path, maxBytes) => asked(() => granted(peerFiles, 'peer-files').read(key, path, BigInt(maxBytes))),
+    queryPeer: (key, text, args, options) =>
+      finished(() => granted(peerScript, 'peer-script').query(key, text, args, options)),
     keyspaces: () => asked(() => granted(replicas, 'replicas').keyspaces()),
     ranges: (keyspace) => asked(() => granted(replicas, 'replicas').ranges(keyspace)),
     claim: (claim) => asked(() => granted(replicas, 'replicas').claim(claim)),

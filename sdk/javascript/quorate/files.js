@@ -1,5 +1,5 @@
 // Files on the current node: `node.files`. files.d.ts describes the functions.
-import { Failure, bytes, fromContract, toContract, words } from './sent.js';
+import { Failure, bytes, fromContract, sizeLimit, toContract, words } from './sent.js';
 
 /** @type {typeof import('./files.js').filesOf} */
 export const filesOf = (host) => ({
@@ -9,10 +9,7 @@ export const filesOf = (host) => ({
   },
   read(path, maxBytes) {
     words([path]);
-    if (!Number.isSafeInteger(maxBytes) || maxBytes < 0) {
-      throw new RangeError(`maxBytes must be a non-negative integer, got ${String(maxBytes)}`);
-    }
-    const content = host.read(path, maxBytes);
+    const content = host.read(path, sizeLimit(maxBytes));
     return {
       bytes: content.bytes,
       facts: parseFacts(content.facts),

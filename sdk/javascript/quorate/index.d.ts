@@ -28,6 +28,12 @@ export const VERSION: string;
  */
 export const STAYS_OUT: 'stays-out';
 
+/** The `state` of a new host that has not begun to join, and of a node that has left. */
+export const NOT_IN_RING: '--';
+
+/** As the last argument of a script, this expands to the job's nodetool command. */
+export const NODETOOL_CALL: '{quorate:nodetool}';
+
 /** What a command does to the node that it runs on: nothing, slow it, or take it down for a while. */
 export type Impact = 'none' | 'load' | 'down';
 
@@ -54,6 +60,8 @@ export interface Argument {
   program?: boolean;
   /** `quorate set` can change the value while the job runs: see `Node.tuned`. */
   tunable?: boolean;
+  /** The value lists hosts that are to join the cluster; they become targets. */
+  newHosts?: boolean;
 }
 
 /** What a strategy says of itself. */
@@ -92,7 +100,36 @@ export interface Manifest extends Omit<StrategyManifest, 'dynamic'> {
 export interface Stage {
   name: string;
   impact?: Impact;
+  /** With the impact `load` or `down`: each run changes the ring in this way. */
+  change?: RingChange;
+  /** With the impact `load` or `down`: no run starts while a node joins, leaves or moves. */
+  needsStableRing?: boolean;
+  /** The state that a job leaves if it ends in this stage, and how to undo that. */
+  ifStopped?: string;
   [member: string]: unknown;
+}
+
+/** A change of the ring. The host starts one run at a time, and only while the change is safe. */
+export interface RingChange {
+  kind: 'join' | 'replace' | 'leave' | 'remove' | 'assassinate';
+  /** The key of the dead node that is replaced or removed. */
+  dead?: string;
+  /** The keys of other dead nodes, which do not hold the change. */
+  alsoDead?: string[];
+  /** Keyspaces that may lose the ranges of which no live replica is left. */
+  acceptLoss?: string[];
+  /** The change may add or remove a rack. */
+  allowRackChange?: boolean;
+  /** The time without a streamed byte after which the host reports a stall. */
+  stallMs?: number;
+}
+
+/** The input of a plan. `targets` and `newHosts` are keys. */
+export interface PlanContext {
+  cluster: string;
+  nodes: NodeFacts[];
+  targets: string[];
+  newHosts: string[];
 }
 
 /** How a run ended well. */
@@ -121,7 +158,7 @@ export class Failure extends Error {
 export function command(
   manifest: Manifest,
   run: (node: Node, args: Args) => Outcome,
-  plan?: (args: Args, context: { cluster: string; nodes: NodeFacts[]; targets: string[] }) => Stage[] | void,
+  plan?: (args: Args, context: PlanContext) => Stage[] | void,
 ): void;
 
 /** Makes a function the strategy of this component. */
@@ -226,7 +263,10 @@ export class Node {
     timeoutMs?: number;
     /** The number of the job's targets that take no part in this stage; absent if 0. */
     leftOut?: number;
+    newHosts?: string[];
   };
+  /** The keys of the new hosts that were not in the ring when the job was created. */
+  get newHosts(): string[];
   /** Cassandra's release when the run began, where it was known. */
   get version(): string | undefined;
   /** The node's files. wit/world.wit must import `files`. */
@@ -262,6 +302,17 @@ export class Node {
   shell(...argv: string[]): Call;
   /** A script of the command's own text; its first line says what runs it, else `sh`. */
   script(text: string | Uint8Array, ...args: string[]): Call;
+  /**
+   * Like `script`, on the target with this key, and without standard input. wit/world.wit must
+   * import `peer-script`. The script must only read: it does not wait for that node's turn, and may
+   * run again after a crash. Its output is journalled, so it must not print secrets.
+   */
+  peerScript(key: string, text: string | Uint8Array, ...args: string[]): Call;
+  /**
+   * Reads a whole file of the target with this key. wit/world.wit must import `peer-files`. A replay
+   * reads the file again, and ends the run if the file has changed.
+   */
+  readPeer(key: string, path: string, maxBytes: number): Uint8Array;
 }
 
 /**

@@ -2,12 +2,16 @@
 // index.d.ts, which editors show.
 import { filesOf } from './files.js';
 import { replicasOf } from './replicas.js';
-import { Failure, bytes, fromContract, knownLevel, limitMs, part, toContract, told, wholeMs, words } from './sent.js';
+import {
+  Failure, bytes, fromContract, knownLevel, limitMs, part, sizeLimit, toContract, told, wholeMs, words,
+} from './sent.js';
 
 export { Failure, fromContract, toContract };
 export { VERSION } from './version.js';
 
 export const STAYS_OUT = 'stays-out';
+export const NOT_IN_RING = '--';
+export const NODETOOL_CALL = '{quorate:nodetool}';
 
 /** @type {import('./index.js').Exported | undefined} */
 let exported;
@@ -165,6 +169,10 @@ export class Node {
     return this.facts.version;
   }
 
+  get newHosts() {
+    return this.context.newHosts ?? [];
+  }
+
   get files() {
     return filesOf(this.#host);
   }
@@ -231,6 +239,19 @@ export class Node {
   script(text, ...args) {
     const act = (options, stdin) => this.#host.script(bytes(text), words(args), stdin, options);
     return new Call('script', act, this.#waiting);
+  }
+
+  peerScript(key, text, ...args) {
+    const act = (options, stdin) => {
+      if (stdin.length) throw new Failure('invalid', 'peer-script does not accept standard input');
+      return this.#host.queryPeer(words([key])[0], bytes(text), words(args), options);
+    };
+    return new Call(title('script on', key), act, this.#waiting);
+  }
+
+  readPeer(key, path, maxBytes) {
+    words([key, path]);
+    return this.#host.readPeer(key, path, sizeLimit(maxBytes));
   }
 }
 

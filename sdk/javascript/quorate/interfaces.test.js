@@ -1,4 +1,4 @@
-// Tests of files, replica locks, tunables and uploads.
+// Tests of files, peers, replica locks, tunables and uploads.
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Args, Failure, lastLine } from './index.js';
@@ -92,4 +92,18 @@ test('a scripted node has a stage', () => {
 test("the last line skips systemd's pointer", () => {
   const pointer = 'See system logs for details.';
   assert.deepEqual([lastLine(`Access denied\n${pointer}\n`), lastLine(pointer)], ['Access denied', pointer]);
+});
+
+test('readPeer returns bytes and checks its limit', () => {
+  const node = new Scripted(['peer-read n2 /a', 'a']).node();
+  assert.deepEqual(node.readPeer('n2', '/a', 9), Uint8Array.of(97));
+  assert.throws(() => node.readPeer('n2', '/a', -1), RangeError);
+});
+
+test('peerScript sends options, names the peer and rejects stdin', () => {
+  const host = new Scripted(['peer-script n2 [] a', new Failure('unreachable', 'no route')]);
+  const run = (options) => () => host.node().peerScript('n2', 'df', 'a').with(options).check();
+  assert.throws(run({ timeoutMs: 5 }), { code: 'unreachable', message: 'script on n2: no route' });
+  assert.throws(run({ stdin: 'x' }), { code: 'invalid' });
+  assert.deepEqual(host.options, [{ timeoutMs: 5 }]);
 });

@@ -36,6 +36,15 @@ export function wholeMs(time) {
 /** A time limit: 0 is one, and undefined is none. */
 export const limitMs = (time) => (time === undefined || time === null ? undefined : wholeMs(time));
 
+/**
+ * Checks the size limit of a file that is read.
+ * @param {number} maxBytes
+ */
+export function sizeLimit(maxBytes) {
+  if (Number.isSafeInteger(maxBytes) && maxBytes >= 0) return maxBytes;
+  throw new RangeError(`maxBytes must be a non-negative integer, got ${String(maxBytes)}`);
+}
+
 /** Texts that have to arrive as they are: one that would be changed on the way is refused. */
 export function words(given) {
   for (const word of given) {
@@ -56,7 +65,7 @@ const dashed = (name) =>
     .replace(/([a-z0-9])([A-Z])/g, '$1-$2')
     .replace(/([A-Z])([A-Z][a-z])/g, '$1-$2')
     .toLowerCase();
-const camelCase = (name) => name.replace(/-([a-z])/g, (_, letter) => letter.toUpperCase());
+export const camelCase = (name) => name.replace(/-([a-z])/g, (_, letter) => letter.toUpperCase());
 
 /** Members that aren't the contract's: names that people chose. */
 const FREE = ['env', 'arguments'];

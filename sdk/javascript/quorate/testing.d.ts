@@ -14,6 +14,8 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | call | reply |
  * | --- | --- |
  * | `nodetool ARGS`, `shell ARGV`, `script [INTERPRETER] ARGS` | `exited(…)` |
+ * | `peer-script KEY [INTERPRETER] ARGS` | `exited(…)` |
+ * | `peer-read KEY PATH` | bytes, or a string |
  * | `wait CONDITION`, `refresh KEY`, `topology` | `NodeFacts` |
  * | `stat PATH` | `FileFacts`, or none for a missing file |
  * | `read PATH` | `{ bytes, facts }`; `bytes` may be a string |

@@ -1,6 +1,7 @@
 // For native tests of logic: a host that plays a script to a command.
 import { Failure, Finished, Node, Output, fromContract, toContract } from './index.js';
 import { ScriptedInterfaces } from './scripted-interfaces.js';
+import { bytes } from './sent.js';
 
 /** A node that is up. */
 export const FACTS = {
@@ -119,5 +120,14 @@ export class Scripted extends ScriptedInterfaces {
   script(text, args, stdin, options) {
     const { interpreter = '' } = JSON.parse(options);
     return this.#act(['script', `[${interpreter}]`, ...args].join(' '), options);
+  }
+
+  queryPeer(key, text, args, options) {
+    const { interpreter = '' } = JSON.parse(options);
+    return this.#act(['peer-script', key, `[${interpreter}]`, ...args].join(' '), options);
+  }
+
+  readPeer(key, path) {
+    return bytes(this.#next(`peer-read ${key} ${path}`));
   }
 }

@@ -37,7 +37,7 @@ from .replicas import Replicas as Replicas
 from .replicas import ReplicasHost
 from .replicas import Unmet as Unmet
 from .sent import Failure as Failure
-from .sent import as_bytes, as_document, known_level, limit_ms, part, told, whole_ms, words
+from .sent import as_bytes, as_document, known_level, limit_ms, part, size_limit, told, whole_ms, words
 from .version import __version__ as __version__
 
 Level = Literal["debug", "info", "warn", "error"]
@@ -47,6 +47,12 @@ T = TypeVar("T")
 STAYS_OUT = "stays-out"
 """The code of a `Failure` that leaves the node without some of its data. The node then counts as
 unavailable until its command has run again."""
+
+NOT_IN_RING = "--"
+"""The `state` of a new host that has not begun to join, and of a node that has left."""
+
+NODETOOL_CALL = "{quorate:nodetool}"
+"""As the last argument of a script, this expands to the job's nodetool command."""
 
 
 @dataclass(frozen=True)
@@ -190,6 +196,13 @@ class TunablesHost(Protocol):
     def changed(self) -> str: ...
 
 
+class PeersHost(Protocol):
+    """The contract's interfaces `peer-files` and `peer-script`. Options are JSON."""
+
+    def read_peer(self, key: str, path: str, max_bytes: int) -> bytes: ...
+    def query_peer(self, key: str, text: bytes, args: list[str], options: str) -> Finished: ...
+
+
 class Call:
     """An action. Nothing runs before `check` or `finish`, and a run that never asks for one of them
     fails at its end."""
@@ -237,6 +250,11 @@ class Node:
     def version(self) -> str | None:
         """Cassandra's release when the run began, where it was known."""
         return self.facts.version
+
+    @property
+    def new_hosts(self) -> list[str]:
+        """The keys of the new hosts that were not in the ring when the job was created."""
+        return list(self.context.get("new-hosts", []))
 
     @property
     def files(self) -> Files:
@@ -353,6 +371,35 @@ class Node:
             "script",
             lambda: self._host.script(as_bytes(text), words(args), as_bytes(stdin), options()),
         )
+
+    def peer_script(
+        self,
+        key: str,
+        text: str | bytes,
+        *args: str,
+        interpreter: str | None = None,
+        env: dict[str, str] | None = None,
+        timeout_ms: float | None = None,
+    ) -> Call:
+        """Like `script`, on the target with this key. wit/world.wit must import `peer-script`.
+
+        The script must only read: it does not wait for that node's turn, and may run again after a
+        crash. Its output is journalled, so it must not print secrets.
+        """
+        host = cast(PeersHost, self._host)
+        options = _options(env=env, timeout_ms=timeout_ms, on_lost="fail", interpreter=interpreter)
+        return self._call(
+            f"script on {key}",
+            lambda: host.query_peer(words([key])[0], as_bytes(text), words(args), options()),
+        )
+
+    def read_peer(self, key: str, path: str, max_bytes: int) -> bytes:
+        """Reads a whole file of the target with this key. wit/world.wit must import `peer-files`.
+
+        A replay reads the file again, and ends the run if the file has changed.
+        """
+        words([key, path])
+        return cast(PeersHost, self._host).read_peer(key, path, size_limit(max_bytes))
 
 
 @dataclass(frozen=True)

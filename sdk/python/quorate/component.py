@@ -53,6 +53,14 @@ try:
     from wit_world.imports import tunables
 except ImportError:
     tunables = None
+try:
+    from wit_world.imports import peer_files
+except ImportError:
+    peer_files = None
+try:
+    from wit_world.imports import peer_script
+except ImportError:
+    peer_script = None
 from wit_world.imports import log, types
 
 
@@ -127,6 +135,13 @@ class _Host:
 
     def remove(self, path: str, sha256: str) -> None:
         _asked(_granted(files, "files").remove, path, sha256)
+
+    def read_peer(self, key: str, path: str, max_bytes: int) -> bytes:
+        return _asked(_granted(peer_files, "peer-files").read, key, path, max_bytes)
+
+    def query_peer(self, key: str, text: bytes, args: list[str], options: str) -> Finished:
+        query = _granted(peer_script, "peer-script").query
+        return _finished(_asked(query, key, text, args, options))
 
     def keyspaces(self) -> str:
         return _asked(_granted(replicas, "replicas").keyspaces)
@@ -221,7 +236,8 @@ class CommandPlugin:
             if check := _exported().check:
                 check(_args(given))
             if plan := _exported().plan:
-                return {"stages": list(plan(_args(given), {"nodes": [], "targets": [], **given}))}
+                complete = {"nodes": [], "targets": [], "new-hosts": [], **given}
+                return {"stages": list(plan(_args(given), complete))}
             return {}
 
         return _answer(planned)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from .documents import from_document
-from .sent import Failure, as_bytes, as_document, words
+from .sent import Failure, as_bytes, as_document, size_limit, words
 
 
 @dataclass(frozen=True)
@@ -89,9 +89,7 @@ class Files:
     def read(self, path: str, max_bytes: int) -> Content:
         """Reads a whole file. Fails if it is longer than `max_bytes`."""
         words([path])
-        if type(max_bytes) is not int or not 0 <= max_bytes < 2**64:
-            raise ValueError(f"max_bytes must be a non-negative integer, got {max_bytes!r}")
-        data, facts = self._host.read(path, max_bytes)
+        data, facts = self._host.read(path, size_limit(max_bytes))
         return Content(data, _facts(facts))
 
     def write_atomic(

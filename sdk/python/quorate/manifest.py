@@ -101,10 +101,12 @@ def argument(
     conflicts: Sequence[str] = (),
     program: bool = False,
     tunable: bool = False,
+    new_hosts: bool = False,
 ) -> dict[str, Any]:
     """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
     `program` is a command line, whose first word `shell` may run. `quorate set` can change a
-    `tunable` while the job runs: see `Node.tuned`."""
+    `tunable` while the job runs: see `Node.tuned`. The value of `new_hosts` lists hosts that are to
+    join the cluster; they become targets."""
     _check_name("argument", name)
     _check_word(f"the kind of the argument {name}", kind, ArgumentKind)
     return as_document(
@@ -119,6 +121,7 @@ def argument(
         conflicts=_list(conflicts),
         program=program or None,
         tunable=tunable or None,
+        new_hosts=new_hosts or None,
     )
 
 

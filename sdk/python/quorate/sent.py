@@ -60,6 +60,13 @@ def limit_ms(time: float | None) -> int | None:
     return None if time is None else whole_ms(time)
 
 
+def size_limit(max_bytes: int) -> int:
+    """Checks the size limit of a file that is read."""
+    if type(max_bytes) is not int or not 0 <= max_bytes < 2**64:
+        raise ValueError(f"max_bytes must be a non-negative integer, got {max_bytes!r}")
+    return max_bytes
+
+
 def words(given: Sequence[Any]) -> list[str]:
     """Texts that have to arrive as they are: one that would be changed on the way is refused."""
     for word in given:

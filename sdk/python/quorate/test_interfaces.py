@@ -1,4 +1,4 @@
-"""Tests of files, replica locks, tunables and uploads."""
+"""Tests of files, peers, replica locks, tunables and uploads."""
 
 import unittest
 from dataclasses import replace
@@ -22,6 +22,26 @@ from quorate import (
 from quorate.testing import FACTS, Scripted, exited
 
 FILE = FileFacts("/a", "1f", 3, "640", 1500, False)
+
+
+class PeerCalls(unittest.TestCase):
+    def test_read_returns_bytes_and_checks_limit(self) -> None:
+        node = Scripted(("peer-read n2 /a", b"\xff")).node()
+        self.assertEqual(node.read_peer("n2", "/a", 9), b"\xff")
+        with self.assertRaisesRegex(ValueError, "max_bytes"):
+            node.read_peer("n2", "/a", -1)
+
+    def test_script_sends_options_and_names_peer(self) -> None:
+        host = Scripted(("peer-script n2 [bash] a", Failure("unreachable", "no route")))
+        with self.assertRaisesRegex(Failure, "^script on n2: no route$") as raised:
+            host.node().peer_script("n2", "df", "a", interpreter="bash", timeout_ms=5).check()
+        self.assertEqual(raised.exception.code, "unreachable")
+        self.assertEqual(host.options, [{"interpreter": "bash", "timeout-ms": 5}])
+
+    def test_new_hosts_are_absent_unless_given(self) -> None:
+        self.assertNotIn("new-hosts", argument("a", "file", "Any"))
+        self.assertTrue(argument("a", "file", "Any", new_hosts=True)["new-hosts"])
+        self.assertEqual(Scripted().node().new_hosts, [])
 
 
 class FileCalls(unittest.TestCase):

@@ -10,7 +10,7 @@ from quorate import Claimed, Content, Failure, FileFacts, Finished, Node, NodeFa
 from quorate.scripted_interfaces import ScriptedInterfaces
 
 Reply = Union[
-    Finished, Failure, NodeFacts, FileFacts, Content, Claimed, list[Any], dict[str, Any], None
+    Finished, Failure, NodeFacts, FileFacts, Content, Claimed, bytes, list[Any], dict[str, Any], None
 ]
 
 FACTS = NodeFacts("n1", "192.0.2.1", "dc1", "r1", "UN", None, "5.0.4")
@@ -27,7 +27,8 @@ class Scripted(ScriptedInterfaces):
     """Answers calls in the order of its script and fails the test on any other.
 
     Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
-    `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`.
+    `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`,
+    `peer-script KEY [INTERPRETER] ARGS`, and `peer-read KEY PATH`, whose reply is bytes.
     `ScriptedInterfaces` lists the calls about files, replicas and tunables.
     """
 
@@ -112,3 +113,10 @@ class Scripted(ScriptedInterfaces):
     def script(self, text: bytes, args: list[str], stdin: bytes, options: str) -> Finished:
         interpreter = json.loads(options).get("interpreter", "")
         return self._act(" ".join(["script", f"[{interpreter}]", *args]), options)
+
+    def query_peer(self, key: str, text: bytes, args: list[str], options: str) -> Finished:
+        interpreter = json.loads(options).get("interpreter", "")
+        return self._act(" ".join(["peer-script", key, f"[{interpreter}]", *args]), options)
+
+    def read_peer(self, key: str, path: str, max_bytes: int) -> bytes:
+        return self._next(f"peer-read {key} {path}")

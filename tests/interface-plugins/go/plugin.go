@@ -1,4 +1,4 @@
-// Uses files, replicas and tunables. `sdk/templates/interface-cases.json` has the expected calls.
+// Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls.
 package main
 
 import (
@@ -15,8 +15,17 @@ var manifest = quorate.Manifest{
 	Arguments: []quorate.Argument{
 		{Name: "jar", Kind: "upload", Help: "Any"},
 		{Name: "rest", Kind: "duration", Help: "Any", Tunable: true},
+		{Name: "add", Kind: "file", Help: "Any", NewHosts: true},
 	},
-	Plan: func(quorate.Args, quorate.PlanContext) ([]quorate.Stage, error) {
+	Plan: func(_ quorate.Args, context quorate.PlanContext) ([]quorate.Stage, error) {
+		if len(context.NewHosts) > 0 {
+			change := quorate.RingChange{Kind: "join", StallMS: quorate.Limit(5)}
+			selected := map[string]any{"keys": context.NewHosts}
+			return []quorate.Stage{
+				{"name": "join", "select": selected, "change": change, "if-stopped": "shrink"},
+				{"name": "cleanup", "needs-stable-ring": true},
+			}, nil
+		}
 		return []quorate.Stage{{"name": "work", "claims": true}}, nil
 	},
 }
@@ -34,6 +43,12 @@ func must[T any](value T, err error) T {
 }
 
 func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
+	if peers := node.Context.NewHosts; len(peers) > 0 {
+		text := string(must(quorate.ReadPeer(node, peers[0], "/conf", 1<<32)))
+		call := quorate.PeerScript(node, peers[0], "df", text, quorate.NodetoolCall)
+		finished := must(call.With(quorate.Options{TimeoutMS: quorate.Limit(5)}).Check())
+		return quorate.Done(must(finished.Stdout.Text()))
+	}
 	jar := args.Upload("jar")
 	if jar == nil {
 		return lockRanges(node, args)

@@ -1,5 +1,5 @@
-// Uses files, replicas and tunables. `sdk/templates/interface-cases.json` has the expected calls.
-import { Failure, command, done, skipped } from './quorate/index.js';
+// Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls.
+import { Failure, NODETOOL_CALL, command, done, skipped } from './quorate/index.js';
 
 const manifest = {
   name: 'interfaces',
@@ -9,10 +9,16 @@ const manifest = {
   arguments: [
     { name: 'jar', kind: 'upload', help: 'Any' },
     { name: 'rest', kind: 'duration', help: 'Any', tunable: true },
+    { name: 'add', kind: 'file', help: 'Any', newHosts: true },
   ],
 };
 
 function run(node, args) {
+  const [peer] = node.newHosts;
+  if (peer) {
+    const text = new TextDecoder().decode(node.readPeer(peer, '/conf', 2 ** 32));
+    return done(node.peerScript(peer, 'df', text, NODETOOL_CALL).with({ timeoutMs: 5 }).check().stdout.text);
+  }
   const jar = args.upload('jar');
   if (!jar) return lockRanges(node, args);
   const { files } = node;
@@ -39,4 +45,12 @@ function lockRanges(node, args) {
   return done(`boot ${node.refresh().live.boot}`);
 }
 
-command(manifest, run, () => [{ name: 'work', claims: true }]);
+function plan(_, { newHosts }) {
+  if (!newHosts.length) return [{ name: 'work', claims: true }];
+  return [
+    { name: 'join', select: { keys: newHosts }, change: { kind: 'join', stallMs: 5 }, ifStopped: 'shrink' },
+    { name: 'cleanup', needsStableRing: true },
+  ];
+}
+
+command(manifest, run, plan);

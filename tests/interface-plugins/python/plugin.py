@@ -1,11 +1,17 @@
-"""Uses files, replicas and tunables. `sdk/templates/interface-cases.json` has the expected calls."""
+"""Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls."""
 
 from typing import Any
 
-from quorate import Args, Done, Failure, Node, Outcome, Skipped, argument, command
+from quorate import NODETOOL_CALL, Args, Done, Failure, Node, Outcome, Skipped, argument, command
 
 
-def plan(_args: Args, _context: dict[str, Any]) -> list[dict[str, Any]]:
+def plan(_args: Args, context: dict[str, Any]) -> list[dict[str, Any]]:
+    if keys := context["new-hosts"]:
+        change = {"kind": "join", "stall-ms": 5}
+        return [
+            {"name": "join", "select": {"keys": keys}, "change": change, "if-stopped": "shrink"},
+            {"name": "cleanup", "needs-stable-ring": True},
+        ]
     return [{"name": "work", "claims": True}]
 
 
@@ -14,10 +20,18 @@ def plan(_args: Args, _context: dict[str, Any]) -> list[dict[str, Any]]:
     version="0.1.0",
     summary="Any",
     impact="none",
-    arguments=[argument("jar", "upload", "Any"), argument("rest", "duration", "Any", tunable=True)],
+    arguments=[
+        argument("jar", "upload", "Any"),
+        argument("rest", "duration", "Any", tunable=True),
+        argument("add", "file", "Any", new_hosts=True),
+    ],
     plan=plan,
 )
 def run(node: Node, args: Args) -> Outcome:
+    if peers := node.new_hosts:
+        text = node.read_peer(peers[0], "/conf", 2**32).decode()
+        call = node.peer_script(peers[0], "df", text, NODETOOL_CALL, timeout_ms=5)
+        return Done(call.check().stdout.text)
     jar = args.upload("jar")
     if jar is None:
         return lock_ranges(node, args)

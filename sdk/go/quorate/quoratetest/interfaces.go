@@ -13,6 +13,7 @@ import (
 //	stat PATH                               quorate.FileFacts, or nil for a missing file
 //	read PATH                               quorate.Content
 //	write PATH, put PATH, copy SOURCE PATH  quorate.FileFacts
+//	peer-read KEY PATH                      []byte
 //	keyspaces                               []quorate.Keyspace
 //	ranges KEYSPACE                         []quorate.Range
 //	claim KEY KEY                           quorate.Claimed
@@ -105,3 +106,21 @@ func (s *Scripted) Release(restMS int64) error { return s.next(fmt.Sprintf("rele
 
 // Changed implements [quorate.TunablesHost].
 func (s *Scripted) Changed() (string, error) { return s.value("tunables") }
+
+// ReadPeer implements [quorate.PeerFilesHost].
+func (s *Scripted) ReadPeer(key, path string, _ uint64) ([]byte, error) {
+	reply := s.next("peer-read " + key + " " + path)
+	content, ok := reply.Value.([]byte)
+	if !ok && reply.Err == nil {
+		s.test.Fatalf("`%s` needs a []byte, got %T", reply.Call, reply.Value)
+	}
+	return content, reply.Err
+}
+
+// QueryPeer implements [quorate.PeerScriptHost].
+func (s *Scripted) QueryPeer(key string, _ []byte, args []string, options string) (quorate.Finished, error) {
+	var read quorate.Options
+	s.decode(options, &read)
+	words := append([]string{"peer-script", key, "[" + read.Interpreter + "]"}, args...)
+	return s.act(strings.Join(words, " "), options)
+}

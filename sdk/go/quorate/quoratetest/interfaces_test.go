@@ -125,3 +125,19 @@ func TestErrorHasTitleAndSkipsSystemdPointer(t *testing.T) {
 	_, err := nodeOn(Script(t, Reply{Call: "shell a b", Finished: denied})).Shell("a", "b").Titled("stop").Check()
 	assertEqual(t, err.Error(), "stop: exit status 1: Access denied")
 }
+
+func TestReadPeerReturnsBytesAndChecksPath(t *testing.T) {
+	node := nodeOn(Script(t, Reply{Call: "peer-read n2 /a", Value: []byte{0xff}}))
+	assertEqual(t, must(quorate.ReadPeer(node, "n2", "/a", 9)), []byte{0xff})
+	_, err := quorate.ReadPeer(node, "n2", "/\xff", 9)
+	assertEqual(t, codeOf(err), "invalid")
+}
+
+func TestPeerScriptNamesPeerAndRejectsStdin(t *testing.T) {
+	host := Script(t, Reply{Call: "peer-script n2 [bash] a", Finished: Exited(3, "no")})
+	call := quorate.PeerScript(nodeOn(host), "n2", "df", "a")
+	_, err := call.With(quorate.Options{Interpreter: "bash"}).Check()
+	assertEqual(t, err.Error(), "script on n2: exit status 3: no")
+	_, err = call.With(quorate.Options{Stdin: []byte("x")}).Check()
+	assertEqual(t, codeOf(err), "invalid")
+}

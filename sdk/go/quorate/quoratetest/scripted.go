@@ -14,7 +14,8 @@ import (
 // fails the test on any other.
 //
 // Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
-// `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`.
+// `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`,
+// `peer-script KEY [INTERPRETER] ARGS`.
 // interfaces.go lists the calls about files, replicas and tunables.
 type Scripted struct {
 	Shown   []string          // progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order

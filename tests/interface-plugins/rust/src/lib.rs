@@ -1,7 +1,8 @@
-//! Uses files, replicas and tunables. `sdk/templates/interface-cases.json` has the expected calls.
+//! Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls.
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Claim, Failure, Files, Host, Impact, Manifest, Node, Outcome,
-    PlanContext, PlanDocument, Replicas, Stage, Tunables, WriteOptions, argument,
+    Args, Argument, ArgumentKind, ChangeKind, Claim, Failure, Files, Host, Impact, Manifest,
+    NODETOOL_CALL, Node, Outcome, PeerFiles, PeerScript, PlanContext, PlanDocument, Replicas,
+    RingChange, Select, Stage, Tunables, WriteOptions, argument,
 };
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
@@ -9,22 +10,38 @@ quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
 /// Describes the command.
 pub fn manifest() -> Manifest {
     let rest = Argument { tunable: true, ..argument("rest", ArgumentKind::Duration, "Any") };
+    let add = Argument { new_hosts: true, ..argument("add", ArgumentKind::File, "Any") };
     Manifest {
-        arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest],
+        arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest, add],
         ..quorate_sdk::manifest("interfaces", "0.1.0", "Any", Impact::None)
     }
 }
 
-/// Returns one stage with replica locks.
-pub fn plan(_: &PlanContext) -> Result<PlanDocument, Failure> {
+/// Returns one stage with replica locks, or stages that add the new hosts.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    if !context.new_hosts.is_empty() {
+        let join = Stage {
+            select: Select { keys: Some(context.new_hosts.clone()), ..Select::default() },
+            change: Some(RingChange { stall_ms: Some(5), ..RingChange::new(ChangeKind::Join) }),
+            if_stopped: Some("shrink".into()),
+            ..Stage::new("join", "")
+        };
+        let cleanup = Stage { needs_stable_ring: true, ..Stage::new("cleanup", "") };
+        return Ok(PlanDocument { stages: vec![join, cleanup] });
+    }
     Ok(PlanDocument { stages: vec![Stage { claims: true, ..Stage::new("work", "") }] })
 }
 
-/// Edits files if an upload is given, and locks ranges otherwise.
-pub fn run<H: Host + Files + Replicas + Tunables>(
+/// Queries a new host if there is one, edits files if an upload is given, and locks ranges otherwise.
+pub fn run<H: Host + Files + PeerFiles + PeerScript + Replicas + Tunables>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    if let Some(peer) = node.context().new_hosts.first() {
+        let bytes = node.host().read_peer(peer, "/conf", 1 << 32)?;
+        let call = node.peer_script(peer, "df", [&*String::from_utf8_lossy(&bytes), NODETOOL_CALL]);
+        return Ok(Outcome::done(call.timeout_ms(Some(5)).check()?.stdout.text()?));
+    }
     let Some(jar) = args.upload("jar")? else { return lock_ranges(node) };
     let (files, plain) = (node.host(), WriteOptions::default);
     if files.stat("/conf")?.is_none() {

@@ -8,8 +8,8 @@ use quorate_contract::{
 };
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
-    FileCall, FileOperation, FileResponse, HostCalls, JobCall, LogLevel, Outcome, ProgressCount,
-    Secret, StrategyHost,
+    FileCall, FileOperation, FileResponse, HostCalls, JobCall, LogLevel, Outcome, PeerRead,
+    PeerScript, ProgressCount, Secret, StrategyHost,
 };
 use quorate_templates::{SdkUpdate, UpdateOptions};
 use quorate_wasm::{
@@ -241,6 +241,20 @@ impl HostCalls for CaseHost {
         Box::pin(std::future::ready(response))
     }
 
+    fn peer_script(&self, script: PeerScript) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        let PeerScript { node, text, args, timeout_ms, .. } = script;
+        let text = String::from_utf8(text).unwrap();
+        let call = format!("peer-script {node} {text} {} {timeout_ms:?}", args.join(" "));
+        let printed = |answer: Value| exited(0, answer["stdout"].as_str().unwrap(), "");
+        Box::pin(std::future::ready(self.try_answer(call).and_then(printed)))
+    }
+
+    fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
+        let call = format!("peer-read {} {} {}", read.node, read.path, read.max_bytes);
+        let content = |answer: Value| Secret::new(answer["content"].as_str().unwrap());
+        Box::pin(std::future::ready(self.try_answer(call).map(content)))
+    }
+
     fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
         let call = match call {
             JobCall::Keyspaces => "keyspaces".into(),
@@ -303,6 +317,7 @@ async fn check_runs(language: &str, command: &Arc<WasmCommand>, cases: &Value) {
         let host = Arc::new(CaseHost::new(case));
         let mut input = input("UN", case["arguments"].clone());
         input.node = facts_with_version(case);
+        input.context.new_hosts.extend(case["new-host"].as_str().map(str::to_owned));
         let end = match command.run(input, Arc::<CaseHost>::clone(&host)).await {
             Outcome::Done(what) => json!({"status": "done", "summary": what}),
             Outcome::Skipped(why) => json!({"status": "skipped", "summary": why}),
@@ -400,7 +415,7 @@ async fn go() {
     check("go").await;
 }
 
-/// Runs the cases for files, replicas and tunables. Only `files` needs a permission.
+/// Runs the cases for files, peers, replicas and tunables. The last two need no permission.
 async fn check_interfaces(language: &str) {
     let home = tempfile::tempdir().unwrap();
     let project = home.path();
@@ -408,17 +423,24 @@ async fn check_interfaces(language: &str) {
     copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
     if language != "rust" {
         let world = project.join("wit/world.wit");
-        replace_in(&world, "  import quorate:plugin/nodetool@0.1.0;\n", "");
+        let peers = "plugin/peer-files@0.1.0;\n  import quorate:plugin/peer-script@";
+        replace_in(&world, "plugin/nodetool@", peers);
         replace_in(&world, "plugin/shell@", "plugin/files@");
     }
     let command = build_command(project, language).await;
     let table = fs::read(templates().join("interface-cases.json")).unwrap();
     let table: Value = serde_json::from_slice(&table).unwrap();
-    assert_eq!(command.capabilities(), [Capability::Files]);
+    assert_eq!(
+        command.capabilities(),
+        [Capability::Files, Capability::PeerScript, Capability::PeerFiles]
+    );
     let arguments: Vec<Argument> = serde_json::from_value(table["arguments"].clone()).unwrap();
     assert_eq!(command.manifest().arguments, arguments);
     let plan = command.plan(PlanContext::default()).await.unwrap();
     assert_eq!(json!(plan.stages), table["stages"]);
+    let context = PlanContext { new_hosts: vec!["n4".into()], ..PlanContext::default() };
+    let plan = command.plan(context).await.unwrap();
+    assert_eq!(json!(plan.stages), table["stages with a new host"]);
     check_runs(language, &command, &table["cases"]).await;
 }
 
