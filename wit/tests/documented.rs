@@ -22,6 +22,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
             "Manifest" => again::<contract::Manifest>(text),
             "PlanContext" => again::<contract::PlanContext>(text),
             "PlanDocument" => again::<contract::PlanDocument>(text),
+            "RingChange" => again::<contract::RingChange>(text),
             "NodeFacts" => again::<contract::NodeFacts>(text),
             "RunContext" => again::<contract::RunContext>(text),
             "Topology" => again::<contract::Topology>(text),
@@ -47,7 +48,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 21);
+    assert_eq!(seen, 22);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

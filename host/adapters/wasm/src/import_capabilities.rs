@@ -56,8 +56,7 @@ impl fmt::Display for Capability {
             Self::Script => "run any script on your nodes",
             Self::Files => "read and write any file on your nodes",
             Self::PeerScript => {
-                "run any script on any target at any time, without the quorum check; quorate \
-                 cannot check that it only reads"
+                "run any script on any target without a quorum check or a check that it only reads"
             }
             Self::PeerFiles => "read any file on any target",
         })
