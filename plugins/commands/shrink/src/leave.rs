@@ -1,0 +1,133 @@
+//! The stage `leave`. It starts from any state, and never judges by nodetool's exit status.
+use quorate_lifecycle::{Line, Release};
+use quorate_membership::{
+    MembershipHost, gossip, probe, text,
+    wait::{Backoff, holds_within},
+};
+use quorate_sdk::{Condition, Failure, Node, NodeFacts, Outcome};
+
+pub(crate) const DECOMMISSIONED: &str = "DECOMMISSIONED";
+const OBSERVERS: usize = 3;
+/// The observers that are tried, since some may not answer.
+const MAX_OBSERVERS_ASKED: usize = 10;
+/// Rounds in which gossip may spread, with about two minutes of pauses between them.
+const CONFIRM_ROUNDS: u32 = 16;
+/// Calls in a row that may end without a clear answer.
+const MAX_UNCLEAR_CALLS: u32 = 3;
+
+/// Decommissions the run's node, and confirms that with nodes that stay.
+pub(crate) fn run(
+    node: &Node<impl MembershipHost>,
+    observers: &[&NodeFacts],
+) -> Result<Outcome, Failure> {
+    if decommission(node)? {
+        return confirm(node, observers, CONFIRM_ROUNDS);
+    }
+    // A node announces LEFT only after it has streamed all data.
+    let outcome = confirm(node, observers, 1).map_err(|failure| {
+        let message = format!(
+            "Cassandra stopped before the decommission finished ({failure}). Keep its data and \
+             start it; then {}",
+            retry_hint(node)
+        );
+        Failure::new("decommission", message)
+    })?;
+    node.warn("Cassandra was stopped after it had left the ring; a start could make it join again");
+    Ok(outcome)
+}
+
+/// Returns `true` when the mode is `DECOMMISSIONED`, or `false` if Cassandra has stopped.
+///
+/// Before 5.0, a running and a failed decommission both have the mode `LEAVING`. Only another call
+/// tells them apart: Cassandra refuses it in the first case, and resumes in the second.
+fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
+    // Without --force, 4.0 refuses to go below the factor 3 of system_distributed. The host has
+    // checked the keyspaces that matter.
+    let release = Release::of(node.facts()).or_else(|_| Release::of(&node.refresh()?))?;
+    let force = (release.line() >= Line(4, 0)).then_some("--force");
+    let decommissioned = Condition::Mode { is: DECOMMISSIONED.into() };
+    let (mut backoff, mut unclear_calls) = (Backoff::new(), 0);
+    node.progress("decommissioning");
+    loop {
+        let call = node.nodetool(["decommission"].into_iter().chain(force));
+        let report = text::nodetool_report(call.finish())?;
+        let is_running =
+            report.contains("still decommissioning") || report.contains("in LEAVING state");
+        if is_running && holds_within(node, &decommissioned, backoff.next_ms())? {
+            return Ok(true);
+        }
+        unclear_calls = if is_running { 0 } else { unclear_calls + 1 };
+        let has_failed =
+            report.contains("while decommissioning") || unclear_calls == MAX_UNCLEAR_CALLS;
+        match own_mode(node)?.as_deref() {
+            None => return Ok(false),
+            Some(DECOMMISSIONED) => return Ok(true),
+            Some("LEAVING") if !has_failed => {}
+            // This includes NORMAL: an operator who restarted the node wants it to stay.
+            Some(mode) => {
+                let cause = if is_running { "see the node's system.log" } else { &report };
+                let message = format!(
+                    "the decommission did not finish (mode {mode}): {cause}. The node has all its \
+                     data; {}",
+                    retry_hint(node)
+                );
+                return Err(Failure::new("decommission", message));
+            }
+        }
+    }
+}
+
+/// Reads the mode. A node that streams may miss one call, in a long GC pause for example.
+fn own_mode(node: &Node<impl MembershipHost>) -> Result<Option<String>, Failure> {
+    probe::mode(node, node.facts()).or_else(|failure| {
+        node.warn(&failure.message);
+        node.sleep_ms(5000);
+        let mode = probe::mode(node, node.facts());
+        mode.map_err(|failure| failure.because("the decommission may still be running"))
+    })
+}
+
+fn retry_hint(node: &Node<impl MembershipHost>) -> String {
+    format!("`quorate continue {} --retry-failed` resumes the decommission", node.context().job)
+}
+
+/// Waits until three observers, or all if there are fewer, show the node as `LEFT`.
+fn confirm(
+    node: &Node<impl MembershipHost>,
+    observers: &[&NodeFacts],
+    rounds: u32,
+) -> Result<Outcome, Failure> {
+    node.progress("waiting until other nodes show LEFT");
+    let needed = observers.len().min(OBSERVERS);
+    let (mut confirmed, mut expires_ms) = (Vec::new(), None);
+    let (mut backoff, mut obstacle) = (Backoff::starting_at(1000), "no other node is up".into());
+    for round in 0..rounds {
+        if round > 0 {
+            node.sleep_ms(backoff.next_ms());
+        }
+        for observer in observers.iter().take(MAX_OBSERVERS_ASKED) {
+            if confirmed.contains(observer) {
+                continue;
+            }
+            match gossip::state_of(node, observer, &node.facts().address) {
+                Err(failure) => obstacle = failure.message,
+                Ok(Some(state)) if !state.has_left() => {
+                    let address = &observer.address;
+                    obstacle = format!("{address} shows the status {:?}, not LEFT", state.status);
+                    break;
+                }
+                // Gossip drops the entry after 72 hours, and a job may be continued later.
+                Ok(state) => {
+                    expires_ms = state.and_then(|state| state.expires_ms).or(expires_ms);
+                    confirmed.push(*observer);
+                }
+            }
+            if confirmed.len() == needed {
+                let until = expires_ms.map(|ms| format!("; in gossip until {}", text::utc(ms)));
+                let (who, until) = (text::addresses(&confirmed), until.unwrap_or_default());
+                return Ok(Outcome::done(format!("left the ring, confirmed by {who}{until}")));
+            }
+        }
+    }
+    Err(Failure::new("gossip", format!("cannot confirm that the node has left: {obstacle}")))
+}

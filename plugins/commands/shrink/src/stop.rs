@@ -1,0 +1,62 @@
+//! The stage `stop`: keeps a node that has left from starting again.
+use crate::leave::DECOMMISSIONED;
+use quorate_bootstrap::Installation;
+use quorate_lifecycle::Paths;
+use quorate_membership::{MembershipHost, probe};
+use quorate_sdk::{Args, Failure, Node, OnLost, Outcome, Shell};
+use quorate_service::Service;
+
+/// Stops and disables the service, and moves the data aside if `wipes` is set.
+pub(crate) fn run<H: MembershipHost + Shell>(
+    node: &Node<H>,
+    args: &Args,
+    wipes: bool,
+) -> Result<Outcome, Failure> {
+    // The job may be continued much later, when the machine has become a node again.
+    if let Some(mode) = probe::mode(node, node.facts())?.filter(|mode| mode != DECOMMISSIONED) {
+        let message =
+            format!("Cassandra was not stopped, because its mode is {mode}, not {DECOMMISSIONED}");
+        return Err(Failure::new("refused", message));
+    }
+    // The running process is the best source of the paths.
+    let installation =
+        wipes.then(|| Installation::read(node, Paths::find(node, args)?)).transpose()?;
+    let service = Service::read(args)?;
+    service.halt(node)?;
+    let mut summary = String::from("stopped and disabled");
+    if let Err(failure) = disable(node, &service) {
+        let risk = if wipes { "join the cluster again" } else { "try to start" };
+        node.warn(&format!(
+            "cannot disable the service ({failure}): disable it yourself, or Cassandra will {risk} \
+             at the next boot"
+        ));
+        summary = "stopped, but the service is not disabled".into();
+    }
+    if let Some(installation) = installation {
+        summary += &match installation.move_data_aside(node)?.as_slice() {
+            [] => "; no data was left to move".into(),
+            places => format!("; the data is now in {}", places.join(", ")),
+        };
+    }
+    Ok(Outcome::done(summary))
+}
+
+fn disable<H: MembershipHost + Shell>(node: &Node<H>, service: &Service) -> Result<(), Failure> {
+    let unknown = || Failure::new("service", "--service uses neither systemctl nor service");
+    let argv = disable_argv(service).ok_or_else(unknown)?;
+    node.shell(argv).on_lost(OnLost::Again).internal().check().map(drop)
+}
+
+/// Returns `None` for an operator's own program, which need only know `stop` and `start`.
+pub(crate) fn disable_argv(service: &Service) -> Option<Vec<String>> {
+    let argv = service.argv("disable");
+    let words: Vec<_> = argv.iter().map(String::as_str).collect();
+    match words[..] {
+        [ref prefix @ .., "service" | "/sbin/service" | "/usr/sbin/service", name, "disable"] => {
+            Some(
+                prefix.iter().chain(&["systemctl", "disable", name]).map(|&it| it.into()).collect(),
+            )
+        }
+        _ => words.iter().any(|word| word.rsplit('/').next() == Some("systemctl")).then_some(argv),
+    }
+}
