@@ -16,7 +16,7 @@ pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
     node: &Node<H>,
     options: &ScrubOptions,
 ) -> Result<(), Failure> {
-    let name = &options.keyspace_name;
+    let name = options.keyspace_name();
     if !node.host().keyspaces()?.iter().any(|it| it.name == *name && it.replicas > 1) {
         let message =
             format!("{name} is not a keyspace with more than one replica: its data would be lost");
@@ -115,7 +115,7 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
     started?;
     node.progress("repairing");
     let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
-    words.extend([options.keyspace_name.clone(), options.table.clone()]);
+    words.extend([options.keyspace_name().to_owned(), options.table().to_owned()]);
     repair(node, &words, None)?;
     let quarantine = table.query("repaired")?;
     *may_lack_data = false;

@@ -5,6 +5,7 @@
 
 mod delete;
 mod options;
+mod replace;
 mod rewrite;
 mod stages;
 mod table;

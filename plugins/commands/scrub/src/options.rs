@@ -8,18 +8,19 @@ pub(crate) enum ScrubMode {
     Online,
     Offline,
     Delete,
+    Replace,
 }
 
 #[derive(Arguments)]
 pub(crate) struct ScrubOptions {
-    /// online, offline (stops Cassandra), or delete (also stops it, moves SSTables away, repairs).
+    /// online, offline (stops Cassandra), delete (moves SSTables away), or replace (the whole node).
     #[argument(default = "online")]
     mode: String,
-    /// Keyspace of the table.
-    pub(crate) keyspace_name: String,
-    /// Table to scrub.
-    pub(crate) table: String,
-    /// Also drop damaged counter partitions (not in mode delete).
+    /// Keyspace of the table (required, except in mode replace).
+    keyspace_name: Option<String>,
+    /// Table to scrub (required, except in mode replace).
+    table: Option<String>,
+    /// Also drop damaged counter partitions (modes online and offline).
     pub(crate) skip_corrupted: bool,
     /// SSTables to scrub at once in mode online (default: 1).
     pub(crate) jobs: Option<u32>,
@@ -32,6 +33,8 @@ pub(crate) struct ScrubOptions {
     /// In mode delete, select all SSTables of the table.
     #[argument(conflicts = "sstable")]
     pub(crate) all_sstables: bool,
+    /// In mode replace, the node: its address or host id.
+    node: Option<String>,
     /// Fail if a node is not healthy this long after startup.
     wait_timeout: Option<Duration>,
 }
@@ -40,17 +43,33 @@ impl ScrubOptions {
     pub(crate) fn checked(args: &Args) -> Result<Self, Failure> {
         let options = Self::read(args)?;
         let mode = options.mode()?;
-        check_keyspace(&options.keyspace_name)?;
-        check_table(&options.table)?;
+        let replaces = mode == ScrubMode::Replace;
+        if !replaces {
+            let missing = |flag| Failure::usage(format!("--mode {} needs --{flag}", options.mode));
+            check_keyspace(
+                options.keyspace_name.as_ref().ok_or_else(|| missing("keyspace-name"))?,
+            )?;
+            check_table(options.table.as_ref().ok_or_else(|| missing("table"))?)?;
+        }
         let is_named = !options.sstables()?.is_empty();
         for (flag, is_given, fits) in [
-            ("skip-corrupted", options.skip_corrupted, mode != ScrubMode::Delete),
+            ("keyspace-name", options.keyspace_name.is_some(), !replaces),
+            ("table", options.table.is_some(), !replaces),
+            ("node", options.node.is_some(), replaces),
+            ("stall-after", args.duration_ms("stall-after")?.is_some(), replaces),
+            ("accept-loss", !args.texts("accept-loss")?.is_empty(), replaces),
+            ("also-dead", !args.texts("also-dead")?.is_empty(), replaces),
+            ("skip-corrupted", options.skip_corrupted, mode != ScrubMode::Delete && !replaces),
             ("jobs", options.jobs.is_some(), mode == ScrubMode::Online),
             ("validate", options.validate, mode == ScrubMode::Offline),
             ("heap", options.heap.is_some(), mode == ScrubMode::Offline),
             ("sstable", is_named, mode == ScrubMode::Delete),
             ("all-sstables", options.all_sstables, mode == ScrubMode::Delete),
-            ("wait-timeout", options.wait_timeout.is_some(), mode != ScrubMode::Online),
+            (
+                "wait-timeout",
+                options.wait_timeout.is_some(),
+                mode != ScrubMode::Online && !replaces,
+            ),
         ] {
             if is_given && !fits {
                 return Err(Failure::usage(format!(
@@ -73,17 +92,30 @@ impl ScrubOptions {
             "online" => Ok(ScrubMode::Online),
             "offline" => Ok(ScrubMode::Offline),
             "delete" => Ok(ScrubMode::Delete),
-            "replace" => Err(Failure::usage(
-                "--mode replace is not supported; use --mode delete --all-sstables to rebuild one \
-                 table from its replicas",
-            )),
-            _ => Err(Failure::usage("--mode must be online, offline or delete")),
+            "replace" => Ok(ScrubMode::Replace),
+            _ => Err(Failure::usage("--mode must be online, offline, delete or replace")),
         }
+    }
+
+    pub(crate) fn node(&self) -> Result<&str, Failure> {
+        let usage = "--mode replace needs --node instead of --host: it also edits the seed lists \
+                     of the other nodes";
+        self.node.as_deref().ok_or_else(|| Failure::usage(usage))
+    }
+
+    /// Returns the keyspace; empty in the mode `replace`.
+    pub(crate) fn keyspace_name(&self) -> &str {
+        self.keyspace_name.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the table; empty in the mode `replace`.
+    pub(crate) fn table(&self) -> &str {
+        self.table.as_deref().unwrap_or_default()
     }
 
     /// `KEYSPACE.TABLE`.
     pub(crate) fn qualified_table(&self) -> String {
-        format!("{}.{}", self.keyspace_name, self.table)
+        format!("{}.{}", self.keyspace_name(), self.table())
     }
 
     pub(crate) fn wait_ms(&self) -> Option<u64> {
@@ -110,8 +142,8 @@ impl ScrubOptions {
         };
         let fits = matches!(words[..], [_, _, "big" | "bti"])
             && words.iter().all(is_plain)
-            && parts.next().is_none_or(|it| it.split('-').next() == Some(self.table.as_str()))
-            && parts.next().is_none_or(|it| it == self.keyspace_name);
+            && parts.next().is_none_or(|it| it.split('-').next() == Some(self.table()))
+            && parts.next().is_none_or(|it| it == self.keyspace_name());
         fits.then(|| words.join("-"))
     }
 }

@@ -20,7 +20,7 @@ pub(crate) fn online<H: Host + Nodetool>(
     let jobs = options.jobs.unwrap_or(1).to_string();
     let mut words = vec!["scrub"];
     words.extend(options.skip_corrupted.then_some("-s"));
-    words.extend(["-j", &jobs, &options.keyspace_name, &options.table]);
+    words.extend(["-j", &jobs, options.keyspace_name(), options.table()]);
     let Err(failure) = node.nodetool(words).check().and_then(require_no_skipped_sstable) else {
         return Ok(scrubbed_outcome(options));
     };

@@ -2,13 +2,14 @@
 use crate::{
     delete,
     options::{ScrubMode, ScrubOptions},
-    rewrite,
+    replace, rewrite,
     table::TableFiles,
 };
+use quorate_bootstrap::BootstrapHost;
 use quorate_lifecycle::Paths;
+use quorate_membership::flags;
 use quorate_sdk::{
-    Args, Arguments, Failure, Files, Host, Impact, Manifest, Node, Nodetool, Outcome, PlanContext,
-    PlanDocument, Replicas, Script, Shell, Stage,
+    Args, Arguments, Failure, Impact, Manifest, Node, Outcome, PlanContext, PlanDocument, Stage,
 };
 use quorate_service::Service;
 
@@ -16,9 +17,13 @@ use quorate_service::Service;
 pub fn manifest() -> Manifest {
     let summary = "Fix a table's damaged SSTables";
     Manifest {
-        arguments: [ScrubOptions::describe(), vec![Service::argument(), Paths::argument()]]
-            .concat(),
-        lighter_stages: vec!["check".into(), "online".into()],
+        arguments: [
+            ScrubOptions::describe(),
+            vec![flags::accept_loss(), flags::also_dead(), flags::stall_after()],
+            vec![Service::argument(), Paths::argument()],
+        ]
+        .concat(),
+        lighter_stages: ["check", "online", "seeds", "seeds-again"].map(Into::into).into(),
         programs: vec!["service".into()],
         ..quorate_sdk::manifest("scrub", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
@@ -46,6 +51,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ScrubMode::Offline => {
             vec![check, Stage::new("offline", "Drain, stop, sstablescrub, start")]
         }
+        ScrubMode::Replace => replace::stages(context, options.node()?)?,
         ScrubMode::Delete => {
             let revived = match options.all_sstables {
                 true => "",
@@ -73,10 +79,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
-    node: &Node<H>,
-    args: &Args,
-) -> Result<Outcome, Failure> {
+pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let options = ScrubOptions::checked(args)?;
     match (options.mode()?, node.context().stage.as_str()) {
         (ScrubMode::Online, _) => rewrite::online(node, &options),
@@ -92,6 +95,7 @@ pub fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("found the files, and all other nodes are up"))
         }
+        (ScrubMode::Replace, _) => replace::run(node, args, options.node()?),
         (ScrubMode::Delete, _) => delete::run(node, args, &options),
     }
 }

@@ -29,8 +29,8 @@ impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
         let chosen =
             if options.all_sstables { "all".into() } else { options.sstables()?.join(" ") };
         let variables = [
-            ("KEYSPACE", options.keyspace_name.clone()),
-            ("TABLE", options.table.clone()),
+            ("KEYSPACE", options.keyspace_name().to_owned()),
+            ("TABLE", options.table().to_owned()),
             ("SSTABLES", chosen),
             ("JOB", node.context().job.clone()),
             ("ATTEMPT", node.context().attempt.to_string()),

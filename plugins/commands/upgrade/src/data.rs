@@ -9,7 +9,8 @@ use crate::{
 use quorate_lifecycle::{Line, Release};
 use quorate_sdk::{Failure, Node, OnLost};
 
-const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("data.sh"));
+const SCRIPT: &str =
+    concat!(include_str!("../../../lib/install/src/strict.sh"), include_str!("data.sh"));
 
 /// Says which formats of live SSTables a release can't read, if there are any.
 pub(crate) fn describe_unreadable(

@@ -102,11 +102,11 @@ fn install(
     options: &UpgradeOptions,
     record: &UpgradeRecord,
 ) -> Result<(), Failure> {
-    options.installer.install(node, record, &record.to)?;
+    record.install(node, &options.installer, &record.to)?;
     // An install may have started the service, before its configuration was ready.
     server::halt(node, &options.service, record)?;
     java::advance(node, record)?;
-    options.installer.run_config_script(node, record)?;
+    options.installer.run_config_script(node, &record.target(&record.to))?;
 
     // Cassandra refuses a wrong key before it writes anything. With these faults it would start.
     let new = yaml::read(node, record, &record.paths.yaml)?;

@@ -1,11 +1,10 @@
 //! Records a node's Java and heap before an upgrade, and restores the old Java on a rollback.
-use crate::{
-    matrix, options::UpgradeOptions, record::UpgradeRecord, report::ScriptReport,
-    server::UpgradeHost,
-};
+use crate::{matrix, options::UpgradeOptions, record::UpgradeRecord, server::UpgradeHost};
+use quorate_lifecycle::ScriptReport;
 use quorate_sdk::{Failure, Node};
 
-const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("java.sh"));
+const SCRIPT: &str =
+    concat!(include_str!("../../../lib/install/src/strict.sh"), include_str!("java.sh"));
 
 /// The Java and heap of a running node.
 pub(crate) struct JavaFacts {

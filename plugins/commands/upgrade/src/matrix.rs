@@ -17,12 +17,12 @@ pub(crate) struct ReleaseLineInfo {
 
 /// Returns the facts of a release's line. Fails for a line that this command doesn't know.
 pub(crate) fn line_info(release: &Release) -> Result<ReleaseLineInfo, Failure> {
-    let (next, javas, formats, jamm): (&[Line], &[u32], _, _) = match release.line() {
-        Line(3, 0) => (&[Line(3, 11), Line(4, 0), Line(4, 1)], &[8], "jklm", "0.3.0"),
-        Line(3, 11) => (&[Line(4, 0), Line(4, 1)], &[8], "jklm", "0.3.0"),
-        Line(4, 0) => (&[Line(4, 1), Line(5, 0)], &[8, 11], "mn", "0.3.2"),
-        Line(4, 1) => (&[Line(5, 0)], &[8, 11], "mn", "0.3.2"),
-        Line(5, 0) => (&[], &[11, 17], "mnod", "0.4.0"),
+    let (next, formats, jamm): (&[Line], _, _) = match release.line() {
+        Line(3, 0) => (&[Line(3, 11), Line(4, 0), Line(4, 1)], "jklm", "0.3.0"),
+        Line(3, 11) => (&[Line(4, 0), Line(4, 1)], "jklm", "0.3.0"),
+        Line(4, 0) => (&[Line(4, 1), Line(5, 0)], "mn", "0.3.2"),
+        Line(4, 1) => (&[Line(5, 0)], "mn", "0.3.2"),
+        Line(5, 0) => (&[], "mnod", "0.4.0"),
         _ => {
             let what = format!(
                 "Cassandra {release} is not supported; upgrade supports 3.0, 3.11, 4.0, 4.1 and 5.0"
@@ -30,7 +30,7 @@ pub(crate) fn line_info(release: &Release) -> Result<ReleaseLineInfo, Failure> {
             return Err(Failure::usage(what));
         }
     };
-    Ok(ReleaseLineInfo { next, javas, formats, jamm })
+    Ok(ReleaseLineInfo { next, javas: release.javas(), formats, jamm })
 }
 
 /// Fails unless one upgrade leads from one release to the other.

@@ -1,5 +1,6 @@
 //! The command's arguments.
-use crate::{findings::IGNORE_FLAG, install::Installer, matrix};
+use crate::{findings::IGNORE_FLAG, matrix};
+use quorate_install::Installer;
 use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{
     Args, Argument,

@@ -120,7 +120,7 @@ pub(crate) fn check(
         }
     }
     let (installer, java) = (&options.installer, JavaFacts::find(node, &record)?);
-    obstacles.extend(installer.describe_misplaced_files(node, &record)?);
+    obstacles.extend(installer.describe_misplaced_files(node, &record.target(&record.to))?);
     if installer.config_script.is_none() {
         let found = trial::unconverted_yaml(node, options, &record)?;
         obstacles.extend(findings::obstacle(node, options, found));
@@ -168,9 +168,11 @@ pub(crate) fn fetch(
 ) -> Result<Outcome, Failure> {
     match UpgradeState::detect_from_topology(node, options)? {
         UpgradeState::Upgraded => return Ok(already_on_release(options)),
-        UpgradeState::InProgress(record) => options.installer.fetch(node, &record)?,
+        UpgradeState::InProgress(record) => {
+            options.installer.fetch(node, &record.target(&record.to))?
+        }
         UpgradeState::NotStarted(record) => {
-            options.installer.fetch(node, &record)?;
+            options.installer.fetch(node, &record.target(&record.to))?;
             let found = trial::run(node, options, &record, &JavaFacts::find(node, &record)?)?;
             refuse(node, options, found)?;
         }

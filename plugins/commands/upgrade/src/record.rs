@@ -1,10 +1,12 @@
 //! The record of an upgrade that is stored on the node. From it a later attempt or job learns the
 //! old release, its configuration and its directories, even while no Cassandra runs.
-use crate::{report::ScriptReport, server::UpgradeHost};
-use quorate_lifecycle::{Directories, Line, Paths, Release};
-use quorate_sdk::{Call, Failure, Node, OnLost};
+use crate::server::UpgradeHost;
+use quorate_install::{InstallTarget, Installer};
+use quorate_lifecycle::{Directories, Line, Paths, Release, ScriptReport};
+use quorate_sdk::{Failure, Node, OnLost};
 
-const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("record.sh"));
+const SCRIPT: &str =
+    concat!(include_str!("../../../lib/install/src/strict.sh"), include_str!("record.sh"));
 
 /// How far a node has come.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -178,23 +180,28 @@ impl UpgradeRecord {
         self.from.line() < Line(4, 0) && self.to.line() >= Line(4, 0)
     }
 
-    /// Prepares a script that gets the variables of an install of either release.
-    pub(crate) fn hook<'a>(
+    /// Describes the install of either release of the record.
+    pub(crate) fn target<'a>(&'a self, release: &'a Release) -> InstallTarget<'a> {
+        let directories = self.layout.data.iter().chain(&self.layout.others);
+        InstallTarget {
+            release,
+            replaces: Some(if *release == self.to { &self.from } else { &self.to }),
+            is_rollback: *release == self.from,
+            conf_dir: &self.paths.conf_dir,
+            directories: directories.map(String::as_str).collect(),
+        }
+    }
+
+    /// Installs either release of the record on the stopped node.
+    pub(crate) fn install(
         &self,
-        node: &'a Node<impl UpgradeHost>,
+        node: &Node<impl UpgradeHost>,
+        installer: &Installer,
         release: &Release,
-        text: &str,
-        words: &[&str],
-    ) -> Call<'a> {
-        let other = if *release == self.to { &self.from } else { &self.to };
-        node.script(text, words.iter().copied())
-            .env("VERSION", release.to_string())
-            .env("FROM_VERSION", other.to_string())
-            .env("CONF_DIR", &self.paths.conf_dir)
-            .env("CLUSTER", &node.context().cluster)
-            .env("DC", &node.facts().data_center)
-            .env("RACK", &node.facts().rack)
-            .on_lost(OnLost::Again)
+    ) -> Result<(), Failure> {
+        installer.install(node, &self.target(release))?;
+        // rpm overwrites the service's settings, whether or not they were edited.
+        if installer.source().0 == "dnf" { self.restore_settings(node) } else { Ok(()) }
     }
 }
 

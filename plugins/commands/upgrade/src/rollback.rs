@@ -172,7 +172,7 @@ fn reinstall(
     }
     // Before the install for one that starts the service, and after it for one that writes files.
     record.restore_configuration(node)?;
-    let installed = options.installer.install(node, record, &record.from);
+    let installed = record.install(node, &options.installer, &record.from);
     server::halt(node, &options.service, record)?;
     installed?;
     record.restore_configuration(node)?;

@@ -5,14 +5,14 @@ use crate::{
     matrix,
     options::UpgradeOptions,
     record::{self, UpgradeRecord},
-    report::ScriptReport,
     server::UpgradeHost,
     yaml,
 };
+use quorate_lifecycle::ScriptReport;
 use quorate_sdk::{Failure, Node};
 
 const SCRIPT: &str = concat!(
-    include_str!("strict.sh"),
+    include_str!("../../../lib/install/src/strict.sh"),
     "isolated_text() {\ncat <<'END_OF_TEXT'\n",
     include_str!("isolated.sh"),
     "END_OF_TEXT\n}\nlaunch_text() {\ncat <<'END_OF_TEXT'\n",
@@ -102,7 +102,8 @@ fn launch(
     node.progress(&title);
     let words = ["try", record::id(node), &record.paths.yaml, way, link];
     let mut call = record
-        .hook(node, &record.to, SCRIPT, &words)
+        .target(&record.to)
+        .script(node, SCRIPT, &words)
         .stdin(options.installer.config_script.unwrap_or_default())
         .env("TRIAL_JAVA", major.to_string())
         .env("TRIAL_RUNS_JAVA", if fitting.is_some() { "yes" } else { "" })

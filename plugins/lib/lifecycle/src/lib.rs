@@ -8,6 +8,7 @@ mod paths;
 mod process;
 mod release;
 mod repairs;
+mod report;
 pub mod settings;
 mod start;
 
@@ -16,4 +17,5 @@ pub use paths::{Directories, DirectorySettings, Paths, free_bytes};
 pub use process::Process;
 pub use release::{Line, Release};
 pub use repairs::{check_repairable, full_repair_options, repair, repairs_by_itself};
+pub use report::ScriptReport;
 pub use start::{Started, start_limit_ms, try_start};

@@ -1,5 +1,5 @@
 # Looks at a node and changes nothing: `paths [CONF_DIR [stopped]]`, `working-directory CONF_DIR`,
-# `position DIR CANDIDATE...`, `process`, `free DIR`, `last-error LOG`.
+# `position DIR CANDIDATE...`, `process`, `running CONF_DIR`, `free DIR`, `last-error LOG`.
 fail() {
   printf '%s\n' "$*" >&2
   exit 1
@@ -120,6 +120,15 @@ process)
   # With hidepid, an account sees neither the first process nor Cassandra's.
   cd "${QUORATE_TEST_PROC:-/proc}" || exit
   if grep -qs . 1/cmdline && ! grep -qs 'service[.]CassandraDaemon' [0-9]*/cmdline; then echo none; else echo maybe; fi
+  ;;
+running)
+  conf=$2 is_hidden=
+  from_process
+  if [ -n "$found" ]; then
+    echo yes
+  elif [ -z "$is_hidden" ] && grep -qs . "${QUORATE_TEST_PROC:-/proc}/1/cmdline"; then
+    echo no
+  fi
   ;;
 free)
   told=$(LC_ALL=C df -Pk "$2") || exit

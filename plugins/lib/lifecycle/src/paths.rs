@@ -4,7 +4,7 @@ mod directories;
 pub use directories::{Directories, DirectorySettings};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, Exit, Failure, FileFacts, Files, Host, Node, NodeFactsExt,
-    OnLost, Script, argument,
+    OnLost, PeerScript, Script, argument,
 };
 
 const LOOK: &str = include_str!("look.sh");
@@ -54,7 +54,52 @@ impl Paths {
     /// node's Cassandra runs with another configuration (code `paths`).
     pub fn find<H: Host + Script>(node: &Node<H>, args: &Args) -> Result<Self, Failure> {
         Self::check(args)?;
-        let told = look_for_paths(node, args.text("conf-dir")?)?;
+        Self::parse(&look_for_paths(node, args.text("conf-dir")?)?)
+    }
+
+    /// Finds the paths on a host that need not run a Cassandra. A process with another
+    /// configuration is taken for another node on the same machine.
+    ///
+    /// # Errors
+    /// Code `exit`: no cassandra.yaml is found.
+    pub fn find_stopped<H: Host + Script>(
+        node: &Node<H>,
+        conf_dir: Option<&str>,
+    ) -> Result<Self, Failure> {
+        let words = ["paths", conf_dir.unwrap_or_default(), "stopped"];
+        Self::parse(&look(node, "finding Cassandra's files", words)?)
+    }
+
+    /// Finds the paths on another node of the job, whose Cassandra runs.
+    ///
+    /// # Errors
+    /// Those of [`Paths::find`], or the peer can't be reached.
+    pub fn find_on_peer<H: Host + PeerScript>(
+        node: &Node<H>,
+        peer: &str,
+        args: &Args,
+    ) -> Result<Self, Failure> {
+        let call =
+            node.peer_script(peer, LOOK, ["paths"].into_iter().chain(args.text("conf-dir")?));
+        let call = call.titled(format!("finding Cassandra's files on {peer}"));
+        Self::parse(&call.check()?.stdout.text()?)
+    }
+
+    /// Returns whether a Cassandra process uses this configuration, or `None` if this account
+    /// cannot see that. The query is no action, so it does not delay a wait for health.
+    ///
+    /// # Errors
+    /// The node can't be reached.
+    pub fn has_process<H: Host + PeerScript>(
+        &self,
+        node: &Node<H>,
+    ) -> Result<Option<bool>, Failure> {
+        let call = node.peer_script(&node.facts().key, LOOK, ["running", &self.conf_dir]);
+        let answer = call.titled("looking for Cassandra's process").check()?.stdout.last_line();
+        Ok(answer.filter(|line| line == "yes" || line == "no").map(|line| line == "yes"))
+    }
+
+    fn parse(told: &str) -> Result<Self, Failure> {
         let path = |name: &str| {
             let path = told.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
             path.filter(|path| path.starts_with('/')).map(str::to_owned)

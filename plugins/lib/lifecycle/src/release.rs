@@ -117,6 +117,15 @@ impl Release {
         self.line >= Line(5, 0)
     }
 
+    /// Returns the major versions of Java that the release supports.
+    pub fn javas(&self) -> &'static [u32] {
+        match self.line.0 {
+            ..4 => &[8],
+            4 => &[8, 11],
+            _ => &[11, 17],
+        }
+    }
+
     /// The name of the file with the server's options that count under every Java.
     pub fn jvm_options_file(&self) -> &'static str {
         if self.line >= Line(4, 0) { "jvm-server.options" } else { "jvm.options" }

@@ -1,6 +1,7 @@
 # `fetch TOOL` downloads the packages of $VERSION and $FROM_VERSION; `install TOOL` installs those
 # of $VERSION. The way back then needs no repository, which often lists only its newest release.
 # `new-java TOOL` names the packages of Java that the install would add.
+# $FROM_VERSION is empty on a new host.
 cache=${QUORATE_TEST_ROOT:-}/var/cache/quorate
 policy=${QUORATE_TEST_ROOT:-}/usr/sbin/policy-rc.d
 # Ubuntu's needrestart would restart other services after the install.
@@ -60,7 +61,7 @@ case $1:$tool in
 fetch:*)
   [ "$tool" != apt ] || apt-get -qq update
   download "$VERSION"
-  download "$FROM_VERSION"
+  [ -z "$FROM_VERSION" ] || download "$FROM_VERSION"
   if [ "$tool" = apt ]; then apt_install --download-only; else dnf_install --downloadonly; fi
   ;;
 new-java:apt) apt_install --download-only --simulate | sed -nE 's/^Inst ([^ ]*(jre|jdk)[^ ]*) [(].*/\1/p' ;;

@@ -2,11 +2,19 @@
 # `check LINK DIR...` fails if the new release wouldn't find these directories or $CONF_DIR.
 # `fetch LINK SHA256 URL DIR...` also unpacks $VERSION; without a URL the tarball was sent ahead.
 # `install LINK` carries the configuration over and turns the link; `back LINK` only turns it.
+# $FROM_VERSION is empty on a new host: LINK need not exist, and nothing is carried over.
 verb=$1 link=$2
 new=$link-$VERSION old=$link-$FROM_VERSION
 umask 022
-[ -L "$link" ] || fail "$link isn't a symbolic link to the installation; set --link"
-real=$(cd -P "$link" && pwd)
+if [ -n "$FROM_VERSION" ] || [ -e "$link" ]; then
+  [ -L "$link" ] || fail "$link isn't a symbolic link to the installation; set --link"
+  real=$(cd -P "$link" && pwd)
+  owner=$(stat -c %u:%g "$real")
+elif [ "$(id -u)" = 0 ] && id cassandra >/dev/null 2>&1; then
+  owner=cassandra:
+else
+  owner=$(id -u)
+fi
 # Links in the old installation that the new one gets too.
 carried='conf data logs'
 
@@ -58,9 +66,11 @@ fetch() {
   sha256=$3 url=$4 file=$link-$3.tar.gz
   shift 4
   trap 'rm -rf "$file" "$new.part"' EXIT
-  check "$@"
-  [ -e "$old" ] || ln -s "$real" "$old"
-  [ "$link" -ef "$old" ] || [ "$link" -ef "$new" ] || fail "$old isn't the installation that $link points to"
+  if [ -n "$FROM_VERSION" ]; then
+    check "$@"
+    [ -e "$old" ] || ln -s "$real" "$old"
+    [ "$link" -ef "$old" ] || [ "$link" -ef "$new" ] || fail "$old isn't the installation that $link points to"
+  fi
   if [ -e "$new" ]; then
     grep -qsx "$sha256" "$new/.sha256" || fail "$new already exists, and was not unpacked from this tarball"
     return
@@ -74,7 +84,7 @@ fetch() {
   [ -f "$new.part/lib/apache-cassandra-$VERSION.jar" ] || fail "the tarball does not contain Cassandra $VERSION"
   cp -Rp "$new.part/conf" "$new.part/conf.dist"
   printf '%s\n' "$sha256" >"$new.part/.sha256"
-  chown -R "$(stat -c %u:%g "$real")" "$new.part"
+  chown -R "$owner" "$new.part"
   mv "$new.part" "$new"
 }
 
@@ -90,7 +100,7 @@ fetch)
   ;;
 esac
 [ -d "$new" ] || fail "$new does not exist"
-if [ "$verb" = install ]; then
+if [ "$verb" = install ] && [ -n "$FROM_VERSION" ]; then
   # What the old installation keeps elsewhere stays there.
   for name in $carried; do
     [ -L "$old/$name" ] || continue

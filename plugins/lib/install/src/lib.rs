@@ -1,7 +1,9 @@
 //! Installs a release on a node from the operator's scripts, a package, or a tarball.
-use crate::{record::UpgradeRecord, server::UpgradeHost};
 use quorate_lifecycle::Release;
-use quorate_sdk::{Args, Argument, ArgumentKind, Failure, Node, Upload, WriteOptions, argument};
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, Call, Failure, Files, Host, Node, OnLost, Script, Upload,
+    WriteOptions, argument,
+};
 
 const PACKAGE: &str = concat!(include_str!("strict.sh"), include_str!("package.sh"));
 const TARBALL: &str = concat!(include_str!("strict.sh"), include_str!("tarball.sh"));
@@ -20,16 +22,17 @@ enum InstallMethod<'a> {
 }
 
 /// The arguments that say how releases are installed.
-pub(crate) struct Installer<'a> {
+pub struct Installer<'a> {
     method: Option<InstallMethod<'a>>,
     link: &'a str,
     fetch_script: Option<&'a str>,
-    pub(crate) config_script: Option<&'a str>,
+    /// The text of `--config-script`.
+    pub config_script: Option<&'a str>,
 }
 
 impl<'a> Installer<'a> {
     /// Returns the declarations of the install arguments.
-    pub(crate) fn arguments() -> [Argument; 8] {
+    pub fn arguments() -> [Argument; 8] {
         use ArgumentKind::{File, Text};
         let link = argument("link", Text, "Symlink to the unpacked tarball");
         [
@@ -53,7 +56,7 @@ impl<'a> Installer<'a> {
     }
 
     /// Parses and validates the install arguments.
-    pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
+    pub fn read(args: &'a Args) -> Result<Self, Failure> {
         let sha256 = args.text("sha256")?;
         let methods = [
             args.text("install-script")?.map(InstallMethod::Script),
@@ -103,26 +106,27 @@ impl<'a> Installer<'a> {
     }
 
     /// Fails if no install method is given. A job needs one only if a node changes releases.
-    pub(crate) fn require(&self) -> Result<(), Failure> {
+    pub fn require(&self) -> Result<(), Failure> {
         self.method.as_ref().map(drop).ok_or(Failure::usage(METHOD_USAGE))
     }
 
     /// Whether anything is downloaded ahead.
-    pub(crate) fn fetches(&self) -> bool {
+    pub fn fetches(&self) -> bool {
         self.fetch_script.is_some() || self.can_inspect_release()
     }
 
     /// Whether the new release's files can be looked at after `fetch`.
-    pub(crate) fn can_inspect_release(&self) -> bool {
+    pub fn can_inspect_release(&self) -> bool {
         !matches!(self.method, None | Some(InstallMethod::Script(_)))
     }
 
-    pub(crate) fn uses_packages(&self) -> bool {
+    /// Returns whether the method is apt or dnf.
+    pub fn uses_packages(&self) -> bool {
         matches!(self.method, Some(InstallMethod::Package(_)))
     }
 
-    /// Returns the kind of install as trial.sh names it, and `--link`.
-    pub(crate) fn source(&self) -> (&str, &str) {
+    /// Returns the method (`script`, `apt`, `dnf` or `tarball`) and `--link`.
+    pub fn source(&self) -> (&str, &str) {
         let method = match self.method {
             None | Some(InstallMethod::Script(_)) => "script",
             Some(InstallMethod::Package(tool)) => tool,
@@ -132,7 +136,7 @@ impl<'a> Installer<'a> {
     }
 
     /// Whether the install script looks as if it converts or replaces the configuration itself.
-    pub(crate) fn may_change_configuration(&self) -> bool {
+    pub fn may_change_configuration(&self) -> bool {
         let Some(InstallMethod::Script(text)) = self.method else { return false };
         // dpkg's options that keep the files.
         let text = text.to_ascii_lowercase().replace("confold", "").replace("confdef", "");
@@ -140,31 +144,41 @@ impl<'a> Installer<'a> {
         words.any(|word| word.starts_with("conf") || CONFIGURING_WORDS.contains(&word))
     }
 
+    /// Returns whether an install method is given.
+    pub fn has_method(&self) -> bool {
+        self.method.is_some()
+    }
+
+    /// Returns the link to the unpacked tarball, or `None` for the other methods.
+    pub fn tarball_link(&self) -> Option<&'a str> {
+        (self.can_inspect_release() && !self.uses_packages()).then_some(self.link)
+    }
+
     /// Says why a tarball's release wouldn't find the node's files, if it wouldn't.
-    pub(crate) fn describe_misplaced_files(
+    pub fn describe_misplaced_files(
         &self,
-        node: &Node<impl UpgradeHost>,
-        record: &UpgradeRecord,
+        node: &Node<impl Host + Script>,
+        target: &InstallTarget,
     ) -> Result<Option<String>, Failure> {
         // A fetch script may still make the link. `fetch` checks the same after it.
-        if !self.can_inspect_release() || self.uses_packages() || self.fetch_script.is_some() {
+        if self.tarball_link().is_none() || self.fetch_script.is_some() {
             return Ok(None);
         }
-        let words: Vec<_> = ["check", self.link].into_iter().chain(directories(record)).collect();
-        let call = record.hook(node, &record.to, TARBALL, &words);
+        let words = [&["check", self.link], &target.directories[..]].concat();
+        let call = target.script(node, TARBALL, &words);
         match call.titled("checking the installation").internal().check() {
             Err(failure) if failure.code == "exit" => Ok(Some(failure.message)),
             end => end.map(|_| None),
         }
     }
 
-    /// Brings the new release onto a node that goes on serving.
-    pub(crate) fn fetch(
+    /// Downloads or uploads the release. A Cassandra that runs on the node is not affected.
+    pub fn fetch(
         &self,
-        node: &Node<impl UpgradeHost>,
-        record: &UpgradeRecord,
+        node: &Node<impl Host + Script + Files>,
+        target: &InstallTarget,
     ) -> Result<(), Failure> {
-        let run = |text, words: &[&str]| hook(node, record, "fetching", &record.to, text, words);
+        let run = |text, words: &[&str]| target.run(node, "fetching", text, words);
         if let Some(script) = self.fetch_script {
             run(script, &[])?;
         }
@@ -172,7 +186,7 @@ impl<'a> Installer<'a> {
             None | Some(InstallMethod::Script(_)) => return Ok(()),
             Some(InstallMethod::Package(tool)) => {
                 run(PACKAGE, &["fetch", tool])?;
-                return warn_of_new_java(node, record, tool);
+                return target.replaces.map_or(Ok(()), |_| warn_of_new_java(node, target, tool));
             }
             Some(InstallMethod::Url { url, sha256 }) => (*url, *sha256),
             Some(InstallMethod::Upload(file)) => {
@@ -181,72 +195,97 @@ impl<'a> Installer<'a> {
                 ("", file.sha256.as_str())
             }
         };
-        let mut words = vec!["fetch", self.link, sha256, url];
-        words.extend(directories(record));
-        run(TARBALL, &words)
+        run(TARBALL, &[&["fetch", self.link, sha256, url], &target.directories[..]].concat())
     }
 
-    /// Installs either release of the record on a stopped node.
-    pub(crate) fn install(
+    /// Installs a fetched release on a node on which no Cassandra runs.
+    pub fn install(
         &self,
-        node: &Node<impl UpgradeHost>,
-        record: &UpgradeRecord,
-        release: &Release,
+        node: &Node<impl Host + Script>,
+        target: &InstallTarget,
     ) -> Result<(), Failure> {
-        let run = |text, words: &[&str]| hook(node, record, "installing", release, text, words);
+        let run = |text, words: &[&str]| target.run(node, "installing", text, words);
         match self.method.as_ref().ok_or(Failure::usage(METHOD_USAGE))? {
             InstallMethod::Script(script) => run(script, &[]),
-            // rpm overwrites the service's settings, whether or not they were edited.
-            InstallMethod::Package("dnf") => {
-                run(PACKAGE, &["install", "dnf"]).and_then(|()| record.restore_settings(node))
-            }
             InstallMethod::Package(tool) => run(PACKAGE, &["install", tool]),
-            _ if *release == record.from => run(TARBALL, &["back", self.link]),
+            _ if target.is_rollback => run(TARBALL, &["back", self.link]),
             _ => run(TARBALL, &["install", self.link]),
         }
     }
 
     /// Runs `--config-script`, if it is given.
-    pub(crate) fn run_config_script(
+    pub fn run_config_script(
         &self,
-        node: &Node<impl UpgradeHost>,
-        record: &UpgradeRecord,
+        node: &Node<impl Host + Script>,
+        target: &InstallTarget,
     ) -> Result<(), Failure> {
-        let run = |script| hook(node, record, "configuring", &record.to, script, &[]);
-        self.config_script.map_or(Ok(()), run)
+        self.config_script.map_or(Ok(()), |script| target.run(node, "configuring", script, &[]))
+    }
+}
+
+/// The release to install, and the installation that it replaces.
+pub struct InstallTarget<'a> {
+    /// `$VERSION` of the scripts.
+    pub release: &'a Release,
+    /// `$FROM_VERSION`; `None` on a new host, of whose installation nothing is kept.
+    pub replaces: Option<&'a Release>,
+    /// The node returns to a release that it had before.
+    pub is_rollback: bool,
+    /// `$CONF_DIR`; empty if the host has no configuration yet.
+    pub conf_dir: &'a str,
+    /// The directories with the node's data, which the new release has to find.
+    pub directories: Vec<&'a str>,
+}
+
+impl<'a> InstallTarget<'a> {
+    /// Describes the install on a host that is not a node yet.
+    pub fn for_new_host(release: &'a Release, conf_dir: &'a str) -> Self {
+        Self { release, replaces: None, is_rollback: false, conf_dir, directories: Vec::new() }
+    }
+
+    /// Prepares a script with the variables of an install. It runs again if its result is lost.
+    pub fn script<'n>(
+        &self,
+        node: &'n Node<impl Host + Script>,
+        text: &str,
+        words: &[&str],
+    ) -> Call<'n> {
+        node.script(text, words.iter().copied())
+            .env("VERSION", self.release.to_string())
+            .env("FROM_VERSION", self.replaces.map(Release::to_string).unwrap_or_default())
+            .env("CONF_DIR", self.conf_dir)
+            .env("CLUSTER", &node.context().cluster)
+            .env("DC", &node.facts().data_center)
+            .env("RACK", &node.facts().rack)
+            .on_lost(OnLost::Again)
+    }
+
+    fn run(
+        &self,
+        node: &Node<impl Host + Script>,
+        activity: &str,
+        text: &str,
+        words: &[&str],
+    ) -> Result<(), Failure> {
+        let title = format!("{activity} {}", self.release);
+        node.progress(&title);
+        self.script(node, text, words).titled(title).check().map(drop)
     }
 }
 
 fn warn_of_new_java(
-    node: &Node<impl UpgradeHost>,
-    record: &UpgradeRecord,
+    node: &Node<impl Host + Script>,
+    target: &InstallTarget,
     tool: &str,
 ) -> Result<(), Failure> {
-    let call = record.hook(node, &record.to, PACKAGE, &["new-java", tool]);
+    let call = target.script(node, PACKAGE, &["new-java", tool]);
     let packages = call.titled("looking for a new Java").internal().check()?.stdout.text()?;
     let packages = packages.lines().collect::<Vec<_>>().join(", ");
     if !packages.is_empty() {
         node.warn(&format!(
             "{} also installs {packages}, which may become the machine's default Java",
-            record.to
+            target.release
         ));
     }
     Ok(())
-}
-
-fn hook(
-    node: &Node<impl UpgradeHost>,
-    record: &UpgradeRecord,
-    doing: &str,
-    release: &Release,
-    text: &str,
-    words: &[&str],
-) -> Result<(), Failure> {
-    let title = format!("{doing} {release}");
-    node.progress(&title);
-    record.hook(node, release, text, words).titled(title).check().map(drop)
-}
-
-fn directories(record: &UpgradeRecord) -> impl Iterator<Item = &str> {
-    record.layout.data.iter().chain(&record.layout.others).map(String::as_str)
 }

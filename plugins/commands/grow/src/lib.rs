@@ -1,0 +1,9 @@
+//! The command `grow`: adds nodes to a cluster, one at a time.
+
+mod cleanup;
+mod order;
+mod stages;
+
+pub use stages::{manifest, plan, run};
+
+quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

@@ -1,0 +1,131 @@
+//! The manifest, the plan, and each stage's run.
+use crate::{
+    cleanup,
+    order::{join_order, needs_cleanup},
+};
+use quorate_bootstrap::{BootstrapHost, Join, JoinKind, prepare};
+use quorate_membership::{endpoint, flags, nodes, seeds};
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, Outcome,
+    PeerFiles, PlanContext, PlanDocument, Stage, argument,
+};
+
+/// Returns the manifest of `grow`.
+pub fn manifest() -> Manifest {
+    let settle = argument("settle", ArgumentKind::Duration, "Wait between two joins");
+    let mut arguments = prepare::arguments();
+    arguments.extend([
+        Argument { default: Some("2m".into()), ..settle },
+        argument("no-cleanup", ArgumentKind::Flag, "Leave the cleanup for later"),
+        flags::allow_rack_change(),
+        flags::keep_seeds(),
+        flags::stall_after(),
+    ]);
+    let summary = "Add nodes to a cluster";
+    Manifest {
+        arguments,
+        dc_parallel: true,
+        lighter_stages: ["check", "install", "configure", "seeds", "cleanup"]
+            .map(Into::into)
+            .into(),
+        programs: vec!["service".into()],
+        ..quorate_sdk::manifest("grow", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+/// Plans the preparation of all new hosts, their joins, the seed lists and the cleanup.
+///
+/// # Errors
+/// The arguments are invalid, or a listed host is a member.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    let args = Args::new(context.arguments.clone());
+    nodes::require_all_targets(context)?;
+    check_hosts(context, &prepare::listed_addresses(&args)?)?;
+    let order = join_order(&context.nodes, &context.new_hosts);
+    let hosts = nodes::select(order.iter().copied());
+    let mut stages = prepare::stages(&args, &hosts)?;
+    stages.push(Stage {
+        select: hosts,
+        change: Some(flags::ring_change(ChangeKind::Join, context)?),
+        if_stopped: Some(
+            "a join continues without quorate, and stopping Cassandra on that host cancels it; a \
+             finished join is undone only by `quorate shrink`"
+                .into(),
+        ),
+        ..Stage::new("join", "Start each new node, and wait until it has streamed its data")
+    });
+    let cleanup_hint = "`quorate cleanup` removes the data that nodes have handed over";
+    stages.push(Stage {
+        select: nodes::select(&context.nodes),
+        refresh: true,
+        if_stopped: Some(format!(
+            "the new nodes are members; `quorate seeds` updates the seed lists, and {cleanup_hint}"
+        )),
+        ..Stage::at_once("seeds", "Give each rack a seed")
+    });
+    if !args.flag("no-cleanup")? {
+        stages.push(Stage {
+            select: nodes::select(context.nodes.iter().filter(|it| needs_cleanup(it, &order))),
+            strategy: Some("one".into()),
+            refresh: args.flag("keep-seeds")?,
+            keeps_serving: true,
+            needs_stable_ring: true,
+            if_stopped: Some(format!("the new nodes are members; {cleanup_hint}")),
+            ..Stage::new("cleanup", "Remove the data that nodes have handed over")
+        });
+    }
+    if args.flag("keep-seeds")? {
+        stages.retain(|stage| stage.name != "seeds");
+    }
+    Ok(PlanDocument { stages })
+}
+
+/// Refuses the address of a dead member. The host accepts such a line, since `replace` needs it.
+fn check_hosts(context: &PlanContext, listed: &[String]) -> Result<(), Failure> {
+    if listed.is_empty() {
+        return Err(Failure::usage("name at least one host with --new-hosts or --new-host"));
+    }
+    if context.nodes.is_empty() || listed.len() <= context.new_hosts.len() {
+        return Ok(());
+    }
+    let mut members = context.nodes.iter().filter(|it| !context.new_hosts.contains(&it.key));
+    let member = members.find(|it| listed.iter().any(|host| endpoint::same(host, &it.address)));
+    let (subject, name) = member.map_or(("a listed host", "NODE"), |it| (&it.address, &it.address));
+    Err(Failure::usage(format!(
+        "{subject} is already a member, and is down; if it has lost its data, use `quorate \
+         replace --node {name}`"
+    )))
+}
+
+/// Runs one node's part of a stage.
+///
+/// # Errors
+/// The step that failed.
+pub fn run<H: BootstrapHost + PeerFiles>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    let nodes = node.host().topology()?.nodes;
+    match node.context().stage.as_str() {
+        "join" => join(node, args, &nodes),
+        "seeds" => seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None }),
+        "cleanup" => cleanup::run(node),
+        _ => prepare::run(node, args, &nodes, None),
+    }
+}
+
+fn join(
+    node: &Node<impl BootstrapHost>,
+    args: &Args,
+    nodes: &[NodeFacts],
+) -> Result<Outcome, Failure> {
+    let own = prepare::find_installation(node, args)?;
+    let mut join = Join::open(node, args, nodes, JoinKind::Grow, own)?;
+    join.run()?;
+    let order = join_order(nodes, &node.context().new_hosts);
+    if order.last().is_some_and(|last| last.key != node.facts().key) {
+        node.progress("waiting before the next join");
+        node.sleep_ms(args.duration_ms("settle")?.unwrap_or(0));
+    }
+    Ok(Outcome::done(match join.moved_data().as_str() {
+        "" => "joined".into(),
+        moved => format!("joined; the data of the failed join is in {moved}"),
+    }))
+}

@@ -1,0 +1,10 @@
+//! The command `replace`: gives a dead node's tokens to a host without data.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod hint_window;
+mod stages;
+
+pub use stages::{manifest, plan, run};
+
+quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

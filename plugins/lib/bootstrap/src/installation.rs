@@ -1,0 +1,143 @@
+//! The installation of Cassandra on the run's own node.
+use crate::scripts::{BootstrapHost, storage};
+use quorate_confedit::{Refusal, Yaml};
+use quorate_lifecycle::{Directories, Paths};
+use quorate_membership::text::bytes;
+use quorate_sdk::{Condition, Failure, Node, WriteOptions};
+
+pub(crate) const MAX_FILE_BYTES: u64 = 1 << 20;
+
+/// An installation with its cassandra.yaml.
+pub struct Installation {
+    /// The installation's paths.
+    pub paths: Paths,
+    /// The settings when the installation was read.
+    pub yaml: Yaml,
+}
+
+impl Installation {
+    /// Reads cassandra.yaml.
+    pub fn read(node: &Node<impl BootstrapHost>, paths: Paths) -> Result<Self, Failure> {
+        let yaml = Yaml::parse(&paths.read_yaml(node)?.0).map_err(in_file(&paths.yaml))?;
+        Ok(Self { paths, yaml })
+    }
+
+    /// Returns the directories that hold SSTables of the users' tables.
+    pub(crate) fn data_directories(&self) -> Result<Vec<String>, Failure> {
+        Ok(Directories::of(self.yaml.text(), &self.paths)?.data)
+    }
+
+    /// Returns all directories that must be empty at the first start.
+    pub(crate) fn directories(&self) -> Result<Vec<String>, Failure> {
+        let all = Directories::of(self.yaml.text(), &self.paths)?;
+        let others = [all.commitlog, all.hints, all.saved_caches];
+        Ok(all.data.into_iter().chain(all.local_system_data).chain(others).collect())
+    }
+
+    /// Renames the content of all directories of a stopped Cassandra, and returns the new places.
+    pub fn move_data_aside(&self, node: &Node<impl BootstrapHost>) -> Result<Vec<String>, Failure> {
+        const TITLE: &str = "moving the data aside";
+        node.progress(TITLE);
+        let tag = format!("quorate-{}-{}", node.context().job, node.context().attempt);
+        // JMX closes a moment before the process ends.
+        for _ in 0..30 {
+            if !self.is_running(node)? {
+                let report = storage(node, TITLE, &["move", &tag], &self.directories()?)?;
+                return Ok(report.values("moved").map(str::to_owned).collect());
+            }
+            node.sleep_ms(1000);
+        }
+        Err(Failure::new("not-ready", "Cassandra is still running, so its data was not moved"))
+    }
+
+    pub(crate) fn conf_file(&self, name: &str) -> String {
+        format!("{}/{name}", self.paths.conf_dir)
+    }
+
+    /// Returns whether this installation's Cassandra runs. nodetool decides if this account cannot
+    /// see processes, and any doubt counts as running.
+    pub(crate) fn is_running(&self, node: &Node<impl BootstrapHost>) -> Result<bool, Failure> {
+        let answers = || node.wait(Condition::Stopped {}, Some(0)).is_err();
+        Ok(self.paths.has_process(node)?.unwrap_or_else(answers))
+    }
+
+    /// Like [`Self::is_running`], but also asks nodetool before it says no: a vendor's build may
+    /// have a process that is not recognized. This costs the start of a JVM.
+    pub(crate) fn runs_or_answers(&self, node: &Node<impl BootstrapHost>) -> Result<bool, Failure> {
+        Ok(self.is_running(node)? || node.refresh().is_ok())
+    }
+}
+
+/// Describes the directories that are not known to be empty.
+pub(crate) fn old_data_problems(
+    node: &Node<impl BootstrapHost>,
+    directories: &[String],
+) -> Result<Vec<String>, Failure> {
+    let report = storage(node, "looking for old data", &["inspect"], directories)?;
+    let list =
+        |name| Some(Vec::from_iter(report.values(name)).join(", ")).filter(|it| !it.is_empty());
+    let used = list("used").map(|used| format!("old data in {used} (move it away)"));
+    let closed = list("closed").map(|closed| format!("cannot read {closed} (use --sudo)"));
+    Ok(used.into_iter().chain(closed).collect())
+}
+
+/// Describes a lack of space for this much data, plus 30% for compactions.
+pub(crate) fn disk_problem(
+    node: &Node<impl BootstrapHost>,
+    directories: &[String],
+    load_bytes: u64,
+) -> Result<Option<String>, Failure> {
+    let report = storage(node, "checking free disk space", &["free"], directories)?;
+    let needed = load_bytes.saturating_add(load_bytes / 10 * 3);
+    Ok(match report.number("free").map(|kib| kib.saturating_mul(1024)) {
+        None => Some("df does not show the free disk space".into()),
+        Some(free) if free < needed => {
+            Some(format!("the disk has {} free, but needs {}", bytes(free), bytes(needed)))
+        }
+        Some(_) => None,
+    })
+}
+
+/// Fails with all problems in one message, if there is any.
+pub(crate) fn refuse_problems(problems: &[String]) -> Result<(), Failure> {
+    match problems.len() {
+        0 => Ok(()),
+        1 => Err(Failure::new("not-ready", &problems[0])),
+        count => {
+            Err(Failure::new("not-ready", format!("{count} problems: {}", problems.join("; "))))
+        }
+    }
+}
+
+/// Returns a function that turns a refusal into a failure that names the file.
+pub(crate) fn in_file(path: &str) -> impl Fn(Refusal) -> Failure {
+    move |refusal| Failure::new("configuration", format!("{path}: {refusal}"))
+}
+
+pub(crate) fn utf8(path: &str, bytes: Vec<u8>) -> Result<String, Failure> {
+    String::from_utf8(bytes)
+        .map_err(|_| Failure::new("configuration", format!("{path} isn't UTF-8")))
+}
+
+/// Returns the options to replace the file with this digest. A job may edit a file several times,
+/// so the name of the backup includes a part of the digest.
+pub(crate) fn replacing(job: &str, path: &str, sha256: Option<String>) -> WriteOptions {
+    let backup = sha256.as_ref().map(|sha256| format!("{path}.quorate-{job}-{sha256:.8}"));
+    WriteOptions { replaces: sha256, backup, ..WriteOptions::default() }
+}
+
+/// Edits a file on the node, and keeps a backup if it changes.
+pub(crate) fn edit_file(
+    node: &Node<impl BootstrapHost>,
+    path: &str,
+    edit: &dyn Fn(&str) -> Result<String, Refusal>,
+) -> Result<(), Failure> {
+    let content = node.host().read(path, MAX_FILE_BYTES)?;
+    let old = utf8(path, content.bytes)?;
+    let new = edit(&old).map_err(in_file(path))?;
+    if new != old {
+        let options = replacing(&node.context().job, path, content.facts.sha256);
+        node.host().write_atomic(path, new.as_bytes(), &options)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,379 @@
+//! The first start of a node, and the recovery from an earlier attempt of the same job.
+//!
+//! A record on the host, `~/.quorate-join/JOB,ADDRESS`, gets a line before each step that a retry
+//! must know of. `started` is written only while the directories are empty, so it proves that their
+//! content is this job's. That content is moved only with evidence that the node has not joined.
+use crate::{
+    config_edits::{JOIN_PROPERTIES, enable_bootstrap, is_true, remove_join_properties, setting},
+    donor::choose_donor,
+    installation::{
+        Installation, disk_problem, edit_file, in_file, old_data_problems, refuse_problems,
+    },
+    scripts::{BootstrapHost, probe, storage},
+    watch::{LogEvents, await_join},
+};
+use quorate_confedit::{Yaml, env};
+use quorate_lifecycle::ScriptReport;
+use quorate_membership::{dead::check_removable, gossip, seeds};
+use quorate_sdk::{Args, Condition, Failure, Node, NodeFacts, STAYS_OUT};
+use quorate_service::Service;
+
+const ENV_FILE: &str = "cassandra-env.sh";
+const DEFAULT_RING_DELAY_MS: u64 = 30_000;
+/// The longest wait until gossip forgets a node whose join has failed.
+const EVICTION_MS: u64 = 900_000;
+
+/// The ways in which a node gets its tokens.
+#[derive(Clone, Copy)]
+pub enum JoinKind<'a> {
+    /// A new host gets new tokens.
+    Grow,
+    /// A host without data takes the tokens of this dead node, which may be the run's own.
+    Replace(&'a NodeFacts),
+    /// A member is stopped, its data is moved aside, and it replaces itself.
+    Rebuild,
+}
+
+/// The join of the run's node.
+pub struct Join<'a, H> {
+    node: &'a Node<H>,
+    args: &'a Args,
+    nodes: &'a [NodeFacts],
+    kind: JoinKind<'a>,
+    service: Service,
+    own: Installation,
+    record: ScriptReport,
+}
+
+impl<'a, H: BootstrapHost> Join<'a, H> {
+    /// Reads what earlier attempts have done. Changes nothing.
+    pub fn open(
+        node: &'a Node<H>,
+        args: &'a Args,
+        nodes: &'a [NodeFacts],
+        kind: JoinKind<'a>,
+        own: Installation,
+    ) -> Result<Self, Failure> {
+        let record = ScriptReport(String::new());
+        let mut join = Self { node, args, nodes, kind, service: Service::read(args)?, own, record };
+        if node.context().attempt > 1 {
+            join.append(&[])?;
+        }
+        Ok(join)
+    }
+
+    /// Returns the node's cassandra.yaml.
+    pub fn yaml(&self) -> &Yaml {
+        &self.own.yaml
+    }
+
+    /// Returns the directories into which this job has moved data.
+    pub fn moved_data(&self) -> String {
+        Vec::from_iter(self.record.values("moved")).join(", ")
+    }
+
+    /// Turns the failure of a replacement into one that keeps the node out, if it may lack data.
+    pub fn keep_out(&self, failure: Failure) -> Failure {
+        if self.has("started") || self.has("stopped") {
+            stays_out(self.node, failure)
+        } else {
+            failure
+        }
+    }
+
+    /// Checks that a member can replace itself. The disk must hold its data twice.
+    pub fn check_rebuild(&self) -> Result<(), Failure> {
+        let (node, own) = (self.node, &self.own);
+        self.service.check(node)?;
+        enable_bootstrap(&mut own.yaml.clone(), &self.safe_seeds()?)
+            .map_err(in_file(&own.paths.yaml))?;
+        let report = storage(node, "checking the directories", &["inspect"], &own.directories()?)?;
+        let mut locked: Vec<_> =
+            report.values("closed").chain(report.values("read-only")).collect();
+        let env_file = own.conf_file(ENV_FILE);
+        for path in [&own.paths.yaml, &env_file] {
+            if !node.host().stat(path)?.is_some_and(|file| file.replaceable) {
+                locked.push(path);
+            }
+        }
+        let mut problems = Vec::new();
+        if !locked.is_empty() {
+            problems.push(format!("cannot change {} (try --sudo)", locked.join(", ")));
+        }
+        let data = own.data_directories()?;
+        match storage(node, "measuring the data", &["size"], &data)?.number("size") {
+            Some(kib) => problems.extend(disk_problem(node, &data, kib * 1024)?),
+            None => node.warn("cannot check the disk space: du shows no size"),
+        }
+        refuse_problems(&problems)
+    }
+
+    /// Brings the node into the ring from any state that this job can have left it in.
+    pub fn run(&mut self) -> Result<(), Failure> {
+        match self.has("started") {
+            true => self.recover()?,
+            false => self.first_attempt()?,
+        }
+        await_join(self.node, &self.own, self.record.last_value("log").unwrap_or("0:0"))?;
+        self.append(&["joined yes".into()])?;
+        if self.replaced().is_some() {
+            // Cassandra ignores the flag from now on, but would obey it again after a wipe.
+            let unmark = |text: &str| Ok(env::unmark(text, &self.node.context().job));
+            edit_file(self.node, &self.own.conf_file(ENV_FILE), &unmark)?;
+        }
+        if let Some(seeds) = self.record.values("seeds").next() {
+            edit_file(self.node, &self.own.paths.yaml, &|text| {
+                let mut yaml = Yaml::parse(text)?;
+                yaml.set_seeds(&Vec::from_iter(seeds.split(',')))?;
+                Ok(yaml.text().into())
+            })?;
+        }
+        Ok(())
+    }
+
+    fn first_attempt(&mut self) -> Result<(), Failure> {
+        if self.is_in_place() {
+            self.edit_own_configuration()?;
+        }
+        self.check_configuration()?;
+        if matches!(self.kind, JoinKind::Rebuild) {
+            // With the flag, a node that is started halfway through the move replaces itself.
+            self.set_replace_flag()?;
+            if self.own.runs_or_answers(self.node)? {
+                self.service.take_down(self.node, true)?;
+            }
+            self.append(&["stopped yes".into()])?;
+            self.move_data_aside()?;
+        }
+        self.start_empty()
+    }
+
+    fn recover(&mut self) -> Result<(), Failure> {
+        let log = self.read_log()?;
+        if self.own.runs_or_answers(self.node)? {
+            if self.has("joined") || self.continue_running(&log)? {
+                return Ok(());
+            }
+            self.service.halt(self.node)?;
+        }
+        if self.may_have_joined()? {
+            self.node.info("the node may have joined already, so it is started with its data");
+            if !self.has("joined") {
+                self.check_configuration()?;
+            }
+            return self.start();
+        }
+        self.check_configuration()?;
+        self.move_data_aside()?;
+        self.start_empty()
+    }
+
+    /// Resumes the failed streams of a running Cassandra, once for each start. Returns `false` if
+    /// the join has to start over.
+    fn continue_running(&mut self, log: &LogEvents) -> Result<bool, Failure> {
+        let node = self.node;
+        let was_resumed = self.record.last_value("started") == Some("resumed");
+        if !log.has_failed_stream() && !was_resumed {
+            return Ok(true);
+        }
+        // The operator may have resumed the join by hand.
+        let position = format!("log {}", log.position());
+        let mode = node.refresh().ok().and_then(|facts| facts.live?.mode);
+        if mode.as_deref() == Some("NORMAL") {
+            return self.append(&[position, "joined yes".into()]).map(|()| true);
+        }
+        if was_resumed {
+            return Ok(
+                !log.has_failed_stream() && node.wait(Condition::NoStreams {}, Some(0)).is_err()
+            );
+        }
+        self.append(&[position, "started resumed".into()])?;
+        node.progress("resuming the streams");
+        let resumed = node.nodetool(["bootstrap", "resume"]).internal().finish()?;
+        let output = [&resumed.stdout.head[..], &resumed.stderr.head].concat();
+        if resumed.succeeded() {
+            node.warn(
+                "resumed the failed streams; repair this node if a source restarted meanwhile",
+            );
+            Ok(true)
+        } else if String::from_utf8_lossy(&output).contains("is disabled") {
+            node.info("this Cassandra does not resume a join (CASSANDRA-17679), so it starts over");
+            Ok(false)
+        } else {
+            let what = format!("nodetool bootstrap resume failed ({})", resumed.describe());
+            Err(self.read_log()?.failure(&what))
+        }
+    }
+
+    /// Returns `false` only with evidence that the stopped node is not a member. At a new address,
+    /// it also waits until the cluster accepts another join from there.
+    fn may_have_joined(&mut self) -> Result<bool, Failure> {
+        let (node, log) = (self.node, self.read_log()?);
+        if self.has("joined") || self.is_in_place() && log.has_served() {
+            return self.append(&["joined yes".into()]).map(|()| true);
+        }
+        if self.is_in_place() {
+            return Ok(!log.proves_failure());
+        }
+        node.progress("waiting until gossip forgets the failed join");
+        let peer = choose_donor(self.nodes, node.facts())?;
+        let ring_delay_ms =
+            self.jvm_options()?.number("ring-delay").unwrap_or(DEFAULT_RING_DELAY_MS);
+        let (pause_ms, mut waited_ms) = ((ring_delay_ms / 3).max(500), 0);
+        while let Some(state) = gossip::state_of(node, peer, &node.facts().address)? {
+            match state.status.as_str() {
+                "LEFT" | "removed" => break,
+                "" | "BOOT" | "BOOT_REPLACE" if waited_ms < EVICTION_MS => node.sleep_ms(pause_ms),
+                "" | "BOOT" | "BOOT_REPLACE" => {
+                    let why = format!("{} still has the failed join in its gossip", peer.key);
+                    return Err(Failure::new("timed-out", why));
+                }
+                _ => return Ok(true),
+            }
+            waited_ms += pause_ms;
+        }
+        // Nodes ignore an address for this long after they forget it, and would send it no writes.
+        node.sleep_ms(2 * ring_delay_ms);
+        Ok(false)
+    }
+
+    /// Makes the files of a former member fit for a bootstrap. Its seeds are restored afterwards.
+    fn edit_own_configuration(&mut self) -> Result<(), Failure> {
+        let (seeds, path) = (self.safe_seeds()?, self.own.paths.yaml.clone());
+        let old = self.own.yaml.seeds().map_err(in_file(&path))?;
+        if old != seeds {
+            self.append(&[format!("seeds {}", old.join(","))])?;
+        }
+        edit_file(self.node, &path, &|text| {
+            let mut yaml = Yaml::parse(text)?;
+            enable_bootstrap(&mut yaml, &seeds)?;
+            Ok(yaml.text().into())
+        })?;
+        for (_, file) in join_properties(&self.jvm_options()?) {
+            edit_file(self.node, file, &remove_join_properties)?;
+        }
+        Ok(())
+    }
+
+    /// Reads the configuration again, and refuses one with which the node would not stream its data.
+    /// A script or a configuration manager may have changed the files.
+    fn check_configuration(&mut self) -> Result<(), Failure> {
+        self.own = Installation::read(self.node, self.own.paths.clone())?;
+        let (yaml, path, safe) = (&self.own.yaml, &self.own.paths.yaml, self.safe_seeds()?);
+        let mut problems = Vec::new();
+        for seed in yaml.seeds().map_err(in_file(path))? {
+            if !safe.iter().any(|it| it == seed) {
+                problems.push(format!(
+                    "the seed {seed} in {path} is this node, the replaced one or an unknown name; \
+                     a node that is its own seed joins without its data"
+                ));
+            }
+        }
+        if setting(yaml, "auto_bootstrap").is_some_and(|value| !is_true(value)) {
+            problems.push(format!("auto_bootstrap is off in {path}, so the node would join empty"));
+        }
+        if setting(yaml, "cluster_name").unwrap_or("Test Cluster") != self.node.context().cluster {
+            problems.push(format!("cluster_name in {path} is not this cluster's"));
+        }
+        for (name, file) in join_properties(&self.jvm_options()?) {
+            problems.push(format!("{file} sets -Dcassandra.{name} (remove it)"));
+        }
+        refuse_problems(&problems)
+    }
+
+    fn move_data_aside(&mut self) -> Result<(), Failure> {
+        let places = self.own.move_data_aside(self.node)?;
+        self.append(&Vec::from_iter(places.iter().map(|place| format!("moved {place}"))))
+    }
+
+    fn start_empty(&mut self) -> Result<(), Failure> {
+        let mut problems = old_data_problems(self.node, &self.own.directories()?)?;
+        if self.own.is_running(self.node)? {
+            problems.push("Cassandra is running, but this job has not started it".into());
+        }
+        refuse_problems(&problems)?;
+        if let Some(dead) = self.replaced().filter(|_| !self.is_in_place()) {
+            check_removable(self.node, self.args, dead, &Default::default())?;
+        }
+        self.set_replace_flag()?;
+        self.start()
+    }
+
+    fn start(&mut self) -> Result<(), Failure> {
+        if self.has("started") || matches!(self.kind, JoinKind::Replace(_)) && self.is_in_place() {
+            // systemd shows an init script as active after its process has died, and would ignore
+            // the start. Other services fail to stop what is dead, so the status means nothing.
+            self.node.shell(self.service.argv("stop")).internal().finish()?;
+        }
+        let log = LogEvents::read(self.node, &self.own, None)?;
+        self.append(&[format!("log {}", log.position()), "started yes".into()])?;
+        match self.service.bring_up(self.node) {
+            Err(failure) if failure.code == "exit" => {
+                Err(self.read_log()?.failure(&failure.message))
+            }
+            result => result,
+        }
+    }
+
+    fn set_replace_flag(&self) -> Result<(), Failure> {
+        let Some(old) = self.replaced() else { return Ok(()) };
+        let flag = format!("-Dcassandra.replace_address_first_boot={}", old.address);
+        let mark = |text: &str| env::mark(text, &self.node.context().job, &flag);
+        edit_file(self.node, &self.own.conf_file(ENV_FILE), &mark)
+    }
+
+    fn replaced(&self) -> Option<&'a NodeFacts> {
+        match self.kind {
+            JoinKind::Grow => None,
+            JoinKind::Replace(dead) => Some(dead),
+            JoinKind::Rebuild => Some(self.node.facts()),
+        }
+    }
+
+    fn is_in_place(&self) -> bool {
+        self.replaced().is_some_and(|old| old.key == self.node.facts().key)
+    }
+
+    /// Returns the configured seeds without this node and the replaced one.
+    fn safe_seeds(&self) -> Result<Vec<String>, Failure> {
+        seeds::for_new_node(self.node, &self.own.yaml, self.nodes, self.replaced().as_slice())
+    }
+
+    fn jvm_options(&self) -> Result<ScriptReport, Failure> {
+        probe(self.node, &["options", &self.own.paths.conf_dir, &self.node.context().job])
+    }
+
+    fn read_log(&self) -> Result<LogEvents, Failure> {
+        LogEvents::read(self.node, &self.own, self.record.last_value("log"))
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.record.last_value(name).is_some()
+    }
+
+    fn append(&mut self, lines: &[String]) -> Result<(), Failure> {
+        let name = format!("{},{}", self.node.context().job, self.node.facts().address);
+        self.record = storage(self.node, "recording the join", &["record", &name], lines)?;
+        Ok(())
+    }
+}
+
+/// Makes a failure keep the node out if the run is a retry, for the steps before [`Join::open`].
+pub fn keep_out_on_retry(node: &Node<impl BootstrapHost>, failure: Failure) -> Failure {
+    if node.context().attempt > 1 { stays_out(node, failure) } else { failure }
+}
+
+fn stays_out(node: &Node<impl BootstrapHost>, failure: Failure) -> Failure {
+    let message = format!(
+        "{failure}; the node may be missing data, and counts as unavailable until `quorate \
+         continue {} --retry-failed` has finished",
+        node.context().job
+    );
+    Failure { code: STAYS_OUT.into(), message, ..failure }
+}
+
+/// Returns the name and the file of each option that would change the join.
+fn join_properties(options: &ScriptReport) -> impl Iterator<Item = (&str, &str)> {
+    let properties = options.values("property").filter_map(|line| line.split_once(' '));
+    properties.filter(|(name, _)| JOIN_PROPERTIES.contains(name))
+}

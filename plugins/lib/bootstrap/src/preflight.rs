@@ -1,0 +1,239 @@
+//! The checks of a host before its first start. They collect problems, so that one run names all.
+use crate::{
+    config_edits::{setting, tls_stores},
+    config_files::ConfigDraft,
+    donor::Donor,
+    installation::{Installation, disk_problem, old_data_problems},
+    scripts::{BootstrapHost, probe, probe_peer},
+};
+use quorate_lifecycle::{Line, Paths, Release};
+use quorate_membership::{endpoint::Endpoint, gossip, nodes};
+use quorate_sdk::{Failure, Node, NodeFacts};
+use quorate_service::Service;
+
+/// The checks that `--ignore-check` can turn into warnings, because they may be wrong.
+pub(crate) const OPTIONAL_CHECKS: [&str; 5] = ["clock", "disk", "java", "network", "version"];
+const MAX_CLOCK_SKEW_MS: u64 = 1000;
+const MAX_PEERS: usize = 3;
+
+pub(crate) struct Preflight<'a, H> {
+    pub(crate) node: &'a Node<H>,
+    pub(crate) nodes: &'a [NodeFacts],
+    pub(crate) donor: &'a Donor,
+    /// The installation as it will be configured.
+    pub(crate) planned: &'a Installation,
+    pub(crate) ignored: Vec<String>,
+    pub(crate) problems: Vec<String>,
+}
+
+impl<H: BootstrapHost> Preflight<'_, H> {
+    fn add_optional(&mut self, check: &str, problem: &str) {
+        match self.ignored.iter().any(|name| name == check) {
+            true => self.node.warn(problem),
+            false => self.problems.push(format!("{problem} (to accept: --ignore-check {check})")),
+        }
+    }
+
+    /// Checks that no Cassandra runs and that no old data would be merged into the cluster.
+    pub(crate) fn check_unused(&mut self, is_installed: bool) -> Result<(), Failure> {
+        let mut directories = self.planned.directories()?;
+        if is_installed && self.planned.is_running(self.node)? {
+            self.problems.push("Cassandra is running (stop it)".into());
+        }
+        if let Some(home) = self.planned.paths.home.as_ref().filter(|_| !is_installed) {
+            // That is the donor's home. The install decides where this host's is.
+            directories.retain(|directory| !directory.starts_with(&format!("{home}/")));
+        }
+        self.problems.extend(old_data_problems(self.node, &directories)?);
+        Ok(())
+    }
+
+    /// Reads the host's clock between two readings of the donor's, so that no delay looks like skew.
+    pub(crate) fn check_clock(&mut self) -> Result<(), Failure> {
+        let read_ms = |key: &str| {
+            let report = probe_peer(self.node, key, &["clock"])?;
+            let fraction = report.number("milliseconds").unwrap_or(500);
+            let now = report.number("seconds").map(|seconds| seconds * 1000 + fraction);
+            now.ok_or_else(|| Failure::new("clock", format!("cannot read the clock of {key}")))
+        };
+        let donor = &self.donor.facts.key;
+        let (before, own, after) =
+            (read_ms(donor)?, read_ms(&self.node.facts().key)?, read_ms(donor)?);
+        for (skew_ms, side) in
+            [(before.saturating_sub(own), "behind"), (own.saturating_sub(after), "ahead of")]
+        {
+            if skew_ms > MAX_CLOCK_SKEW_MS {
+                let seconds = (skew_ms + 500) / 1000;
+                self.add_optional("clock", &format!("the clock is {seconds} s {side} {donor}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that Cassandra's ports are free, and that the storage port is reachable both ways.
+    pub(crate) fn check_network(&mut self, draft: &ConfigDraft) -> Result<(), Failure> {
+        let (node, yaml) = (self.node, &self.planned.yaml);
+        let address = Endpoint::parse(&node.facts().address).host;
+        let has_only_tls_port = Release::of(&self.donor.facts)?.line() < Line(4, 0)
+            && setting(yaml, "server_encryption_options.internode_encryption") == Some("all");
+        let storage = match has_only_tls_port {
+            true => setting(yaml, "ssl_storage_port").unwrap_or("7001"),
+            false => setting(yaml, "storage_port").unwrap_or("7000"),
+        };
+        let env = draft.text_of("cassandra-env.sh").unwrap_or_default();
+        let jmx = env.lines().rev().find_map(|line| line.strip_prefix("JMX_PORT="));
+        // Nodes on loopback addresses share a machine, and cannot all have JMX on 127.0.0.1.
+        let jmx_host = (!address.starts_with("127.")).then_some("127.0.0.1");
+        let machine = probe(node, &["machine"])?;
+        machine.values("warning").for_each(|warning| node.warn(warning));
+        for (port, host) in [
+            (storage, setting(yaml, "listen_address")),
+            (
+                setting(yaml, "native_transport_port").unwrap_or("9042"),
+                setting(yaml, "rpc_address"),
+            ),
+            (jmx.map_or("7199", |port| port.trim_matches(['"', '\''])), jmx_host),
+        ] {
+            let hosts = [&address, host.unwrap_or(&address)];
+            if machine.values("listener").any(|listener| occupies(listener, hosts, port)) {
+                self.problems.push(format!("port {port} is in use"));
+            }
+        }
+        let (mut outbound, mut inbound) = (Vec::new(), Vec::new());
+        for peer in nodes::observers(self.nodes, node.facts()).into_iter().take(MAX_PEERS) {
+            let remote = Endpoint::parse(&peer.address);
+            let port = remote.port.map_or(storage.into(), |port| port.to_string());
+            let there = probe(node, &["connections", &remote.host, &port])?;
+            let back = probe_peer(node, &peer.key, &["connections", &address, storage])?;
+            let results = [&there, &back].map(|it| it.last_value("result").unwrap_or("unknown"));
+            if results.contains(&"unknown") {
+                node.warn(&format!("cannot check the connections with {}: install nc", peer.key));
+            }
+            outbound.extend(matches!(results[0], "refused" | "blocked").then_some(&*peer.key));
+            // Nothing listens here yet, so a refusal shows that the packets arrive.
+            inbound.extend((results[1] == "blocked").then_some(&*peer.key));
+        }
+        for (peers, what) in [(outbound, "cannot be reached on"), (inbound, "is blocked from")] {
+            if !peers.is_empty() {
+                let problem = format!("storage port {storage} {what} {}", peers.join(", "));
+                self.add_optional("network", &problem);
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that gossip knows no node at the host's address, except one that has left.
+    pub(crate) fn check_gossip(&mut self) -> Result<(), Failure> {
+        let (address, donor) = (&self.node.facts().address, &self.donor.facts);
+        if let Some(state) = gossip::state_of(self.node, donor, address)?
+            && !state.has_left()
+            && state.status != "removed"
+        {
+            self.problems.push(format!(
+                "{address} is in the gossip of {} with the status {:?} (wait until it is gone, or \
+                 see quorate assassinate)",
+                donor.key, state.status
+            ));
+        }
+        Ok(())
+    }
+
+    /// Expects the dead node's load, or else the donor's once one more node shares it.
+    pub(crate) fn check_disk(&mut self, dead: Option<&NodeFacts>) -> Result<(), Failure> {
+        let donor = &self.donor.facts;
+        let load_of = |of| gossip::load_bytes(self.node, donor, of);
+        let is_neighbour =
+            |it: &&NodeFacts| nodes::is_member(it) && it.data_center == donor.data_center;
+        let count = self.nodes.iter().filter(is_neighbour).count() as u64;
+        let load = match dead.map(load_of).transpose()? {
+            Some(Some(load)) => Some(load),
+            Some(None) => load_of(donor)?,
+            None => load_of(donor)?.map(|load| load / (count + 1) * count),
+        };
+        let Some(load) = load else {
+            self.node.warn("cannot check the disk space: gossip shows no load");
+            return Ok(());
+        };
+        if let Some(problem) = disk_problem(self.node, &self.planned.data_directories()?, load)? {
+            self.add_optional("disk", &problem);
+        }
+        Ok(())
+    }
+
+    /// Checks the versions of Cassandra and Java. The donor's Java is known to work.
+    pub(crate) fn check_versions(&mut self) -> Result<(), Failure> {
+        let release = Release::of(&self.donor.facts)?;
+        match installed_releases(self.node, &self.planned.paths)?.as_slice() {
+            [] => self.add_optional("version", "cannot find the installed version of Cassandra"),
+            found => self.problems.extend(found.iter().filter(|it| **it != release).map(|other| {
+                format!("Cassandra {other} is installed, but the cluster runs {release}")
+            })),
+        }
+        let java_of = |key| probe_peer(self.node, key, &["Java"]).map(|it| it.number("major"));
+        match java_of(&self.node.facts().key)? {
+            None => self.add_optional("java", "this login finds no Java"),
+            Some(java) if release.javas().iter().any(|it| u64::from(*it) == java) => {}
+            Some(java) if java_of(&self.donor.facts.key)? == Some(java) => {}
+            Some(java) => {
+                self.add_optional("java", &format!("{release} does not run on Java {java}"))
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the service, and the files with secrets, which are not copied.
+    pub(crate) fn check_provided(&mut self, service: &Service) -> Result<(), Failure> {
+        match service.check(self.node) {
+            Err(failure) if failure.code == quorate_service::REFUSED => {
+                let problem = failure.message.trim_start_matches("Cassandra was not stopped: ");
+                self.problems.push(problem.into());
+            }
+            result => result?,
+        }
+        let absolute = |path: &str| match &self.planned.paths.home {
+            _ if path.starts_with('/') => path.to_owned(),
+            home => format!("{}/{path}", home.as_deref().unwrap_or_default()),
+        };
+        let stores: Vec<_> = tls_stores(&self.planned.yaml).into_iter().map(absolute).collect();
+        let private = self.donor.listing.values("private").map(|name| self.planned.conf_file(name));
+        let private: Vec<_> = private.collect();
+        let mut words = vec!["files"];
+        for path in stores.iter().chain(&private).map(String::as_str) {
+            words.extend((!words.contains(&path)).then_some(path));
+        }
+        for path in probe(self.node, &words)?.values("missing") {
+            match stores.iter().any(|store| store == path) {
+                true => self.problems.push(format!("the TLS store {path} is missing")),
+                false => self.node.warn(&format!("{path} is missing; the donor's is not copied")),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the releases whose jars are in an installation: one, unless it is broken.
+pub(crate) fn installed_releases(
+    node: &Node<impl BootstrapHost>,
+    paths: &Paths,
+) -> Result<Vec<Release>, Failure> {
+    let report = probe(node, &["version", paths.home.as_deref().unwrap_or_default()])?;
+    Ok(report.values("version").filter_map(|text| Release::parse(text).ok()).collect())
+}
+
+/// Returns whether a listener, as `ss` prints it, has the port on one of the hosts.
+fn occupies(listener: &str, hosts: [&str; 2], port: &str) -> bool {
+    let Some((host, _)) = listener.rsplit_once(':').filter(|it| it.1 == port) else { return false };
+    let host = host.trim_matches(['[', ']']).trim_start_matches("::ffff:");
+    let is_wildcard = |host| matches!(host, "*" | "0.0.0.0" | "::");
+    is_wildcard(host) || hosts.into_iter().any(|own| own == host || is_wildcard(own))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn ports_are_checked_per_address() {
+        let occupies = |listener| super::occupies(listener, ["127.0.0.4"; 2], "7000");
+        assert_eq!(["*:7000", "[::]:7000", "[::ffff:127.0.0.4]:7000"].map(occupies), [true; 3]);
+        assert_eq!(["127.0.0.3:7000", "127.0.0.4:17000"].map(occupies), [false; 2]);
+    }
+}

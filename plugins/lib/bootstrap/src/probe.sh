@@ -1,0 +1,126 @@
+# Reads facts of a host, and prints lines of a name and a value. The journal keeps the output, so
+# no line of a configuration file is printed.
+export LC_ALL=C
+PATH=$PATH:/usr/sbin:/sbin
+
+has() {
+  command -v "$1" >/dev/null 2>&1
+}
+
+# connect HOST PORT: prints `open`, `refused`, `blocked`, or `unknown` without a tool for it.
+connect() {
+  if has nc; then
+    error=$(nc -z -v -w 3 "$1" "$2" 2>&1 </dev/null) && echo open && return
+    case $error in
+    *efused*) echo refused && return ;;
+    *'timed out'* | *TIMEOUT* | *'o route'* | *nreachable*) echo blocked && return ;;
+    esac
+  fi
+  if ! has bash || ! has timeout; then echo unknown && return; fi
+  # shellcheck disable=SC2016 # bash expands the arguments.
+  error=$(timeout 3 bash -c ': <>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1) && echo open && return
+  case $error in *efused*) echo refused ;; *) echo blocked ;; esac
+}
+
+step=$1
+shift
+case $step in
+clock)
+  now=$(date +%s.%N)
+  echo "seconds ${now%.*}"
+  printf 'milliseconds %.3s\n' "${now#*.}"
+  ;;
+connections) # HOST PORT
+  echo "result $(connect "$1" "$2")"
+  ;;
+machine)
+  if sockets=$(ss -ltn 2>/dev/null || netstat -ltn 2>/dev/null); then
+    printf '%s\n' "$sockets" | awk '/LISTEN/ { print "listener " $4 }'
+  else
+    echo 'warning cannot check for ports in use: the host has neither ss nor netstat'
+  fi
+  if grep -qs '^/' "${QUORATE_TEST_PROC:-/proc}/swaps"; then
+    echo 'warning swap is on, which can cause long pauses of Cassandra'
+  fi
+  if grep -qsF '[always]' "${QUORATE_TEST_PROC:-}/sys/kernel/mm/transparent_hugepage/defrag"; then
+    echo 'warning transparent_hugepage/defrag is "always", which can cause long pauses of Cassandra'
+  fi
+  awk '/^Max open files/ && $5 + 0 > 0 && $5 < 100000 {
+    print "warning this login may open only " $5 " files; make sure that the service may open 100000"
+  }' "${QUORATE_TEST_PROC:-/proc}/self/limits" 2>/dev/null
+  ;;
+Java)
+  "${JAVA_HOME:+$JAVA_HOME/bin/}java" -version 2>&1 |
+    sed -nE 's/^[a-z]+ version "(1[.])?([0-9]+).*/major \2/p'
+  ;;
+version) # HOME
+  home=${1:-/usr/share/cassandra} version=
+  for jar in "$home"/lib/apache-cassandra-[0-9]*.jar "$home"/apache-cassandra-[0-9]*.jar; do
+    [ -e "$jar" ] || continue
+    version=${jar##*/apache-cassandra-}
+    echo "version ${version%.jar}"
+  done
+  [ -n "$version" ] || PATH=$home/bin:$PATH cassandra -v 2>/dev/null | sed -n 's/^[0-9]/version &/p'
+  ;;
+configuration) # CONF_DIR YAML
+  stat -L -c 'yaml %a %U:%G' "$2" && cd "$1" || exit
+  for name in cassandra-env.sh jvm*.options cassandra-rackdc.properties cassandra-topology.properties; do
+    [ ! -f "$name" ] || stat -L -c 'file %a %U:%G %n' "$name" || exit
+  done
+  for file in "$1"/jmxremote.password "$1"/jmxremote.access; do
+    [ ! -e "$file" ] || echo "private ${file##*/}"
+  done
+  ;;
+account) # DATA_DIR
+  stat -L -c 'owner %U:%G' "$1/system" 2>/dev/null || stat -L -c 'owner %U:%G' "$1" 2>/dev/null
+  ;;
+files) # PATH...
+  for file; do
+    [ -e "$file" ] || printf 'missing %s\n' "$file"
+  done
+  ;;
+options) # CONF_DIR JOB: the names of Cassandra's system properties, without the job's own line.
+  for file in "$1"/cassandra-env.sh "$1"/jvm*.options "${QUORATE_TEST_PROC:-}/etc/default/cassandra"; do
+    [ -f "$file" ] || continue
+    grep -vF "# quorate $2" "$file" | sed -E 's/(^|[[:space:]])#.*//' |
+      grep -oE -e '-Dcassandra[.](ring_delay_ms=[0-9]+|[a-z_.]+)' | while IFS= read -r option; do
+      case $option in
+      *=*) echo "ring-delay ${option#*=}" ;;
+      *) printf 'property %s %s\n' "${option#-Dcassandra.}" "$file" ;;
+      esac
+    done
+  done
+  ;;
+tokens) # HOST_ID NODETOOL...
+  id=$1
+  shift
+  status=$("$@" status) || exit
+  # Without vnodes, the table has no column with the count.
+  printf '%s\n' "$status" | awk -v id="$id" '
+    /^--/ { counted = / Tokens / }
+    { for (i = 3; i <= NF; i++) if ($i == id) print "count " (counted ? $(i - 2) : 1) }'
+  ;;
+log) # FILE [INODE:SIZE]: the position of the log's end, and the events after the given position.
+  now=$(stat -L -c %i:%s "$1" 2>/dev/null) || now=0:0
+  echo "position $now"
+  [ $# = 2 ] && [ -r "$1" ] || exit 0
+  offset=0
+  if [ "${2%:*}" = "${now%:*}" ] && [ "${2#*:}" -le "${now#*:}" ]; then offset=${2#*:}; fi
+  if [ "$offset" = "${2#*:}" ]; then echo 'complete yes'; fi
+  # The exception follows its ERROR line, and may quote a setting.
+  tail -c "+$((offset + 1))" "$1" | awk '
+    follows && NF && !/^(TRACE|DEBUG|INFO|WARN|ERROR)/ { cause = cause ": " $0 }
+    { follows = 0 }
+    /^ERROR/ && event != "exited" { cause = $0; sub(/^[^]]*\][^-]*-[^ ]* [^-]* - /, "", cause); follows = 1 }
+    /Exception encountered during startup|Fatal configuration error/ { event = "exited" }
+    /Some data streaming failed|Error during bootstrap/ { event = "stream-failed" }
+    /Starting listening for CQL clients/ { event = "served"; print "served yes" }
+    END { print "lines " NR; print "event " event; print "cause " cause }' |
+    sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' | tr -d '\001-\011\013-\037' | cut -c 1-500
+  ;;
+*)
+  echo "unknown step $step" >&2
+  exit 1
+  ;;
+esac
+exit 0

@@ -1,0 +1,57 @@
+//! The shell scripts, in a temporary directory.
+use crate::scripts::{PROBE, storage};
+use quorate_lifecycle::ScriptReport;
+use quorate_node_data::testing::Machine;
+
+fn on_directories(machine: &Machine, words: &[&str], names: &[&str]) -> String {
+    let paths: Vec<_> = names.iter().map(|name| format!("{}/{name}", machine.root)).collect();
+    storage(&machine.node("join"), "step", words, &paths).unwrap().0.replace(&machine.root, "")
+}
+
+fn probe(machine: &Machine, words: &[&str]) -> ScriptReport {
+    let finished = machine.node("join").script(PROBE, words.iter().copied()).check().unwrap();
+    ScriptReport(finished.stdout.text().unwrap())
+}
+
+#[test]
+fn move_keeps_links_nested_directories_and_files() {
+    let (machine, names) = (Machine::default(), ["d1", "d2", "d1/hints", "absent"]);
+    machine.sh("mkdir d1/hints d1/lost+found; touch d1/hints/h d1/lost+found/f");
+    assert_eq!(
+        on_directories(&machine, &["inspect"], &names),
+        "used /d1\nused /d2\nused /d1/hints\n"
+    );
+    let count = machine.sh("find . -type f | wc -l");
+    for _ in 0..2 {
+        let moved = on_directories(&machine, &["move", "quorate-1"], &names);
+        assert_eq!(moved, "moved /d1.quorate-1\nmoved /d 2.quorate-1\nmoved /d1/hints.quorate-1\n");
+    }
+    assert_eq!(on_directories(&machine, &["inspect"], &names), "");
+    assert_eq!(machine.sh("[ -d d2/ ]; find . -type f | wc -l"), count);
+}
+
+#[test]
+fn data_stays_on_its_mount() {
+    let machine = Machine::default();
+    machine.sh("echo true >bin/mountpoint; chmod +x bin/*");
+    let moved = on_directories(&machine, &["move", "quorate-1"], &["d1"]);
+    assert_eq!(moved, "moved /d1/quorate-1/backups\n");
+    assert_eq!(on_directories(&machine, &["inspect"], &["d1"]), "");
+}
+
+#[test]
+fn log_shows_new_errors_without_secrets() {
+    let machine = Machine::default();
+    let error = "echo 'ERROR [main] 2026-01-01 10:00:00,000 CassandraDaemon.java:9 - Exception \
+                 encountered during startup' >>log";
+    machine.sh(error);
+    let start = probe(&machine, &["log", "log"]);
+    let read = || probe(&machine, &["log", "log", start.last_value("position").unwrap()]);
+    assert_eq!(read().last_value("event"), None);
+    machine.sh(&format!("{error}; echo 'bad keystore_password: hidden' >>log"));
+    let cause = "Exception encountered during startup: bad keystore_password ...";
+    assert_eq!(read().last_value("cause"), Some(cause));
+    machine.sh("mv log log.1; echo 'WARN Some data streaming failed' >log");
+    assert_eq!(read().last_value("event"), Some("stream-failed"));
+    assert_eq!(read().last_value("complete"), None);
+}

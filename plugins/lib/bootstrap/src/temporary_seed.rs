@@ -1,0 +1,41 @@
+//! Makes a node a seed of the other members while it replaces its own address.
+//!
+//! Such a node hibernates, and members gossip to a hibernating node only if it is their seed.
+//! Otherwise it may fail with "Unable to contact any seeds" (CASSANDRA-19580).
+use crate::scripts::BootstrapHost;
+use quorate_membership::{nodes, seeds};
+use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, Select, Stage};
+
+/// Plans `seeds` for before the join, and `seeds-again` for after it.
+pub fn stages(nodes: &[NodeFacts], replaced: Option<&NodeFacts>) -> [Stage; 2] {
+    let others =
+        nodes::select(nodes.iter().filter(|it| nodes::is_normal(it) && Some(*it) != replaced));
+    let state = "the node may remain a seed of the others, which is harmless; `quorate seeds \
+                 --seed NODE` sets the lists";
+    let stage = |name, summary, select| Stage {
+        select,
+        if_stopped: Some(state.into()),
+        ..Stage::at_once(name, summary)
+    };
+    let changed = Select { done_of: Some("seeds".into()), ..others.clone() };
+    [
+        stage("seeds", "Make the node a seed of the others, so that they gossip to it", others),
+        stage("seeds-again", "Restore the seed lists", changed),
+    ]
+}
+
+/// Runs one of the [`stages`]. A member that lists the node anyway is skipped in both.
+pub fn run(
+    node: &Node<impl BootstrapHost>,
+    args: &Args,
+    nodes: &[NodeFacts],
+    replaced: &NodeFacts,
+) -> Result<Outcome, Failure> {
+    if node.context().stage != "seeds" {
+        return seeds::update(node, args, nodes, &seeds::Rule::Without(&[replaced]));
+    }
+    Ok(match seeds::update(node, args, nodes, &seeds::Rule::With(&[replaced]))? {
+        Outcome::Done(message) if message.ends_with("(unchanged)") => Outcome::skipped(message),
+        outcome => outcome,
+    })
+}

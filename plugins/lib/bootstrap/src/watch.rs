@@ -1,0 +1,104 @@
+//! Waits for a join, and notices when it fails. The host shows the streams' progress.
+use crate::{
+    installation::Installation,
+    scripts::{BootstrapHost, probe},
+};
+use quorate_lifecycle::ScriptReport;
+use quorate_sdk::{Failure, Healthy, Node};
+
+const MIN_WAIT_MS: u64 = 2_000;
+/// With three calls for each wait, a run's 10,000 calls last for three weeks.
+const MAX_WAIT_MS: u64 = 600_000;
+/// The time that a service may take to launch its JVM.
+const LAUNCH_MS: u64 = 60_000;
+/// The number of probes in a row that may fail before the machine counts as lost.
+const MAX_FAILED_PROBES: u32 = 3;
+
+/// The events in system.log after a position.
+pub(crate) struct LogEvents(ScriptReport);
+
+impl LogEvents {
+    /// Reads the log. Without `since`, only its position is known.
+    pub(crate) fn read(
+        node: &Node<impl BootstrapHost>,
+        own: &Installation,
+        since: Option<&str>,
+    ) -> Result<Self, Failure> {
+        let words = ["log", own.paths.log.as_deref().unwrap_or_default()];
+        probe(node, &[&words, since.as_slice()].concat()).map(Self)
+    }
+
+    pub(crate) fn position(&self) -> &str {
+        self.0.last_value("position").unwrap_or("0:0")
+    }
+
+    pub(crate) fn has_failed_stream(&self) -> bool {
+        self.0.last_value("event") == Some("stream-failed")
+    }
+
+    fn has_exited(&self) -> bool {
+        self.0.last_value("event") == Some("exited")
+    }
+
+    fn has_lines(&self) -> bool {
+        self.0.number("lines") > Some(0)
+    }
+
+    /// Returns whether Cassandra has accepted clients, which it does only after a complete join.
+    pub(crate) fn has_served(&self) -> bool {
+        self.0.last_value("served").is_some()
+    }
+
+    /// Returns whether the log proves that the join did not complete. A rotated log may not.
+    pub(crate) fn proves_failure(&self) -> bool {
+        let is_complete = self.0.last_value("complete").is_some() && self.has_lines();
+        !self.has_served() && (is_complete || self.has_exited() || self.has_failed_stream())
+    }
+
+    /// Creates a failure that quotes the last error of the log.
+    pub(crate) fn failure(&self, what: &str) -> Failure {
+        let message = match self.0.last_value("cause") {
+            Some(cause) => format!("{what}: the log says \"{cause}\""),
+            None => format!("{what}, and its log shows no error"),
+        };
+        Failure::new("join-failed", message)
+    }
+}
+
+/// Waits until the node is healthy, its streams fail or its process ends.
+pub(crate) fn await_join(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+    log_position: &str,
+) -> Result<(), Failure> {
+    node.progress("joining");
+    let (mut waited_ms, mut failed_probes, mut was_gone) = (0, 0, false);
+    loop {
+        let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, MAX_WAIT_MS);
+        match node.wait(Healthy, Some(wait_ms)) {
+            Err(failure) if failure.code == "timed-out" => waited_ms += wait_ms,
+            result => return result.map(drop),
+        }
+        let probed = own.is_running(node).and_then(|is_running| {
+            Ok((is_running, LogEvents::read(node, own, Some(log_position))?))
+        });
+        let (is_running, log) = match probed {
+            Err(_) if failed_probes < MAX_FAILED_PROBES => {
+                failed_probes += 1;
+                continue;
+            }
+            result => {
+                result.map_err(|it| it.because("cannot watch the join, which may continue"))?
+            }
+        };
+        failed_probes = 0;
+        if log.has_failed_stream() {
+            return Err(log.failure("streaming failed"));
+        }
+        let is_gone = !is_running && (log.has_lines() || waited_ms >= LAUNCH_MS);
+        if log.has_exited() || is_gone && was_gone && !own.runs_or_answers(node)? {
+            return Err(log.failure("Cassandra exited during the join"));
+        }
+        was_gone = is_gone;
+    }
+}

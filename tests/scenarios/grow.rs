@@ -1,0 +1,215 @@
+//! `grow`. Nodes 0 to 2 are the members, and the spare machines follow.
+use crate::kills::run_with_kills;
+use crate::procedure_helpers::split_args;
+use crate::test_env::{CliOutput, TestEnv, write_script};
+use quorate_sim::{
+    RingState,
+    SimRelease::{self, V4_0_17, V4_1_9, V5_0_4},
+    SimSpec,
+};
+use std::{fs, os::unix::fs::PermissionsExt};
+
+impl TestEnv {
+    /// Starts three nodes in one rack, and spare machines with a stock installation.
+    pub async fn with_spares(version: SimRelease, spares: usize) -> Self {
+        let env = Self::from_spec(SimSpec { spares, ..Self::one_rack_spec(version, 3) }).await;
+        env.edit_members("jvm-server.options", "-ea", "-ea\n-Dcassandra.ring_delay_ms=50");
+        env
+    }
+
+    pub fn conf_text(&self, node: usize, name: &str) -> String {
+        fs::read_to_string(self.sim.disk(node).conf().join(name)).unwrap()
+    }
+
+    /// Replaces a text in a configuration file of every member.
+    pub fn edit_members(&self, name: &str, old: &str, new: &str) {
+        for node in 0..self.sim.nodes().len() {
+            let text = self.conf_text(node, name);
+            assert!(text.contains(old), "{text}");
+            fs::write(self.sim.disk(node).conf().join(name), text.replace(old, new)).unwrap();
+        }
+    }
+
+    pub async fn retry_failed(&self, failed: &CliOutput) -> CliOutput {
+        self.run_cli(&["continue", &failed.job_id(), "--retry-failed"]).await
+    }
+
+    /// Runs a job, and kills the joining node in the middle of its streams.
+    pub async fn kill_during_join(&self, line: &str, node: usize) -> CliOutput {
+        self.sim.stall_streams(node);
+        let mut job = std::pin::pin!(self.spawn_line(line).finish());
+        tokio::select! {
+            () = self.wait_until(|sim| sim.is_stalled(node)) => self.sim.kill(node),
+            output = &mut job => panic!("{}{}", output.out, output.err),
+        }
+        self.sim.resume_streams(node);
+        job.await.code(1).assert_stdout("Cassandra exited during the join")
+    }
+}
+
+const GROW: &str = "grow --new-host @3 --no-cleanup --keep-seeds";
+
+#[tokio::test]
+async fn install_and_join_survive_kills() {
+    let spec = SimSpec { spares: 1, spares_installed: false, ..TestEnv::one_rack_spec(V5_0_4, 3) };
+    let env = TestEnv::from_spec(spec).await;
+    env.expect_line(GROW, 1, "Cassandra is not installed").await;
+    let script = env.sim.install_script().unwrap();
+    let flags = env.with_addresses(&format!("--new-host @3 --install-script {}", script.display()));
+    run_with_kills(&env, "grow", &split_args(&flags)).await;
+    assert_eq!(env.nodetool_counts("cleanup"), [1; 3]);
+    assert_eq!(env.sim.surplus_rows(), [""; 0]);
+    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn preflight_names_all_problems() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    env.edit_members("cassandra.yaml", "enabled: false", "enabled: true\n    keystore: conf/keys");
+    env.edit_members("cassandra.yaml", "GossipingProperty", "Property");
+    let (home, stock) = (env.sim.disk(3).home(), env.conf_text(3, "cassandra.yaml"));
+    fs::create_dir_all(home.join("data/commitlog")).unwrap();
+    fs::write(home.join("data/commitlog/CommitLog-7-1.log"), "old").unwrap();
+    let jar = |version| home.join(format!("lib/apache-cassandra-{version}.jar"));
+    fs::rename(jar("5.0.4"), jar("4.1.9")).unwrap();
+    for (name, text) in [
+        ("date", "exec /bin/date -d '1 minute' \"$@\""),
+        ("java", "echo 'openjdk version \"1.8.0\"'"),
+        ("ss", "echo 'LISTEN 0 50 *:9042 *:*'"),
+        ("df", "case $* in *cassandra*) echo; echo 'a 9 9 0 99% /' ;; *) /bin/df \"$@\" ;; esac"),
+    ] {
+        write_script(&env.sim.home(3).with_file_name("bin").join(name), text);
+    }
+    env.sim.block_internode(3, true);
+    let mut output = env.expect_line(GROW, 1, "10 problems: old data in").await;
+    for problem in [
+        "s ahead of",
+        "port 9042 is in use",
+        "cannot be reached on",
+        "is blocked from",
+        "PropertyFileSnitch needs",
+        "Cassandra 4.1.9 is installed, but the cluster runs 5.0.4",
+        "does not run on Java 8",
+        "free, but needs",
+        "conf/keys is missing",
+    ] {
+        output = output.assert_stdout(problem);
+    }
+    assert_eq!(env.conf_text(3, "cassandra.yaml"), stock);
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+/// CASSANDRA-12525: a node that joins without a bootstrap resets the default login.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn join_always_bootstraps() {
+    let env = TestEnv::with_spares(V4_1_9, 1).await;
+    env.write_seeds("@3:7000,@0");
+    env.edit_members(
+        "cassandra.yaml",
+        "concurrent_writes: 32",
+        "auto_bootstrap: false\ninitial_token: 1,2",
+    );
+    env.edit_members("jvm-server.options", "-ea", "-Dcassandra.replace_address=192.0.2.9");
+    let spoil = env.with_addresses(
+        "cd $CONF_DIR; cp cassandra.yaml good; echo 'auto_bootstrap: false' >>cassandra.yaml
+         sed -i 's/seeds: \"/&@3:7000,/' cassandra.yaml",
+    );
+    let line =
+        format!("{GROW} --config-script {}", write_script(&env.home.path().join("s"), &spoil));
+    let failed = env.expect_line(&line, 1, "its own seed joins without its data").await;
+    let failed = failed.assert_stdout("so the node would join empty");
+    assert_eq!(env.sim.ring_state(3), RingState::Outside);
+    fs::write(env.sim.disk(3).yaml(), env.conf_text(3, "good")).unwrap();
+    env.retry_failed(&failed).await.code(0);
+    assert_eq!(env.sim.seeds(3), [env.sim.address(0)]);
+    assert_eq!(env.sim.disk(3).setting("initial_token"), None);
+    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+/// A node cannot change its number of tokens later, so the stock file's must not count.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn num_tokens_comes_from_donor() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    fs::set_permissions(env.sim.disk(0).yaml(), fs::Permissions::from_mode(0o640)).unwrap();
+    env.expect_line(GROW, 0, "copied the configuration of @0, with num_tokens 2").await;
+    assert_eq!(env.sim.tokens(3).len(), 2);
+    let disk = env.sim.disk(3);
+    assert_eq!(disk.yaml().metadata().unwrap().permissions().mode() & 0o777, 0o640);
+    assert!(!disk.conf().join("cassandra-topology.properties").exists());
+    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+/// CASSANDRA-7069: "Other bootstrapping/leaving/moving nodes detected".
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn several_hosts_join_one_at_a_time() {
+    let env = TestEnv::with_spares(V4_1_9, 2).await;
+    let line = "grow --new-host @3 --new-host @4 --settle 1ms";
+    env.expect_line(line, 0, "waiting before the next join").await;
+    assert_eq!([3, 4].map(|node| env.sim.calls_of(node, "cleanup").len()), [1, 0]);
+    assert_eq!(env.sim.surplus_rows(), [""; 0]);
+    env.shutdown_with_ring(&[0, 1, 2, 3, 4]).await;
+}
+
+/// CASSANDRA-16418: before 4.1.1, a cleanup deletes the ranges that a leaving node has sent.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cleanup_waits_for_another_change() {
+    let env = TestEnv::with_spares(V4_0_17, 1).await;
+    // The stage `seeds` drops the second seed, and reloads the lists.
+    env.write_seeds("@0,127.0.0.1");
+    env.sim.hold("reloadseeds");
+    let mut job = env.spawn_line("grow --new-host @3");
+    job.wait_for_line("joined").await;
+    env.wait_until(|sim| sim.held_calls() == 4).await;
+    env.sim.stall_streams(3);
+    env.sim.start_decommission(3);
+    env.sim.release_all();
+    job.wait_for_line("is leaving").await;
+    assert_eq!(env.nodetool_counts("cleanup"), [0; 3]);
+    env.sim.resume_streams(3);
+    job.finish().await.code(0);
+    assert_eq!(env.nodetool_counts("cleanup"), [1; 3]);
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+/// A stream that breaks after days must not cost the data that has arrived.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn failed_stream_is_resumed() {
+    let env = TestEnv::with_spares(V4_1_9, 1).await;
+    env.sim.fail_streams(3);
+    let cause = "streaming failed: the log says \"Error while waiting on bootstrap";
+    let failed = env.expect_line(GROW, 1, cause).await;
+    let retry = env.retry_failed(&failed).await.code(0).assert_stdout("resumed the failed streams");
+    assert!(!retry.out.contains("moving the data"), "{}", retry.out);
+    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_join_starts_over() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    let failed = env.kill_during_join(GROW, 3).await;
+    env.retry_failed(&failed).await.code(0).assert_stdout("the data of the failed join is in");
+    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn retry_keeps_data_of_joined_node() {
+    let env = TestEnv::with_spares(V4_1_9, 1).await;
+    let failed = env.kill_during_join(GROW, 3).await;
+    env.sim.start_node(3);
+    env.wait_until(|sim| sim.serves_clients(3)).await;
+    let host_id = env.sim.host_id(3);
+    env.kill_node(3).await;
+    env.retry_failed(&failed).await.code(0).assert_stdout("started with its data");
+    assert_eq!(env.sim.host_id(3), host_id);
+    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+/// Cassandra says "A node with address ... already exists", and the usual advice is removenode.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn wiped_member_is_sent_to_replace() {
+    let env = TestEnv::with_spares(V5_0_4, 0).await;
+    env.kill_node(2).await;
+    env.sim.wipe(2);
+    env.expect_line("grow --new-host @2", 2, "use `quorate replace --node @2`").await;
+    env.shutdown().await;
+}

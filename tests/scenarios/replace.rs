@@ -1,0 +1,85 @@
+//! `replace` and `scrub --mode replace`. Node 3 is a spare machine.
+use crate::kills::run_with_kills;
+use crate::procedure_helpers::{per_node, split_args};
+use crate::test_env::{TestEnv, files_containing};
+use quorate_sim::{
+    NodetoolFault,
+    SimRelease::{V4_1_9, V5_0_4},
+    SimSpec,
+};
+
+/// The stock `system_auth` has one replica.
+const SCRUB_FLAGS: &str = "--node @2 --accept-loss system_auth";
+
+#[tokio::test]
+async fn install_and_replacement_survive_kills() {
+    let spec = SimSpec { spares: 1, spares_installed: false, ..TestEnv::installed_spec(V5_0_4) };
+    let env = TestEnv::from_spec(spec).await;
+    env.kill_node(2).await;
+    env.sim.power_off(2).await;
+    let script = env.sim.install_script().unwrap().display().to_string();
+    let flags =
+        format!("--node @2 --new-host @3 --yes-through join --repair --install-script {script}");
+    run_with_kills(&env, "replace", &split_args(&env.with_addresses(&flags))).await;
+    assert_eq!((env.sim.tokens(3), env.sim.location(3)), (env.sim.tokens(2), env.sim.location(2)));
+    assert!(!env.conf_text(3, "cassandra-env.sh").contains("replace_address"));
+    assert_eq!(env.written_seeds(0), env.with_addresses("@0,@1,@3"));
+    env.shutdown_with_ring(&[0, 1, 3]).await;
+}
+
+/// CASSANDRA-14463: a replacement that is its own seed joins without data.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn replaced_seed_streams_its_data() {
+    let env = TestEnv::with_spares(V4_1_9, 0).await;
+    env.write_seeds("@2");
+    env.kill_node(2).await;
+    let line = "replace --node @2 --yes-through join";
+    env.expect_line(line, 1, "old data in").await;
+    env.sim.wipe(2);
+    env.expect_line(line, 0, "replaced @2 and repaired, because a node gets no writes").await;
+    assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(2)));
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+/// Cassandra 5.0 refuses to resume, so the first retry starts over. The second only repairs.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn failed_stream_and_repair_are_retried() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    env.edit_members("cassandra.yaml", "num_tokens: 2", "num_tokens: 8\nmax_hint_window: 0s");
+    env.kill_node(2).await;
+    env.sim.fail_streams(3);
+    let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
+    env.sim.break_nodetool(3, Some(fault)).unwrap();
+    let line = "replace --node @2 --new-host @3 --yes-through join";
+    let failed = env.expect_line(line, 1, "streaming failed").await.assert_stdout("num_tokens 2");
+    let retry = env.retry_failed(&failed).await.code(1).assert_stdout("it starts over");
+    retry.assert_stdout("nodetool repair").assert_stdout("counts as unavailable");
+    let host_id = env.sim.host_id(3);
+    env.sim.break_nodetool(3, None).unwrap();
+    env.retry_failed(&failed).await.code(0).assert_stdout("and repaired");
+    assert_eq!(env.sim.host_id(3), host_id);
+    env.shutdown_with_ring(&[0, 1, 3]).await;
+}
+
+#[tokio::test]
+async fn scrub_survives_kills() {
+    let env = TestEnv::with_spares(V5_0_4, 0).await;
+    let (yamls, rows) = (env.yamls(), env.order_rows());
+    let flags = env.with_addresses(&format!("{SCRUB_FLAGS} --yes-through replace"));
+    let job = run_with_kills(&env, "scrub --mode replace", &split_args(&flags)).await;
+    let aside = env.sim.disk(2).home().join(format!("data/data.quorate-{job}-1"));
+    assert_eq!(files_containing(&aside, &rows[2][0]).len(), 1);
+    assert_eq!((env.launch_counts(), env.yamls()), ([0, 0, 1], yamls));
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scrub_starts_over_after_dead_join() {
+    let env = TestEnv::with_spares(V4_1_9, 0).await;
+    env.expect_line("scrub --mode replace", 2, "needs --node instead of --host").await;
+    let line = format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace");
+    let failed = env.kill_during_join(&line, 2).await.assert_stdout("counts as unavailable");
+    assert_eq!(env.written_seeds(1), env.with_addresses("@0,@2"));
+    env.retry_failed(&failed).await.code(0).assert_stdout("moving the data aside");
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}
