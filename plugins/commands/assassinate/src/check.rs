@@ -54,7 +54,7 @@ pub(crate) fn require_dead(
     }
     let message = if let Some(other) = &state.replaced_by {
         format!("{address} is being replaced by {other}: wait until that has finished")
-    } else if !state.has_left() && gossip::has_new_heartbeat(node, address, state)? {
+    } else if !state.has_left() && gossip::has_new_heartbeat(node, node.facts(), address, state)? {
         format!("{address} is alive, since its gossip heartbeat rises: stop its Cassandra first")
     } else {
         return Ok(());

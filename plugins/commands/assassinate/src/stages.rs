@@ -1,7 +1,7 @@
 //! The manifest and the plan. The endpoint is a dead member, or a *ghost*: an entry in gossip
 //! that is not in the ring, and that perhaps only some nodes have.
 use crate::{check, steps};
-use quorate_membership::{MembershipHost, endpoint::Endpoint, flags, nodes};
+use quorate_membership::{MembershipHost, dead::check_also_dead, endpoint::Endpoint, flags, nodes};
 use quorate_sdk::{
     Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
     PlanContext, PlanDocument, RingChange, Select, Stage,
@@ -46,7 +46,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         |stage: &str, first| Select { done_of: Some(stage.into()), first, ..live.clone() };
     let (checked, no_way_back, if_stopped) = match member {
         Some(dead) => (
-            nodes::select([nodes::coordinator(all, dead)?]),
+            nodes::coordinator(all, dead),
             "its ranges go to nodes that do not have the data, so reads miss rows until a repair",
             "The node may be out of the ring, which cannot be undone. If it is, run `quorate \
              repair` at once, and then `quorate seeds`.",
@@ -58,6 +58,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
              gossip entry.",
         ),
     };
+    let actor = member.map_or(done_of("check", Some(1)), |_| checked.clone());
     let check = Stage {
         select: checked,
         if_stopped: Some("Nothing was changed.".into()),
@@ -80,7 +81,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     };
     let assassinate = Stage {
         no_way_back: Some(format!("{} is forced out: {no_way_back}", options.node)),
-        ..acting("assassinate", "Run nodetool assassinate", done_of("check", Some(1)))
+        ..acting("assassinate", "Run nodetool assassinate", actor)
     };
     let verify = |select| reading("verify", "Check that no node has the old entry", select);
     let mut stages = vec![check, assassinate];
@@ -139,7 +140,11 @@ pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fa
     };
     let member = member.as_ref();
     let address = Endpoint::parse(member.map_or(&options.node, |it| &it.address)).to_string();
-    match node.context().stage.as_str() {
+    let stage = node.context().stage.as_str();
+    if stage == "assassinate" && !args.texts("also-dead")?.is_empty() {
+        check_also_dead(node, args, &node.host().topology()?.nodes)?;
+    }
+    match stage {
         "assassinate" | "retry" => steps::assassinate(node, args, &address, member),
         "survey" => steps::survey(node, &address),
         "verify" => steps::verify(node, &address),

@@ -78,3 +78,10 @@ fn surviving_entry_fails_with_delete_statements() {
     let message = run("verify", &[expires_in(0), ("sleep 3000", ok()), expires_in(0)]).unwrap_err();
     assert!(message.ends_with("DELETE FROM system.peers_v2 WHERE peer = '192.0.2.9';"));
 }
+
+#[test]
+fn new_left_entry_is_not_a_heartbeat() {
+    let left = || expires_in(90_000);
+    let calls = [gossip("generation:1"), ("sleep 5000", ok()), left(), (ASSASSINATE, ok()), left()];
+    assert!(run("retry", &calls).is_ok());
+}

@@ -1,7 +1,7 @@
 //! Starts or follows a removal. Gossip decides when it has finished, not nodetool's exit status.
 use quorate_membership::{
     MembershipHost,
-    dead::check_removable,
+    dead::{check_also_dead, check_removable},
     gossip::{self, GossipState},
     nodes, probe, text,
     wait::Backoff,
@@ -10,6 +10,8 @@ use quorate_sdk::{Args, Failure, Node, NodeFacts, NodeFactsExt};
 
 /// The time that the end of a removal may need to reach another node through gossip.
 const GOSSIP_DELAY_MS: u64 = 3000;
+/// Polls in a row that may fail. `removenode status` throws in the last two seconds of a removal.
+const MAX_FAILED_POLLS: u32 = 5;
 
 pub(crate) fn host_id(dead: &NodeFacts) -> Result<&str, Failure> {
     dead.host_id.as_deref().ok_or_else(|| {
@@ -33,11 +35,13 @@ fn member_state(
 pub(crate) fn check(
     node: &Node<impl MembershipHost>,
     args: &Args,
+    all: &[NodeFacts],
     dead: &NodeFacts,
 ) -> Result<GossipState, Failure> {
     let state = gossip::state_of(node, node.facts(), &dead.address)?.unwrap_or_default();
     if !state.has_left() {
         check_removable(node, args, dead, &state)?;
+        check_also_dead(node, args, all)?;
     }
     Ok(state)
 }
@@ -50,7 +54,7 @@ pub(crate) fn run(
     dead: &NodeFacts,
 ) -> Result<(), Failure> {
     // The job may have waited for the operator's consent since the first check.
-    let state = check(node, args, dead)?;
+    let state = check(node, args, all, dead)?;
     if state.has_left() {
         return Ok(());
     }
@@ -72,7 +76,7 @@ pub(crate) fn run(
         dead.address,
         node.context().job
     );
-    Err(Failure::new("removenode", message))
+    Err(Failure::new("incomplete", message))
 }
 
 /// Waits while `coordinator` reports a removal. Returns `true` if the dead node is gone afterwards.
@@ -82,7 +86,7 @@ fn follow(
     dead: &NodeFacts,
 ) -> Result<bool, Failure> {
     let (mut backoff, mut last_status) = (Backoff::starting_at(1000), String::new());
-    while let Some(status) = probe::removal_status(node, coordinator)? {
+    while let Some(status) = poll_status(node, coordinator)? {
         if status != last_status {
             node.info(&format!("removenode status on {}: {status}", coordinator.address));
             last_status = status;
@@ -93,4 +97,18 @@ fn follow(
         node.sleep_ms(GOSSIP_DELAY_MS);
     }
     Ok(member_state(node, dead)?.is_none())
+}
+
+fn poll_status(
+    node: &Node<impl MembershipHost>,
+    coordinator: &NodeFacts,
+) -> Result<Option<String>, Failure> {
+    for _ in 0..MAX_FAILED_POLLS {
+        if let Ok(status) = probe::removal_status(node, coordinator) {
+            return Ok(status);
+        }
+        node.sleep_ms(GOSSIP_DELAY_MS);
+    }
+    probe::removal_status(node, coordinator)
+        .map_err(|failure| failure.because("the removal may still be running"))
 }

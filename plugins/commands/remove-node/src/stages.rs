@@ -46,7 +46,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ));
     }
     let dead = (!all.is_empty()).then(|| dead_node(all, &options.node)).transpose()?;
-    let coordinator = nodes::select(dead.map(|dead| nodes::coordinator(all, dead)).transpose()?);
+    let coordinator = dead.map_or(nodes::select([]), |dead| nodes::coordinator(all, dead));
     let mut stages = vec![Stage {
         select: coordinator.clone(),
         if_stopped: Some("Nothing was changed.".into()),
@@ -112,8 +112,8 @@ pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fa
             Ok(Outcome::done(format!("removed {}{todo}", dead.address)))
         }
         _ => {
-            remove::check(node, args, dead)?;
-            Ok(Outcome::done(format!("{} can be removed", dead.address)))
+            remove::check(node, args, &all, dead)?;
+            Ok(Outcome::done(format!("{} can be removed; keep its service disabled", dead.address)))
         }
     }
 }

@@ -59,6 +59,8 @@ fn follows_removal_that_outlives_nodetool() {
         gossip("removing"),
         (STATUS, printed("= Removing token (1).")),
         ("sleep 1000", ok()),
+        (STATUS, exit(1, "error: null")),
+        ("sleep 3000", ok()),
         (STATUS, printed(IDLE)),
         gossip("removed"),
     ]);

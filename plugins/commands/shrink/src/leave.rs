@@ -1,4 +1,5 @@
 //! The stage `leave`. It starts from any state, and never judges by nodetool's exit status.
+use crate::check;
 use quorate_lifecycle::{Line, Release};
 use quorate_membership::{
     MembershipHost, gossip, probe, text,
@@ -15,6 +16,14 @@ const CONFIRM_ROUNDS: u32 = 16;
 /// Calls in a row that may end without a clear answer.
 const MAX_UNCLEAR_CALLS: u32 = 3;
 
+/// Refuses to begin during a repair. The stage `check` may have run hours ago.
+pub(crate) fn check_start(node: &Node<impl MembershipHost>) -> Result<(), Failure> {
+    match check::no_repair(node) {
+        Err(failure) if own_mode(node)?.as_deref() == Some("NORMAL") => Err(failure),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
 /// Decommissions the run's node, and confirms that with nodes that stay.
 pub(crate) fn run(
     node: &Node<impl MembershipHost>,
@@ -30,7 +39,7 @@ pub(crate) fn run(
              start it; then {}",
             retry_hint(node)
         );
-        Failure::new("decommission", message)
+        Failure::new("incomplete", message)
     })?;
     node.warn("Cassandra was stopped after it had left the ring; a start could make it join again");
     Ok(outcome)
@@ -71,7 +80,7 @@ fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
                      data; {}",
                     retry_hint(node)
                 );
-                return Err(Failure::new("decommission", message));
+                return Err(Failure::new("incomplete", message));
             }
         }
     }

@@ -9,6 +9,7 @@ mod stages;
 mod stop;
 #[cfg(test)]
 mod tests;
+mod wipe;
 
 pub use stages::{manifest, plan, run};
 

@@ -1,5 +1,5 @@
 //! The manifest and the plan.
-use crate::{check, leave, stop};
+use crate::{check, leave, stop, wipe::Wipe};
 use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, flags, nodes, seeds, text};
 use quorate_sdk::{
@@ -45,6 +45,12 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Service::read(&args)?;
     Paths::check(&args)?;
     nodes::require_all_targets(context)?;
+    if options.wipe && args.flag("keep-seeds")? {
+        return Err(Failure::usage(
+            "--wipe cannot be used with --keep-seeds: a wiped node that is its own seed would join \
+             without data at its next start",
+        ));
+    }
     let leavers = leavers(&context.nodes, &options.node)?;
     let is_checked = |node: &&NodeFacts| match options.disk_margin {
         0 => nodes::contains(&leavers, node),
@@ -113,19 +119,21 @@ fn leavers<'a>(all: &'a [NodeFacts], names: &[String]) -> Result<Vec<&'a NodeFac
 /// The step that failed, and the state in which it leaves the node.
 pub fn run<H: MembershipHost + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let (options, stage) = (ShrinkOptions::read(args)?, node.context().stage.as_str());
-    if stage == "stop" {
-        return stop::run(node, args, options.wipe);
-    }
     let all = node.host().topology()?.nodes;
     let leavers = nodes::resolve_all(&all, "node", &options.node)?;
+    let wipe = || options.wipe.then(|| Wipe::prepare(node, args, &all, &leavers)).transpose();
     match stage {
+        "stop" => stop::run(node, args, wipe()?),
         "leave" => {
             let mut observers = nodes::observers(&all, node.facts());
             observers.retain(|observer| !nodes::contains(&leavers, observer));
+            leave::check_start(node)?;
             leave::run(node, &observers)
         }
         "seeds" => seeds::run_removal(node, args, &all, &leavers),
-        _ if nodes::contains(&leavers, node.facts()) => check::leaver(node, args, options.wipe),
+        _ if nodes::contains(&leavers, node.facts()) => {
+            wipe().and_then(|_| check::leaver(node, args))
+        }
         _ => check::disk(node, args, &leavers, options.disk_margin),
     }
 }

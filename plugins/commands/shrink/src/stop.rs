@@ -1,16 +1,14 @@
 //! The stage `stop`: keeps a node that has left from starting again.
-use crate::leave::DECOMMISSIONED;
-use quorate_bootstrap::Installation;
-use quorate_lifecycle::Paths;
+use crate::{leave::DECOMMISSIONED, wipe::Wipe};
 use quorate_membership::{MembershipHost, probe};
 use quorate_sdk::{Args, Failure, Node, OnLost, Outcome, Shell};
 use quorate_service::Service;
 
-/// Stops and disables the service, and moves the data aside if `wipes` is set.
+/// Stops and disables the service, and then applies the wipe.
 pub(crate) fn run<H: MembershipHost + Shell>(
     node: &Node<H>,
     args: &Args,
-    wipes: bool,
+    wipe: Option<Wipe>,
 ) -> Result<Outcome, Failure> {
     // The job may be continued much later, when the machine has become a node again.
     if let Some(mode) = probe::mode(node, node.facts())?.filter(|mode| mode != DECOMMISSIONED) {
@@ -18,22 +16,19 @@ pub(crate) fn run<H: MembershipHost + Shell>(
             format!("Cassandra was not stopped, because its mode is {mode}, not {DECOMMISSIONED}");
         return Err(Failure::new("refused", message));
     }
-    // The running process is the best source of the paths.
-    let installation =
-        wipes.then(|| Installation::read(node, Paths::find(node, args)?)).transpose()?;
     let service = Service::read(args)?;
     service.halt(node)?;
     let mut summary = String::from("stopped and disabled");
     if let Err(failure) = disable(node, &service) {
-        let risk = if wipes { "join the cluster again" } else { "try to start" };
+        let risk = if wipe.is_some() { "join the cluster again" } else { "try to start" };
         node.warn(&format!(
             "cannot disable the service ({failure}): disable it yourself, or Cassandra will {risk} \
              at the next boot"
         ));
         summary = "stopped, but the service is not disabled".into();
     }
-    if let Some(installation) = installation {
-        summary += &match installation.move_data_aside(node)?.as_slice() {
+    if let Some(wipe) = wipe {
+        summary += &match wipe.apply(node)?.as_slice() {
             [] => "; no data was left to move".into(),
             places => format!("; the data is now in {}", places.join(", ")),
         };

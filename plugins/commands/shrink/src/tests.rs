@@ -1,5 +1,5 @@
 //! The command against a scripted host.
-use crate::{check, leave, plan, stop};
+use crate::{check, leave, plan, stop, wipe::Wipe};
 use quorate_membership::testing::{plan_context, ring, yaml_calls};
 use quorate_sdk::{
     CallError, Node, NodeFacts, Outcome, PlanContext,
@@ -142,12 +142,34 @@ fn reports_service_that_stays_enabled() {
         ("wait stopped", Reply::Node(facts("--"))),
         ("shell systemctl disable cassandra", exit(127, "not found")),
     ]);
-    let end = stop::run(&host.node("--"), &args([]), false);
+    let end = stop::run(&host.node("--"), &args([]), None);
     assert_eq!(end, Ok(Outcome::done("stopped, but the service is not disabled")));
 }
 
 #[test]
 fn never_stops_a_serving_node() {
     let node = Scripted::new([mode("NORMAL")]).node("--");
-    assert_eq!(stop::run(&node, &args([]), true).unwrap_err().code, "refused");
+    assert_eq!(stop::run(&node, &args([]), None).unwrap_err().code, "refused");
+}
+
+#[test]
+fn repair_blocks_only_a_new_decommission() {
+    for (now, is_allowed) in [("NORMAL", false), ("LEAVING", true), ("stopped", true)] {
+        let repair = ("wait no-repair", Reply::Error(CallError::timed_out(0)));
+        let node = Scripted::new([repair, mode(now)]).node("UN");
+        assert_eq!(leave::check_start(&node).is_ok(), is_allowed, "{now}");
+    }
+}
+
+#[test]
+fn wipe_names_what_it_cannot_change() {
+    let mut calls = yaml_calls(
+        "auto_bootstrap: false\nseed_provider:\n- parameters:\n  - seeds: 192.0.2.2\n  \
+         class_name: org.apache.cassandra.locator.SimpleSeedProvider\n",
+    );
+    let locked = "script [] locked /s/data /s/commitlog /s/hints /s/saved_caches";
+    calls.extend([calls[1].clone(), (locked, printed("= /s/data"))]);
+    let node = Scripted::new(calls).node("UN");
+    let failure = Wipe::prepare(&node, &args([]), &ring(&["UN", "UN"]), &[]).err().unwrap();
+    assert_eq!(failure.message, "--wipe cannot change /s/data, /c/cassandra.yaml (try --sudo)");
 }

@@ -112,17 +112,19 @@ pub fn load_bytes<H: Host + Script + PeerScript>(
     Ok(state_of(node, peer, &of.address)?.and_then(|state| state.load_bytes))
 }
 
-/// Waits five seconds. Returns `true` if the run's node has had a heartbeat since `before`.
+/// Waits five seconds. Returns `true` if `peer` has had a heartbeat since `before`.
 ///
 /// # Errors
 /// Those of [`states_of`].
 pub fn has_new_heartbeat<H: Host + Script + PeerScript>(
     node: &Node<H>,
+    peer: &NodeFacts,
     address: &str,
     before: &GossipState,
 ) -> Result<bool, Failure> {
     node.sleep_ms(HEARTBEAT_WAIT_MS);
-    let now = state_of(node, node.facts(), address)?;
+    // An assassination raises the generation too.
+    let now = state_of(node, peer, address)?.filter(|state| !state.has_left());
     Ok(now.is_some_and(|it| (it.generation, it.heartbeat) != (before.generation, before.heartbeat)))
 }
 

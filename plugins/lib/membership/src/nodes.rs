@@ -102,15 +102,13 @@ fn interleave(nodes: Vec<&NodeFacts>, group: fn(&NodeFacts) -> (&str, &str)) -> 
     rounds.concat()
 }
 
-/// Chooses the `UN` node that acts on a dead one, in the same data center if possible.
-///
-/// # Errors
-/// Code `refused`: no node is `UN`.
-pub fn coordinator<'a>(nodes: &'a [NodeFacts], dead: &NodeFacts) -> Result<&'a NodeFacts, Failure> {
-    let normal = nodes.iter().filter(|node| is_normal(node));
-    normal
-        .min_by_key(|node| (node.data_center != dead.data_center, &node.address))
-        .ok_or_else(|| Failure::new("refused", "no node of the cluster is up and normal (UN)"))
+/// Selects one `UN` node to act on a dead one, in the same data center if possible. If the operator
+/// skips that node, later stages get another.
+pub fn coordinator(nodes: &[NodeFacts], dead: &NodeFacts) -> Select {
+    let normal = || nodes.iter().filter(|node| is_normal(node));
+    let is_local = |node: &NodeFacts| node.data_center == dead.data_center;
+    let has_local = normal().any(is_local);
+    Select { first: Some(1), ..select(normal().filter(|node| !has_local || is_local(node))) }
 }
 
 #[cfg(test)]
@@ -133,6 +131,6 @@ mod tests {
     fn observers_alternate_data_centers_and_racks() {
         let nodes = ring(&["UN a 1", "UN a 1", "UN a 1", "UN a 2", "DN b 1", "UN b 1"]);
         assert_eq!(select(observers(&nodes, &nodes[0])).keys.unwrap(), ["n2", "n6", "n4", "n3"]);
-        assert_eq!(coordinator(&nodes, &nodes[4]).unwrap().key, "n6");
+        assert_eq!(coordinator(&nodes, &nodes[4]).keys.unwrap(), ["n6"]);
     }
 }

@@ -45,9 +45,29 @@ pub fn mode<H: Host + Script + PeerScript>(
     node: &Node<H>,
     peer: &NodeFacts,
 ) -> Result<Option<String>, Failure> {
-    let mode = on(node, peer, "nodetool netstats", &["mode", NODETOOL_CALL])?.pop();
-    let mode = mode.ok_or_else(|| Failure::new("nodetool", "nodetool netstats shows no mode"))?;
-    Ok((mode != "stopped").then_some(mode))
+    Ok(mode_and_process(node, peer)?.0)
+}
+
+/// Like [`mode`], and also returns `true` if a Cassandra process runs although JMX is closed.
+pub(crate) fn mode_and_process<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+) -> Result<(Option<String>, bool), Failure> {
+    let mut lines = on(node, peer, "nodetool netstats", &["mode", NODETOOL_CALL])?;
+    let mode = lines.pop().ok_or_else(|| Failure::new("nodetool", "netstats shows no mode"))?;
+    Ok(((mode != "stopped").then_some(mode), lines == ["process"]))
+}
+
+/// Returns the directories whose content this login cannot rename.
+///
+/// # Errors
+/// The node cannot be reached.
+pub fn locked_directories<H: Host + Script>(
+    node: &Node<H>,
+    dirs: &[String],
+) -> Result<Vec<String>, Failure> {
+    let words: Vec<_> = ["locked"].into_iter().chain(dirs.iter().map(String::as_str)).collect();
+    local(node, "checking the directories", &words)
 }
 
 /// Returns the status of the removal that `peer` coordinates, or `None` if there is none.
@@ -125,6 +145,7 @@ mod tests {
         assert_eq!(run(&["mode"], "cat 3.11.17/normal/$0.txt").unwrap(), "= NORMAL\n");
         let refused = "echo 'nodetool: Failed to connect to x: Connection refused' >&2; exit 1";
         assert_eq!(run(&["mode"], refused).unwrap(), "= stopped\n");
+        assert_eq!(run(&["locked", ".", "./absent/below"], "").unwrap(), "");
         assert!(run(&["resolve", "localhost"], "").unwrap().contains("= localhost 127.0.0.1\n"));
         assert_eq!(run(&["free", ".", "5.0.4"], "").unwrap().lines().count(), 1);
     }

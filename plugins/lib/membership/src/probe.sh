@@ -1,10 +1,11 @@
 #!/bin/sh
 # Reads a node's state and changes nothing. Each line of the answer starts with "= ".
 #   gossip 'ADDRESS...' NODETOOL...  the gossip state of these endpoints and of all replacements
-#   mode NODETOOL...                 the mode of netstats, or "stopped"
+#   mode NODETOOL...                 the mode of netstats, or "stopped"; before that, "process" if a JVM runs without JMX
 #   removal NODETOOL...              the status of removenode
 #   resolve NAME...                  NAME ADDRESS, for each address of a name
 #   free DIRECTORY...                free KiB, once for each file system
+#   locked DIRECTORY...              those whose content this account cannot rename
 # The filters run here, because nodetool's output in a large cluster is too long for the journal.
 set -u
 
@@ -22,6 +23,12 @@ has_no_process() (
     cd "${QUORATE_TEST_PROC:-/proc}" && grep -qs . 1/cmdline &&
         ! grep -qs 'service[.]CassandraDaemon' [0-9]*/cmdline
 )
+
+# Where several nodes share a machine, $CASSANDRA_CONF tells them apart.
+has_own_process() {
+    grep -ls 'service[.]CassandraDaemon' "${QUORATE_TEST_PROC:-/proc}"/[0-9]*/cmdline |
+        while read -r file; do grep -lsF -- "${CASSANDRA_CONF:-}" "$file"; done | grep -q .
+}
 
 step=$1
 shift
@@ -55,7 +62,10 @@ mode)
     status=$?
     case $output in
     *'Mode: '*) printf '%s\n' "$output" | sed -n 's/^Mode: /= /p' ;;
-    *'Failed to connect'*'Connection refused'*) echo '= stopped' ;;
+    *'Failed to connect'*'Connection refused'*)
+        if has_own_process; then echo '= process'; fi
+        echo '= stopped'
+        ;;
     *)
         # A reinstalled machine may have no nodetool that works.
         if [ "$status" != 0 ] && has_no_process; then echo '= stopped'; else fail_with_output; fi
@@ -79,6 +89,18 @@ resolve)
 free)
     output=$(LC_ALL=C df -Pk "$@") || exit
     printf '%s\n' "$output" | awk '!seen[$1]++' | sed -nE 's/.* ([0-9]+) +[0-9]+% +\/.*/= \1/p'
+    ;;
+locked)
+    for directory; do
+        # A directory below a closed one looks absent.
+        parent=$directory
+        while [ ! -e "$parent/" ] && [ "$parent" != "${parent%/*}" ]; do parent=${parent%/*}; done
+        if [ "$parent" = "$directory" ]; then
+            [ -r "$parent" ] && [ -w "$parent" ] && [ -x "$parent" ]
+        else
+            [ -x "$parent/" ]
+        fi || printf '= %s\n' "$directory"
+    done
     ;;
 *)
     echo "unknown step $step" >&2

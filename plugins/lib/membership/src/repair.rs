@@ -32,10 +32,16 @@ pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<us
     let (total, mut repaired) = (names.len() as u64, 0);
     for (name, done) in names.into_iter().zip(0..) {
         node.progress_of(&format!("repairing {name}"), done, total);
-        match repair(node, &[&options[..], &[name]].concat(), None) {
+        match repair(node, &[&options[..], core::slice::from_ref(&name)].concat(), None) {
             Ok(()) => repaired += 1,
             // The keyspace has no replica in this data center.
             Err(failure) if failure.message.contains("No repair is needed") => {}
+            // The operator has accepted the loss of a range whose other replicas are all dead. The
+            // long list of hosts may cut off the rest of Cassandra's message.
+            Err(failure) if failure.message.contains("Specified hosts [") => node.warn(&format!(
+                "{name} is not repaired, because a range has no other live replica: run `quorate \
+                 repair` when all nodes are up"
+            )),
             Err(failure) => return Err(failure),
         }
     }
@@ -46,7 +52,7 @@ pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<us
 mod tests {
     use super::*;
     use crate::testing::ring;
-    use quorate_sdk::testing::{Reply, Scripted, printed};
+    use quorate_sdk::testing::{Reply, Scripted, exit, printed};
     use serde_json::json;
 
     #[test]
@@ -60,5 +66,17 @@ mod tests {
             ("nodetool repair -full shop", printed("Repair completed successfully")),
         ]);
         assert_eq!(all_keyspaces(&host.node("--")), Ok(1));
+    }
+
+    #[test]
+    fn range_without_live_replica_only_warns() {
+        let refusal = exit(2, "error: Specified hosts [192.0.2.1] do not share range (1,2]");
+        let host = Scripted::new([
+            ("topology", Reply::Node(ring(&["UN", "DN"]).remove(1))),
+            ("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": 2}]))),
+            ("nodetool repair -full -hosts 192.0.2.1 shop", refusal),
+        ]);
+        assert_eq!(all_keyspaces(&host.node("--")), Ok(0));
+        assert!(host.lines()[1].starts_with("warn: shop is not repaired"));
     }
 }

@@ -139,7 +139,6 @@ pub fn for_new_node<H: Host + Script>(
     });
     let dropped = [also_without, &[node.facts()]].concat();
     list.apply(&Rule::Without(&dropped));
-    list.ensure_live_seed(None);
     if !list.nodes().any(is_normal) {
         return Err(Failure::new("refused", "no other node is up and can be this node's seed"));
     }

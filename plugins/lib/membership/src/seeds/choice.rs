@@ -83,7 +83,11 @@ impl<'a> SeedList<'a> {
     }
 
     fn drop_nodes(&mut self, dropped: &[&NodeFacts]) {
-        let lost: Vec<_> = self.nodes().filter(|node| contains(dropped, node)).collect();
+        // An entry that matches no node may be a dropped one: its DNS name may be gone already.
+        let lost: Vec<_> = match self.seeds.iter().any(|seed| seed.nodes.is_empty()) {
+            true => dropped.to_vec(),
+            false => self.nodes().filter(|node| contains(dropped, node)).collect(),
+        };
         self.candidates.retain(|node| !contains(dropped, node));
         self.seeds.retain_mut(|seed| {
             let is_unknown = seed.nodes.is_empty();
@@ -93,9 +97,7 @@ impl<'a> SeedList<'a> {
         for node in &lost {
             self.ensure_live_seed(Some(&node.data_center));
         }
-        if !lost.is_empty() {
-            self.ensure_live_seed(None);
-        }
+        self.ensure_live_seed(None);
     }
 
     fn spread(&mut self, per_dc: Option<usize>) {
@@ -118,7 +120,7 @@ impl<'a> SeedList<'a> {
     }
 
     /// Adds a seed unless the data center, or with `None` the cluster, has one that is `UN`.
-    pub(super) fn ensure_live_seed(&mut self, center: Option<&str>) {
+    fn ensure_live_seed(&mut self, center: Option<&str>) {
         if !self.nodes().any(|node| is_normal(node) && is_in(node, center))
             && let Some(node) = self.best_candidate(center)
         {

@@ -37,7 +37,8 @@ fn data_center_keeps_a_live_seed() {
         ("@1:7001, @7:7001", "@7:7001,@2:7001"),
         ("@6,@3,@99", "@3,@99,@7"),
         ("@4", "@4"),
-        ("DB1:7000,all,gone", "all,gone"),
+        ("DB1:7000,all,gone", "all,gone,@7"),
+        ("@99", "@99,@2,@7"),
     ] {
         assert_eq!(apply(&nodes, old, Rule::Without(&[&nodes[0], &nodes[5]])), new);
     }
