@@ -3,13 +3,13 @@ use crate::test_env::{CliOutput, RunningCli, operator_command, send_signal, wait
 use std::path::Path;
 use tokio::process::Child;
 
-fn demo(home: &Path, more: &[&str]) -> Child {
+pub fn demo(home: &Path, more: &[&str]) -> Child {
     let small = ["demo", "--plain", "--dcs", "1", "--nodes", "1", "--keep-running"];
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     operator_command(home, program, &[&small, more].concat()).env("TMPDIR", home).spawn().unwrap()
 }
 
-async fn paste(home: &Path, line: &str) -> CliOutput {
+pub async fn paste(home: &Path, line: &str) -> CliOutput {
     wait_for_exit(operator_command(home, Path::new("sh"), &["-c", line]).spawn().unwrap()).await
 }
 

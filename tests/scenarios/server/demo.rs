@@ -1,4 +1,4 @@
-//! `serve --demo`, with every command that it suggests.
+//! `serve --demo`, with its suggested commands. `demo_ring.rs` runs the changes of the ring.
 use crate::test_env::{RunningCli, operator_command, send_signal, wait_for_exit};
 use std::{fs, path::Path};
 
@@ -19,7 +19,7 @@ async fn suggestions_work_and_files_are_removed() {
     let mut printed = String::new();
     loop {
         let line = demo.wait_for_line("").await;
-        if line.starts_with("Press Ctrl-C") {
+        if line.starts_with("Rehearse changes of the ring") {
             break;
         }
         let mut command = operator_command(home.path(), program, &[]);

@@ -1,4 +1,5 @@
 //! `demo`: a simulated cluster in this process, and a rolling restart of it.
+use super::demo_ring::{SPARES, quoted, rehearsal, row_verdict};
 use crate::{
     args::{DemoArgs, DisplayArgs, OutputFormat},
     control::{
@@ -28,7 +29,7 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     spec.version = args.cassandra_version.into();
     spec.vnodes = args.vnodes.into();
     if !args.keep_running {
-        spec.data_directories = 0;
+        (spec.data_directories, spec.spares) = (0, 0);
     }
     // A successor process would find no cluster.
     detach::forbid_detach();
@@ -54,6 +55,9 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
         if kept.is_ok() {
             signals.next().await;
         }
+    }
+    if let Some(verdict) = row_verdict(&sim) {
+        say(&verdict);
     }
     sim.stop().await.map_err(EngineError::lost)?;
     kept.map(|()| code)
@@ -92,7 +96,7 @@ async fn restart(
     }
 }
 
-/// Completes a layout of nodes with a name, CQL, files and the keyspace `shop`.
+/// Completes a layout of nodes with a name, CQL, files, spares and the keyspace `shop`.
 pub(super) fn demo_spec(mut spec: SimSpec, name: &str, rf: usize) -> SimSpec {
     spec.cluster_name = name.into();
     spec.seed =
@@ -100,6 +104,7 @@ pub(super) fn demo_spec(mut spec: SimSpec, name: &str, rf: usize) -> SimSpec {
     spec.cql = Some(CqlSpec::default());
     // Without files of their own, the nodes' shells would find a real Cassandra of this machine.
     spec.data_directories = 2;
+    spec.spares = SPARES;
     spec.keyspaces = KeyspaceSpec::stock();
     let factors: Vec<_> = spec.data_centers.iter().map(|dc| (dc.name.as_str(), rf)).collect();
     spec.keyspaces.push(KeyspaceSpec::network_topology("shop", &factors));
@@ -156,11 +161,6 @@ fn next_version(version: SimRelease) -> Option<SimRelease> {
     }
 }
 
-/// Quotes a word for the operator's shell. Paths contain no NUL, the only unquotable character.
-pub(super) fn quoted(word: &str) -> String {
-    shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
-}
-
 /// Prints example commands for a cluster that stays up. They work when pasted in this order.
 fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
     let script = sim.install_script().map_err(EngineError::lost)?;
@@ -180,6 +180,7 @@ fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
     suggest(&format!("repair -c {name} --keyspace-name shop --segments 1"));
     suggest("jobs");
     say(&format!("  ssh -F {config} {seed} nodetool status"));
+    rehearsal(sim, &program, &name)?.iter().for_each(|line| say(line));
     match next_version(sim.spec().version) {
         Some(to) => {
             let script = quoted(&script.to_string_lossy());

@@ -9,6 +9,7 @@ pub(crate) mod completions;
 pub(crate) mod continue_;
 pub(crate) mod cql;
 pub(crate) mod demo;
+mod demo_ring;
 pub(crate) mod doctor;
 pub(crate) mod explain;
 pub(crate) mod health;

@@ -1,5 +1,6 @@
 //! The parts of `serve --demo`: a temporary home, simulated clusters and their schedules.
-use super::demo::{demo_spec, invoked_path, quoted, verdict};
+use super::demo::{demo_spec, invoked_path, verdict};
+use super::demo_ring::{quoted, rehearsal, row_verdict};
 use crate::{remote::api_client::ApiClient, ui::stdout_stderr::print_line};
 use quorate_engine::EngineError;
 use quorate_server::Server;
@@ -38,6 +39,8 @@ const SUGGESTIONS: [&str; 13] = [
 pub(super) struct ServerDemo {
     clusters: Vec<Sim>,
     directory: TempDir,
+    /// The suggestions that change the ring of the first cluster.
+    rehearsal: Vec<String>,
 }
 
 fn file_error(path: &Path) -> impl Fn(io::Error) -> EngineError {
@@ -48,11 +51,12 @@ impl ServerDemo {
     pub(super) async fn start() -> Result<Self, EngineError> {
         let directory = tempfile::Builder::new().prefix("quorate-demo-").tempdir();
         let directory = directory.map_err(file_error(&std::env::temp_dir()))?;
-        let mut demo = Self { clusters: Vec::new(), directory };
+        let mut demo = Self { clusters: Vec::new(), directory, rehearsal: Vec::new() };
         for (name, dcs) in CLUSTERS {
             let started = Sim::start(demo_spec(SimSpec::uniform(dcs, RACKS, 1), name, RACKS)).await;
             demo.clusters.push(started.map_err(EngineError::not_started)?);
         }
+        demo.rehearsal = rehearsal(&demo.clusters[0], &quoted(&invoked_path()), CLUSTERS[0].0)?;
         Ok(demo)
     }
 
@@ -102,12 +106,14 @@ impl ServerDemo {
         print_line("In another terminal, paste the export lines above. Then try:");
         let program = quoted(&invoked_path());
         SUGGESTIONS.iter().for_each(|words| print_line(&format!("  {program} {words}")));
+        self.rehearsal.iter().for_each(|line| print_line(line));
         print_line("Press Ctrl-C to stop the demo and remove its files.");
     }
 
     /// Stops the clusters and removes the home directory.
     pub(super) async fn stop(self) -> Result<(), EngineError> {
         let losses: Vec<String> = self.clusters.iter().flat_map(Sim::quorum_losses).collect();
+        self.clusters.iter().filter_map(row_verdict).for_each(|line| print_line(&line));
         let mut result = Ok(());
         for sim in self.clusters {
             result = result.and(sim.stop().await.map_err(EngineError::lost));

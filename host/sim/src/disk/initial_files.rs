@@ -34,7 +34,7 @@ impl NodeDisk {
         }
         let ring_delay =
             format!("-Dcassandra.ring_delay_ms={}", spec.timings.ring_delay.as_millis());
-        let options = format!("{ring_delay}\n# The heap\n-Xms4G\n-Xmx4G\n-ea\n");
+        let options = format!("# The heap\n-Xms4G\n-Xmx4G\n-ea\n{ring_delay}\n");
         self.write_conf(jvm_options_file(version), &options)?;
         self.write_conf("cassandra-env.sh", "JMX_PORT=\"7199\"\n")?;
         fs::write(self.home.join(format!("lib/apache-cassandra-{version}.jar")), "classes\n")

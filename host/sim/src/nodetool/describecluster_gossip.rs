@@ -121,7 +121,7 @@ impl CallContext<'_> {
             if old {
                 let _ = writeln!(out, "  INTERNAL_IP:8:{0}\n  RPC_ADDRESS:4:{0}", member.address);
             }
-            if let RingState::Removing(coordinator) = state.ring.state {
+            if let Some(coordinator) = state.ring.remover {
                 let remover = self.cluster.host_id(coordinator);
                 let _ = writeln!(out, "  REMOVAL_COORDINATOR:23:REMOVER,{remover}");
             }

@@ -270,6 +270,9 @@ impl CallContext<'_> {
         match command {
             "status" => self.status(),
             "ring" => self.ring(),
+            "describecluster" if self.cluster.node(self.node).ring.decommissioned => {
+                ToolReply::exception("event executor terminated")
+            }
             "describecluster" => ToolReply::out(self.describecluster()),
             "cms" if self.keyspace == Some("describe") => ToolReply::out(self.cms_describe()),
             "cms" => usage_error("the simulator has only `cms describe`"),

@@ -6,7 +6,7 @@ use super::real_output_tests::{keyspaces, lists_in_order, sorted, text, without_
 use super::run;
 use crate::node_properties::SimMember;
 use crate::ring::node_membership::RingState::{
-    self, Announced, Hibernating, Joining, Leaving, Left, Replaced, Replacing,
+    self, Announced, Hibernating, Joining, Leaving, Left, Removed, Removing, Replaced, Replacing,
 };
 use crate::shared_state::World;
 use crate::sim_spec::SimSpec;
@@ -19,6 +19,7 @@ const CASES: &[Case] = &[
     ("4.0.17/leaving", &[(3, Leaving)], &[]),
     ("4.1.9/left_and_stopped", &[(4, Left)], &[4]),
     ("4.1.9/replacing", &[(4, Left), (5, Replacing(3))], &[3, 4]),
+    ("4.1.9/replacing_same_address", &[(3, Hibernating)], &[]),
     ("5.0.4/joining2", &[(4, Joining)], &[]),
     ("5.0.4/leaving2", &[(4, Leaving)], &[]),
     ("5.0.4/left", &[(4, Left)], &[]),
@@ -104,6 +105,7 @@ async fn changing_ring_matches_samples() {
         let schema = field(entries(&gossip)[0], "SCHEMA").unwrap();
         for command in ["status", "ring", "describecluster", "describering app_rf3"] {
             let real = read(folder, command).replace(schema, &world.schema_version(0, false));
+            let real = real.replace("Snitch: disabled", "Snitch: enabled");
             let [ours, real] = [printed(&world, command).await, real]
                 .map(|text| without_loads(&lists_in_order(&text)));
             assert_eq!(sorted(&ours), sorted(&real), "{folder} {command}");
@@ -124,5 +126,55 @@ async fn gossip_status_matches_samples() {
     for case @ (folder, ..) in CASES {
         let ours = printed(&build(case), "gossipinfo").await;
         assert_eq!(statuses(&ours), statuses(&read(folder, "gossipinfo")), "{folder}");
+    }
+}
+
+/// Lists the shapes of the lines that name the mode, the operation and a session's totals.
+fn stream_lines(netstats: &str) -> Vec<String> {
+    let mut lines = netstats.lines();
+    let (mode, plan) = (lines.next().unwrap(), lines.next().unwrap());
+    let totals = without_numbers(lines.find(|line| line.contains("Already")).unwrap());
+    vec![mode.into(), plan.rsplit_once(' ').unwrap().0.into(), totals]
+}
+
+#[tokio::test]
+async fn streams_match_samples() {
+    for (subject, state, sample) in [
+        (0, Joining, "bootstrap"),
+        (3, Joining, "bootstrap_source"),
+        (0, Leaving, "decommission"),
+        (3, Removing(0), "removenode"),
+    ] {
+        let world = build(&("4.1.9/replacing_same_address", &[], &[]));
+        world.with_cluster(|cluster, now| {
+            let ring = &mut cluster.node_mut(subject).ring;
+            (ring.state, ring.stalls) = (state, true);
+            cluster.start_streams(now, subject);
+        });
+        let real = read("4.1.9/streaming", &format!("netstats {sample}"));
+        assert_eq!(stream_lines(&printed(&world, "netstats").await), stream_lines(&real));
+    }
+}
+
+#[tokio::test]
+async fn removal_in_gossip_matches_samples() {
+    let world = build(&("4.1.9/replacing_same_address", &[], &[3]));
+    let shapes = |gossip: &str| {
+        let entry = entries(gossip)[3];
+        let status = field(entry, "STATUS_WITH_PORT")
+            .unwrap()
+            .replace(field(entry, "HOST_ID").unwrap(), "ID");
+        (without_numbers(&status), field(entry, "REMOVAL_COORDINATOR").unwrap().to_owned())
+    };
+    world.with_cluster(|cluster, now| {
+        cluster.node_mut(3).ring.stalls = true;
+        cluster.remove_node(now, 0, world.spec.version, &cluster.host_id(3)).unwrap();
+    });
+    for folder in ["4.1.9/removing", "4.1.9/removed"] {
+        assert_eq!(
+            shapes(&printed(&world, "gossipinfo").await),
+            shapes(&read(folder, "gossipinfo"))
+        );
+        world.with_cluster(|cluster, now| cluster.depart(now, 3, Removed));
     }
 }

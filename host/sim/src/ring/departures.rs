@@ -123,6 +123,7 @@ impl ClusterState {
             return Err(why.into());
         }
         self.cancel_change(node);
+        self.nodes[node].ring.remover = Some(coordinator);
         self.set_ring_state(at, node, RingState::Removing(coordinator));
         self.schedule(at + self.timings.ring_delay, node, ChangeStep::StartStreams);
         Ok(node)
@@ -137,6 +138,7 @@ impl ClusterState {
         if self.members[node].tokens.is_empty() {
             self.draw_identity(node, 1);
         }
+        self.nodes[node].heartbeat.generation += 1;
         self.depart(at, node, RingState::Left);
     }
 }

@@ -119,6 +119,8 @@ pub(crate) struct NodeMembership {
     pub(crate) expires_ms: u64,
     /// `describecluster` lists the node as unreachable, although it has departed.
     pub(crate) lingers: bool,
+    /// The coordinator of its latest removal.
+    pub(crate) remover: Option<usize>,
     // Injected faults.
     pub(crate) stalls: bool,
     pub(crate) fails_once: bool,

@@ -215,7 +215,7 @@ impl ClusterState {
         }
         let (member, ring) = (&mut self.members[node], &mut self.nodes[node].ring);
         (member.dc, member.rack) = (config.dc.clone(), config.rack.clone());
-        (ring.decommissioned, ring.expires_ms) = (false, 0);
+        (ring.decommissioned, ring.expires_ms, ring.remover) = (false, 0, None);
         let settled = at + self.timings.gossip_up + self.timings.ring_delay;
         let dead = match kind {
             StartKind::Replace(dead) => Some(dead),
