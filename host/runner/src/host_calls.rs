@@ -152,6 +152,7 @@ impl NodeCalls {
             claims: claims.clone(),
             handed_on: handed_on.clone(),
             hold,
+            admitted_at: access.clock.now().into(),
         };
         let terminator = ActionTerminator {
             access: access.clone(),

@@ -97,6 +97,8 @@ pub struct Job {
     /// Why the topology is outdated, and whether a new one is being read.
     topology_outdated: Option<HoldReason>,
     reading_topology: bool,
+    /// This process has read the topology at least once.
+    has_read_topology: bool,
     /// This process may only finish interrupted nodes, so it grants no claim. In a run that was
     /// taken over, the limit on starts does not show that.
     only_finishes: bool,
@@ -204,6 +206,7 @@ impl Job {
             readmitted_at: BTreeMap::new(),
             topology_outdated: None,
             reading_topology: false,
+            has_read_topology: false,
             only_finishes: false,
             stops_at_start: false,
             topology_error: None,
@@ -508,8 +511,8 @@ impl Job {
         self.pause_between_groups(now);
         self.stop_after_failed_change(now);
         self.start_admitted(now);
-        self.stop_if_change_is_refused(now);
         self.readmit_waiting_runs(now);
+        self.stop_if_change_is_refused(now);
     }
 
     fn count_in_phase(&self, phase: NodePhase) -> u32 {

@@ -259,6 +259,11 @@ impl Policy {
         self.is_guarded() && self.change.as_ref().is_none_or(StageChange::stops_live_node)
     }
 
+    /// Returns `true` if the present stage waits while somebody else changes the ring.
+    pub fn excludes_other_changes(&self) -> bool {
+        self.change.is_some() || self.needs_stable_ring
+    }
+
     /// Returns the changes of the ring that the job's stages make.
     pub fn changes(&self) -> impl Iterator<Item = &StageChange> {
         self.stages.iter().filter_map(|stage| stage.change.as_ref())

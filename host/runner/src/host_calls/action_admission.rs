@@ -3,15 +3,22 @@ use super::{
     claim_calls::ReplicaClaims,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
-    outage_hold::OutageHold,
+    outage_hold::{OutageHold, failed_check},
     run_config::NodeRunConfig,
     state::RunState,
     unsettled_actions::UnsettledActions,
 };
 use crate::action_io::output_capture::ActionObserver;
-use quorate_ports::{ActionKind, ActionListener, ActionRequest, CallError, OutputStream};
+use quorate_ports::{ActionListener, ActionRequest, CallError, OutputStream};
 use quorate_schedule::JobEvent;
-use std::sync::{Arc, OnceLock};
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicU64, Ordering},
+};
+
+/// How long an admission lasts in a stage that must not run beside another change of the ring. No
+/// round is made while a run prepares or sleeps, so nothing else would notice such a change.
+const RING_ADMISSION_MS: u64 = 15_000;
 
 /// The checks between a run and each of its actions: guard, windows, suspects and claim.
 pub(super) struct AdmissionControl {
@@ -22,6 +29,8 @@ pub(super) struct AdmissionControl {
     pub(super) claims: Arc<ReplicaClaims>,
     pub(super) handed_on: Arc<UnsettledActions>,
     pub(super) hold: OutageHold,
+    /// When the run was started or last readmitted.
+    pub(super) admitted_at: AtomicU64,
 }
 
 impl AdmissionControl {
@@ -44,26 +53,46 @@ impl AdmissionControl {
         }
     }
 
+    /// Returns `true` if the ring must be checked again before this action. Internal actions are
+    /// exempt, so that a run can follow its streams whatever happens meanwhile.
+    fn needs_ring_check(&self, work: &ActionRequest) -> bool {
+        let expires_at = self.admitted_at.load(Ordering::Relaxed) + RING_ADMISSION_MS;
+        self.settings.excludes_other_changes
+            && !work.internal
+            && self.access.clock.now() > expires_at
+    }
+
+    /// Returns `true` if the run's node has replaced itself and is back. The rest of the run, such
+    /// as its repair, no longer changes the ring.
+    fn follows_change(&self, work: &ActionRequest) -> bool {
+        self.settings.changes_ring && self.state.follows_restart(&work.kind)
+    }
+
     /// Asks the guard again before an action if the run was interrupted, this machine was
     /// suspended, another node has gone out, or this node was down and may be back. A node that is
-    /// drained or stopped continues at once: waiting would keep it down. `kind` is `None` if the
+    /// drained or stopped continues at once: waiting would keep it down. `work` is `None` if the
     /// run only terminates earlier actions.
     ///
     /// Returns `true` if the guard was asked; its answer expires.
     pub(super) async fn ensure_admitted(
         &self,
-        kind: Option<&ActionKind>,
+        work: Option<&ActionRequest>,
     ) -> Result<bool, CallError> {
         if self.requeue_reason().is_some() {
             self.requeue().await;
         }
         self.claims.renew_claim().await;
+        if work.is_some_and(|work| self.follows_change(work)) {
+            return Ok(false);
+        }
         let slept = self.link.suspends();
         self.state.begin_admission();
         let is_allowed = self.state.is_admitted(slept) && !self.link.must_ask(self.access.node);
         let was_down = self.link.was_admitted_down(self.access.node) || self.state.was_found_down();
+        let kind = work.map(|work| &work.kind);
+        let is_recent = !work.is_some_and(|work| self.needs_ring_check(work));
         let may_be_back = was_down && !self.settings.changes_ring && self.state.may_take_down(kind);
-        if is_allowed && !may_be_back || !self.settings.observes {
+        if is_recent && is_allowed && !may_be_back || !self.settings.observes {
             return Ok(false);
         }
         // A requeue would only admit a node that is still down again.
@@ -71,6 +100,7 @@ impl AdmissionControl {
             self.requeue().await;
         }
         let is_stopped = self.hold.wait_for_guard(!self.settings.changes_ring).await?;
+        self.admitted_at.store(self.access.clock.now(), Ordering::Relaxed);
         match is_stopped {
             true => self.state.admit_as_down(slept),
             false => self.state.admit(slept),
@@ -87,7 +117,8 @@ impl AdmissionControl {
     pub(super) fn withhold_reason(&self, work: &ActionRequest) -> Option<&'static str> {
         let is_exempt = self.state.is_never_held(&work.kind) || self.state.is_admitted_as_down();
         let is_held = self.link.must_ask(self.access.node) && !is_exempt;
-        self.requeue_reason().or(is_held.then_some("the quorum check now fails"))
+        let is_held = is_held && !self.follows_change(work);
+        self.requeue_reason().or(is_held.then_some(failed_check(self.settings.changes_ring)))
     }
 
     /// Returns the age of an action's admission if the observation behind it is now too old.

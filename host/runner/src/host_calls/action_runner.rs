@@ -211,7 +211,7 @@ impl ActionRunner {
         };
         let allowed = open.is_none()
             && !self.state.is_never_held(&work.kind)
-            && self.admission.ensure_admitted(Some(&work.kind)).await?;
+            && self.admission.ensure_admitted(Some(work)).await?;
         // A run that has timed out starts nothing more.
         let checked_at = self.access.clock.now();
         if self.access.is_timed_out() {

@@ -36,6 +36,14 @@ enum CassandraState {
     NotServing,
 }
 
+/// Returns why a run that the guard had allowed is now held.
+pub(super) fn failed_check(changes_ring: bool) -> &'static str {
+    match changes_ring {
+        true => "the topology change is not safe now",
+        false => "the quorum check now fails",
+    }
+}
+
 /// Holds a run while another node is out.
 pub(super) struct OutageHold {
     pub(super) state: Arc<RunState>,
@@ -60,8 +68,8 @@ impl OutageHold {
         // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
-            let text = "blocked before its next step: the quorum check now fails";
-            self.log.message(LogLevel::Warn, text.into());
+            let text = format!("blocked before its next step: {}", failed_check(!exempts_down));
+            self.log.message(LogLevel::Warn, text);
         }
         loop {
             if is_held && closed_by.is_some() && state == CassandraState::NotServing {

@@ -12,6 +12,8 @@ pub(crate) struct NodeRunConfig {
     pub(crate) observes: bool,
     /// `true` if the run changes the ring. Starting a node that is down may then be that change.
     pub(crate) changes_ring: bool,
+    /// See [`quorate_schedule::Policy::excludes_other_changes`].
+    pub(crate) excludes_other_changes: bool,
     /// The longest delay between an action's admission and its sending, in milliseconds: the round
     /// that allowed it is too old afterwards.
     pub(crate) max_round_age_ms: Option<u64>,

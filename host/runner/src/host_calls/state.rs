@@ -115,6 +115,8 @@ struct RunProgress {
     /// The run last continued without the guard, because Cassandra was found down.
     was_found_down: bool,
     service: ServicePhase,
+    /// The run has seen Cassandra healthy since it last saw it stopped.
+    is_back: bool,
     /// The node's deadline, in milliseconds since 1970. `None`: there is no limit.
     deadline: Option<u64>,
     /// The sequence number of the newest action; 0 before the first.
@@ -158,6 +160,7 @@ impl RunState {
             admission: Admission::Granted { suspends },
             was_found_down: false,
             service: ServicePhase::Running,
+            is_back: false,
             deadline,
             last_seq: 0,
             lost_calls: 0,
@@ -263,7 +266,10 @@ impl RunState {
     pub(crate) fn note_wait(&self, condition: &Condition, succeeded: bool) {
         let is_healthy = matches!(condition, Condition::Healthy {});
         if is_healthy || matches!(condition, Condition::Stopped {}) {
-            let service = &mut self.lock().service;
+            let RunProgress { service, is_back, .. } = &mut *self.lock();
+            if succeeded {
+                *is_back = is_healthy && service.was_stopped();
+            }
             *service = ServicePhase::PastStop {
                 is_drained: service.is_drained() && !(is_healthy && succeeded),
                 was_stopped: service.was_stopped() || (!is_healthy && succeeded),
@@ -325,6 +331,13 @@ impl RunState {
         let begins_drain = matches!(kind, Some(ActionKind::Nodetool(args))
             if args.first().is_some_and(|it| it == "drain") || *args == ["disablebinary", "--force"]);
         begins_drain || !matches!(self.lock().service, ServicePhase::PastStop { .. })
+    }
+
+    /// Returns `true` if Cassandra is healthy again after the run's own stop, and the action does
+    /// not begin another drain.
+    pub(super) fn follows_restart(&self, kind: &ActionKind) -> bool {
+        let is_back = self.lock().is_back;
+        is_back && !self.is_drained() && !self.may_take_down(Some(kind))
     }
 
     /// Returns `true` for an action that only puts the node back into service, or keeps clients

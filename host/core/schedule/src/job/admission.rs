@@ -52,6 +52,14 @@ impl Job {
                 self.effects.push_back(Effect::Start { node, attempt });
             }
         }
+        // A target that has left the ring is in no order. It is skipped once a round agrees.
+        if self.holds.is_empty() && self.policy.observes() && self.active_nodes().next().is_none() {
+            let has_left =
+                |id: &NodeId| self.topology.gone.contains(id) && !self.state.nodes[id].out;
+            let reason = self.stale_round_hold(now).unwrap_or(HoldReason::NoFreshRound);
+            let left = self.in_phase(NodePhase::Waiting).filter(has_left);
+            self.holds = left.map(|id| (id, reason.clone())).collect();
+        }
         if let Some(limit) = self.state.stop_after
             && self.state.started >= limit
             && self.state.nodes.values().any(|run| run.phase == NodePhase::Waiting)
@@ -68,7 +76,8 @@ impl Job {
         }
         // If this job has every node out, there is no observer left and nothing can get worse.
         let out = self.out_nodes();
-        let matters = self.policy.is_guarded() && self.topology.ids().any(|id| !out.contains(&id));
+        let asks_guard = self.policy.is_guarded() || self.policy.excludes_other_changes();
+        let matters = asks_guard && self.topology.ids().any(|id| !out.contains(&id));
         let stale = if matters { self.stale_round_hold(now) } else { None };
         let mut scheduling = self.take_scheduling();
         let SchedulingState { guard, outages, .. } = &mut scheduling;

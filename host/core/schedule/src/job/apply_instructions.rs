@@ -143,7 +143,7 @@ impl Job {
                 if phase == Some(NodePhase::Running) {
                     self.effects.push_back(Effect::GiveUp(node));
                 }
-                if left {
+                if left && !self.may_still_appear(node, now) {
                     self.record(Transition::LeftCluster { node }, now);
                 }
                 self.propose_if_dynamic();

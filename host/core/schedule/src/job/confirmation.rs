@@ -119,6 +119,7 @@ impl Job {
                 continue;
             }
             match checked {
+                Err(gate @ GateFailure::OtherTokens { .. }) => self.fail_at_gate(node, gate, now),
                 Err(gate) => {
                     self.watched.insert(node, (eligible, None));
                     // A late answer does not replace the node's answer from an earlier round. For a

@@ -1,8 +1,14 @@
 //! The job's side of stages that change the ring: their order, their stops and their confirmation.
-use super::Job;
-use crate::{GateFailure, HoldReason, NodePhase, NodeRun, Outcome, Round, StageChange, StopCause};
-use alloc::{collections::BTreeSet, format, vec::Vec};
+use super::{Effect, Job};
+use crate::{
+    GateFailure, HoldReason, NodePhase, NodeRun, Outcome, Round, StageChange, StopCause, Transition,
+};
+use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
+use quorate_contract::STAYS_OUT;
 use quorate_ring::NodeId;
+
+/// How long a Cassandra that was just started may need until the ring lists it as joining.
+const INVISIBLE_JOIN_MS: u64 = 120_000;
 
 impl Job {
     /// Returns the members of the ring, and the nodes that the job brings into it or takes out. They
@@ -28,6 +34,15 @@ impl Job {
         self.departure().is_some() && self.is_in_stage(node)
     }
 
+    /// Returns `true` if a node's run has ended, and the node may fail its gates because it is no
+    /// longer in the ring. Only the observers show that.
+    pub(super) fn may_have_left(&self, node: NodeId) -> bool {
+        let run = &self.state.nodes[&node];
+        self.policy.excludes_other_changes()
+            && run.phase != NodePhase::Running
+            && run.gate.is_some()
+    }
+
     /// Returns the nodes on which the present stage may have begun its change.
     pub(super) fn started_changes(&self) -> BTreeSet<NodeId> {
         match self.policy.change {
@@ -36,11 +51,21 @@ impl Job {
         }
     }
 
+    /// Returns `true` for a new host whose run was cut off so recently that its join may not be
+    /// visible yet.
+    pub(super) fn may_still_appear(&self, node: NodeId, now: u64) -> bool {
+        let run = &self.state.nodes[&node];
+        let was_aborted = run.is_given_up() || run.outcome.as_ref().is_none_or(Outcome::is_aborted);
+        was_aborted
+            && self.topology.new_hosts.contains(&node)
+            && run.ended_at.is_some_and(|at| now < at + INVISIBLE_JOIN_MS)
+    }
+
     /// Returns `true` if the present stage still needs a node that the ring does not list: the node
     /// is about to join, or its own run has taken it out.
-    pub(super) fn is_absent_by_plan(&self, node: NodeId, run: &NodeRun) -> bool {
-        let is_abandoned =
-            self.is_dropped(node) || matches!(run.outcome, Some(Outcome::Skipped(_)));
+    pub(super) fn is_absent_by_plan(&self, node: NodeId, run: &NodeRun, now: u64) -> bool {
+        let is_abandoned = self.is_dropped(node) && !self.may_still_appear(node, now)
+            || matches!(run.outcome, Some(Outcome::Skipped(_)));
         self.policy.change.as_ref().is_some_and(|change| match change.departing_node(node) {
             Some(departing) => departing == node && self.started_changes().contains(&node),
             None => self.topology.new_hosts.contains(&node) && !is_abandoned,
@@ -73,18 +98,58 @@ impl Job {
     }
 
     /// Stops the job if a fresh round shows that the next change cannot start, however long it
-    /// waits.
+    /// waits. A run that asks for readmission then fails, since it would wait for ever.
     pub(super) fn stop_if_change_is_refused(&mut self, now: u64) {
         if self.policy.change.is_none() || self.stale_round_hold(now).is_some() {
             return;
         }
-        let refusal = self.holds.values().find_map(|reason| {
+        let refusal = self.holds.iter().find_map(|(node, reason)| {
             let HoldReason::RingChange(violation) = reason else { return None };
-            violation.is_permanent().then(|| violation.text(&self.topology))
+            violation.is_permanent().then(|| (*node, violation.text(&self.topology)))
         });
-        if let Some(text) = refusal {
-            self.stop(StopCause::ChangeRefused(text), now);
+        let Some((node, message)) = refusal else { return };
+        self.stop(StopCause::ChangeRefused(message.clone()), now);
+        if self.may_interrupt(node) {
+            self.fail_run(node, message, now);
         }
+    }
+
+    /// Ends a run that is between two actions.
+    fn fail_run(&mut self, node: NodeId, message: String, now: u64) {
+        let code = if self.state.risks_data { STAYS_OUT } else { "refused" };
+        self.holds.remove(&node);
+        self.effects.push_back(Effect::GiveUp(node));
+        self.on_command_ended(node, Outcome::Failed { code: code.into(), message }, now);
+    }
+
+    /// Fails a node whose gate can never hold.
+    pub(super) fn fail_at_gate(&mut self, node: NodeId, gate: GateFailure, now: u64) {
+        let NodeRun { phase, started_at, .. } = self.state.nodes[&node];
+        if phase == NodePhase::Running {
+            self.fail_run(node, gate.text(&self.topology), now);
+        } else if phase == NodePhase::Confirming {
+            let limit_ms = now.saturating_sub(started_at.unwrap_or(now));
+            self.watched.remove(&node);
+            self.record(Transition::TimedOut { node, limit_ms, gate: Some(gate) }, now);
+        }
+    }
+
+    /// Returns a cause to stop if the present stage has lost the node that was to replace or
+    /// remove a dead one. Later stages would assume that it has done so.
+    pub(super) fn skipped_change_cause(&self) -> Option<StopCause> {
+        let change = self.stage()?.change.as_ref()?;
+        let dead = change.dead.filter(|dead| !self.topology.gone.contains(dead))?;
+        let is_lost = |id: &NodeId| self.is_dropped(*id) || self.has_left_unplanned(*id);
+        let selected = &self.state.stages.last()?.nodes;
+        let is_skipped = change.order.iter().chain(selected.keys()).any(is_lost)
+            && selected.keys().all(|id| is_lost(id) && self.phase(*id) == Some(NodePhase::Skipped));
+        is_skipped.then(|| {
+            StopCause::ChangeRefused(format!(
+                "the node that was to replace or remove {} was skipped: cancel this job, and run \
+                 the command again",
+                self.topology.node(dead).address
+            ))
+        })
     }
 
     /// Checks that the change of the run on `node` is done. `health` is the result of its gates.

@@ -163,6 +163,9 @@ impl Job {
             Some(_) => out.extend(self.out_nodes()),
             None => {}
         }
+        // The ring omits a node that is being replaced, so `down` lacks it. In a small cluster its
+        // silence would fail every round.
+        out.extend(self.policy.change.iter().flat_map(|it| it.dead.iter().chain(&it.also_dead)));
         let unfit = [&out | down, out, BTreeSet::new()];
         let pick = |unfit: &BTreeSet<NodeId>| {
             round::pick_observers(&self.topology, unfit, self.rounds.count, max)
@@ -224,7 +227,8 @@ impl Job {
         // A blocked run reopens its CQL port, and only a later round clears the suspicion.
         let may_serve_again =
             self.up_awaiting_readmission().count() < self.awaiting_readmission.len();
-        let awaits_departure = self.watched.keys().any(|id| self.awaits_departure(*id));
+        let awaits_departure =
+            self.watched.keys().any(|id| self.awaits_departure(*id) || self.may_have_left(*id));
         self.needs_fresh_round()
             || may_serve_again
             || awaits_departure

@@ -117,6 +117,10 @@ impl Job {
             if self.left_out_canary().is_some_and(|node| self.reassign_stage(node, now)) {
                 return true;
             }
+            if let Some(cause) = self.skipped_change_cause() {
+                self.stop(cause, now);
+                return false;
+            }
             self.record(Transition::StageEnded, now);
             self.stage_gap = StageGap::default();
         }

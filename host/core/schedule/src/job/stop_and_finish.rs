@@ -66,7 +66,9 @@ impl Job {
             left => left,
         };
         match (self.failed_nodes().len() as u32, left) {
-            (0, 0) if self.next_stage().is_none() => JobEnd::Completed,
+            (0, 0) if self.next_stage().is_none() && self.skipped_change_cause().is_none() => {
+                JobEnd::Completed
+            }
             (0, left) => JobEnd::Stopped { left },
             (failed, left) => JobEnd::Failed { failed, left },
         }

@@ -70,6 +70,11 @@ impl Job {
                 ),
                 true,
             ),
+            // Nodes may have been upgraded since an earlier process read the topology.
+            (None, None) if self.policy.change.is_some() && !self.has_read_topology => (
+                HoldReason::TopologyOutdated("the Cassandra versions may have changed".into()),
+                true,
+            ),
             (None, None) if round.schema.is_none() => {
                 let silent = || "no node reported the schema version".into();
                 let why = round.schema_error.clone().unwrap_or_else(silent);
@@ -105,6 +110,7 @@ impl Job {
         self.topology_outdated = None;
         self.topology_error = None;
         self.stage_gap.has_topology = true;
+        self.has_read_topology = true;
         let topology = topology.renumbered(&self.topology);
         let exposed = self.newly_exposed_keyspace(&topology);
         let change = topology.diff_from(&self.topology);
@@ -185,7 +191,8 @@ impl Job {
             .iter()
             .copied()
             .filter(|id| {
-                let run = self.state.nodes.get(id).filter(|run| !self.is_absent_by_plan(*id, run));
+                let run =
+                    self.state.nodes.get(id).filter(|run| !self.is_absent_by_plan(*id, run, now));
                 run.is_some_and(|run| match run.out {
                     true => {
                         run.phase != NodePhase::Running && self.topology.successor_of(*id).is_none()

@@ -223,6 +223,12 @@ impl Job {
         &self.awaiting_readmission & &self.external_outages.needs_readmission
     }
 
+    /// Returns `true` if the node's run awaits readmission, and may be left as it is.
+    pub(super) fn may_interrupt(&self, node: NodeId) -> bool {
+        self.awaiting_readmission.contains(&node)
+            && self.external_outages.safe_to_interrupt.contains(&node)
+    }
+
     /// Returns the runs that only this job's other nodes block, and that it may interrupt.
     pub(super) fn runs_blocked_by_job(&self) -> BTreeSet<NodeId> {
         let is_blocked = |id: &NodeId| {

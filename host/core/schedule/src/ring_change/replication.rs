@@ -63,7 +63,9 @@ impl StageChange {
     ) -> Vec<ChangeViolation> {
         match self.kind {
             ChangeKind::Join => {
-                nodes.iter().filter_map(|id| self.check_join(topology, *id)).collect()
+                let check =
+                    |(index, id): (usize, &NodeId)| self.check_join(topology, *id, &nodes[..index]);
+                nodes.iter().enumerate().filter_map(check).collect()
             }
             ChangeKind::Replace => {
                 let place = |id: NodeId| (&topology.node(id).data_center, &topology.node(id).rack);
@@ -80,12 +82,20 @@ impl StageChange {
         }
     }
 
-    fn check_join(&self, topology: &Topology, id: NodeId) -> Option<ChangeViolation> {
+    /// Checks the join of `id`, which follows those of `earlier`.
+    fn check_join(
+        &self,
+        topology: &Topology,
+        id: NodeId,
+        earlier: &[NodeId],
+    ) -> Option<ChangeViolation> {
         let node = topology.node(id);
-        let others = owners(topology, Some(&node.data_center), &[id]);
+        let mut others = owners(topology, Some(&node.data_center), &[id]);
         if others.is_empty() {
             return Some(ChangeViolation::UnknownDataCenter(id));
         }
+        let earlier = earlier.iter().map(|id| topology.node(*id));
+        others.extend(earlier.filter(|other| other.data_center == node.data_center));
         let keyspace = keyspace_needing_rack(topology, node, &others)?;
         (!self.allow_rack_change).then_some(ChangeViolation::NewRack(id, keyspace))
     }

@@ -97,7 +97,7 @@ impl ChangeRule {
             })
             .or_else(|| self.check_dead_node(topology, outages, node))
             .or_else(|| self.check_live_nodes(outages, node))
-            .or_else(|| self.check_versions(topology, node))
+            .or_else(|| self.check_versions(topology, outages, node))
     }
 
     /// Returns `true` if the run on `node` is what puts `changing` into `mode`, or continues that.
@@ -136,6 +136,12 @@ impl ChangeRule {
         }
     }
 
+    /// Returns `true` for the change's dead node, and for other named nodes while they are down.
+    fn counts_as_dead(&self, outages: &Outages, node: NodeId) -> bool {
+        self.change.dead == Some(node)
+            || self.change.also_dead.contains(&node) && outages.down.contains(&node)
+    }
+
     fn check_live_nodes(&self, outages: &Outages, node: NodeId) -> Option<ChangeViolation> {
         let is_own_concern = |cause: &OutCause| {
             outages.changes_started.contains(&node)
@@ -143,7 +149,7 @@ impl ChangeRule {
                 || *cause == OutCause::Observed(Some(UP_LEAVING))
         };
         let (other, cause) = (outages.out().iter())
-            .filter(|(id, _)| !self.change.is_named_dead(**id))
+            .filter(|(id, _)| !self.counts_as_dead(outages, **id))
             .find(|(id, cause)| **id != node || !is_own_concern(cause))?;
         let names_dead_nodes = self.change.dead.is_some() || self.change.has_coordinator();
         let can_be_named = names_dead_nodes && outages.down.contains(other);
@@ -151,9 +157,15 @@ impl ChangeRule {
     }
 
     /// Checks that the live nodes have one supported release and one schema version.
-    fn check_versions(&self, topology: &Topology, node: NodeId) -> Option<ChangeViolation> {
+    fn check_versions(
+        &self,
+        topology: &Topology,
+        outages: &Outages,
+        node: NodeId,
+    ) -> Option<ChangeViolation> {
         let is_joining = |id: NodeId| id == node && self.change.adds(node);
-        let live = topology.ids().filter(|id| !self.change.is_named_dead(*id) && !is_joining(*id));
+        let live =
+            topology.ids().filter(|id| !self.counts_as_dead(outages, *id) && !is_joining(*id));
         let live = live.map(|id| topology.node(id));
         let releases: BTreeSet<&String> =
             live.clone().filter_map(|it| it.version.as_ref()).collect();

@@ -229,3 +229,20 @@ fn failed_retry_leaves_the_call_lost() {
     assert_eq!(call.conclude(&Err(CallError::TimedOut(1))), CallStep::Answer);
     assert!(run.has_lost_calls());
 }
+
+#[test]
+fn restart_counts_from_health_until_next_stop() {
+    let state = RunState::new(0, None, 0);
+    let [repair, drain] = ["repair", "drain"].map(|it| ActionKind::Nodetool(vec![it.into()]));
+    for (condition, succeeded, expected) in [
+        (Condition::Healthy {}, true, false),
+        (Condition::Stopped {}, true, false),
+        (Condition::Healthy {}, false, false),
+        (Condition::Healthy {}, true, true),
+        (Condition::Stopped {}, false, true),
+        (Condition::Stopped {}, true, false),
+    ] {
+        state.note_wait(&condition, succeeded);
+        assert_eq!([&repair, &drain].map(|it| state.follows_restart(it)), [expected, false]);
+    }
+}
