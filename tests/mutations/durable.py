@@ -44,8 +44,8 @@ DURABLE = [
         "goes-on-unasked",
         "a node is stopped in the middle of its command although its neighbour died meanwhile",
         WAY,
-        "        if is_allowed && !may_be_back || !self.settings.observes {",
-        "        if is_allowed && !may_be_back || self.settings.observes || !self.settings.observes {",
+        "        if is_recent && is_allowed && !may_be_back || !self.settings.observes {",
+        "        if is_recent && is_allowed && !may_be_back || self.settings.observes || !self.settings.observes {",
         by="runner/crashes",
     ),
     Mutation(

@@ -535,8 +535,8 @@ GUARDS = [
         "one-moment-is-stable",
         "a node that flaps is released the first time it is seen up",
         CONFIRMATION,
-        "        if ended && stable_ms >= self.policy.stable_ms {",
-        "        if ended && stable_ms < u64::MAX {",
+        "        if has_left || ended && stable_ms >= self.policy.stable_ms {",
+        "        if has_left || ended && stable_ms < u64::MAX {",
         by="schedule/retry",
     ),
     Mutation(

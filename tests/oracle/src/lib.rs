@@ -7,6 +7,8 @@
 
 mod guarantee;
 mod placement;
+mod ring_change;
 
 pub use guarantee::{ConsistencyLevel, Demand, demands, unmet_demands, worsened_demands};
 pub use placement::{HeldRange, Member, MemberMode, OracleFactor, Replication, place_replicas};
+pub use ring_change::{Change, ClusterState, Exceptions, Objection};

@@ -17,6 +17,7 @@ mod outputs;
 mod reboots;
 mod replay;
 mod returning_node;
+mod ring_changes;
 mod rounds;
 mod stale_rounds;
 mod windows;

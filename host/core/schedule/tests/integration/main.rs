@@ -15,6 +15,7 @@ mod order;
 mod outages;
 mod random;
 mod retry;
+mod ring_changes;
 mod rounds;
 mod stages;
 mod textbook;

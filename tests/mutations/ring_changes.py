@@ -1,0 +1,122 @@
+"""The mistakes in the rule for topology changes."""
+from mutations import ADMISSION, GUARD, JOB, Mutation
+
+RULE = "host/core/schedule/src/ring_change/rule.rs"
+REPLICATION = "host/core/schedule/src/ring_change/replication.rs"
+COMPLETION = "host/core/schedule/src/ring_change/completion.rs"
+ORACLE = "schedule/ring_changes/verdicts::verdicts_match_oracle"
+
+RING_CHANGES = [
+    Mutation(
+        "ring-ignores-joining-node",
+        "a change starts while another node joins",
+        RULE,
+        "NodeMode::Joining | NodeMode::Leaving | NodeMode::Moving",
+        "NodeMode::Leaving | NodeMode::Moving",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-removes-live-node",
+        "a node that has come back is removed",
+        RULE,
+        "Some(ChangeViolation::DeadIsUp(dead))",
+        "None",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-ignores-down-node",
+        "a change starts while a replica is down",
+        RULE,
+        "**id != node || !is_own_concern(cause)",
+        "**id == node && !is_own_concern(cause)",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-allows-two-schemas",
+        "a node streams while the schema is in dispute",
+        RULE,
+        "(schemas > 1)",
+        "(schemas > 2)",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-adopts-foreign-node",
+        "the job works on a node that somebody else has started",
+        RULE,
+        "if is_foreign ||",
+        "if is_foreign &&",
+        by="schedule/ring_changes/jobs::foreign_node_at_new_address_stops_job",
+    ),
+    Mutation(
+        "ring-goes-below-factor",
+        "a keyspace is left with one replica too few",
+        REPLICATION,
+        "(nodes_left < factor)",
+        "(nodes_left + 1 < factor)",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-misses-rack-change",
+        "a fourth node in a new rack gets all data",
+        REPLICATION,
+        "factor <= others.len()",
+        "factor < others.len()",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-streams-from-dead-node",
+        "a range whose replicas are all dead is lost without consent",
+        REPLICATION,
+        "other == node || self.also_dead.contains(other)",
+        "other == node",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-wipes-only-roles",
+        "a live node discards the only copy of some roles",
+        REPLICATION,
+        "\"system_auth\" && self.dead.is_some()",
+        "\"system_auth\"",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-accepts-other-tokens",
+        "a node that joined elsewhere counts as the replacement",
+        COMPLETION,
+        ".eq(tokens_of(before, dead))",
+        ".eq(tokens_of(topology, node))",
+        by="schedule/ring_changes/jobs::replacement_is_confirmed_only_with_old_tokens",
+    ),
+    Mutation(
+        "ring-trusts-one-observer",
+        "a node is stopped while another still sends it requests",
+        COMPLETION,
+        "round.views.iter().find(",
+        "round.views.iter().take(1).find(",
+        by="schedule/ring_changes/jobs::leave_is_done_when_no_observer_lists_node",
+    ),
+    Mutation(
+        "ring-continues-after-failure",
+        "--max-failures lets a change follow one that may still run",
+        JOB,
+        "        self.stop_after_failed_change(now);\n",
+        "",
+        by="schedule/ring_changes/jobs::max_failures_allows_no_second_change",
+    ),
+    Mutation(
+        "ring-rule-needs-guard",
+        "an unguarded job changes the ring beside another change",
+        GUARD,
+        "Some(rule) => rule.check(topology, outages, node),",
+        "Some(rule) => rule.check(topology, outages, node).filter(|_| guard.is_enabled),",
+        by=ORACLE,
+    ),
+    Mutation(
+        "ring-cleanup-resumes-unchecked",
+        "after a crash, a cleanup deletes the data of pending ranges",
+        ADMISSION,
+        "self.policy.is_guarded() || self.policy.excludes_other_changes()",
+        "self.policy.is_guarded()",
+        by="schedule/ring_changes/jobs::unguarded_start_and_readmission_wait_for_other_change",
+    ),
+]
