@@ -32,9 +32,11 @@ impl NodeDisk {
         for folder in ["conf", "lib", "logs", "data/commitlog", "data/hints", "data/saved_caches"] {
             fs::create_dir_all(self.home.join(folder))?;
         }
-        let ring_delay =
-            format!("-Dcassandra.ring_delay_ms={}", spec.timings.ring_delay.as_millis());
-        let options = format!("# The heap\n-Xms4G\n-Xmx4G\n-ea\n{ring_delay}\n");
+        let mut options = String::from("# The heap\n-Xms4G\n-Xmx4G\n-ea\n");
+        if spec.spares > 0 {
+            let delay = spec.timings.ring_delay.as_millis();
+            let _ = writeln!(options, "-Dcassandra.ring_delay_ms={delay}");
+        }
         self.write_conf(jvm_options_file(version), &options)?;
         self.write_conf("cassandra-env.sh", "JMX_PORT=\"7199\"\n")?;
         fs::write(self.home.join(format!("lib/apache-cassandra-{version}.jar")), "classes\n")
