@@ -17,7 +17,7 @@ use std::{ffi::OsString, io::IsTerminal};
 const MAX_WIDTH: usize = 100;
 
 /// The verbs and bundled commands by task. Any other command is the operator's own.
-const TASKS: [(&str, &[&str]); 5] = [
+const TASKS: [(&str, &[&str]); 4] = [
     (
         "Set up and check",
         &["demo", "cluster", "doctor", "health", "status", "topology", "plan", "cql", "stress"],
@@ -46,10 +46,15 @@ const TASKS: [(&str, &[&str]); 5] = [
             "set", "skip", "cancel",
         ],
     ),
+];
+
+/// The rarer tasks. Their commands share one line, so that the top page fits one screen.
+const BRIEF_TASKS: [(&str, &[&str]); 2] = [
+    ("Change the ring", &["grow", "shrink", "replace", "remove-node", "assassinate", "seeds"]),
     ("Manage quorate", &["plugin", "cleanup-jobs", "completions", "man"]),
 ];
 
-/// The verbs of the server. They share one line, so that the top page fits one screen.
+/// The verbs of the server. They share one line too.
 const SERVER_VERBS: [&str; 7] =
     ["serve", "shell", "schedule", "queue", "suspend", "token", "audit"];
 
@@ -225,6 +230,10 @@ fn task_sections(program: &str, tree: &Command, width: usize) -> String {
         let taken: Vec<Row> = names.iter().filter_map(take).map(aligned).collect();
         // Without a blank line, so that all tasks fit one screen.
         page.push_str(&section(task, &taken, width)[usize::from(!page.is_empty())..]);
+    }
+    for (task, names) in BRIEF_TASKS {
+        rows.retain(|(name, _)| !names.contains(&name.as_str()));
+        page.push_str(&format!("{task}:\n  {}\n", names.join(", ")));
     }
     rows.retain(|(name, _)| !tree.find_subcommand(name).is_some_and(|it| is_server_verb(name, it)));
     page.push_str(&format!(

@@ -6,10 +6,11 @@ use clap::ArgMatches;
 use quorate_spec::{NO_CLUSTER, is_read_only_cql};
 
 /// The bundled commands that only read, each with the flag that makes it so, if it needs one.
-const READING_COMMANDS: [(&str, Option<&str>); 4] = [
+const READING_COMMANDS: [(&str, Option<&str>); 5] = [
     ("status", None),
     ("backup", Some("list")),
     ("configure", Some("dry-run")),
+    ("seeds", Some("dry-run")),
     ("clear-snapshots", Some("dry-run")),
 ];
 

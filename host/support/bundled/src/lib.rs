@@ -69,7 +69,8 @@ mod tests {
     fn what_is_bundled_are_components() {
         assert_eq!(
             names(commands()).join(" "),
-            "backup configure flatten reboot repair restart restore run scrub upgrade"
+            "assassinate backup configure flatten grow reboot remove-node repair replace restart \
+             restore run scrub seeds shrink upgrade"
         );
         assert_eq!(
             names(scripts()).join(" "),
