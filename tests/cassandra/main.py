@@ -8,7 +8,7 @@ import signal
 import sys
 import time
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import cql_logins
@@ -17,6 +17,7 @@ import discovery
 import gates
 import logins
 import lookout
+import membership
 import named_cluster
 import procedures
 import safety
@@ -27,13 +28,14 @@ import two_centers
 import upgrades
 from archive import make_archives
 from cluster import Cluster, Shape
-from install import DEFAULT_CACHE, HERE, Installation, Missing, install
+from install import DEFAULT_CACHE, DEFAULT_VERSION, HERE, Installation, Missing, install
 from node import NodeFault
 from quorate import Quorate
+from ring_commands import SHAPES
 from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
-NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG
+NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY
@@ -54,15 +56,21 @@ def arguments() -> argparse.Namespace:
     binary = Path(os.environ.get("QUORATE_BIN") or DEFAULT_BINARY)
     parser.add_argument("--quorate", type=Path, default=binary, help="the binary under test, or env QUORATE_BIN")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
-    parser.add_argument("--short", action="store_true", help="only a restart under load, and a dead node")
+    parser.add_argument("--short", action="store_true", help="only a restart, a grow, a shrink and a dead node")
     parser.add_argument("--install-only", action="store_true", help="install what the tests need, and run none")
     parser.add_argument("--keep", action="store_true", help="keep the logs also where everything passes")
+    parser.add_argument("--step", action="store_true", help="keep the cluster up, and run the tests named on stdin")
     parser.add_argument("names", nargs="*", metavar="NAME", help="tests whose name contains one of these; all")
     return parser.parse_args()
 
 
-# What every change passes. Both run on one cluster of three nodes.
-EVERY_CHANGE = ("restart_takes_one_node_at_a_time_and_costs_no_request", "a_dead_node_holds_the_others")
+# What every change passes. All run on one cluster of three nodes.
+EVERY_CHANGE = (
+    "restart_takes_one_node_at_a_time_and_costs_no_request",
+    f"membership_{DEFAULT_VERSION}_grow_adds_a_node",
+    f"membership_{DEFAULT_VERSION}_shrink_removes_a_node",
+    "a_dead_node_holds_the_others",
+)
 
 
 def chosen(names: list[str], short: bool) -> list[Scenario]:
@@ -70,6 +78,7 @@ def chosen(names: list[str], short: bool) -> list[Scenario]:
     if short:
         by_name = {s.name: s for s in SCENARIOS}
         found = [by_name[name] for name in EVERY_CHANGE if by_name[name] in found]
+        found = [s._replace(shape=SHAPES[DEFAULT_VERSION]) for s in found]
     if not found:
         raise Missing(f"no test is called like {names}: {', '.join(s.name for s in SCENARIOS)}")
     return found
@@ -96,7 +105,18 @@ def perform(scenario: Scenario, cluster: Cluster, quorate: Quorate) -> bool:
     return True
 
 
-def perform_all(tests: list[Scenario], cluster: Cluster, binary: Path) -> list[bool]:
+def named_on_stdin(tests: list[Scenario], cluster: Cluster) -> Iterator[Scenario]:
+    """Yields the tests whose names contain a line of standard input, until the input ends."""
+    print(f"log in with: ssh -F {cluster.ssh_config} {cluster.nodes[0]}")
+    print("type a part of a test's name to run it, or Ctrl-D to take the cluster down", flush=True)
+    for part in filter(None, map(str.strip, sys.stdin)):
+        found = [test for test in tests if part in test.name]
+        if not found:
+            print(f"no such test; there are: {', '.join(test.name for test in tests)}", flush=True)
+        yield from found
+
+
+def perform_all(tests: Iterable[Scenario], cluster: Cluster, binary: Path) -> list[bool]:
     """Brings the cluster up for the tests, and down whatever happens."""
     with contextlib.ExitStack() as stack:
         with timed("cluster up"):
@@ -114,7 +134,7 @@ def perform_on(shape: Shape, tests: list[Scenario], installation: Installation, 
     cluster = Cluster(installation, shape)
     results: list[bool] = []
     try:
-        results = perform_all(tests, cluster, args.quorate)
+        results = perform_all(named_on_stdin(tests, cluster) if args.step else tests, cluster, args.quorate)
     except (NodeFault, OSError, AssertionError) as fault:
         print(f"no test was run: {fault}", file=sys.stderr)
     finally:
@@ -147,13 +167,15 @@ def main() -> int:
         return 2
     if args.install_only:
         return 0
-    passed = 0
+    passed = total = 0
     for shape in dict.fromkeys(test.shape for test in tests):
         of_shape = [test for test in tests if test.shape == shape]
-        passed += sum(perform_on(shape, of_shape, installations[shape.version], args))
+        results = perform_on(shape, of_shape, installations[shape.version], args)
+        passed += sum(results)
+        total += len(results or of_shape)
     print(f"in all: {time.monotonic() - began:.1f} s", flush=True)
-    print(f"{passed} passed, {len(tests) - passed} failed")
-    return 0 if passed == len(tests) else 1
+    print(f"{passed} passed, {total - passed} failed")
+    return 0 if passed == total else 1
 
 
 if __name__ == "__main__":

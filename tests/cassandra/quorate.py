@@ -55,9 +55,9 @@ class Quorate:
             run.succeeds(JOB_TIMEOUT)
         return run
 
-    def warm_up(self) -> None:
-        """Has `restart` compiled, by a call that is refused before it reaches a host."""
-        words = [str(self.binary), "restart", "--seed-host", "192.0.2.1", "--strategy", "no-such"]
+    def warm_up(self, command: str = "restart") -> None:
+        """Has a command compiled, by a call that is refused before it reaches a host."""
+        words = [str(self.binary), command, "--seed-host", self.cluster.nodes[0].address, "--strategy", "no-such"]
         with self.spawn("compile", words) as run:
             assert run.ended(300) == 2, run.tail()
 

@@ -1,0 +1,105 @@
+"""Times each change of the ring by quorate and by hand, on one cluster under load, and prints the medians."""
+from __future__ import annotations
+
+import argparse
+import signal
+import statistics
+import sys
+import time
+from pathlib import Path
+
+from archive import make_archives
+from by_hand import Operator
+from cluster import Cluster
+from install import DEFAULT_CACHE, DEFAULT_VERSION, Missing, install
+from main import DEFAULT_BINARY, present
+from oracle import RATE, Oracle
+from quorate import Quorate
+from ring_commands import SHAPES, Commands, destroy, fourth_node, fresh_host
+from traffic import Traffic
+
+# In this order, most changes find the ring that they need.
+CHANGES = ("grow", "replace-same-address", "replace-other-address", "shrink", "remove-node", "assassinate")
+AIM = 1.2
+
+
+def measure(change: str, cluster: Cluster, actor: Operator | Commands) -> float:
+    """Prepares a change of the fourth node, makes it, and returns the seconds of the change alone."""
+    if change == "grow":
+        if len(cluster.nodes) > 3:
+            Operator(cluster).shrink(cluster.nodes[3])
+            cluster.nodes.pop()
+        node = fresh_host(cluster, cluster.nodes[0])
+    else:
+        node = fourth_node(cluster)
+    host_id = node.identity().host_id if change == "assassinate" else ""
+    new = fresh_host(cluster, node) if change == "replace-other-address" else node
+    if change not in ("grow", "shrink"):
+        destroy(cluster, node)
+    began = time.monotonic()
+    match change:
+        case "grow":
+            actor.grow(new)
+            cluster.nodes.append(new)
+        case "replace-same-address" | "replace-other-address":
+            actor.replace(node, new)
+            cluster.nodes.append(new)
+        case "shrink":
+            actor.shrink(node)
+            cluster.nodes.remove(node)
+        case "remove-node":
+            actor.remove_node(node)
+        case "assassinate":
+            actor.assassinate(node, host_id)
+    return time.monotonic() - began
+
+
+def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -> None:
+    # Neither side waits for the cluster to stay healthy.
+    commands = Commands(quorate, stable="0s")
+    for command in {"replace" if change.startswith("replace") else change for change in changes}:
+        quorate.warm_up(command)
+    # With a seed in each rack, `grow` has no reason to change the lists.
+    commands.run("seeds")
+    Oracle(cluster)
+    actors: dict[str, Operator | Commands] = {"quorate": commands, "by hand": Operator(cluster)}
+    seconds: dict[tuple[str, str], list[float]] = {(change, name): [] for change in changes for name in actors}
+    with Traffic(cluster, "bench", rate=RATE):
+        for run in range(runs):
+            # The side that goes first meets colder JVMs, so the sides take turns.
+            for name in reversed(actors) if run % 2 else actors:
+                for change in changes:
+                    seconds[change, name].append(measure(change, cluster, actors[name]))
+                    print(f"run {run + 1}, {change}, {name}: {seconds[change, name][-1]:.1f} s", flush=True)
+    print(f"\n| Cassandra {cluster.shape.version}, median of {runs} | quorate | by hand | ratio (aim: {AIM}) |")
+    print("| --- | ---: | ---: | ---: |")
+    for change in changes:
+        ours, by_hand = (statistics.median(seconds[change, name]) for name in actors)
+        print(f"| {change} | {ours:.1f} s | {by_hand:.1f} s | {ours / by_hand:.2f} |")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--quorate", type=Path, default=DEFAULT_BINARY, help="the binary to measure")
+    parser.add_argument("--runs", type=int, default=3, help="how often each side makes each change")
+    parser.add_argument("--only", nargs="+", choices=CHANGES, default=CHANGES, help="the changes to measure")
+    parser.add_argument("--version", choices=SHAPES, default=DEFAULT_VERSION, help="of Cassandra")
+    parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
+    args = parser.parse_args()
+    if args.runs < 1:
+        parser.error("--runs must be at least 1")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    try:
+        binary, installation = present(args.quorate), install(args.cache, args.version)
+    except Missing as fault:
+        parser.error(str(fault))
+    make_archives(installation)
+    with Cluster(installation, SHAPES[args.version]) as cluster:
+        print(f"logs, kept after a failure: {cluster.directory}", flush=True)
+        compare(cluster, Quorate(binary, cluster), [change for change in CHANGES if change in args.only], args.runs)
+    cluster.remove()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
