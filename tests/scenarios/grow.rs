@@ -47,6 +47,8 @@ impl TestEnv {
     }
 }
 
+const FULL_DISK: &str =
+    "case $* in *cassandra*) echo; echo 'a 9 9 0 99% /' ;; *) /bin/df \"$@\" ;; esac";
 const GROW: &str = "grow --new-host @3 --no-cleanup --keep-seeds";
 
 #[tokio::test]
@@ -76,14 +78,18 @@ async fn preflight_names_all_problems() {
         ("date", "exec /bin/date -d '1 minute' \"$@\""),
         ("java", "echo 'openjdk version \"1.8.0\"'"),
         ("ss", "echo 'LISTEN 0 50 *:9042 *:*'"),
-        ("df", "case $* in *cassandra*) echo; echo 'a 9 9 0 99% /' ;; *) /bin/df \"$@\" ;; esac"),
+        ("df", FULL_DISK),
     ] {
         write_script(&env.sim.home(3).with_file_name("bin").join(name), text);
     }
+    let agent = env.sim.disk(0).home().join("agent.jar");
+    fs::write(&agent, "").unwrap();
+    env.edit_members("jvm-server.options", "-ea", &format!("-javaagent:{}=80", agent.display()));
     env.sim.block_internode(3, true);
-    let mut output = env.expect_line(GROW, 1, "10 problems: old data in").await;
+    let mut output = env.expect_line(GROW, 1, "11 problems: old data in").await;
     for problem in [
         "s ahead of",
+        "agent.jar is missing",
         "port 9042 is in use",
         "cannot be reached on",
         "is blocked from",
@@ -112,12 +118,16 @@ async fn join_always_bootstraps() {
     env.edit_members("jvm-server.options", "-ea", "-Dcassandra.replace_address=192.0.2.9");
     let spoil = env.with_addresses(
         "cd $CONF_DIR; cp cassandra.yaml good; echo 'auto_bootstrap: false' >>cassandra.yaml
-         sed -i 's/seeds: \"/&@3:7000,/' cassandra.yaml",
+         sed -i 's/seeds: \"/&@3:7000,/' cassandra.yaml
+         echo rack=x >>cassandra-rackdc.properties",
     );
     let line =
         format!("{GROW} --config-script {}", write_script(&env.home.path().join("s"), &spoil));
     let failed = env.expect_line(&line, 1, "its own seed joins without its data").await;
-    let failed = failed.assert_stdout("so the node would join empty");
+    let failed =
+        failed.assert_stdout("so the node would join empty").assert_stdout("must have rack=rack1");
+    let rack_file = "cassandra-rackdc.properties";
+    fs::write(env.sim.disk(3).conf().join(rack_file), env.conf_text(0, rack_file)).unwrap();
     assert_eq!(env.sim.ring_state(3), RingState::Outside);
     fs::write(env.sim.disk(3).yaml(), env.conf_text(3, "good")).unwrap();
     env.retry_failed(&failed).await.code(0);
@@ -187,6 +197,9 @@ async fn failed_stream_is_resumed() {
 async fn dead_join_starts_over() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let failed = env.kill_during_join(GROW, 3).await;
+    let df = write_script(&env.sim.home(3).with_file_name("bin").join("df"), FULL_DISK);
+    env.retry_failed(&failed).await.code(1).assert_stdout("earlier data is in");
+    fs::remove_file(df).unwrap();
     env.retry_failed(&failed).await.code(0).assert_stdout("the data of the failed join is in");
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
 }
@@ -210,6 +223,6 @@ async fn wiped_member_is_sent_to_replace() {
     let env = TestEnv::with_spares(V5_0_4, 0).await;
     env.kill_node(2).await;
     env.sim.wipe(2);
-    env.expect_line("grow --new-host @2", 2, "use `quorate replace --node @2`").await;
+    env.expect_line("grow --new-host @2", 3, "`quorate replace --node @2`").await;
     env.shutdown().await;
 }

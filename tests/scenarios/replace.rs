@@ -4,7 +4,7 @@ use crate::procedure_helpers::{per_node, split_args};
 use crate::test_env::{TestEnv, files_containing};
 use quorate_sim::{
     NodetoolFault,
-    SimRelease::{V4_1_9, V5_0_4},
+    SimRelease::{V3_11_17, V4_1_9, V5_0_4},
     SimSpec,
 };
 
@@ -41,7 +41,7 @@ async fn replaced_seed_streams_its_data() {
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
-/// Cassandra 5.0 refuses to resume, so the first retry starts over. The second only repairs.
+/// Cassandra 5.0 refuses to resume, and a stop costs the write quorum, so the operator decides.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_stream_and_repair_are_retried() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
@@ -52,13 +52,17 @@ async fn failed_stream_and_repair_are_retried() {
     env.sim.break_nodetool(3, Some(fault)).unwrap();
     let line = "replace --node @2 --new-host @3 --yes-through join";
     let failed = env.expect_line(line, 1, "streaming failed").await.assert_stdout("num_tokens 2");
-    let retry = env.retry_failed(&failed).await.code(1).assert_stdout("it starts over");
+    env.retry_failed(&failed).await.code(1).assert_stdout("stop Cassandra on this host");
+    assert_eq!(env.sim.quorum_losses(), [""; 0]);
+    env.sim.kill(3);
+    let retry = env.retry_failed(&failed).await.code(1).assert_stdout("moving the data aside");
     retry.assert_stdout("nodetool repair").assert_stdout("counts as unavailable");
     let host_id = env.sim.host_id(3);
     env.sim.break_nodetool(3, None).unwrap();
     env.retry_failed(&failed).await.code(0).assert_stdout("and repaired");
     assert_eq!(env.sim.host_id(3), host_id);
-    env.shutdown_with_ring(&[0, 1, 3]).await;
+    assert_eq!((env.sim.ring(), env.sim.missing_rows()), (vec![0, 1, 3], vec![]));
+    env.shutdown().await;
 }
 
 #[tokio::test]
@@ -82,4 +86,13 @@ async fn scrub_starts_over_after_dead_join() {
     assert_eq!(env.written_seeds(1), env.with_addresses("@0,@2"));
     env.retry_failed(&failed).await.code(0).assert_stdout("moving the data aside");
     env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scrub_on_cassandra_3_needs_a_seed() {
+    let env = TestEnv::one_rack(V3_11_17, 3).await;
+    let line = format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace");
+    env.expect_line(&line, 1, "@2 may be unable to rejoin").await;
+    assert_eq!(env.nodetool_counts("drain"), [0; 3]);
+    env.shutdown_unharmed().await;
 }

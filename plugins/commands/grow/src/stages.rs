@@ -4,7 +4,7 @@ use crate::{
     order::{join_order, needs_cleanup},
 };
 use quorate_bootstrap::{BootstrapHost, Join, JoinKind, prepare};
-use quorate_membership::{endpoint, flags, nodes, seeds};
+use quorate_membership::{flags, nodes, seeds};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, Outcome,
     PeerFiles, PlanContext, PlanDocument, Stage, argument,
@@ -36,11 +36,13 @@ pub fn manifest() -> Manifest {
 /// Plans the preparation of all new hosts, their joins, the seed lists and the cleanup.
 ///
 /// # Errors
-/// The arguments are invalid, or a listed host is a member.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     nodes::require_all_targets(context)?;
-    check_hosts(context, &prepare::listed_addresses(&args)?)?;
+    if !prepare::lists_hosts(&args)? {
+        return Err(Failure::usage("name at least one host with --new-hosts or --new-host"));
+    }
     let order = join_order(&context.nodes, &context.new_hosts);
     let hosts = nodes::select(order.iter().copied());
     let mut stages = prepare::stages(&args, &hosts)?;
@@ -78,23 +80,6 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         stages.retain(|stage| stage.name != "seeds");
     }
     Ok(PlanDocument { stages })
-}
-
-/// Refuses the address of a dead member. The host accepts such a line, since `replace` needs it.
-fn check_hosts(context: &PlanContext, listed: &[String]) -> Result<(), Failure> {
-    if listed.is_empty() {
-        return Err(Failure::usage("name at least one host with --new-hosts or --new-host"));
-    }
-    if context.nodes.is_empty() || listed.len() <= context.new_hosts.len() {
-        return Ok(());
-    }
-    let mut members = context.nodes.iter().filter(|it| !context.new_hosts.contains(&it.key));
-    let member = members.find(|it| listed.iter().any(|host| endpoint::same(host, &it.address)));
-    let (subject, name) = member.map_or(("a listed host", "NODE"), |it| (&it.address, &it.address));
-    Err(Failure::usage(format!(
-        "{subject} is already a member, and is down; if it has lost its data, use `quorate \
-         replace --node {name}`"
-    )))
 }
 
 /// Runs one node's part of a stage.

@@ -3,7 +3,7 @@ use crate::hint_window::repair_reason;
 use quorate_bootstrap::{
     BootstrapHost, Join, JoinKind, keep_out_on_retry, prepare, temporary_seed,
 };
-use quorate_membership::{endpoint, flags, nodes, repair, seeds};
+use quorate_membership::{flags, nodes, repair, seeds};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
     NodeFactsExt, Outcome, PeerFiles, PlanContext, PlanDocument, RingChange, Stage, argument,
@@ -102,18 +102,13 @@ fn choose_host<'a>(
     args: &Args,
     dead: &'a NodeFacts,
 ) -> Result<&'a NodeFacts, Failure> {
-    let listed = prepare::listed_addresses(args)?;
-    let is_listed = |it: &NodeFacts| listed.iter().any(|host| endpoint::same(host, &it.address));
     let mut new = context.nodes.iter().filter(|it| context.new_hosts.contains(&it.key));
     match (new.next(), new.next()) {
         (Some(host), None) if host.key == dead.key => {
             Err(Failure::usage("--node must name the dead member, not the new host"))
         }
         (Some(host), None) => Ok(host),
-        (None, _) if !is_listed(dead) && context.nodes.iter().any(is_listed) => {
-            Err(Failure::usage("the new host has the address of another member"))
-        }
-        (None, _) if listed.is_empty() && args.text("new-hosts")?.is_some() => {
+        (None, _) if !prepare::lists_hosts(args)? && args.text("new-hosts")?.is_some() => {
             Err(Failure::usage("--new-hosts lists no host; omit it to keep the node's address"))
         }
         (None, _) => Ok(dead),
@@ -154,7 +149,11 @@ fn join_and_repair(
             repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
             format!("replaced {} and repaired, because {reason}", dead.address)
         }
-        None => format!("replaced {} within the hint window, without a repair", dead.address),
+        None => format!(
+            "replaced {} within the hint window, without a repair; run `quorate repair` if \
+             another replica may have missed writes",
+            dead.address
+        ),
     };
     if !join.moved_data().is_empty() {
         summary += &format!("; the data of the failed join is in {}", join.moved_data());

@@ -13,7 +13,8 @@ pub(crate) enum ScrubMode {
 
 #[derive(Arguments)]
 pub(crate) struct ScrubOptions {
-    /// online, offline (stops Cassandra), delete (moves SSTables away), or replace (the whole node).
+    /// online, offline (stops Cassandra), delete (moves SSTables away), or replace (the whole
+    /// node).
     #[argument(default = "online")]
     mode: String,
     /// Keyspace of the table (required, except in mode replace).

@@ -1,4 +1,5 @@
-//! The mode `replace`: moves all data of a node aside, and streams it again from the other replicas.
+//! The mode `replace`: moves all data of a node aside, and streams it again from the other
+//! replicas.
 use quorate_bootstrap::{
     BootstrapHost, Installation, Join, JoinKind, keep_out_on_retry, temporary_seed,
 };

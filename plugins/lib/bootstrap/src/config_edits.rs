@@ -1,6 +1,6 @@
 //! The edits that turn a donor's configuration into a new node's. No input or output.
 use quorate_confedit::{Refusal, Yaml};
-use quorate_membership::endpoint::same;
+use quorate_membership::endpoint::{Endpoint, same};
 
 /// System properties (after `-Dcassandra.`) that change how a node joins. They are never copied.
 pub(crate) const JOIN_PROPERTIES: [&str; 12] = [
@@ -55,7 +55,8 @@ pub(crate) fn set_addresses(
     for key in GOSSIP_KEYS.into_iter().chain(CLIENT_KEYS) {
         let Some(old) = setting(yaml, key).map(str::to_owned) else { continue };
         let new = match own.and_then(|own| setting(own, key)) {
-            _ if old == alias || same(&old, donor) => host,
+            // Behind NAT, a literal address may not be the one that gossip shows.
+            _ if old == alias && Endpoint::parse(&old).ip().is_none() || same(&old, donor) => host,
             _ if NEUTRAL.contains(&old.as_str()) => continue,
             Some(own) if own != old && !NEUTRAL.contains(&own) => own,
             _ => {
@@ -164,7 +165,7 @@ mod tests {
     #[test]
     fn second_network_needs_own_address() {
         for (own, is_known) in [("localhost", false), ("10.0.0.1", false), ("10.0.0.4", true)] {
-            let text = "broadcast_address: 192.0.2.1\nlisten_address: 10.0.0.1\n";
+            let text = "listen_address: 10.0.0.1\n";
             let mut yaml = Yaml::parse(text).unwrap();
             let own = Yaml::parse(&format!("listen_address: {own}\n")).unwrap();
             let changes = set_addresses(&mut yaml, Some(&own), "192.0.2.1", "192.0.2.4").unwrap();

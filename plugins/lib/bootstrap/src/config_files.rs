@@ -12,9 +12,9 @@ use quorate_confedit::{Yaml, properties};
 use quorate_membership::endpoint::Endpoint;
 use quorate_sdk::{Failure, Node, NodeFacts, PeerFiles, WriteOptions};
 
-const RACK_FILE: &str = "cassandra-rackdc.properties";
+pub(crate) const RACK_FILE: &str = "cassandra-rackdc.properties";
 const TOPOLOGY_FILE: &str = "cassandra-topology.properties";
-const GOSSIPING_SNITCH: &str = "GossipingPropertyFileSnitch";
+pub(crate) const GOSSIPING_SNITCH: &str = "GossipingPropertyFileSnitch";
 
 struct DraftFile {
     name: String,
@@ -133,7 +133,7 @@ impl ConfigDraft {
     }
 }
 
-fn snitch(yaml: &Yaml) -> &str {
+pub(crate) fn snitch(yaml: &Yaml) -> &str {
     let name = setting(yaml, "endpoint_snitch").unwrap_or("the snitch");
     name.trim_start_matches("org.apache.cassandra.locator.")
 }

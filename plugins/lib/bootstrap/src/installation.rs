@@ -76,6 +76,11 @@ pub(crate) fn old_data_problems(
     let report = storage(node, "looking for old data", &["inspect"], directories)?;
     let list =
         |name| Some(Vec::from_iter(report.values(name)).join(", ")).filter(|it| !it.is_empty());
+    if let Some(paths) = list("unlistable") {
+        node.warn(&format!(
+            "only root can read {paths}; in a data directory, that stops Cassandra"
+        ));
+    }
     let used = list("used").map(|used| format!("old data in {used} (move it away)"));
     let closed = list("closed").map(|closed| format!("cannot read {closed} (use --sudo)"));
     Ok(used.into_iter().chain(closed).collect())
@@ -140,4 +145,16 @@ pub(crate) fn edit_file(
         node.host().write_atomic(path, new.as_bytes(), &options)?;
     }
     Ok(())
+}
+
+/// Like [`edit_file`], for cassandra.yaml.
+pub(crate) fn edit_yaml(
+    node: &Node<impl BootstrapHost>,
+    path: &str,
+    edit: &dyn Fn(&mut Yaml) -> Result<(), Refusal>,
+) -> Result<(), Failure> {
+    edit_file(node, path, &|text| {
+        let mut yaml = Yaml::parse(text)?;
+        edit(&mut yaml).map(|()| yaml.text().into())
+    })
 }

@@ -5,16 +5,22 @@
 //! content is this job's. That content is moved only with evidence that the node has not joined.
 use crate::{
     config_edits::{JOIN_PROPERTIES, enable_bootstrap, is_true, remove_join_properties, setting},
+    config_files::{GOSSIPING_SNITCH, RACK_FILE, snitch},
     donor::choose_donor,
     installation::{
-        Installation, disk_problem, edit_file, in_file, old_data_problems, refuse_problems,
+        Installation, MAX_FILE_BYTES, disk_problem, edit_file, edit_yaml, in_file,
+        old_data_problems, refuse_problems, utf8,
     },
+    preflight::GossipFacts,
     scripts::{BootstrapHost, probe, storage},
-    watch::{LogEvents, await_join},
+    watch::{LogEvents, STREAM_FAILED, WRONG_RACK, await_join},
 };
-use quorate_confedit::{Yaml, env};
+use quorate_confedit::{Yaml, env, properties};
 use quorate_lifecycle::ScriptReport;
-use quorate_membership::{dead::check_removable, gossip, seeds};
+use quorate_membership::{
+    dead::{check_also_dead, check_removable},
+    gossip, seeds,
+};
 use quorate_sdk::{Args, Condition, Failure, Node, NodeFacts, STAYS_OUT};
 use quorate_service::Service;
 
@@ -110,11 +116,25 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
 
     /// Brings the node into the ring from any state that this job can have left it in.
     pub fn run(&mut self) -> Result<(), Failure> {
+        if self.replaced().is_some() && !self.has("joined") {
+            check_also_dead(self.node, self.args, self.nodes)?;
+        }
         match self.has("started") {
             true => self.recover()?,
             false => self.first_attempt()?,
         }
-        await_join(self.node, &self.own, self.record.last_value("log").unwrap_or("0:0"))?;
+        let position = self.record.last_value("log").unwrap_or("0:0");
+        if let Err(failure) = await_join(self.node, &self.own, position) {
+            match failure.code.as_str() {
+                // The log may rotate before the retry.
+                STREAM_FAILED => self.append(&["streams failed".into()])?,
+                WRONG_RACK if self.mode().is_some_and(|mode| mode != "NORMAL") => {
+                    self.service.halt(self.node)?
+                }
+                _ => {}
+            }
+            return Err(failure);
+        }
         self.append(&["joined yes".into()])?;
         if self.replaced().is_some() {
             // Cassandra ignores the flag from now on, but would obey it again after a wipe.
@@ -122,11 +142,8 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             edit_file(self.node, &self.own.conf_file(ENV_FILE), &unmark)?;
         }
         if let Some(seeds) = self.record.values("seeds").next() {
-            edit_file(self.node, &self.own.paths.yaml, &|text| {
-                let mut yaml = Yaml::parse(text)?;
-                yaml.set_seeds(&Vec::from_iter(seeds.split(',')))?;
-                Ok(yaml.text().into())
-            })?;
+            let seeds = Vec::from_iter(seeds.split(','));
+            edit_yaml(self.node, &self.own.paths.yaml, &|yaml| yaml.set_seeds(&seeds))?;
         }
         Ok(())
     }
@@ -154,38 +171,71 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             if self.has("joined") || self.continue_running(&log)? {
                 return Ok(());
             }
+            if self.replaced().is_some() && !self.is_in_place() {
+                // Coordinators count the pending replica as well as the dead one.
+                let why = "the join must start over: stop Cassandra on this host, then retry. From \
+                           that stop until gossip forgets the host, quorum writes may fail";
+                return Err(Failure::new("refused", why));
+            }
             self.service.halt(self.node)?;
         }
         if self.may_have_joined()? {
             self.node.info("the node may have joined already, so it is started with its data");
             if !self.has("joined") {
                 self.check_configuration()?;
+                self.set_replace_flag()?;
             }
             return self.start();
         }
         self.check_configuration()?;
         self.move_data_aside()?;
+        self.check_remaining_disk()?;
         self.start_empty()
+    }
+
+    /// Checks the disk again, which now also holds the data of the failed join.
+    fn check_remaining_disk(&self) -> Result<(), Failure> {
+        let (node, peer) = (self.node, choose_donor(self.nodes, self.node.facts())?);
+        // Not every command declares this flag.
+        let ignored = Args::new(node.context().arguments.clone()).texts("ignore-check")?;
+        // At the same address, gossip has the load of the failed join by now.
+        let model = if self.is_in_place() { Some(peer) } else { self.replaced() };
+        if !ignored.iter().any(|check| check == "disk")
+            && let Some(load) = GossipFacts::read(node, self.nodes, peer, model)?.expected_load
+            && let Some(problem) = disk_problem(node, &self.own.data_directories()?, load)?
+        {
+            return refuse_problems(&[format!(
+                "{problem}; earlier data is in {}",
+                self.moved_data()
+            )]);
+        }
+        Ok(())
+    }
+
+    fn mode(&self) -> Option<String> {
+        self.node.refresh().ok()?.live?.mode
     }
 
     /// Resumes the failed streams of a running Cassandra, once for each start. Returns `false` if
     /// the join has to start over.
     fn continue_running(&mut self, log: &LogEvents) -> Result<bool, Failure> {
         let node = self.node;
-        let was_resumed = self.record.last_value("started") == Some("resumed");
-        if !log.has_failed_stream() && !was_resumed {
-            return Ok(true);
-        }
-        // The operator may have resumed the join by hand.
-        let position = format!("log {}", log.position());
-        let mode = node.refresh().ok().and_then(|facts| facts.live?.mode);
+        let (position, mode) = (format!("log {}", log.position()), self.mode());
+        // The operator may have resumed or restarted the join by hand.
         if mode.as_deref() == Some("NORMAL") {
             return self.append(&[position, "joined yes".into()]).map(|()| true);
         }
-        if was_resumed {
-            return Ok(
-                !log.has_failed_stream() && node.wait(Condition::NoStreams {}, Some(0)).is_err()
-            );
+        let has_failed = log.has_failed_stream()
+            || mode.as_deref() == Some("JOINING_FAILED")
+            || self.record.last_value("streams") == Some("failed");
+        if !has_failed
+            || log.has_restarted()
+            || node.wait(Condition::NoStreams {}, Some(0)).is_err()
+        {
+            return Ok(true);
+        }
+        if self.record.last_value("started") == Some("resumed") {
+            return Ok(false);
         }
         self.append(&[position, "started resumed".into()])?;
         node.progress("resuming the streams");
@@ -197,7 +247,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             );
             Ok(true)
         } else if String::from_utf8_lossy(&output).contains("is disabled") {
-            node.info("this Cassandra does not resume a join (CASSANDRA-17679), so it starts over");
+            node.info("this Cassandra does not resume a join (CASSANDRA-17679)");
             Ok(false)
         } else {
             let what = format!("nodetool bootstrap resume failed ({})", resumed.describe());
@@ -207,16 +257,16 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
 
     /// Returns `false` only with evidence that the stopped node is not a member. At a new address,
     /// it also waits until the cluster accepts another join from there.
-    fn may_have_joined(&mut self) -> Result<bool, Failure> {
-        let (node, log) = (self.node, self.read_log()?);
-        if self.has("joined") || self.is_in_place() && log.has_served() {
-            return self.append(&["joined yes".into()]).map(|()| true);
+    fn may_have_joined(&self) -> Result<bool, Failure> {
+        if self.has("joined") {
+            return Ok(true);
         }
+        let (node, peer) = (self.node, choose_donor(self.nodes, self.node.facts())?);
         if self.is_in_place() {
-            return Ok(!log.proves_failure());
+            let state = gossip::state_of(node, peer, &node.facts().address)?;
+            return Ok(state.is_none_or(|state| state.status != "hibernate"));
         }
         node.progress("waiting until gossip forgets the failed join");
-        let peer = choose_donor(self.nodes, node.facts())?;
         let ring_delay_ms =
             self.jvm_options()?.number("ring-delay").unwrap_or(DEFAULT_RING_DELAY_MS);
         let (pause_ms, mut waited_ms) = ((ring_delay_ms / 3).max(500), 0);
@@ -244,19 +294,15 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         if old != seeds {
             self.append(&[format!("seeds {}", old.join(","))])?;
         }
-        edit_file(self.node, &path, &|text| {
-            let mut yaml = Yaml::parse(text)?;
-            enable_bootstrap(&mut yaml, &seeds)?;
-            Ok(yaml.text().into())
-        })?;
+        edit_yaml(self.node, &path, &|yaml| enable_bootstrap(yaml, &seeds))?;
         for (_, file) in join_properties(&self.jvm_options()?) {
             edit_file(self.node, file, &remove_join_properties)?;
         }
         Ok(())
     }
 
-    /// Reads the configuration again, and refuses one with which the node would not stream its data.
-    /// A script or a configuration manager may have changed the files.
+    /// Reads the configuration again, and refuses one with which the node would not stream its
+    /// data. A script or a configuration manager may have changed the files.
     fn check_configuration(&mut self) -> Result<(), Failure> {
         self.own = Installation::read(self.node, self.own.paths.clone())?;
         let (yaml, path, safe) = (&self.own.yaml, &self.own.paths.yaml, self.safe_seeds()?);
@@ -274,6 +320,15 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         }
         if setting(yaml, "cluster_name").unwrap_or("Test Cluster") != self.node.context().cluster {
             problems.push(format!("cluster_name in {path} is not this cluster's"));
+        }
+        if snitch(yaml) == GOSSIPING_SNITCH {
+            let (path, host) = (self.own.conf_file(RACK_FILE), self.node.facts());
+            let text = utf8(&path, self.node.host().read(&path, MAX_FILE_BYTES)?.bytes)?;
+            for (key, planned) in [("dc", &host.data_center), ("rack", &host.rack)] {
+                if properties::get(&text, key).map_err(in_file(&path))?.as_ref() != Some(planned) {
+                    problems.push(format!("{path} must have {key}={planned}"));
+                }
+            }
         }
         for (name, file) in join_properties(&self.jvm_options()?) {
             problems.push(format!("{file} sets -Dcassandra.{name} (remove it)"));
@@ -306,7 +361,11 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             self.node.shell(self.service.argv("stop")).internal().finish()?;
         }
         let log = LogEvents::read(self.node, &self.own, None)?;
-        self.append(&[format!("log {}", log.position()), "started yes".into()])?;
+        self.append(&[
+            format!("log {}", log.position()),
+            "streams new".into(),
+            "started yes".into(),
+        ])?;
         match self.service.bring_up(self.node) {
             Err(failure) if failure.code == "exit" => {
                 Err(self.read_log()?.failure(&failure.message))

@@ -1,6 +1,6 @@
 //! The checks of a host before its first start. They collect problems, so that one run names all.
 use crate::{
-    config_edits::{setting, tls_stores},
+    config_edits::{replace_word, setting, tls_stores},
     config_files::ConfigDraft,
     donor::Donor,
     installation::{Installation, disk_problem, old_data_problems},
@@ -48,7 +48,8 @@ impl<H: BootstrapHost> Preflight<'_, H> {
         Ok(())
     }
 
-    /// Reads the host's clock between two readings of the donor's, so that no delay looks like skew.
+    /// Reads the host's clock between two readings of the donor's, so that no delay looks like
+    /// skew.
     pub(crate) fn check_clock(&mut self) -> Result<(), Failure> {
         let read_ms = |key: &str| {
             let report = probe_peer(self.node, key, &["clock"])?;
@@ -123,9 +124,9 @@ impl<H: BootstrapHost> Preflight<'_, H> {
     }
 
     /// Checks that gossip knows no node at the host's address, except one that has left.
-    pub(crate) fn check_gossip(&mut self) -> Result<(), Failure> {
+    pub(crate) fn check_gossip(&mut self, gossip: &GossipFacts) {
         let (address, donor) = (&self.node.facts().address, &self.donor.facts);
-        if let Some(state) = gossip::state_of(self.node, donor, address)?
+        if let Some(state) = &gossip.own
             && !state.has_left()
             && state.status != "removed"
         {
@@ -135,22 +136,10 @@ impl<H: BootstrapHost> Preflight<'_, H> {
                 donor.key, state.status
             ));
         }
-        Ok(())
     }
 
-    /// Expects the dead node's load, or else the donor's once one more node shares it.
-    pub(crate) fn check_disk(&mut self, dead: Option<&NodeFacts>) -> Result<(), Failure> {
-        let donor = &self.donor.facts;
-        let load_of = |of| gossip::load_bytes(self.node, donor, of);
-        let is_neighbour =
-            |it: &&NodeFacts| nodes::is_member(it) && it.data_center == donor.data_center;
-        let count = self.nodes.iter().filter(is_neighbour).count() as u64;
-        let load = match dead.map(load_of).transpose()? {
-            Some(Some(load)) => Some(load),
-            Some(None) => load_of(donor)?,
-            None => load_of(donor)?.map(|load| load / (count + 1) * count),
-        };
-        let Some(load) = load else {
+    pub(crate) fn check_disk(&mut self, gossip: &GossipFacts) -> Result<(), Failure> {
+        let Some(load) = gossip.expected_load else {
             self.node.warn("cannot check the disk space: gossip shows no load");
             return Ok(());
         };
@@ -181,7 +170,7 @@ impl<H: BootstrapHost> Preflight<'_, H> {
         Ok(())
     }
 
-    /// Checks the service, and the files with secrets, which are not copied.
+    /// Checks the service, and the files that are not copied.
     pub(crate) fn check_provided(&mut self, service: &Service) -> Result<(), Failure> {
         match service.check(self.node) {
             Err(failure) if failure.code == quorate_service::REFUSED => {
@@ -197,17 +186,54 @@ impl<H: BootstrapHost> Preflight<'_, H> {
         let stores: Vec<_> = tls_stores(&self.planned.yaml).into_iter().map(absolute).collect();
         let private = self.donor.listing.values("private").map(|name| self.planned.conf_file(name));
         let private: Vec<_> = private.collect();
+        let model = &self.donor.installation.paths;
+        let report = probe_peer(self.node, &self.donor.facts.key, &["agents", &model.conf_dir])?;
+        let relocate = |path: &str| match model.home.as_ref().zip(self.planned.paths.home.as_ref())
+        {
+            Some((old, new)) => replace_word(path, old, new),
+            None => path.to_owned(),
+        };
+        let agents: Vec<_> = report.values("agent").map(relocate).collect();
         let mut words = vec!["files"];
-        for path in stores.iter().chain(&private).map(String::as_str) {
+        for path in stores.iter().chain(&private).chain(&agents).map(String::as_str) {
             words.extend((!words.contains(&path)).then_some(path));
         }
         for path in probe(self.node, &words)?.values("missing") {
             match stores.iter().any(|store| store == path) {
                 true => self.problems.push(format!("the TLS store {path} is missing")),
+                false if agents.iter().any(|agent| agent == path) => {
+                    self.add_optional("java", &format!("the JVM agent {path} is missing"));
+                }
                 false => self.node.warn(&format!("{path} is missing; the donor's is not copied")),
             }
         }
         Ok(())
+    }
+}
+
+/// The answers of one `nodetool gossipinfo` on the donor.
+pub(crate) struct GossipFacts {
+    /// The entry at the host's address.
+    own: Option<gossip::GossipState>,
+    /// The dead node's load, or else the donor's once one more node shares it.
+    pub(crate) expected_load: Option<u64>,
+}
+
+impl GossipFacts {
+    pub(crate) fn read(
+        node: &Node<impl BootstrapHost>,
+        nodes: &[NodeFacts],
+        donor: &NodeFacts,
+        dead: Option<&NodeFacts>,
+    ) -> Result<Self, Failure> {
+        let addresses = [node.facts(), donor, dead.unwrap_or(donor)].map(|it| it.address.as_str());
+        let states = gossip::states_of(node, donor, &addresses)?;
+        let load = states[1..].iter().rev().find_map(|state| state.as_ref()?.load_bytes);
+        let is_neighbour =
+            |it: &&NodeFacts| nodes::is_member(it) && it.data_center == donor.data_center;
+        let count = nodes.iter().filter(is_neighbour).count() as u64;
+        let share = |load| if dead.is_some() { load } else { load / (count + 1) * count };
+        Ok(Self { own: states[0].clone(), expected_load: load.map(share) })
     }
 }
 

@@ -3,8 +3,8 @@ use crate::{
     config_edits::setting,
     config_files::ConfigDraft,
     donor::Donor,
-    installation::{Installation, in_file, refuse_problems},
-    preflight::{OPTIONAL_CHECKS, Preflight, installed_releases},
+    installation::{Installation, edit_yaml, in_file, refuse_problems},
+    preflight::{GossipFacts, OPTIONAL_CHECKS, Preflight, installed_releases},
     scripts::{BootstrapHost, probe_peer},
 };
 use quorate_install::{InstallTarget, Installer};
@@ -36,13 +36,12 @@ pub fn arguments() -> Vec<Argument> {
     all
 }
 
-/// Returns the addresses in `--new-hosts` and `--new-host`, as the operator wrote them.
-pub fn listed_addresses(args: &Args) -> Result<Vec<String>, Failure> {
+/// Returns whether `--new-hosts` or `--new-host` has a line with a host.
+pub fn lists_hosts(args: &Args) -> Result<bool, Failure> {
     let mut texts = args.texts("new-host")?;
     texts.extend(args.text("new-hosts")?.map(str::to_owned));
-    let lines = texts.iter().flat_map(|text| text.lines());
-    let words = lines.filter_map(|line| line.split_whitespace().next());
-    Ok(words.filter(|word| !word.starts_with('#')).map(str::to_owned).collect())
+    let mut lines = texts.iter().flat_map(|text| text.lines()).map(str::trim);
+    Ok(lines.any(|line| !line.is_empty() && !line.starts_with('#')))
 }
 
 /// Checks the arguments, and plans `check`, `install` if a method is given, and `configure`.
@@ -174,6 +173,7 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
     fn check_installed(
         &self,
         survey: &HostSurvey,
+        gossip: &GossipFacts,
         preflight: &mut Preflight<H>,
     ) -> Result<(), Failure> {
         if let Some(why) = &survey.missing {
@@ -183,7 +183,7 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
         }
         preflight.problems.extend_from_slice(&survey.draft.address_problems);
         preflight.check_versions()?;
-        preflight.check_disk(self.dead)?;
+        preflight.check_disk(gossip)?;
         if self.installer.config_script.is_none() {
             preflight.check_provided(&Service::read(self.args)?)?;
         }
@@ -196,15 +196,16 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
         preflight.check_clock()?;
         preflight.check_network(&survey.draft)?;
         preflight.problems.extend(survey.draft.snitch_problem(self.node, &self.donor.facts));
+        let gossip = GossipFacts::read(self.node, self.nodes, &self.donor.facts, self.dead)?;
         if !self.is_in_place() {
-            preflight.check_gossip()?;
+            preflight.check_gossip(&gossip);
             let alive = self.dead.and_then(|dead| {
                 check_removable(self.node, self.args, dead, &Default::default()).err()
             });
             preflight.problems.extend(alive.map(|failure| failure.message));
         }
         if !self.installer.has_method() {
-            self.check_installed(&survey, &mut preflight)?;
+            self.check_installed(&survey, &gossip, &mut preflight)?;
         }
         refuse_problems(&preflight.problems)?;
         Ok(Outcome::done("found no problem"))
@@ -225,7 +226,8 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
             survey = self.survey()?;
         }
         let mut preflight = self.preflight(&survey)?;
-        self.check_installed(&survey, &mut preflight)?;
+        let gossip = GossipFacts::read(self.node, self.nodes, &self.donor.facts, self.dead)?;
+        self.check_installed(&survey, &gossip, &mut preflight)?;
         refuse_problems(&preflight.problems)?;
         Ok(Outcome::done(match is_needed {
             true => format!("installed {release}"),
@@ -238,10 +240,13 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
         survey.missing.take().map_or(Ok(()), Err)?;
         refuse_problems(&self.preflight(&survey)?.problems)?;
         refuse_problems(&survey.draft.address_problems)?;
+        let tokens = self.choose_token_count(&mut survey.draft.installation)?;
         let summary = if survey.keeps_files {
+            edit_yaml(self.node, &survey.draft.installation.paths.yaml, &|yaml| {
+                yaml.set("num_tokens", &tokens)
+            })?;
             "kept the node's own configuration".into()
         } else {
-            let tokens = self.choose_token_count(&mut survey.draft.installation)?;
             self.node.progress("writing the configuration");
             survey.draft.write(self.node, &self.donor)?;
             format!(
@@ -262,8 +267,8 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
         Ok(Outcome::done(summary))
     }
 
-    /// Keeps the donor's `num_tokens`, unless the dead node has another count: its replacement would
-    /// join, and then refuse every restart.
+    /// Keeps the donor's `num_tokens`, unless the dead node has another count: its replacement
+    /// would join, and then refuse every restart.
     fn choose_token_count(&self, planned: &mut Installation) -> Result<String, Failure> {
         let copied = setting(&planned.yaml, "num_tokens").unwrap_or("1").to_owned();
         let Some(id) = self.dead.and_then(|dead| dead.host_id.as_deref()) else {

@@ -79,6 +79,12 @@ files) # PATH...
     [ -e "$file" ] || printf 'missing %s\n' "$file"
   done
   ;;
+agents) # CONF_DIR: the JVM agents that exist, and that the options name by an absolute path.
+  cat "$1"/cassandra-env.sh "$1"/jvm*.options 2>/dev/null | sed -E 's/(^|[[:space:]])#.*//' |
+    grep -oE -e '-(javaagent|agentpath):/[A-Za-z0-9_./+-]+' | while IFS=: read -r _ file; do
+    [ ! -f "$file" ] || echo "agent $file"
+  done
+  ;;
 options) # CONF_DIR JOB: the names of Cassandra's system properties, without the job's own line.
   for file in "$1"/cassandra-env.sh "$1"/jvm*.options "${QUORATE_TEST_PROC:-}/etc/default/cassandra"; do
     [ -f "$file" ] || continue
@@ -106,7 +112,6 @@ log) # FILE [INODE:SIZE]: the position of the log's end, and the events after th
   [ $# = 2 ] && [ -r "$1" ] || exit 0
   offset=0
   if [ "${2%:*}" = "${now%:*}" ] && [ "${2#*:}" -le "${now#*:}" ]; then offset=${2#*:}; fi
-  if [ "$offset" = "${2#*:}" ]; then echo 'complete yes'; fi
   # The exception follows its ERROR line, and may quote a setting.
   tail -c "+$((offset + 1))" "$1" | awk '
     follows && NF && !/^(TRACE|DEBUG|INFO|WARN|ERROR)/ { cause = cause ": " $0 }
@@ -114,7 +119,7 @@ log) # FILE [INODE:SIZE]: the position of the log's end, and the events after th
     /^ERROR/ && event != "exited" { cause = $0; sub(/^[^]]*\][^-]*-[^ ]* [^-]* - /, "", cause); follows = 1 }
     /Exception encountered during startup|Fatal configuration error/ { event = "exited" }
     /Some data streaming failed|Error during bootstrap/ { event = "stream-failed" }
-    /Starting listening for CQL clients/ { event = "served"; print "served yes" }
+    /Cassandra version: |Resuming bootstrap|Starting listening for CQL/ { event = "started"; cause = "" }
     END { print "lines " NR; print "event " event; print "cause " cause }' |
     sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' | tr -d '\001-\011\013-\037' | cut -c 1-500
   ;;

@@ -21,13 +21,17 @@ fn move_keeps_links_nested_directories_and_files() {
         on_directories(&machine, &["inspect"], &names),
         "used /d1\nused /d2\nused /d1/hints\n"
     );
+    machine.sh("mkdir d1/logs; touch d1/logs/system.log d1/keys.jks");
     let count = machine.sh("find . -type f | wc -l");
     for _ in 0..2 {
         let moved = on_directories(&machine, &["move", "quorate-1"], &names);
-        assert_eq!(moved, "moved /d1.quorate-1\nmoved /d 2.quorate-1\nmoved /d1/hints.quorate-1\n");
+        assert_eq!(
+            moved,
+            "moved /d1.quorate-1\nmoved /d 2.quorate-1\nmoved /d1/hints/quorate-1/backups\n"
+        );
     }
     assert_eq!(on_directories(&machine, &["inspect"], &names), "");
-    assert_eq!(machine.sh("[ -d d2/ ]; find . -type f | wc -l"), count);
+    assert_eq!(machine.sh("ls d2/ d1/logs d1/keys.jks >&2; find . -type f | wc -l"), count);
 }
 
 #[test]
@@ -53,5 +57,6 @@ fn log_shows_new_errors_without_secrets() {
     assert_eq!(read().last_value("cause"), Some(cause));
     machine.sh("mv log log.1; echo 'WARN Some data streaming failed' >log");
     assert_eq!(read().last_value("event"), Some("stream-failed"));
-    assert_eq!(read().last_value("complete"), None);
+    machine.sh("echo 'INFO Resuming bootstrap...' >>log");
+    assert_eq!(read().last_value("event"), Some("started"));
 }

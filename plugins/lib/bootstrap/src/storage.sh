@@ -15,10 +15,10 @@ existing() (
 )
 
 # is_data ENTRY DIR...: whether an entry of a directory is Cassandra's, and holds none of the DIRs.
-# No keyspace has a dash or a dot in its name.
 is_data() {
   [ -e "$1" ] || return 1
-  case ${1##*/} in lost+found | quorate-* | *.quorate-*) return 1 ;; esac
+  case ${1##*/} in lost+found | quorate-* | *.quorate-* | *.jks | *.p12 | *.pem) return 1 ;; esac
+  [ ! -f "$1/system.log" ] && [ ! -f "$1/cassandra.yaml" ] || return 1
   candidate=$1
   shift
   for other; do
@@ -26,11 +26,15 @@ is_data() {
   done
 }
 
-# Sets $aside to the place for the content of a directory, on the same mount. Inside a data
-# directory, Cassandra's startup checks ignore what is below `backups`.
+# choose_aside DIR ALL...: sets $aside to the place for the content of DIR, on the same mount.
+# Inside a data directory, Cassandra's startup checks ignore what is below `backups`.
 choose_aside() {
   real=$(cd -P "$1" && pwd)
   aside=$real.$tag
+  for other; do
+    [ -d "$other" ] || continue
+    case $real in "$(cd -P "$other" && pwd)"/*) aside=$real/$tag/backups ;; esac
+  done
   if [ ! -w "${real%/*}/" ] || [ "$(stat -c %d:%m "$real")" != "$(stat -c %d:%m "${real%/*}/")" ] ||
     mountpoint -q "$real" 2>/dev/null; then
     aside=$real/$tag/backups
@@ -47,6 +51,7 @@ inspect) # DIR...
       printf 'closed %s\n' "$dir"
       continue
     fi
+    [ "$(stat -c %u:%a "$dir/lost+found" 2>/dev/null)" != 0:700 ] || printf 'unlistable %s\n' "$dir/lost+found"
     [ -w "$near" ] || printf 'read-only %s\n' "$dir"
     for entry in "$dir"/*; do
       is_data "$entry" "$@" || continue
@@ -74,7 +79,7 @@ move) # TAG DIR...
   for first in yes no; do
     for dir; do
       [ -d "$dir" ] || continue
-      choose_aside "$dir"
+      choose_aside "$dir" "$@"
       for entry in "$dir"/*; do
         [ $first = no ] || [ "$entry" = "$dir/system" ] || continue
         is_data "$entry" "$@" || continue
@@ -98,7 +103,8 @@ create) # OWNER DIR...: Cassandra's account may be unable to create its director
   for dir; do
     # shellcheck disable=SC2174 # The parents stay open to all.
     mkdir -p -m 750 "$dir"
-    [ "$(stat -c %u "$dir")" != 0 ] || chown -h "${owner%:*}:" "$dir"
+    # Only a link that root has made is followed.
+    [ "$(stat -c %u "$dir")$(stat -L -c %u "$dir")" != 00 ] || chown "${owner%:*}:" "$dir"
   done
   ;;
 own) # OWNER FILE

@@ -3,8 +3,12 @@
 //! Such a node hibernates, and members gossip to a hibernating node only if it is their seed.
 //! Otherwise it may fail with "Unable to contact any seeds" (CASSANDRA-19580).
 use crate::scripts::BootstrapHost;
+use quorate_lifecycle::{Line, Release};
 use quorate_membership::{nodes, seeds};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, Select, Stage};
+
+/// The end of the summary of a seed list that needs no edit.
+const UNCHANGED: &str = "(unchanged)";
 
 /// Plans `seeds` for before the join, and `seeds-again` for after it.
 pub fn stages(nodes: &[NodeFacts], replaced: Option<&NodeFacts>) -> [Stage; 2] {
@@ -34,8 +38,24 @@ pub fn run(
     if node.context().stage != "seeds" {
         return seeds::update(node, args, nodes, &seeds::Rule::Without(&[replaced]));
     }
-    Ok(match seeds::update(node, args, nodes, &seeds::Rule::With(&[replaced]))? {
-        Outcome::Done(message) if message.ends_with("(unchanged)") => Outcome::skipped(message),
+    let rule = seeds::Rule::With(&[replaced]);
+    if Release::of(node.facts())?.line() < Line(4, 0)
+        && matches!(seeds::preview(node, args, nodes, &rule)?,
+            Outcome::Done(it) if !it.ends_with(UNCHANGED))
+    {
+        let risk = format!(
+            "Cassandra 3 cannot reload seeds, so {} may be unable to rejoin (CASSANDRA-19580): add \
+             it with `quorate seeds`, and restart the other nodes",
+            replaced.address
+        );
+        // A dead node has nothing to lose by an attempt.
+        if nodes::is_normal(replaced) {
+            return Err(Failure::new("refused", risk));
+        }
+        node.warn(&risk);
+    }
+    Ok(match seeds::update_and_reload(node, args, nodes, &rule)? {
+        Outcome::Done(message) if message.ends_with(UNCHANGED) => Outcome::skipped(message),
         outcome => outcome,
     })
 }

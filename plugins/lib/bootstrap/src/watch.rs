@@ -1,11 +1,16 @@
 //! Waits for a join, and notices when it fails. The host shows the streams' progress.
 use crate::{
+    config_files::{GOSSIPING_SNITCH, snitch},
     installation::Installation,
     scripts::{BootstrapHost, probe},
 };
 use quorate_lifecycle::ScriptReport;
-use quorate_sdk::{Failure, Healthy, Node};
+use quorate_sdk::{Failure, Healthy, Host, Node, Nodetool, OnLost};
 
+/// The code of a failure after which Cassandra still runs, and may be able to resume.
+pub(crate) const STREAM_FAILED: &str = "stream-failed";
+/// The code of a failure because the snitch has chosen another data center or rack.
+pub(crate) const WRONG_RACK: &str = "wrong-rack";
 const MIN_WAIT_MS: u64 = 2_000;
 /// With three calls for each wait, a run's 10,000 calls last for three weeks.
 const MAX_WAIT_MS: u64 = 600_000;
@@ -44,21 +49,18 @@ impl LogEvents {
         self.0.number("lines") > Some(0)
     }
 
-    /// Returns whether Cassandra has accepted clients, which it does only after a complete join.
-    pub(crate) fn has_served(&self) -> bool {
-        self.0.last_value("served").is_some()
-    }
-
-    /// Returns whether the log proves that the join did not complete. A rotated log may not.
-    pub(crate) fn proves_failure(&self) -> bool {
-        let is_complete = self.0.last_value("complete").is_some() && self.has_lines();
-        !self.has_served() && (is_complete || self.has_exited() || self.has_failed_stream())
+    /// Returns whether the last event is a start or a resumed bootstrap.
+    pub(crate) fn has_restarted(&self) -> bool {
+        self.0.last_value("event") == Some("started")
     }
 
     /// Creates a failure that quotes the last error of the log.
     pub(crate) fn failure(&self, what: &str) -> Failure {
         let message = match self.0.last_value("cause") {
             Some(cause) => format!("{what}: the log says \"{cause}\""),
+            None if !self.has_lines() => {
+                format!("{what}, and logged nothing: see the output of its service")
+            }
             None => format!("{what}, and its log shows no error"),
         };
         Failure::new("join-failed", message)
@@ -73,6 +75,8 @@ pub(crate) fn await_join(
 ) -> Result<(), Failure> {
     node.progress("joining");
     let (mut waited_ms, mut failed_probes, mut was_gone) = (0, 0, false);
+    // The file of this snitch was checked before the start.
+    let mut knows_rack = snitch(&own.yaml) == GOSSIPING_SNITCH;
     loop {
         let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, MAX_WAIT_MS);
         match node.wait(Healthy, Some(wait_ms)) {
@@ -93,12 +97,47 @@ pub(crate) fn await_join(
         };
         failed_probes = 0;
         if log.has_failed_stream() {
-            return Err(log.failure("streaming failed"));
+            return Err(Failure { code: STREAM_FAILED.into(), ..log.failure("streaming failed") });
         }
         let is_gone = !is_running && (log.has_lines() || waited_ms >= LAUNCH_MS);
         if log.has_exited() || is_gone && was_gone && !own.runs_or_answers(node)? {
             return Err(log.failure("Cassandra exited during the join"));
         }
         was_gone = is_gone;
+        knows_rack = knows_rack || is_running && confirm_rack(node)?;
+    }
+}
+
+/// Fails if Cassandra reports another location than planned. Returns `false` if it reports none.
+fn confirm_rack(node: &Node<impl Host + Nodetool>) -> Result<bool, Failure> {
+    let info = node.nodetool(["info"]).on_lost(OnLost::Again).internal().finish()?.stdout.text()?;
+    let field = |name: &str| {
+        let mut fields = info.lines().filter_map(|line| line.split_once(':'));
+        fields.find(|field| field.0.trim() == name).map(|field| field.1.trim())
+    };
+    let planned = (node.facts().data_center.as_str(), node.facts().rack.as_str());
+    match field("Data Center").zip(field("Rack")) {
+        Some((dc, rack)) if (dc, rack) != planned => Err(Failure::new(
+            WRONG_RACK,
+            format!("the snitch puts this host into {dc}:{rack}, not {}:{}", planned.0, planned.1),
+        )),
+        actual => Ok(actual.is_some()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::{Scripted, exit, printed};
+
+    #[test]
+    fn rack_is_confirmed_once_cassandra_answers() {
+        let confirm = |reply| confirm_rack(&Scripted::new([("nodetool info", reply)]).node("UJ"));
+        assert_eq!(confirm(exit(1, "Connection refused")), Ok(false));
+        assert_eq!(confirm(printed("Data Center : dc1\nRack : r1\n")), Ok(true));
+        assert_eq!(
+            confirm(printed("Data Center : dc1\nRack : r2\n")).unwrap_err().code,
+            WRONG_RACK
+        );
     }
 }
