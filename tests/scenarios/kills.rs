@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep_until};
 
 /// The places of each job's kills, in order. `STAGE` is the start of the stage's first node.
 /// `STAGE:CALL` is the middle of the next such call of nodetool, `service` or `sstablescrub`.
-const KILL_POINTS: [(&str, &str); 18] = [
+const KILL_POINTS: &[(&str, &str)] = &[
     ("configure", "check canary:help canary:drain canary:start roll:help roll:stop"),
     (
         "upgrade",
@@ -29,7 +29,17 @@ const KILL_POINTS: [(&str, &str); 18] = [
     ("scrub --mode online", "online:scrub"),
     ("scrub --mode offline", "check offline:sstablescrub"),
     ("scrub --mode delete", "check delete:stop delete:repair"),
+    (
+        "scrub --mode replace",
+        "check seeds:reloadseeds replace:stop replace:start replace:repair seeds-again",
+    ),
+    ("grow", "check install configure join:start seeds cleanup:cleanup"),
+    ("replace", "check seeds install configure join:start join:repair seeds-again:reloadseeds"),
     ("flatten", "check flatten:stop flatten:help flatten:help flatten:start"),
+    ("seeds", "check seeds:reloadseeds"),
+    ("shrink", "check seeds:reloadseeds leave:decommission stop:stop"),
+    ("remove-node", "check seeds:reloadseeds remove:removenode repair:repair"),
+    ("assassinate", "check assassinate:assassinate survey retry:assassinate verify"),
     ("status", "main"),
     ("flush", "main:flush"),
     ("compact", "main:compact"),
@@ -114,7 +124,7 @@ async fn run_with_kills_checked(
     job
 }
 
-async fn run_with_kills(env: &TestEnv, name: &str, flags: &[&str]) -> String {
+pub async fn run_with_kills(env: &TestEnv, name: &str, flags: &[&str]) -> String {
     run_with_kills_checked(env, name, flags, || ()).await
 }
 

@@ -282,10 +282,38 @@ async fn restore() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn scrub() {
     let mut reader = prod().await;
+    // The simulator's system_auth has one replica.
+    reader.replace("--mode replace", "--mode replace --accept-loss system_auth");
     reader.follow("docs/how-to/scrub.md").await;
     assert_eq!(reader.env.nodetool_counts("scrub"), [0, 0, 1]);
-    assert_eq!(reader.env.launch_counts(), [0, 0, 2]);
+    assert_eq!(reader.env.launch_counts(), [0, 0, 3]);
     reader.env.shutdown_unharmed().await;
+}
+
+async fn prod_with_spare() -> Reader {
+    let mut reader = Reader::with_prod(SimSpec { spares: 1, ..Reader::spec(V5_0_4) }).await;
+    reader.replace("10.0.0.4", &reader.env.sim.address(3));
+    reader
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn grow() {
+    let mut reader = prod_with_spare().await;
+    reader.follow("docs/how-to/grow.md").await;
+    reader.assert_printed("undone only by `quorate shrink`");
+    reader.env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn replace() {
+    let mut reader = prod_with_spare().await;
+    // Without this line, the downtime would be unknown.
+    let seen_up = format!("INFO InetAddress /{}:7000 is now UP\n", reader.env.sim.address(2));
+    fs::write(reader.env.sim.disk(0).log(), seen_up).unwrap();
+    reader.env.kill_node(2).await;
+    reader.follow("docs/how-to/replace.md").await;
+    reader.assert_printed("within the hint window, without a repair");
+    reader.env.shutdown_with_ring(&[0, 1, 3]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -385,5 +413,45 @@ async fn write_a_plugin() {
     reader.follow("docs/how-to/write-a-plugin.md").await;
     reader.assert_printed("pending compactions");
     assert!(reader.path("backlog.wasm").exists() && reader.path("hello/plugin.py").exists());
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn seeds() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/seeds.md").await;
+    assert_eq!(reader.env.sim.seeds(0), [1, 2].map(|node| reader.env.sim.address(node)));
+    reader.env.shutdown_unharmed().await;
+}
+
+async fn prod_with_four_nodes() -> Reader {
+    let data_centers = SimSpec::uniform(1, 1, 4).data_centers;
+    Reader::with_prod(SimSpec { data_centers, ..Reader::spec(V5_0_4) }).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn shrink() {
+    let mut reader = prod_with_four_nodes().await;
+    reader.follow("docs/how-to/shrink.md").await;
+    reader.assert_printed("stopped and disabled");
+    reader.env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn remove_node() {
+    let mut reader = prod_with_four_nodes().await;
+    reader.env.kill_node(3).await;
+    reader.follow("docs/how-to/remove-node.md").await;
+    reader.env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn assassinate() {
+    let mut reader = Reader::with_prod(SimSpec { spares: 1, ..Reader::spec(V5_0_4) }).await;
+    reader.env.sim.add_ghost(3, Duration::from_hours(73));
+    reader.replace("10.0.0.9", &reader.env.sim.address(3));
+    reader.follow("docs/how-to/assassinate.md").await;
+    reader.assert_printed("DELETE FROM system.peers_v2 WHERE peer = ");
+    assert_eq!(reader.env.nodetool_counts("assassinate").iter().sum::<usize>(), 1);
     reader.env.shutdown_unharmed().await;
 }

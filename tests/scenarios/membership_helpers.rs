@@ -1,0 +1,72 @@
+//! Helpers for the scenarios that change the ring or the seeds.
+use crate::procedure_helpers::split_args;
+use crate::test_env::{CliOutput, RunningCli, TestEnv, files_containing};
+use quorate_sim::{NodeDisk, SimRelease, SimSpec};
+use std::{fs, path::PathBuf};
+
+impl TestEnv {
+    /// Returns the spec of installed nodes in one rack.
+    pub fn one_rack_spec(version: SimRelease, nodes: usize) -> SimSpec {
+        let data_centers = SimSpec::uniform(1, 1, nodes).data_centers;
+        SimSpec { data_centers, ..Self::installed_spec(version) }
+    }
+
+    /// Starts installed nodes in one rack. Node 0 is the only seed.
+    pub async fn one_rack(version: SimRelease, nodes: usize) -> Self {
+        Self::from_spec(Self::one_rack_spec(version, nodes)).await
+    }
+
+    /// Replaces `@0` to `@9` with the addresses of those nodes.
+    pub fn with_addresses(&self, text: &str) -> String {
+        let mut parts = text.split('@');
+        let first = parts.next().unwrap().to_owned();
+        parts.fold(first, |all, it| all + &self.sim.address(it[..1].parse().unwrap()) + &it[1..])
+    }
+
+    /// Starts a job such as `shrink --node @3`.
+    pub fn spawn_line(&self, line: &str) -> RunningCli {
+        let line = self.with_addresses(line);
+        let words = split_args(&line);
+        RunningCli::new(self.spawn_job(words[0], &words[1..]))
+    }
+
+    /// Runs such a job, and asserts its exit code and a text on either stream.
+    pub async fn expect_line(&self, line: &str, code: i32, text: &str) -> CliOutput {
+        let (output, text) = (self.spawn_line(line).finish().await, self.with_addresses(text));
+        println!("$ quorate {line}\n{}{}", output.out, output.err);
+        assert!(output.out.contains(&text) || output.err.contains(&text), "missing: {text}");
+        output.code(code)
+    }
+
+    /// Returns the seed list in a node's cassandra.yaml, without ports.
+    pub fn written_seeds(&self, node: usize) -> String {
+        let yaml = fs::read_to_string(self.sim.disk(node).yaml()).unwrap();
+        let list = yaml.lines().find_map(|line| line.trim().strip_prefix("- seeds:")).unwrap();
+        list.trim().trim_matches('"').replace(":7000", "")
+    }
+
+    /// Writes a seed list such as `@0,@3` on all nodes. They do not load it.
+    pub fn write_seeds(&self, list: &str) {
+        for node in 0..self.sim.nodes().len() {
+            let path = self.sim.disk(node).yaml();
+            let yaml = fs::read_to_string(&path).unwrap();
+            let old = yaml.lines().map(str::trim).find(|it| it.starts_with("- seeds:")).unwrap();
+            let new = format!("- seeds: \"{}\"", self.with_addresses(list));
+            fs::write(path, yaml.replace(old, &new)).unwrap();
+        }
+    }
+
+    /// Stops the cluster, and asserts that exactly these nodes form the ring and have all their
+    /// rows, that no quorum was lost, and that no two changes overlapped.
+    pub async fn shutdown_with_ring(self, members: &[usize]) {
+        let sim = &self.sim;
+        assert_eq!(sim.ring(), members);
+        assert!(members.iter().all(|node| sim.serves_clients(*node)), "{:?}", sim.history());
+        let faults =
+            [sim.missing_rows(), sim.lost_rows(), sim.quorum_losses(), sim.overlapping_changes()];
+        assert_eq!(faults.concat(), [""; 0]);
+        let home = self.home.path().join(".quorate");
+        assert_eq!(files_containing(&home, NodeDisk::KEYSTORE_PASSWORD), Vec::<PathBuf>::new());
+        self.shutdown().await;
+    }
+}
