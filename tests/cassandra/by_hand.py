@@ -108,9 +108,8 @@ class Operator:
             self.edit_seeds(f's/"$/,{new}"/')
         self.join(new)
         self.ssh(new, f"sed -i /replace_address_first_boot/d {ENVIRONMENT_FILE}")
+        self.ssh(new, "nodetool repair --full")
         if new is dead:
-            # At the same address, a replacement gets no writes while it streams.
-            self.ssh(new, "nodetool repair --full")
             self.edit_seeds(f"s/,{new}//")
 
     def remove_node(self, dead: Node) -> None:

@@ -10,6 +10,7 @@ import functools
 import re
 import time
 from collections.abc import Iterator
+from datetime import datetime
 
 from cluster import Cluster
 from node import ADDRESS, Node
@@ -20,11 +21,27 @@ from scenarios import Scenario, say
 from traffic import Traffic
 from watch import Watch
 
+# The time in which news reaches all nodes.
+GOSSIP_SECONDS = 3
+
 # Lines of Cassandra's log.
 STARTED = "Cassandra version:"
 JOINING = "JOINING: sleeping"
 LEAVING = "LEAVING: sleeping"
 REPAIRING = "Starting repair command"
+
+
+def is_rejected_by_removal(cluster: Cluster, failure: dict) -> bool:
+    """Returns whether a write timed out on the coordinator of a `removenode` before the others knew of the removal.
+
+    Cassandra itself rejects those writes; see "Leaving" in releases.md.
+    """
+    logs = "".join(node.log.read_text() for node in cluster.nodes if node.address == failure["coordinator"])
+    stamps = re.findall(r"\] (\S+ \S+) Gossiper - (?:Removing host|Advertising removal)", logs)
+    if failure["kind"] != "WriteTimeout" or len(stamps) < 2:
+        return False
+    began, announced = (datetime.fromisoformat(stamp).timestamp() for stamp in stamps[-2:])
+    return began <= failure["at"] + failure["after"] and failure["at"] <= announced + GOSSIP_SECONDS
 
 
 @contextlib.contextmanager
@@ -39,6 +56,7 @@ def under_load(cluster: Cluster, name: str, stops: Node | None = None) -> Iterat
         cluster.wait_shown({node.address: "UN" for node in cluster.nodes}, cluster.nodes, timeout=0)
     say(f"FIGURES {name} on {cluster.shape.version} {seconds:.0f} s, {traffic.figures()}")
     watch.check_nothing_happened()
+    traffic.excuse(functools.partial(is_rejected_by_removal, cluster))
     if stops:
         traffic.check_goodbyes_alone(seconds)
     else:

@@ -5,6 +5,7 @@ import collections
 import json
 import subprocess
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from cluster import Cluster
@@ -102,6 +103,11 @@ class Traffic:
             f"no retry: {plain['failed']} of {plain['requests']:,} failed{told(plain)}; "
             f"one retry: {retrying['failed']} of {retrying['requests']:,}"
         )
+
+    def excuse(self, is_expected: Callable[[dict], bool]) -> None:
+        """Hides some failures from the checks. They stay in the counts."""
+        for load in (self.report["retrying"], self.report["plain"]):
+            load["failures"] = [failure for failure in load["failures"] if not is_expected(failure)]
 
     def check_unharmed(self, seconds: float) -> None:
         """Nothing failed in all the time, and there was something that could have."""
