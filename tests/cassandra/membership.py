@@ -56,7 +56,8 @@ def under_load(cluster: Cluster, name: str, stops: Node | None = None) -> Iterat
         cluster.wait_shown({node.address: "UN" for node in cluster.nodes}, cluster.nodes, timeout=0)
     say(f"FIGURES {name} on {cluster.shape.version} {seconds:.0f} s, {traffic.figures()}")
     watch.check_nothing_happened()
-    traffic.excuse(functools.partial(is_rejected_by_removal, cluster))
+    if cluster.shape.version.startswith("4."):
+        traffic.excuse(functools.partial(is_rejected_by_removal, cluster))
     if stops:
         traffic.check_goodbyes_alone(seconds)
     else:

@@ -58,7 +58,7 @@ def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -
     # Neither side waits for the cluster to stay healthy.
     commands = Commands(quorate, stable="0s")
     for command in {"replace" if change.startswith("replace") else change for change in changes}:
-        quorate.warm_up(command)
+        quorate.warm_up(command, "--new-host" if command == "grow" else "--node", cluster.nodes[0].address)
     # With a seed in each rack, `grow` has no reason to change the lists.
     commands.run("seeds")
     Oracle(cluster)

@@ -55,11 +55,11 @@ class Quorate:
             run.succeeds(JOB_TIMEOUT)
         return run
 
-    def warm_up(self, command: str = "restart") -> None:
+    def warm_up(self, command: str = "restart", *args: str) -> None:
         """Has a command compiled, by a call that is refused before it reaches a host."""
-        words = [str(self.binary), command, "--seed-host", self.cluster.nodes[0].address, "--strategy", "no-such"]
+        words = [str(self.binary), command, "--seed-host", self.cluster.nodes[0].address, "--strategy", "no-such", *args]
         with self.spawn("compile", words) as run:
-            assert run.ended(300) == 2, run.tail()
+            assert run.ended(300) == 2 and run.matching("unknown strategy"), run.tail()
 
     def spawn(self, name: str, words: list[str]) -> Running:
         return Running(words, self.environment(), self.next_log(name))
