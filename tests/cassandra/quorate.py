@@ -59,7 +59,7 @@ class Quorate:
         """Has a command compiled, by a call that is refused before it reaches a host."""
         words = [str(self.binary), command, "--seed-host", self.cluster.nodes[0].address, "--strategy", "no-such", *args]
         with self.spawn("compile", words) as run:
-            assert run.ended(300) == 2 and run.matching("unknown strategy"), run.tail()
+            assert run.ended(300) == 2 and run.matching("^error: .*strategy"), run.tail()
 
     def spawn(self, name: str, words: list[str]) -> Running:
         return Running(words, self.environment(), self.next_log(name))
