@@ -312,7 +312,7 @@ async fn replace() {
     fs::write(reader.env.sim.disk(0).log(), seen_up).unwrap();
     reader.env.kill_node(2).await;
     reader.follow("docs/how-to/replace.md").await;
-    reader.assert_printed("within the hint window, without a repair");
+    reader.assert_printed("and repaired");
     reader.env.shutdown_with_ring(&[0, 1, 3]).await;
 }
 

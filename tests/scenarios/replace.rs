@@ -18,8 +18,7 @@ async fn install_and_replacement_survive_kills() {
     env.kill_node(2).await;
     env.sim.power_off(2).await;
     let script = env.sim.install_script().unwrap().display().to_string();
-    let flags =
-        format!("--node @2 --new-host @3 --yes-through join --repair --install-script {script}");
+    let flags = format!("--node @2 --new-host @3 --yes-through join --install-script {script}");
     run_with_kills(&env, "replace", &split_args(&env.with_addresses(&flags))).await;
     assert_eq!((env.sim.tokens(3), env.sim.location(3)), (env.sim.tokens(2), env.sim.location(2)));
     assert!(!env.conf_text(3, "cassandra-env.sh").contains("replace_address"));
@@ -36,7 +35,7 @@ async fn replaced_seed_streams_its_data() {
     let line = "replace --node @2 --yes-through join";
     env.expect_line(line, 1, "old data in").await;
     env.sim.wipe(2);
-    env.expect_line(line, 0, "replaced @2 and repaired, because a node gets no writes").await;
+    env.expect_line(line, 0, "replaced @2 and repaired").await;
     assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(2)));
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }
@@ -45,7 +44,7 @@ async fn replaced_seed_streams_its_data() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_stream_and_repair_are_retried() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
-    env.edit_members("cassandra.yaml", "num_tokens: 2", "num_tokens: 8\nmax_hint_window: 0s");
+    env.edit_members("cassandra.yaml", "num_tokens: 2", "num_tokens: 8");
     env.kill_node(2).await;
     env.sim.fail_streams(3);
     let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
@@ -95,4 +94,18 @@ async fn scrub_on_cassandra_3_needs_a_seed() {
     env.expect_line(&line, 1, "@2 may be unable to rejoin").await;
     assert_eq!(env.nodetool_counts("drain"), [0; 3]);
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn host_stays_unconfigured_until_consent() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    let stock = env.conf_text(3, "cassandra.yaml");
+    env.kill_node(2).await;
+    env.expect_line("replace --node @2 --no-repair", 3, "--no-repair needs a new host").await;
+    let line = "replace --node @2 --new-host @3 --no-repair";
+    let job = env.expect_line(line, 4, "--yes-through configure").await.job_id();
+    assert_eq!(env.conf_text(3, "cassandra.yaml"), stock);
+    let done = env.run_cli(&["continue", &job, "--yes-through", "configure"]).await;
+    done.code(0).assert_stdout("until you run `quorate repair`");
+    env.shutdown_with_ring(&[0, 1, 3]).await;
 }

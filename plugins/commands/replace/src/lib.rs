@@ -2,7 +2,6 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod hint_window;
 mod stages;
 
 pub use stages::{manifest, plan, run};

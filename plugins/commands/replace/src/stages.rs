@@ -1,5 +1,4 @@
 //! The manifest, the plan, and each stage's run.
-use crate::hint_window::repair_reason;
 use quorate_bootstrap::{
     BootstrapHost, Join, JoinKind, keep_out_on_retry, prepare, temporary_seed,
 };
@@ -15,11 +14,7 @@ pub fn manifest() -> Manifest {
     let mut arguments = vec![Argument { required: true, ..node }];
     arguments.extend(prepare::arguments());
     arguments.extend([
-        argument(
-            "repair",
-            ArgumentKind::Flag,
-            "Repair even after a downtime within the hint window",
-        ),
+        argument("no-repair", ArgumentKind::Flag, "At another address, leave the repair to you"),
         flags::also_dead(),
         flags::accept_loss(),
         flags::assume_stopped(),
@@ -45,24 +40,34 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     nodes::require_all_targets(context)?;
     let dead = (!context.nodes.is_empty()).then(|| find_dead(&context.nodes, &args)).transpose()?;
     let host = dead.map(|dead| choose_host(context, &args, dead)).transpose()?;
+    if args.flag("no-repair")? && dead.is_some() && host == dead {
+        return Err(Failure::usage(
+            "--no-repair needs a new host: at its own address, a node misses all writes while it \
+             streams",
+        ));
+    }
     let mut stages = prepare::stages(&args, &nodes::select(host))?;
+    // The job must not wait for consent with a configured host, which a reboot would make join as
+    // an additional node.
+    if let Some(configure) = stages.last_mut() {
+        configure.no_way_back = Some(
+            "the join follows at once. Writes that only the dead node has are lost, and it must \
+             never start with its old data again"
+                .into(),
+        );
+    }
     let change = flags::ring_change(ChangeKind::Replace, context)?;
     stages.push(Stage {
         select: nodes::select(host),
         change: Some(RingChange { dead: dead.map(|dead| dead.key.clone()), ..change }),
         risks_data: true,
-        no_way_back: Some(
-            "writes that only the dead node has are lost, and it must never start with its old \
-             data again"
-                .into(),
-        ),
         if_stopped: Some(
             "the join continues without quorate, but the node may miss writes until it is \
              repaired, and cassandra-env.sh keeps the replace flag; `quorate continue JOB \
              --retry-failed` finishes both"
                 .into(),
         ),
-        ..Stage::new("join", "Stream the dead node's data, and repair if hints do not suffice")
+        ..Stage::new("join", "Stream the dead node's data, and repair it")
     });
     if !args.flag("keep-seeds")? {
         let [before, after] = match host == dead {
@@ -143,17 +148,14 @@ fn join_and_repair(
     let mut join = prepare::find_installation(node, args)
         .and_then(|own| Join::open(node, args, nodes, JoinKind::Replace(dead), own))
         .map_err(|failure| keep_out_on_retry(node, failure))?;
-    let reason = join.run().and_then(|()| repair_reason(node, args, nodes, dead, join.yaml()));
-    let mut summary = match reason.map_err(|failure| join.keep_out(failure))? {
-        Some(reason) => {
-            repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
-            format!("replaced {} and repaired, because {reason}", dead.address)
-        }
-        None => format!(
-            "replaced {} within the hint window, without a repair; run `quorate repair` if \
-             another replica may have missed writes",
-            dead.address
-        ),
+    join.run().map_err(|failure| join.keep_out(failure))?;
+    // At another address the node gets none of the old one's hints, and at the same address no
+    // writes while it streams. So a short downtime does not make the repair needless.
+    let mut summary = if args.flag("no-repair")? {
+        format!("replaced {}; it may miss writes until you run `quorate repair`", dead.address)
+    } else {
+        repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
+        format!("replaced {} and repaired", dead.address)
     };
     if !join.moved_data().is_empty() {
         summary += &format!("; the data of the failed join is in {}", join.moved_data());

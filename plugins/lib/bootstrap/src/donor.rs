@@ -10,7 +10,7 @@ use quorate_sdk::{Args, Failure, Node, NodeFacts, PeerFiles};
 
 /// Chooses a node that is up and normal: of the host's rack if possible, else of its data center.
 /// Another data center is used only to replace the last node of one.
-pub fn choose_donor<'a>(
+pub(crate) fn choose_donor<'a>(
     nodes: &'a [NodeFacts],
     host: &NodeFacts,
 ) -> Result<&'a NodeFacts, Failure> {

@@ -15,7 +15,7 @@ use crate::{
     scripts::{BootstrapHost, probe, storage},
     watch::{LogEvents, STREAM_FAILED, WRONG_RACK, await_join},
 };
-use quorate_confedit::{Yaml, env, properties};
+use quorate_confedit::{env, properties};
 use quorate_lifecycle::ScriptReport;
 use quorate_membership::{
     dead::{check_also_dead, check_removable},
@@ -66,11 +66,6 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             join.append(&[])?;
         }
         Ok(join)
-    }
-
-    /// Returns the node's cassandra.yaml.
-    pub fn yaml(&self) -> &Yaml {
-        &self.own.yaml
     }
 
     /// Returns the directories into which this job has moved data.

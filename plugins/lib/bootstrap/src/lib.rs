@@ -19,7 +19,6 @@ mod scripts;
 pub mod temporary_seed;
 mod watch;
 
-pub use donor::choose_donor;
 pub use installation::Installation;
 pub use join::{Join, JoinKind, keep_out_on_retry};
 pub use scripts::BootstrapHost;
