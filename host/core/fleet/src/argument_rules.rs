@@ -33,7 +33,8 @@ pub fn takes_file(argument: &Argument) -> bool {
 /// Returns `true` if a caller who may give this value could run any program on the nodes.
 pub fn needs_shell(argument: &Argument, text: &str) -> bool {
     let is_name = text.starts_with(|c: char| c.is_ascii_alphanumeric())
-        && text.chars().all(|c| c.is_ascii_alphanumeric() || "_.,-%".contains(c));
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "_.,-%".contains(c))
+        || text.parse::<core::net::Ipv6Addr>().is_ok();
     // Scripts have only text arguments. The default shows which of them are switches or numbers.
     let is_switch = |text: &str| matches!(text, "yes" | "no");
     let is_number = |text: &str| text.parse::<u32>().is_ok();
@@ -45,7 +46,7 @@ pub fn needs_shell(argument: &Argument, text: &str) -> bool {
     match argument.kind {
         ArgumentKind::Flag | ArgumentKind::Integer | ArgumentKind::Duration => false,
         ArgumentKind::File | ArgumentKind::Upload => true,
-        ArgumentKind::Text if argument.program || argument.trailing => true,
+        ArgumentKind::Text if argument.program || argument.trailing || argument.new_hosts => true,
         ArgumentKind::Text => {
             !(is_like_default || is_name && NAME_ARGUMENTS.contains(&argument.name.as_str()))
         }

@@ -1,7 +1,17 @@
 //! Finds the options that weaken the quorum check. They need an admin, or a second person.
-use crate::request::{ContinueOptions, TaskRequest};
+use crate::request::{ArgumentInput, ContinueOptions, TaskRequest};
 use quorate_schedule::{Consistency, Impact};
 use quorate_spec::{ClusterSpec, KeepLevel, LimitSettings, parse_duration};
+
+/// The arguments with which a command overrides a check of a topology change.
+const TOPOLOGY_OVERRIDES: [&str; 6] = [
+    "accept-data-loss",
+    "accept-loss",
+    "allow-rack-change",
+    "also-dead",
+    "assume-stopped",
+    "ignore-check",
+];
 
 fn given(flags: &[(&str, bool)]) -> Vec<String> {
     flags.iter().filter(|(_, is_given)| *is_given).map(|(flag, _)| (*flag).to_owned()).collect()
@@ -13,7 +23,7 @@ impl TaskRequest {
         // The pattern names every field, so that somebody decides about a new one.
         let Self {
             command: _,
-            arguments: _,
+            arguments,
             words: _,
             host: _,
             dc_filter: _,
@@ -52,7 +62,7 @@ impl TaskRequest {
         let saved = cluster.settings.get("stable").and_then(|value| value.texts().pop());
         let to_ms = |text: &String| parse_duration(text).ok();
         let usual = saved.as_ref().and_then(to_ms).unwrap_or(LimitSettings::default().stable_ms);
-        given(&[
+        let mut flags = given(&[
             ("--force", *force),
             ("--impact", impact.is_some_and(|impact| impact != Impact::Down)),
             ("--no-gate", !no_gate.is_empty()),
@@ -70,7 +80,14 @@ impl TaskRequest {
             ("--steal-lease", steal_lease.is_some()),
             ("--accept-missing-leases", *accept_missing_leases),
             ("--without", !without.is_empty()),
-        ])
+        ]);
+        let is_set = |value: &ArgumentInput| {
+            matches!(value, ArgumentInput::Flag(true)) || !value.texts().is_empty()
+        };
+        let overrides =
+            TOPOLOGY_OVERRIDES.iter().filter(|name| arguments.get(**name).is_some_and(is_set));
+        flags.extend(overrides.map(|name| format!("--{name}")));
+        flags
     }
 }
 

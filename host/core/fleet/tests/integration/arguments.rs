@@ -41,9 +41,11 @@ fn open_to(value: &str) -> String {
 /// Before a name is added here, read how its command uses the value.
 #[test]
 fn only_reviewed_arguments_take_a_word() {
-    let names = "apply heap intensity keep-tags keyspace-name label mode parallelism sstable \
-                 storage-mode table tag to ttl";
+    let names = "accept-data-loss accept-loss also-dead apply heap intensity keep-tags \
+                 keyspace-name label mode node parallelism seed sstable storage-mode table tag \
+                 to ttl";
     assert_eq!(open_to("reboot"), names);
+    assert_eq!(open_to("2001:db8::1"), names);
     let added_by = |value| {
         let open = open_to(value);
         let added = open.split(' ').filter(|name| !names.split(' ').any(|it| it == *name));
@@ -67,7 +69,7 @@ fn kind_decides_before_the_name() {
         let argument = json!({"name": "table", "kind": kind, "help": "", key: true});
         needs_shell(&from_json(argument), "5")
     };
-    assert!(needs("text", "program") && needs("text", "trailing"));
+    assert!(needs("text", "program") && needs("text", "trailing") && needs("text", "new-hosts"));
     assert!(needs("file", "required") && needs("upload", "required"));
     assert!(["text", "flag", "integer", "duration"].iter().all(|kind| !needs(kind, "required")));
 }
