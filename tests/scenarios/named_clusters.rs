@@ -297,3 +297,24 @@ async fn golden_cluster_files_open_whole() {
     }
     env.shutdown().await;
 }
+
+/// After a `shrink`, and before a `grow`, the saved files name a host that the ring lacks.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn saved_files_may_name_hosts_outside_the_ring() {
+    let env = TestEnv::new(1, 1, 2).await;
+    let write = |name: &str, text: &str| {
+        let path = env.home.path().join(name);
+        fs::write(&path, env.with_addresses(text)).unwrap();
+        path.display().to_string()
+    };
+    let map = write("map", "127.0.0.250 127.0.0.250");
+    let variables = write("variables", r#"{"@0": {}, "@1": {}, "127.0.0.251": {"A": "b"}}"#);
+    add(&env, "prod", &env, &["--host-map", &map, "--hosts-variables", &variables]).await.code(0);
+    let warned = run(&env, &["status", "-c", "prod"]).await.code(0);
+    warned.assert_stderr("127.0.0.250 isn't a node").assert_stderr("127.0.0.251 isn't a node");
+    run(&env, &["status", "-c", "prod", "--host-map", &map]).await.code(2);
+    // The entry may be meant for the node that has none.
+    write("variables", r#"{"@0": {}, "127.0.0.251": {"A": "b"}}"#);
+    run(&env, &["status", "-c", "prod"]).await.code(2).assert_stderr("127.0.0.251 isn't a node");
+    env.shutdown().await;
+}

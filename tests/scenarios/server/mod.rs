@@ -4,6 +4,7 @@ mod blocked_commands;
 mod commands;
 mod cql_verbs;
 mod demo;
+mod ring_changes;
 mod task_control;
 
 use crate::{

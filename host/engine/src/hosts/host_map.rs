@@ -220,7 +220,10 @@ impl HostMap {
                     name(place)
                 );
                 return Err(EngineError::usage(what)
-                    .hint("give each node its own host in --host-map or the inventory"));
+                    .hint("give each node its own host in --host-map or the inventory")
+                    .hints((!topology.new_hosts.is_empty()).then_some(
+                        "if a new host took the name of a dead node, remove that node's entry",
+                    )));
             }
         }
         Ok(())

@@ -266,11 +266,39 @@ pub(crate) async fn prepare_jobs(
 ) -> Result<Vec<PreparedJob>, EngineError> {
     let (seeds, named) = (&request.seeds, &request.named_hosts);
     let prepared = prepare_jobs_from(request, session, access, seeds, named).await?;
-    request.host_map.check_all_used()?;
-    request.variables.check_all_used()?;
+    check_unused_hosts(request, session, &prepared)?;
     let rings = prepared.iter().map(|job| &job.created.topology);
     check_host_ids_are_unique(rings, request.variables.hosts())?;
     Ok(prepared)
+}
+
+/// Refuses entries of the host map or the host variables that match no node. A named cluster's saved
+/// files outlive nodes that leave, so there such an entry is only reported.
+fn check_unused_hosts(
+    request: &LaunchRequest,
+    session: &Session,
+    prepared: &[PreparedJob],
+) -> Result<(), EngineError> {
+    let is_saved =
+        |flag: &str| request.spec.cluster.as_ref().is_some_and(|it| !it.overrides.contains(flag));
+    // Otherwise the entry may be mistyped, and its node would run without its variables.
+    let covers_targets =
+        |job: &PreparedJob| job.created.targets.iter().all(|id| job.variables.contains_key(id));
+    for (checked, is_harmless) in [
+        (request.host_map.check_all_used(), is_saved("host-map")),
+        (
+            request.variables.check_all_used(),
+            is_saved("hosts-variables") && prepared.iter().all(covers_targets),
+        ),
+    ] {
+        match checked {
+            Err(unused) if is_harmless => {
+                session.caller.report(&format!("{}; ignoring it", unused.message))
+            }
+            checked => checked?,
+        }
+    }
+    Ok(())
 }
 
 /// Prepares jobs from these seeds and named hosts instead of the request's.

@@ -182,6 +182,6 @@ pub(crate) fn check_changes(
     if violations.is_empty() {
         return Ok(());
     }
-    let what = "the topology change is not safe; nothing was changed";
+    let what = "the topology change is not safe";
     Err(EngineError::not_started(what).causes(violations.iter().map(|it| it.text(topology))))
 }

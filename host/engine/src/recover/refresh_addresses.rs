@@ -72,7 +72,13 @@ impl NodeSearch<'_> {
         update_hosts(&mut hosts, &addresses, &before, &now);
         if let Some(map) = &map {
             map.apply(self.logins, &now, &mut hosts).await?;
-            map.check_all_used()?;
+            // The file may still list the nodes that have left during the job.
+            match map.check_all_used() {
+                Err(unused) if !now.gone.is_subset(&now.new_hosts) => {
+                    self.session.caller.report(&format!("{}; ignoring it", unused.message))
+                }
+                checked => checked?,
+            }
         }
         let mut sought: BTreeSet<NodeId> = now.readdressed_since(&before).collect();
         sought.extend(&view.roster.unverified);
