@@ -54,7 +54,10 @@ impl Topology {
         let subject = if changes.is_empty() { "schema" } else { "topology" };
         changes.extend(self.keyspace_changes(earlier));
         if changes.is_empty() {
-            return "schema changed; replication is the same".into();
+            return match self.schema_versions.keys().eq(earlier.schema_versions.keys()) {
+                true => "topology read again; ring and schema are the same".into(),
+                false => "schema changed; replication is the same".into(),
+            };
         }
         format!("{subject} changed: {}", changes.join(", "))
     }

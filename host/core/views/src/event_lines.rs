@@ -1,7 +1,7 @@
 //! Renders one plain line per event, in a stable form for searching: time, node, text.
 use crate::{
     failure_text::failure_text,
-    ring_change_text::{confirmed_text, confirms_departure},
+    ring_change_text::{confirmed_text, confirms_departure, is_changing},
     stage_text::{position_text, stage_started_text},
     time_format::{clock_time, duration},
 };
@@ -34,6 +34,12 @@ pub(crate) fn event_text(
         }
         // "verified healthy" follows once the checks have passed for long enough.
         Record::Step(Transition::Healthy { .. }) if verbosity < 1 => None,
+        // A node serves no clients while it joins.
+        Record::Step(Transition::Unconfirmed { node, .. })
+            if verbosity < 1 && is_changing(view, *node) =>
+        {
+            None
+        }
         Record::Step(step) => step_text(view, step, entry.at),
         Record::Claimed { .. } => None,
         // The board shows each step. Streams are polled, so they seldom hit a round number.

@@ -25,6 +25,12 @@ pub(crate) fn confirms_departure(view: &JobView) -> bool {
     view.job.policy().change.as_ref().is_some_and(StageChange::is_departure)
 }
 
+/// Returns `true` while the node's run changes the ring.
+pub(crate) fn is_changing(view: &JobView, node: NodeId) -> bool {
+    view.job.policy().change.is_some()
+        && view.job.nodes().get(&node).is_some_and(|run| run.phase == NodePhase::Running)
+}
+
 /// Describes the confirmation of a node.
 pub(crate) fn confirmed_text(view: &JobView, node: NodeId) -> String {
     let is_done = view.job.nodes().get(&node).is_some_and(|run| run.phase == NodePhase::Done);

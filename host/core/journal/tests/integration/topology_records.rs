@@ -51,6 +51,8 @@ fn schema_change_record_is_small_on_large_ring() {
     let messages: Vec<_> = view.messages.iter().map(|message| message.text.as_str()).collect();
     let same = "schema changed; replication is the same";
     assert_eq!(messages, [same, "schema changed: keyspace carts is new", same]);
+    let unchanged = job.topology().describe_changes(job.topology());
+    assert_eq!(unchanged, "topology read again; ring and schema are the same");
 }
 
 #[test]

@@ -225,6 +225,10 @@ impl Job {
             return; // Its time was over before; the end comes too late to count.
         }
         self.record(Transition::Ended { node, outcome }, now);
+        // The topology is known to be out of date, so no round has to find that out.
+        if self.awaits_departure(node) && self.phase(node) == Some(NodePhase::Confirming) {
+            self.request_topology();
+        }
         self.retry_on_other_node(node, now);
         self.propose_if_dynamic();
         let given_up = self.state.nodes.get(&node).is_some_and(|run| run.stays_out);

@@ -13,6 +13,9 @@ const UNANSWERED_ROUNDS_BEFORE_LONG_WAIT: u32 = 3;
 /// The maximum number of observers in one round.
 const MAX_OBSERVERS: usize = 9;
 
+/// The longest pause between two rounds that wait for a joining node.
+const MAX_JOIN_PAUSE_MS: u64 = 30_000;
+
 /// The facts about past rounds that are needed to time the next one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RoundHistory {
@@ -51,6 +54,10 @@ impl Job {
         if self.watched.is_empty() && !self.wants_views() {
             return None;
         }
+        // The new topology would void the round.
+        if self.reading_topology && self.policy.change.is_some() {
+            return None;
+        }
         if self.has_watched_port_reopened() {
             return Some(now);
         }
@@ -64,6 +71,9 @@ impl Job {
             true if seen || self.rounds.got_no_views => self.round_pause_end().max(now),
             true => now,
             false if self.wants_views() => self.next_regular_round_at(),
+            false if self.join_pause_ms() > self.policy.round_pause_ms => {
+                self.rounds.ended_at + self.join_pause_ms()
+            }
             false => {
                 self.next_round_with_monitor(now).unwrap_or_else(|| self.next_regular_round_at())
             }
@@ -258,6 +268,17 @@ impl Job {
         // Another regular round fits in before it, or it is too late for that.
         let fits = regular + self.rounds.duration_ms + self.policy.round_pause_ms <= last;
         if fits { regular } else { last.max(self.rounds.ended_at) }
+    }
+
+    /// Returns the pause between rounds that only wait for a node to finish streaming; otherwise 0.
+    /// It grows with the wait, since a join can take days and each round starts a JVM on the node.
+    fn join_pause_ms(&self) -> u64 {
+        let waited = |node: &NodeId| {
+            let is_joining = self.policy.change.is_some() && self.health_waiters.contains(node);
+            let since = self.state.nodes[node].started_at.filter(|_| is_joining);
+            since.map_or(0, |since| self.rounds.ended_at.saturating_sub(since))
+        };
+        (self.watched.keys().map(waited).min().unwrap_or(0) / 30).min(MAX_JOIN_PAUSE_MS)
     }
 
     fn round_pause_end(&self) -> u64 {

@@ -95,7 +95,14 @@ impl Job {
             self.topology_error.as_ref().filter(|_| agreed).map(|reason| unreadable_reason(reason));
         let reason = failed.unwrap_or(reason);
         self.topology_outdated = Some(reason);
-        if agreed && !self.reading_topology {
+        if agreed {
+            self.request_topology();
+        }
+    }
+
+    /// Has the topology read again, unless a read is under way.
+    pub(super) fn request_topology(&mut self) {
+        if !self.reading_topology {
             self.reading_topology = true;
             let readers = self.best_observers(&self.state.down, MAX_TOPOLOGY_READERS);
             self.effects.push_back(Effect::ReadTopology(readers));

@@ -293,3 +293,22 @@ fn cleanup_ends_if_its_last_node_leaves() {
     world.cluster.left.insert(4);
     assert_eq!((world.advance(MINUTE), world.starts.len()), (Some(JobEnd::Completed), 0));
 }
+
+#[test]
+fn long_join_is_polled_every_30_seconds() {
+    let mut world = started(ring(), change("join", &[5], None));
+    world.now += 60 * MINUTE;
+    world.job.handle(JobEvent::WaitHealthy(NodeId(5)), world.now);
+    world.job.handle(JobEvent::RoundFailed("no answer".into()), world.now);
+    assert_eq!(world.job.next_round_at(world.now), Some(world.now + 30_000));
+}
+
+#[test]
+fn departure_reads_topology_before_its_round() {
+    let mut world = started(ring(), change("leave", &[4], None));
+    world.cluster.left.insert(4);
+    world.job.handle(JobEvent::Ended(NodeId(4), Outcome::Done(String::new())), world.now);
+    assert_eq!(world.job.next_round_at(world.now), None);
+    world.job.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
+    assert!(world.job.next_round_at(world.now).is_some());
+}
