@@ -109,3 +109,18 @@ async fn host_stays_unconfigured_until_consent() {
     done.code(0).assert_stdout("until you run `quorate repair`");
     env.shutdown_with_ring(&[0, 1, 3]).await;
 }
+
+/// A configuration manager makes the node its own seed after the first check.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scrub_checks_configuration_right_before_start() {
+    let env = TestEnv::with_spares(V5_0_4, 0).await;
+    env.sim.hold("drain");
+    let job = env.spawn_line(&format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace"));
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    env.write_seeds("@0,@2");
+    env.sim.release_all();
+    let failed = job.finish().await.code(1).assert_stdout("its own seed joins without its data");
+    assert_eq!(env.launch_counts(), [0; 3]);
+    env.retry_failed(&failed).await.code(0);
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}

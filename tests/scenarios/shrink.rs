@@ -6,7 +6,6 @@ use quorate_sim::{
     KeyspaceSpec, ProcessPhase, RingState,
     SimRelease::{V3_11_17, V4_0_17, V4_1_9, V5_0_4},
 };
-use std::time::Duration;
 
 const SHRINK: &str = "shrink --node @3 --yes-through leave";
 
@@ -89,18 +88,14 @@ async fn node_killed_while_streaming_has_not_left() {
 /// k8ssandra issue 446: a decommission on 4.0 hung, and nothing said so.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hanging_decommission_shows_progress_and_stall() {
-    let mut spec = TestEnv::one_rack_spec(V4_0_17, 4);
-    spec.timings.stream = Duration::from_secs(6);
-    let env = TestEnv::from_spec(spec).await;
+    let env = TestEnv::one_rack(V4_0_17, 4).await;
     env.sim.stall_streams(3);
     let mut job = env.spawn_line(&format!("{SHRINK} --stall-after 1s --output json"));
+    job.wait_for_line_with_all(&["streamed ", "iB of "]).await;
     job.wait_for_line_with_all(&["stalled at ", "no byte was streamed for over 1"]).await;
     assert!(env.sim.serves_clients(3));
     env.sim.resume_streams(3);
-    let events = job.finish().await.code(0).out;
-    let has_estimate =
-        |line: &str| ["streamed ", "iB, about ", " left"].iter().all(|it| line.contains(it));
-    assert!(events.lines().any(has_estimate), "{events}");
+    job.finish().await.code(0);
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 

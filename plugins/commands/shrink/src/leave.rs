@@ -5,9 +5,10 @@ use quorate_membership::{
     MembershipHost, gossip, probe, text,
     wait::{Backoff, holds_within},
 };
-use quorate_sdk::{Condition, Failure, Node, NodeFacts, Outcome};
+use quorate_sdk::{Condition, Failure, NODETOOL_CALL, Node, NodeFacts, Outcome};
 
 pub(crate) const DECOMMISSIONED: &str = "DECOMMISSIONED";
+pub(crate) const FOLLOW: &str = include_str!("follow.sh");
 const OBSERVERS: usize = 3;
 /// The observers that are tried, since some may not answer.
 const MAX_OBSERVERS_ASKED: usize = 10;
@@ -57,8 +58,8 @@ fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
     let decommissioned = Condition::Mode { is: DECOMMISSIONED.into() };
     let (mut backoff, mut unclear_calls) = (Backoff::new(), 0);
     node.progress("decommissioning");
+    let mut call = node.nodetool(["decommission"].into_iter().chain(force));
     loop {
-        let call = node.nodetool(["decommission"].into_iter().chain(force));
         let report = text::nodetool_report(call.finish())?;
         let is_running =
             report.contains("still decommissioning") || report.contains("in LEAVING state");
@@ -71,7 +72,9 @@ fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
         match own_mode(node)?.as_deref() {
             None => return Ok(false),
             Some(DECOMMISSIONED) => return Ok(true),
-            Some("LEAVING") if !has_failed => {}
+            Some("LEAVING") if !has_failed => {
+                call = node.script(FOLLOW, [force.unwrap_or_default(), NODETOOL_CALL]);
+            }
             // This includes NORMAL: an operator who restarted the node wants it to stay.
             Some(mode) => {
                 let cause = if is_running { "see the node's system.log" } else { &report };

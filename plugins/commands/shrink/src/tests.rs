@@ -10,6 +10,7 @@ use serde_json::json;
 
 type Call = (&'static str, Reply);
 const DECOMMISSION: &str = "nodetool decommission --force";
+const FOLLOW: &str = "script [] --force {quorate:nodetool}";
 const WAIT: &str = "wait mode DECOMMISSIONED";
 
 fn mode(mode: &str) -> Call {
@@ -73,10 +74,10 @@ fn follows_decommission_that_outlives_nodetool() {
     let calls = [
         (DECOMMISSION, Reply::Error(CallError::lost("gone"))),
         mode("LEAVING"),
-        (DECOMMISSION, printed("This node is still decommissioning.")),
+        (FOLLOW, printed("This node is still decommissioning.")),
         (WAIT, Reply::Error(CallError::timed_out(5000))),
         mode("LEAVING"),
-        (DECOMMISSION, exit(1, "nodetool: Node is still decommissioning.\nSee 'nodetool help'")),
+        (FOLLOW, exit(1, "nodetool: Node is still decommissioning.\nSee 'nodetool help'")),
         (WAIT, Reply::Node(facts("UL"))),
         gossip(2, "LEFT"),
     ];
@@ -92,7 +93,8 @@ fn failed_or_aborted_decommission_is_not_repeated() {
         (ok(), "NORMAL", 1),
         (exit(137, ""), "LEAVING", 3),
     ] {
-        let calls = vec![[(DECOMMISSION, reply), mode(after)]; times].concat();
+        let mut calls = vec![[(FOLLOW, reply), mode(after)]; times].concat();
+        calls[0].0 = DECOMMISSION;
         let message = run_leave("5.0.4", 2, &calls).unwrap_err();
         assert!(message.contains(&format!("did not finish (mode {after})")), "{message}");
     }
@@ -172,4 +174,17 @@ fn wipe_names_what_it_cannot_change() {
     let node = Scripted::new(calls).node("UN");
     let failure = Wipe::prepare(&node, &args([]), &ring(&["UN", "UN"]), &[]).err().unwrap();
     assert_eq!(failure.message, "--wipe cannot change /s/data, /c/cassandra.yaml (try --sudo)");
+}
+
+#[test]
+fn repeated_call_spares_a_restarted_node() {
+    for (mode, expected) in
+        [("LEAVING", "decommission --force"), ("NORMAL", "not leaving any more")]
+    {
+        let nodetool = format!("echo Mode: {mode} \"$@\"");
+        let words =
+            ["-c", crate::leave::FOLLOW, "sh", "--force", "sh", "-c", &nodetool, "nodetool"];
+        let output = std::process::Command::new("sh").args(words).output().unwrap();
+        assert!(String::from_utf8(output.stdout).unwrap().trim_end().ends_with(expected), "{mode}");
+    }
 }

@@ -13,7 +13,7 @@ use crate::{
     },
     preflight::GossipFacts,
     scripts::{BootstrapHost, probe, storage},
-    watch::{LogEvents, STREAM_FAILED, WRONG_RACK, await_join},
+    watch::{LogEvents, STREAM_FAILED, WRONG_RACK, abort_join, await_join},
 };
 use quorate_confedit::{env, properties};
 use quorate_lifecycle::ScriptReport;
@@ -21,7 +21,7 @@ use quorate_membership::{
     dead::{check_also_dead, check_removable},
     gossip, seeds,
 };
-use quorate_sdk::{Args, Condition, Failure, Node, NodeFacts, STAYS_OUT};
+use quorate_sdk::{Args, Condition, Failure, Node, NodeFacts, OnLost, STAYS_OUT};
 use quorate_service::Service;
 
 const ENV_FILE: &str = "cassandra-env.sh";
@@ -124,7 +124,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
                 // The log may rotate before the retry.
                 STREAM_FAILED => self.append(&["streams failed".into()])?,
                 WRONG_RACK if self.mode().is_some_and(|mode| mode != "NORMAL") => {
-                    self.service.halt(self.node)?
+                    abort_join(self.node, &self.service).map_err(|stop| stop.because(&failure))?
                 }
                 _ => {}
             }
@@ -147,13 +147,14 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         if self.is_in_place() {
             self.edit_own_configuration()?;
         }
-        self.check_configuration()?;
         if matches!(self.kind, JoinKind::Rebuild) {
+            self.check_configuration()?;
             // With the flag, a node that is started halfway through the move replaces itself.
             self.set_replace_flag()?;
             if self.own.runs_or_answers(self.node)? {
                 self.service.take_down(self.node, true)?;
             }
+            self.await_topology_check()?;
             self.append(&["stopped yes".into()])?;
             self.move_data_aside()?;
         }
@@ -336,7 +337,15 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         self.append(&Vec::from_iter(places.iter().map(|place| format!("moved {place}"))))
     }
 
+    /// Has the host repeat its topology check if the last one is old, as it does before any action
+    /// that is not internal. That may wait for hours, so it must precede the last checks of the files.
+    fn await_topology_check(&self) -> Result<(), Failure> {
+        self.node.script("#!/bin/sh\n", [""; 0]).on_lost(OnLost::Again).check().map(drop)
+    }
+
     fn start_empty(&mut self) -> Result<(), Failure> {
+        self.await_topology_check()?;
+        self.check_configuration()?;
         let mut problems = old_data_problems(self.node, &self.own.directories()?)?;
         if self.own.is_running(self.node)? {
             problems.push("Cassandra is running, but this job has not started it".into());

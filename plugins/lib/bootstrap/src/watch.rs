@@ -5,12 +5,14 @@ use crate::{
     scripts::{BootstrapHost, probe},
 };
 use quorate_lifecycle::ScriptReport;
-use quorate_sdk::{Failure, Healthy, Host, Node, Nodetool, OnLost};
+use quorate_sdk::{Condition, Failure, Healthy, Host, Node, Nodetool, OnLost, Shell};
+use quorate_service::Service;
 
 /// The code of a failure after which Cassandra still runs, and may be able to resume.
 pub(crate) const STREAM_FAILED: &str = "stream-failed";
 /// The code of a failure because the snitch has chosen another data center or rack.
 pub(crate) const WRONG_RACK: &str = "wrong-rack";
+const STOP_MS: u64 = 120_000;
 const MIN_WAIT_MS: u64 = 2_000;
 /// With three calls for each wait, a run's 10,000 calls last for three weeks.
 const MAX_WAIT_MS: u64 = 600_000;
@@ -81,6 +83,7 @@ pub(crate) fn await_join(
         let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, MAX_WAIT_MS);
         match node.wait(Healthy, Some(wait_ms)) {
             Err(failure) if failure.code == "timed-out" => waited_ms += wait_ms,
+            Ok(_) if !knows_rack => return confirm_rack(node).map(drop),
             result => return result.map(drop),
         }
         let probed = own.is_running(node).and_then(|is_running| {
@@ -108,6 +111,13 @@ pub(crate) fn await_join(
     }
 }
 
+/// Stops a node that joins in the wrong place. The action is internal, because the topology check
+/// refuses that place and would hold any other.
+pub(crate) fn abort_join(node: &Node<impl Host + Shell>, service: &Service) -> Result<(), Failure> {
+    node.shell(service.argv("stop")).on_lost(OnLost::Again).internal().finish()?;
+    node.wait(Condition::Stopped {}, Some(STOP_MS)).map(drop)
+}
+
 /// Fails if Cassandra reports another location than planned. Returns `false` if it reports none.
 fn confirm_rack(node: &Node<impl Host + Nodetool>) -> Result<bool, Failure> {
     let info = node.nodetool(["info"]).on_lost(OnLost::Again).internal().finish()?.stdout.text()?;
@@ -128,7 +138,18 @@ fn confirm_rack(node: &Node<impl Host + Nodetool>) -> Result<bool, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_sdk::testing::{Scripted, exit, printed};
+    use quorate_sdk::testing::{Reply, Scripted, exit, facts, printed};
+
+    #[test]
+    fn abort_does_not_wait_for_topology_check() {
+        let host = Scripted::new([
+            ("shell service cassandra stop", printed("")),
+            ("wait stopped", Reply::Node(facts("DN"))),
+        ]);
+        let service = Service::read(&quorate_sdk::Args::new(Default::default())).unwrap();
+        abort_join(&host.node("UJ"), &service).unwrap();
+        assert!(host.requests()[0].options.internal);
+    }
 
     #[test]
     fn rack_is_confirmed_once_cassandra_answers() {
