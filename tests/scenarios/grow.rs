@@ -226,3 +226,14 @@ async fn wiped_member_is_sent_to_replace() {
     env.expect_line("grow --new-host @2", 3, "`quorate replace --node @2`").await;
     env.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn undone_join_is_left_out_when_job_continues() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    let undo = "@3 has joined the ring; to undo: `quorate shrink --node @3`";
+    let job =
+        env.expect_line("grow --new-host @3 --no-cleanup --stop-after 1", 4, undo).await.job_id();
+    env.expect_line("shrink --node @3 --yes-through leave", 0, "@3 has left the ring").await;
+    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("seeds, on 3 nodes");
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}

@@ -13,7 +13,7 @@ const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
     (&["--key", "--identity-file", "-i"], &["ssh-identity-file"]),
     (&["--password", "-p"], &["ssh-password-from"]),
     (&["--seed", "--seeds"], &["seed-host"]),
-    (&["--node", "--nodes", "--hosts", "-H"], &["host", "seed-host"]),
+    (&["--node", "--nodes", "--hosts", "-H"], &["new-host", "host", "seed-host"]),
     (&["--jump", "--bastion"], &["ssh-jump"]),
     (&["--parallel", "--concurrency"], &["max-concurrency"]),
     (&["--become"], &["sudo"]),

@@ -34,7 +34,7 @@ fn instruct(
             return Ok(true);
         }
         "dequeued" if body["instruction"] == "cancel" => tell(&format!(
-            "job {id} is cancelled, and is not in the queue; to undo, run `quorate continue {id} \
+            "job {id} is cancelled, and is not in the queue; to resume, run `quorate continue {id} \
              --reopen`"
         )),
         "dequeued" => tell(&format!(

@@ -21,7 +21,7 @@ pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
 /// Returns the message for a job that was cancelled.
 pub(crate) fn confirmation(job: &JobId, kills: bool) -> String {
     let what = if kills { "running commands will be killed" } else { "running nodes will finish" };
-    format!("job {job} is cancelled: {what}; to undo, run `quorate continue {job} --reopen`")
+    format!("job {job} is cancelled: {what}; to resume, run `quorate continue {job} --reopen`")
 }
 
 /// Prints the state of each node whose command was killed.

@@ -35,7 +35,7 @@ pub(super) fn rehearsal(sim: &Sim, program: &str, name: &str) -> Result<Vec<Stri
             "  ssh -F {config} {node} systemctl kill --signal=KILL cassandra && sleep {noticed_s}"
         )
     };
-    let dead = |node: &str| format!("--node {node} --accept-loss system_auth");
+    let dead = |node: &str| format!("--node {node}");
     Ok(vec![
         "Rehearse changes of the ring. Add three spare machines, and take one out again:".into(),
         run("grow", &format!("--new-hosts {file} --settle 1s")),

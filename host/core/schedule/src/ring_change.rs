@@ -12,7 +12,7 @@ pub use violation::ChangeViolation;
 
 use alloc::{collections::BTreeSet, vec::Vec};
 use quorate_contract::{ChangeKind, Stage};
-use quorate_ring::{KeyspaceName, NodeId, NodeMode, Topology};
+use quorate_ring::{KeyspaceName, NodeId, NodeMode, NodeStatus, Topology};
 use serde::{Deserialize, Serialize};
 
 /// A stage's [`quorate_contract::RingChange`], with its keys resolved to nodes.
@@ -90,6 +90,14 @@ impl StageChange {
             ChangeKind::Leave => Some(node),
             ChangeKind::Remove | ChangeKind::Assassinate => self.dead,
             ChangeKind::Join | ChangeKind::Replace => None,
+        }
+    }
+
+    /// Makes the new hosts of this change members without tokens, to predict later stages.
+    pub(crate) fn assume_joined(&self, topology: &mut Topology) {
+        for id in self.order.iter().filter(|id| self.adds(**id)) {
+            topology.gone.remove(id);
+            topology.nodes[id.index()].status = NodeStatus::UP_NORMAL;
         }
     }
 

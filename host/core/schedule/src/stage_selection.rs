@@ -55,16 +55,18 @@ impl Policy {
         })
     }
 
-    /// Predicts the nodes of each stage, assuming that every node succeeds and the topology stays
-    /// the same.
+    /// Predicts the nodes of each stage, assuming that every node succeeds and that only new hosts
+    /// change the topology.
     pub fn predict_stage_nodes(
         &self,
         topology: &Topology,
         targets: &BTreeSet<NodeId>,
     ) -> Vec<BTreeSet<NodeId>> {
         let mut started = Vec::new();
-        for _ in &self.stages {
-            let nodes = self.select_stage_nodes(&started, topology, targets);
+        let mut topology = topology.clone();
+        for stage in &self.stages {
+            let nodes = self.select_stage_nodes(&started, &topology, targets);
+            stage.change.iter().for_each(|change| change.assume_joined(&mut topology));
             let nodes = nodes.into_iter().map(|id| (id, NodePhase::Done)).collect();
             started.push(StageRun { nodes, ..StageRun::default() });
         }
@@ -86,9 +88,13 @@ impl Policy {
                 && matches_topology(select, topology, *id)
                 && self.matches_earlier_stages(select, before, *id)
         };
-        // A stage without an impact must not reach another node that has the address by now.
+        // A stage without an impact must not reach another node that has the address by now, or a
+        // node that has joined and was removed again.
         let may_be_outside = |id: &NodeId| {
-            let is_harmless = stage.impact == Impact::None && topology.successor_of(*id).is_none();
+            let has_joined = !topology.new_hosts.contains(id)
+                && self.changes().all(|it| !it.is_departure() || !it.order.contains(id));
+            let is_harmless =
+                stage.impact == Impact::None && !has_joined && topology.successor_of(*id).is_none();
             stage.named_nodes.is_some()
                 && self.changes_membership_of(*id)
                 && (is_harmless || stage.change.is_some())

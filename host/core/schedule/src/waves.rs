@@ -110,11 +110,14 @@ impl WavePlan {
         policy: &Policy,
         nodes: &[BTreeSet<NodeId>],
     ) -> Vec<Option<Self>> {
-        let mut policy = policy.clone();
+        let (mut policy, mut topology) = (policy.clone(), topology.clone());
         let plan = |(index, nodes): (usize, &BTreeSet<NodeId>)| {
             policy.enter_stage(index);
             let is_known = !nodes.is_empty() && policy.strategy != crate::Strategy::Component;
-            is_known.then(|| Self::plan(topology, &Guard::new(topology, &policy), &policy, nodes))
+            let plan = is_known
+                .then(|| Self::plan(&topology, &Guard::new(&topology, &policy), &policy, nodes));
+            policy.change.iter().for_each(|change| change.assume_joined(&mut topology));
+            plan
         };
         nodes.iter().enumerate().map(plan).collect()
     }

@@ -247,6 +247,14 @@ impl Board {
         for (node, run) in view.job.nodes() {
             let since = |at: Option<u64>| duration(now.saturating_sub(at.unwrap_or(now)));
             let (mark, text) = match run.phase {
+                // A node serves no clients while it streams, so its health says nothing yet.
+                NodePhase::Running
+                    if view.job.policy().change.is_some()
+                        && view.progress_counts.get(node).is_some_and(|it| it.percent() < 100) =>
+                {
+                    let doing = view.progress.get(node).map_or("streaming", String::as_str);
+                    ('*', format!("{doing}, running for {}", since(run.started_at)))
+                }
                 NodePhase::Running => {
                     let doing = view.progress.get(node).map_or("running", String::as_str);
                     let action = view.actions.get(node).filter(|a| a.close.is_none());

@@ -6,7 +6,7 @@ use crate::{
     job_progress::{
         PhaseCounts, count_phases, overall_phases, reported_percent, time_left_ms, work_done,
     },
-    stage_text::{impact_text, phases, position_text},
+    stage_text::{phases, position_text, stage_impact_text},
 };
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
@@ -62,7 +62,7 @@ impl<'a> JobOverview<'a> {
             let nodes = phases(view, index).into_iter().map(|(_, phase)| phase);
             StageOverview {
                 policy,
-                impact: impact_text(policy.impact),
+                impact: stage_impact_text(policy),
                 counts: run.map(|_| PhaseCounts::from_phases(nodes)),
                 duration_ms: run.and_then(|it| Some(it.ended_at?.saturating_sub(it.started_at))),
             }

@@ -258,7 +258,7 @@ fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -
             view.definition.job
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
-            "cancelled with {} and {left} not begun; to undo, run `quorate continue {job}`",
+            "cancelled with {} and {left} not begun; to resume, run `quorate continue {job}`",
             finished_text(&sum)
         ),
         Some(JobEnd::Stopped { left }) => {

@@ -48,6 +48,18 @@ pub(crate) fn unfinished_job_lines(view: &JobView) -> Vec<String> {
         let Some(change) = &stage.change else { continue };
         for (node, phase) in phases(view, index) {
             lines.push(match phase {
+                NodePhase::Done
+                    if change.adds(node) && view.job.topology().gone.contains(&node) =>
+                {
+                    format!("{} had joined, and has left the ring since", view.key(node))
+                }
+                NodePhase::Done if change.kind == ChangeKind::Join => {
+                    let address = view.job.topology().node(node).address;
+                    format!(
+                        "{}; to undo: `quorate shrink --node {address}`",
+                        done_text(view, change, node)
+                    )
+                }
                 NodePhase::Done => done_text(view, change, node),
                 NodePhase::Running | NodePhase::Confirming | NodePhase::Failed => format!(
                     "the topology change of {} is not verified, and Cassandra may still be \

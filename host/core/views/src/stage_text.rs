@@ -18,6 +18,15 @@ pub(crate) fn impact_text(impact: Impact) -> &'static str {
     }
 }
 
+/// Describes what a stage does to the cluster.
+pub(crate) fn stage_impact_text(stage: &StagePolicy) -> &'static str {
+    match () {
+        () if stage.planned.change.is_some() => "changes the topology",
+        () if stage.planned.claims => "one task per replica at a time",
+        () => impact_text(stage.impact),
+    }
+}
+
 /// Returns an impact as the JSON of a plan has it. These words are part of the JSON format.
 pub(crate) fn impact_json_text(impact: Impact) -> &'static str {
     match impact {
@@ -30,13 +39,9 @@ pub(crate) fn impact_json_text(impact: Impact) -> &'static str {
 /// Renders a stage of a plan: a heading and indented details. `extent` says how many nodes take
 /// part.
 pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
-    let StagePolicy { planned, impact, gates, .. } = &policy.stages[index];
+    let StagePolicy { planned, gates, .. } = &policy.stages[index];
     let name = &planned.name;
-    let impact = match () {
-        () if planned.change.is_some() => "changes the topology",
-        () if planned.claims => "one task per replica at a time",
-        () => impact_text(*impact),
-    };
+    let impact = stage_impact_text(&policy.stages[index]);
     let stops = |until: &str| match policy.is_stage_approved(index) {
         true => "approved by --yes-through".to_owned(),
         false => format!("the job stops before this stage until you {until}"),

@@ -38,7 +38,15 @@ pub(crate) fn parse_new_hosts(
             let mut problems = parse_list(text, argument.kind == ArgumentKind::File, &mut hosts);
             if !problems.is_empty() {
                 let what = format!("--{}: {}", argument.name, problems.remove(0));
-                return Err(EngineError::usage(what).causes(problems).hint(FORMAT_HINT));
+                let is_text = argument.kind != ArgumentKind::File;
+                let file = manifest
+                    .arguments
+                    .iter()
+                    .find(|it| is_text && it.new_hosts && it.kind == ArgumentKind::File);
+                return Err(EngineError::usage(what)
+                    .causes(problems)
+                    .hint(FORMAT_HINT)
+                    .hints(file.map(|it| format!("for a file, use --{}", it.name))));
             }
         }
     }

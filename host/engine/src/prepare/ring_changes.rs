@@ -48,7 +48,12 @@ pub(crate) fn add_new_hosts(
             if replaces && topology.node(member).status.liveness == Liveness::Down {
                 continue;
             }
-            return Err(already_member_error(topology, member));
+            let others = hosts
+                .iter()
+                .map(|it| it.address)
+                .filter(|it| *it != host.address && topology.by_address(*it).is_some());
+            return Err(already_member_error(topology, member)
+                .causes(others.map(|address| format!("it also has {address}"))));
         }
         let members = || topology.ids().map(|id| topology.node(id));
         let center = (host.data_center.clone())

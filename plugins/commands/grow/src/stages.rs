@@ -50,8 +50,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         select: hosts,
         change: Some(flags::ring_change(ChangeKind::Join, context)?),
         if_stopped: Some(
-            "a join continues without quorate, and stopping Cassandra on that host cancels it; a \
-             finished join is undone only by `quorate shrink`"
+            "a finished join is undone only by `quorate shrink`. To keep it, run `quorate seeds` \
+             and `quorate cleanup`. A join in progress continues until you stop Cassandra on that \
+             host. The remaining hosts are configured, and join if their Cassandra starts"
                 .into(),
         ),
         ..Stage::new("join", "Start each new node, and wait until it has streamed its data")

@@ -58,8 +58,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     };
     let mut stages = vec![stage("check", "Compute each node's new list", "Nothing was changed.")];
     if !options.dry_run {
-        let if_stopped = "Seed lists may differ between nodes, which is harmless. `quorate seeds \
-                          --seed NODE` sets the old ones again.";
+        let if_stopped = "Seed lists may differ between nodes, which is harmless. To undo, run \
+                          `quorate seeds` with one --seed for each of the old seeds.";
         stages.push(stage("seeds", "Write the list and reload it", if_stopped));
     }
     Ok(PlanDocument { stages })

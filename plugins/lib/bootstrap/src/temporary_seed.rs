@@ -14,8 +14,8 @@ const UNCHANGED: &str = "(unchanged)";
 pub fn stages(nodes: &[NodeFacts], replaced: Option<&NodeFacts>) -> [Stage; 2] {
     let others =
         nodes::select(nodes.iter().filter(|it| nodes::is_normal(it) && Some(*it) != replaced));
-    let state = "the node may remain a seed of the others, which is harmless; `quorate seeds \
-                 --seed NODE` sets the lists";
+    let state = "the node may remain a seed of the others, which is harmless; `quorate seeds` \
+                 sets the lists";
     let stage = |name, summary, select| Stage {
         select,
         if_stopped: Some(state.into()),

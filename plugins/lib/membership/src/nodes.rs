@@ -21,8 +21,8 @@ pub fn resolve<'a>(
 ) -> Result<&'a NodeFacts, Failure> {
     find(nodes, name).ok_or_else(|| {
         Failure::usage(format!(
-            "--{flag} {name} is not in the ring: give an address or a host id that `nodetool \
-             status` shows"
+            "--{flag} {name} is not in the ring: give one address or host id that `nodetool \
+             status` shows, and repeat the flag for more"
         ))
     })
 }

@@ -94,8 +94,8 @@ pub fn removal_stage(
     let stage = Stage {
         select: select(nodes.iter().filter(|node| is_normal(node) && !contains(leaving, node))),
         if_stopped: Some(
-            "The ring is unchanged. Seed lists may have changed, which is harmless; `quorate seeds \
-             --seed NODE` sets them again."
+            "The ring is unchanged. Seed lists may have changed, which is harmless; \
+             `quorate seeds` gives each rack a seed again."
                 .into(),
         ),
         ..Stage::at_once("seeds", "Take the node out of every seed list, without a restart")

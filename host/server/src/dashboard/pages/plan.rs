@@ -66,17 +66,22 @@ fn stage(stage: &Value) -> Markup {
     let waves = Vec::from_iter((1..).zip(list(&stage["waves"])).map(|(at, it)| wave(at, list(it))));
     let ((first, rest), blocked) =
         (waves.split_at(waves.len().min(MAX_NAMED)), list(&stage["held"]));
+    let is_change = stage["change"].is_string();
+    let impact = if is_change { "changes the topology" } else { text(&stage["impact"]) };
     html! {
         .stage {
             .summary {
                 h3 { (text(&stage["name"])) }
-                span.muted { (counted(waves.len(), "wave")) " · " (text(&stage["impact"])) }
+                span.muted { (counted(waves.len(), "wave")) " · " (impact) }
                 @if stage["no_way_back"].is_string() { (Badge(Tone::Bad, "irreversible")) }
                 @if stage["pause"].is_string() { (Badge(Tone::Pause, "pauses first")) }
             }
             @let notes = ["summary", "no_way_back", "pause"].map(|key| stage[key].as_str());
             @for note in notes.into_iter().flatten() {
                 p.muted { (sentence(note)) }
+            }
+            @if let Some(advice) = stage["if_stopped"].as_str().filter(|_| is_change) {
+                p.muted { "If you stop here: " (sentence(advice)) }
             }
             ol.waves { @for wave in first { (wave) } }
             @if !rest.is_empty() {
@@ -142,6 +147,8 @@ pub(in crate::dashboard) fn render(
     let (digest, key) = (text(&report["digest"]).into(), random_text()?);
     let planned = PlannedRequest { cluster: cluster.name.clone(), request, digest, key }.encode();
     let targets = counted(plan["targets"].as_u64().unwrap_or(0) as usize, "node");
+    // All nodes are targets of a topology change, but few of them join or leave.
+    let changes_ring = list(&plan["stages"]).iter().any(|it| it["change"].is_string());
     let schedule = schedule_form(common_fields(context, cluster, &planned, "confirm-schedule"));
     let body = html! {
         .body {
@@ -180,6 +187,7 @@ pub(in crate::dashboard) fn render(
             .buttons {
                 button.primary #run form="start" {
                     @if needs_approval { "Ask for approval" }
+                    @else if changes_ring { "Run " (command.name) }
                     @else { "Run " (command.name) " on " (targets) }
                 }
                 (dialog("schedule", ("Schedule it", ""), schedule))

@@ -41,7 +41,13 @@ pub(in crate::dashboard) async fn selection(
 }
 
 fn impact_badge(command: &Manifest) -> Badge {
+    // Only a plan has the stages, but these arguments belong to the topology check.
+    let changes_ring = command
+        .arguments
+        .iter()
+        .any(|it| matches!(it.name.as_str(), "also-dead" | "allow-rack-change"));
     match command.impact {
+        Impact::Load if changes_ring => Badge(Tone::Warn, "changes the topology"),
         Impact::None => Badge(Tone::Idle, "nodes keep serving"),
         Impact::Load => Badge(Tone::Info, "adds load"),
         Impact::Down => Badge(Tone::Warn, "may stop nodes"),
