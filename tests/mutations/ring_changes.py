@@ -1,7 +1,7 @@
 """The mistakes in the rule for topology changes."""
 from mutations import ADMISSION, GUARD, JOB, Mutation
 
-RULE = "host/core/schedule/src/ring_change/rule.rs"
+RULE = "host/core/schedule/src/guard/change_rule.rs"
 REPLICATION = "host/core/schedule/src/ring_change/replication.rs"
 COMPLETION = "host/core/schedule/src/ring_change/completion.rs"
 ORACLE = "schedule/ring_changes/verdicts::verdicts_match_oracle"

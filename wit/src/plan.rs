@@ -100,7 +100,7 @@ pub struct Stage {
     /// With the impact `load` or `down`: no run starts while a node joins, leaves or moves.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_stable_ring: bool,
-    /// The state that a job leaves if it ends in this stage or right after it, and how to undo that.
+    /// The state that a job leaves if it ends in or right after this stage, and how to undo that.
     #[serde(skip_serializing_if = "is_default")]
     pub if_stopped: Option<String>,
 }

@@ -2,15 +2,16 @@
 //!
 //! Each replica set tolerates a certain number of its members being out. [`Outages`] keeps that
 //! count up to date per set, so [`may_start`] only looks at the sets of one node.
+mod change_rule;
+
 use crate::{
-    HoldReason, OutCause, Policy, ReplicaSetHold, ReplicationGroup,
-    guarded_sets::GuardedSets,
-    ring_change::{ChangeRule, find_changing_node},
+    HoldReason, OutCause, Policy, ReplicaSetHold, ReplicationGroup, guarded_sets::GuardedSets,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
+use change_rule::{ChangeRule, find_changing_node};
 use quorate_ring::{
     DataCenter, KeyspaceName, Liveness, NodeId, NodeMode, NodeStatus, Topology, UnknownPendingCause,
 };
@@ -54,9 +55,9 @@ pub enum Verdict {
 pub struct Outages {
     out: BTreeMap<NodeId, OutCause>,
     /// Nodes that count as down: every observer shows them so, for a running node in two rounds.
-    pub(crate) down: BTreeSet<NodeId>,
+    down: BTreeSet<NodeId>,
     /// Nodes that some observer does not show as `UN`, with the status that it shows.
-    pub(crate) not_up: BTreeMap<NodeId, Option<NodeStatus>>,
+    not_up: BTreeMap<NodeId, Option<NodeStatus>>,
     /// Nodes on which this job may have begun the stage's change of the ring.
     pub(crate) changes_started: BTreeSet<NodeId>,
     /// Per set, how many of its members are out.
@@ -370,4 +371,21 @@ impl Outages {
             self.mark_out(guard, id, cause);
         }
     }
+}
+
+/// Returns the nodes that the topology does not show as `UN`, and those of them that are down.
+pub(crate) fn unhealthy_nodes(
+    topology: &Topology,
+) -> (BTreeMap<NodeId, Option<NodeStatus>>, BTreeSet<NodeId>) {
+    let (mut not_up, mut down) = (BTreeMap::new(), BTreeSet::new());
+    for id in topology.ids() {
+        let status = topology.node(id).status;
+        if !status.is_up_normal() {
+            not_up.insert(id, Some(status));
+        }
+        if status.liveness == Liveness::Down {
+            down.insert(id);
+        }
+    }
+    (not_up, down)
 }

@@ -1,7 +1,7 @@
 //! The reasons why a node waits. They are values, so the plan, the board, JSON and explanations all
 //! show the same one.
 use crate::{
-    ChangeViolation, Consistency, GaugeExcess, MissingLease, NodePhase, StopCause, Suspicion,
+    ChangeViolation, Consistency, GaugeExcess, MissingLease, OutCause, StopCause, Suspicion,
     ZonedTime,
 };
 use alloc::{
@@ -11,8 +11,7 @@ use alloc::{
     vec::Vec,
 };
 use quorate_ring::{
-    DataCenter, KeyspaceName, Liveness, NodeId, NodeStatus, RingDispute, Token, Topology,
-    UnknownPendingCause,
+    DataCenter, KeyspaceName, NodeId, NodeStatus, RingDispute, Token, Topology, UnknownPendingCause,
 };
 use serde::{Deserialize, Serialize};
 
@@ -169,42 +168,6 @@ pub struct ReplicaSetHold {
     pub tolerates_no_outage: bool,
     /// Its members that are out, and why.
     pub out: Vec<(NodeId, OutCause)>,
-}
-
-/// Why a node counts as out.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum OutCause {
-    /// This job started it and hasn't confirmed it since.
-    Job(NodePhase),
-    /// An observer shows this status. `None` if it does not list the node.
-    #[serde(rename = "shown")]
-    Observed(Option<NodeStatus>),
-    /// The liveness monitor suspects the node, and no round has overruled that.
-    Suspected(Suspicion),
-}
-
-impl OutCause {
-    /// Returns `true` if the outage was observed in the cluster, independently of this job.
-    pub fn is_observed(&self) -> bool {
-        matches!(self, Self::Observed(_) | Self::Suspected(_))
-    }
-
-    /// Describes the cause, as a phrase that follows the node's name.
-    pub fn text(&self) -> String {
-        match self {
-            Self::Job(NodePhase::Running) => "is in progress".into(),
-            // One that waits and is out has failed before.
-            Self::Job(NodePhase::Failed | NodePhase::Waiting) => {
-                "failed and is not verified healthy".into()
-            }
-            Self::Job(_) => "is being verified".into(),
-            Self::Suspected(suspicion) => suspicion.text().into(),
-            Self::Observed(None) => "is missing from the ring".into(),
-            Self::Observed(Some(status)) if status.liveness == Liveness::Down => "is down".into(),
-            Self::Observed(Some(status)) => format!("is {status}"),
-        }
-    }
 }
 
 impl ReplicaSetHold {

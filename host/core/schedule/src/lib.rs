@@ -20,6 +20,7 @@ mod instruction;
 mod job;
 mod lease_state;
 mod liveness_state;
+mod out_cause;
 mod outcome;
 mod phase;
 mod policy;
@@ -48,7 +49,7 @@ pub use gauge::{Gauge, GaugeExcess, Measurements};
 pub use guard::{Guard, Outages, Verdict, may_start};
 pub use guarded_sets::ReplicationGroup;
 pub use health_snapshot::{ClusterHealth, CqlPortState, NodeHealth};
-pub use hold_reason::{ClearedBy, HoldReason, OutCause, ReplicaSetHold};
+pub use hold_reason::{ClearedBy, HoldReason, ReplicaSetHold};
 pub use ids::{JobId, NodeKey};
 pub use instruction::{Instruction, IssuedInstruction, JobSetting};
 pub use job::{Effect, Job, JobError, JobEvent, MonitorRequest, NodeRun};
@@ -57,6 +58,7 @@ pub use lease_state::{
     votes_to_prove_free,
 };
 pub use liveness_state::{LivenessState, Suspicion};
+pub use out_cause::OutCause;
 pub use outcome::{Outcome, StopCause};
 pub use phase::{JobEnd, NodePhase};
 pub use policy::{FailureBudget, Guarantee, Impact, MaxOut, Policy, StagePolicy, Strategy};

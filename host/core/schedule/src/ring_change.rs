@@ -1,13 +1,11 @@
 //! Changes of the ring that a job makes: a node joins, leaves, is replaced or is removed.
 //!
-//! `rule` decides whether a change may start, `replication` checks the ring that it leaves behind,
-//! and `completion` decides whether it is done.
+//! The guard decides whether a change may start. `replication` checks the ring that it leaves
+//! behind, and `completion` decides whether it is done.
 mod completion;
 mod replication;
-mod rule;
 mod violation;
 
-pub(crate) use rule::{ChangeRule, find_changing_node};
 pub use violation::ChangeViolation;
 
 use alloc::{collections::BTreeSet, vec::Vec};

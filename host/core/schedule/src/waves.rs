@@ -1,14 +1,16 @@
 //! Simulates a job wave by wave, assuming that all commands take equally long.
 use crate::{
     Bottleneck, CheckedProposal, Guard, HoldReason, NodePhase, NodeRun, OutCause, Policy, Verdict,
-    WaveBound, may_start,
+    WaveBound,
+    guard::unhealthy_nodes,
+    may_start,
     strategies::{Occupancy, SeparatedNodes},
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
-use quorate_ring::{Liveness, NodeId, NodeStatus, Topology};
+use quorate_ring::{NodeId, Topology};
 
 /// A schedule in waves: the nodes of one wave run together, the next begins when all are confirmed.
 /// The job itself doesn't wait for a wave's end: a node starts as soon as those that hold it are
@@ -23,23 +25,6 @@ pub struct WavePlan {
     pub held: Vec<(NodeId, HoldReason)>,
     /// No order needs fewer waves than this.
     pub bound: WaveBound,
-}
-
-/// Returns the nodes that the topology does not show as `UN`, and those of them that are down.
-pub(crate) fn unhealthy_nodes(
-    topology: &Topology,
-) -> (BTreeMap<NodeId, Option<NodeStatus>>, BTreeSet<NodeId>) {
-    let (mut not_up, mut down) = (BTreeMap::new(), BTreeSet::new());
-    for id in topology.ids() {
-        let status = topology.node(id).status;
-        if !status.is_up_normal() {
-            not_up.insert(id, Some(status));
-        }
-        if status.liveness == Liveness::Down {
-            down.insert(id);
-        }
-    }
-    (not_up, down)
 }
 
 /// Simulates the job. Each wave tries `order` from its front.

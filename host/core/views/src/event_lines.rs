@@ -225,8 +225,9 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
         }
         Transition::Healthy { node } => some(node, "health checks pass".into()),
         Transition::Unconfirmed { node, gate } => {
-            let state = if confirms_departure(view) { "verified" } else { "healthy" };
-            some(node, format!("not {state} yet: {}", gate.text(topology)))
+            let state =
+                if confirms_departure(view) { "not verified yet" } else { "not healthy yet" };
+            some(node, format!("{state}: {}", gate.text(topology)))
         }
         Transition::Instructed { issued, refused } => {
             Some((issued.instruction.node(), instructed_text(issued, refused.as_deref())))

@@ -272,8 +272,8 @@ pub(crate) async fn prepare_jobs(
     Ok(prepared)
 }
 
-/// Refuses entries of the host map or the host variables that match no node. A named cluster's saved
-/// files outlive nodes that leave, so there such an entry is only reported.
+/// Refuses entries of the host map or the host variables that match no node. A named cluster's
+/// saved files outlive nodes that leave, so there such an entry is only reported.
 fn check_unused_hosts(
     request: &LaunchRequest,
     session: &Session,

@@ -1,5 +1,5 @@
-//! Polls the streams of a run that changes the ring, and journals their progress. Nothing is decided
-//! from it, so a node that does not answer is only asked again.
+//! Polls the streams of a run that changes the ring, and journals their progress. Nothing is
+//! decided from it, so a node that does not answer is only asked again.
 use crate::{
     clock_wait::sleep_until_ms, host_calls::log, journal_writer::RunnerJournal,
     locate::locator::NodeLocator,

@@ -338,7 +338,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     }
 
     /// Has the host repeat its topology check if the last one is old, as it does before any action
-    /// that is not internal. That may wait for hours, so it must precede the last checks of the files.
+    /// that is not internal. That may wait for hours, so the files are checked afterwards.
     fn await_topology_check(&self) -> Result<(), Failure> {
         self.node.script("#!/bin/sh\n", [""; 0]).on_lost(OnLost::Again).check().map(drop)
     }

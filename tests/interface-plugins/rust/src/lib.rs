@@ -32,7 +32,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument { stages: vec![Stage { claims: true, ..Stage::new("work", "") }] })
 }
 
-/// Queries a new host if there is one, edits files if an upload is given, and locks ranges otherwise.
+/// Queries a new host if there is one, edits files if an upload is given, or else locks ranges.
 pub fn run<H: Host + Files + PeerFiles + PeerScript + Replicas + Tunables>(
     node: &Node<H>,
     args: &Args,

@@ -11,8 +11,8 @@ use quorate_ring::NodeId;
 const INVISIBLE_JOIN_MS: u64 = 120_000;
 
 impl Job {
-    /// Returns the members of the ring, and the nodes that the job brings into it or takes out. They
-    /// are sorted by data center, rack and address.
+    /// Returns the members of the ring, and the nodes that the job brings into it or takes out.
+    /// They are sorted by data center, rack and address.
     pub fn sorted_nodes(&self) -> Vec<NodeId> {
         let outside = self.topology.gone.iter().copied().filter(|id| !self.has_left_unplanned(*id));
         self.topology.sorted(self.topology.ids().chain(outside))

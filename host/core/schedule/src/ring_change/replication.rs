@@ -56,7 +56,7 @@ fn keyspace_needing_rack(
 
 impl StageChange {
     /// Checks the ring as it will be after the runs on all of `nodes`.
-    pub(super) fn check_result(
+    pub(crate) fn check_result(
         &self,
         topology: &Topology,
         nodes: &[NodeId],
@@ -135,7 +135,7 @@ impl StageChange {
 
     /// Returns, for each node, the keyspaces of which it has ranges that no other live node has.
     /// Empty unless the change streams a node's data from other replicas.
-    pub(super) fn sole_replicas(
+    pub(crate) fn sole_replicas(
         &self,
         topology: &Topology,
     ) -> BTreeMap<NodeId, BTreeSet<KeyspaceName>> {

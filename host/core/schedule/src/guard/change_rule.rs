@@ -2,8 +2,8 @@
 //! a healthy cluster that keeps its replication afterwards.
 //!
 //! That all observers show the same ring is the job's part, as for any other start.
-use super::{ChangeViolation, StageChange};
-use crate::{Guard, OutCause, Outages, Policy};
+use super::{Guard, Outages, unhealthy_nodes};
+use crate::{ChangeViolation, OutCause, Policy, StageChange};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -21,7 +21,7 @@ const UP_LEAVING: NodeStatus = NodeStatus { liveness: Liveness::Up, mode: NodeMo
 
 /// The rule for one stage's change on one topology.
 #[derive(Clone, Debug)]
-pub(crate) struct ChangeRule {
+pub(super) struct ChangeRule {
     change: StageChange,
     /// See [`StageChange::sole_replicas`].
     sole_replicas: BTreeMap<NodeId, BTreeSet<KeyspaceName>>,
@@ -29,7 +29,7 @@ pub(crate) struct ChangeRule {
 
 /// Finds a node that joins, leaves or moves, in the topology or for any observer. Ignores the
 /// changes for which `is_own` returns `true`.
-pub(crate) fn find_changing_node(
+pub(super) fn find_changing_node(
     topology: &Topology,
     outages: &Outages,
     is_own: impl Fn(NodeId, NodeMode) -> bool,
@@ -45,12 +45,12 @@ pub(crate) fn find_changing_node(
 }
 
 impl ChangeRule {
-    pub(crate) fn new(topology: &Topology, change: &StageChange) -> Self {
+    pub(super) fn new(topology: &Topology, change: &StageChange) -> Self {
         Self { change: change.clone(), sole_replicas: change.sole_replicas(topology) }
     }
 
     /// Returns why the run on `node` may not start or continue; `None` if it may.
-    pub(crate) fn check(
+    pub(super) fn check(
         &self,
         topology: &Topology,
         outages: &Outages,
@@ -210,7 +210,7 @@ impl Policy {
         let Some((change, nodes)) = first else { return Vec::new() };
         let nodes = change.ordered(topology, &nodes);
         let guard = Guard::new(topology, &Self { change: None, ..self.clone() });
-        let (not_up, down) = crate::waves::unhealthy_nodes(topology);
+        let (not_up, down) = unhealthy_nodes(topology);
         let mut outages = guard.no_outages();
         outages.update(&guard, &not_up, &down, BTreeMap::new());
         let rule = ChangeRule::new(topology, change);
