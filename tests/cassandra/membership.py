@@ -32,16 +32,19 @@ REPAIRING = "Starting repair command"
 
 
 def is_rejected_by_removal(cluster: Cluster, failure: dict) -> bool:
-    """Returns whether a write timed out on the coordinator of a `removenode` before the others knew of the removal.
+    """Returns whether a write timed out on a node that knew of a `removenode` before the others.
 
     Cassandra itself rejects those writes; see "Leaving" in releases.md.
     """
-    logs = "".join(node.log.read_text() for node in cluster.nodes if node.address == failure["coordinator"])
-    stamps = re.findall(r"\] (\S+ \S+) Gossiper - (?:Removing host|Advertising removal)", logs)
-    if failure["kind"] != "WriteTimeout" or len(stamps) < 2:
-        return False
-    began, announced = (datetime.fromisoformat(stamp).timestamp() for stamp in stamps[-2:])
-    return began <= failure["at"] + failure["after"] and failure["at"] <= announced + GOSSIP_SECONDS
+    for node in cluster.nodes:
+        stamps = re.findall(r"\] (\S+ \S+) Gossiper - (?:Removing host|Advertising removal)", node.log.read_text())
+        if failure["kind"] != "WriteTimeout" or len(stamps) < 2:
+            continue
+        began, announced = (datetime.fromisoformat(stamp).timestamp() for stamp in stamps[-2:])
+        knows_since = began if node.address == failure["coordinator"] else announced
+        if knows_since <= failure["at"] + failure["after"] and failure["at"] <= announced + GOSSIP_SECONDS:
+            return True
+    return False
 
 
 @contextlib.contextmanager

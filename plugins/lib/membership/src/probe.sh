@@ -1,7 +1,8 @@
 #!/bin/sh
 # Reads a node's state and changes nothing. Each line of the answer starts with "= ".
 #   gossip 'ADDRESS...' NODETOOL...  the gossip state of these endpoints and of all replacements
-#   mode NODETOOL...                 the mode of netstats, or "stopped"; first "process" if a JVM runs without JMX
+#   mode NODETOOL...                 the mode of netstats, or "stopped"; first "process" if
+#                                    a JVM runs without JMX
 #   removal NODETOOL...              the status of removenode
 #   resolve NAME...                  NAME ADDRESS, for each address of a name
 #   free DIRECTORY...                free KiB, once for each file system
