@@ -10,6 +10,16 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How far the clock and the timers may differ by rounding.
 const ROUNDING_MS: u64 = 1_000;
 
+/// The longest pause between two queries of a node. Each query may start a JVM there.
+const MAX_QUERY_PAUSE_MS: u64 = 30_000;
+
+/// Returns when to query a node again: after a tenth of the time waited since `began`, so that long
+/// waits put little load on it.
+pub(crate) fn next_query_at(clock: &dyn Clock, began: u64, min_pause_ms: u64) -> u64 {
+    let now = clock.now();
+    now.saturating_add((now.saturating_sub(began) / 10).min(MAX_QUERY_PAUSE_MS).max(min_pause_ms))
+}
+
 /// Waits until the clock reaches `at`. If the machine is suspended at that time, returns soon after
 /// it resumes.
 pub(crate) async fn sleep_until_ms(clock: &dyn Clock, at: u64) {

@@ -1,10 +1,7 @@
 //! The job's limits and options as they were when a run began.
-use crate::clock_wait::sleep_until_ms;
+use crate::clock_wait::{next_query_at, sleep_until_ms};
 use quorate_ports::Clock;
 use quorate_schedule::Windows;
-
-/// The longest pause between two queries. Each query may start a JVM on the node.
-const MAX_PAUSE_MS: u64 = 30_000;
 
 /// The part of the job's policy and arguments that a run needs.
 pub(crate) struct NodeRunConfig {
@@ -28,11 +25,9 @@ pub(crate) struct NodeRunConfig {
 }
 
 impl NodeRunConfig {
-    /// Pauses between two queries of a wait, for a tenth of the time waited so far, so that long
-    /// waits put little load on the node.
+    /// Pauses between two queries of a wait, at most until its limit.
     pub(super) async fn pause(&self, clock: &dyn Clock, began: u64, limit_ms: u64) {
-        let now = clock.now();
-        let pause = (now.saturating_sub(began) / 10).min(MAX_PAUSE_MS).max(self.round_pause_ms);
-        sleep_until_ms(clock, (now + pause).min(began.saturating_add(limit_ms))).await;
+        let next = next_query_at(clock, began, self.round_pause_ms);
+        sleep_until_ms(clock, next.min(began.saturating_add(limit_ms))).await;
     }
 }

@@ -1,7 +1,9 @@
 //! Polls the streams of a run that changes the ring, and journals their progress. Nothing is
 //! decided from it, so a node that does not answer is only asked again.
 use crate::{
-    clock_wait::sleep_until_ms, host_calls::log, journal_writer::RunnerJournal,
+    clock_wait::{next_query_at, sleep_until_ms},
+    host_calls::log,
+    journal_writer::RunnerJournal,
     locate::locator::NodeLocator,
 };
 use quorate_contract::ChangeKind;
@@ -14,9 +16,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use tokio::task::JoinSet;
 
 const DEFAULT_STALL_MS: u64 = 1_800_000;
-/// The longest pause between two polls. Each starts a JVM on the node.
-const MAX_PAUSE_MS: u64 = 30_000;
-/// The shortest pause, as a multiple of the pause between two rounds.
+/// The shortest pause between two polls, as a multiple of the pause between two rounds.
 const MIN_PAUSE_ROUNDS: u64 = 3;
 /// The most nodes that are polled for the ranges of a removed node.
 const MAX_RECEIVERS: usize = 24;
@@ -78,8 +78,7 @@ impl StreamMonitor {
         let started_at = clock.now();
         let mut progress = StreamProgress::new(started_at, self.stall_ms);
         loop {
-            let pause = (clock.now().saturating_sub(started_at) / 10).min(MAX_PAUSE_MS);
-            sleep_until_ms(clock, clock.now().saturating_add(pause.max(self.min_pause_ms))).await;
+            sleep_until_ms(clock, next_query_at(clock, started_at, self.min_pause_ms)).await;
             // If only some receivers are polled, the others may be at work.
             let mut is_changing =
                 self.kind == ChangeKind::Remove && self.streamers.len() <= MAX_RECEIVERS;

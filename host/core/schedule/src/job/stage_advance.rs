@@ -1,5 +1,5 @@
 //! Ends one stage of a job and starts the next.
-use super::{Effect, Job, NodePhase, topology_updates::MAX_TOPOLOGY_READERS};
+use super::{Job, NodePhase};
 use crate::{IllegalTransition, Impact, StagePolicy, StageRun, StopCause, Transition};
 use alloc::{collections::BTreeSet, string::String};
 use quorate_contract::{AfterFailure, Stage};
@@ -204,10 +204,7 @@ impl Job {
                 read_at: now,
                 ..StageGap::default()
             };
-            self.reading_topology = true;
-            self.effects.push_back(Effect::ReadTopology(
-                self.best_observers(&self.state.down, MAX_TOPOLOGY_READERS),
-            ));
+            self.request_topology();
         }
         false
     }

@@ -16,7 +16,7 @@ use quorate_ring::{
 };
 
 /// How many nodes are tried for a topology read.
-pub(super) const MAX_TOPOLOGY_READERS: usize = 3;
+const MAX_TOPOLOGY_READERS: usize = 3;
 
 impl Job {
     /// Compares a round with the ring and schema from which the topology was built.
