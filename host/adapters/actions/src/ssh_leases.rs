@@ -47,12 +47,12 @@ impl Leases for SshTransport {
         &'a self,
         node: &'a NodeHost,
         place: &'a SharedDir,
-        id: &'a str,
+        ids: &'a [String],
         stays_connected: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
         Box::pin(async move {
             let connection = self.nodes.connections.get(&node.host).await.map_err(at_host(node))?;
-            let output = run_lease_script(&self.nodes, node, remote::running(place, id)).await;
+            let output = run_lease_script(&self.nodes, node, remote::running(place, ids)).await;
             if !stays_connected {
                 self.nodes.connections.evict(connection, &node.host).await;
             }

@@ -49,13 +49,14 @@ pub trait Leases: Send + Sync {
         shared_dir: &'a SharedDir,
     ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>>;
 
-    /// Lists the fenced actions that run on a node now. `id` is the node's [`Fence::node`]. Changes
-    /// nothing there. Without `stays_connected` the connection is closed afterwards.
+    /// Lists the fenced actions that run on a node now. `ids` are the values that its
+    /// [`Fence::node`] may have. Changes nothing there. Without `stays_connected` the connection is
+    /// closed afterwards.
     fn running_actions<'a>(
         &'a self,
         node: &'a NodeHost,
         shared_dir: &'a SharedDir,
-        id: &'a str,
+        ids: &'a [String],
         stays_connected: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>>;
 

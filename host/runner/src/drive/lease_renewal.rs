@@ -39,9 +39,16 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 const PREEMPTED_BIT: u32 = 1;
 
 /// Returns the name of a node in its fences: its host id, or else its address.
-pub(super) fn fence_id(topology: &Topology, node: NodeId) -> String {
+fn fence_id(topology: &Topology, node: NodeId) -> String {
     let known = topology.node(node);
     known.host_id.as_ref().map_or_else(|| known.address.to_string(), ToString::to_string)
+}
+
+/// Returns the names under which another job may have fenced a node. The job that brought the node
+/// into the ring knew only its address.
+pub(super) fn possible_fence_ids(topology: &Topology, node: NodeId) -> Vec<String> {
+    let known = topology.node(node);
+    known.host_id.iter().map(ToString::to_string).chain([known.address.to_string()]).collect()
 }
 
 /// The lease of a job, through which jobs that may take nodes of one cluster down see each other.

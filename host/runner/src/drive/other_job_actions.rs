@@ -3,7 +3,7 @@
 //! Such an action outlives its quorate and its lease, and may take its node down at any time. No
 //! other job starts a node while this one has the lease, so the nodes are checked once each time
 //! the lease is acquired. Only those with an action are then polled, until it has ended.
-use super::{Driver, LeaseConfig, lease_renewal::fence_id};
+use super::{Driver, LeaseConfig, lease_renewal::possible_fence_ids};
 use crate::{
     host_calls::DriverMessage, journal_writer::RunnerJournal, locate::locator::NodeLocator,
 };
@@ -131,9 +131,10 @@ impl OtherJobCheck {
                 sleep(after).await;
             }
             let _slot = slots.acquire().await;
-            let (target, id) = (locator.target(node), fence_id(&locator.topology(), node));
+            let (target, ids) =
+                (locator.target(node), possible_fence_ids(&locator.topology(), node));
             let query =
-                fences.leases.running_actions(&target, &fences.shared_dir, &id, stays_connected);
+                fences.leases.running_actions(&target, &fences.shared_dir, &ids, stays_connected);
             let answer = match timeout(TIMEOUT, query).await {
                 Ok(Ok(mut actions)) => {
                     actions.retain(|action| action.identity.nonce != fences.own_nonce);

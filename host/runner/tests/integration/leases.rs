@@ -65,7 +65,7 @@ impl Leases for FakeLeases {
         &'a self,
         node: &'a NodeHost,
         _: &'a SharedDir,
-        _: &'a str,
+        _: &'a [String],
         _: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
         Box::pin(async move {

@@ -28,7 +28,8 @@ fn entries(node: &TestNode) -> usize {
 
 /// The jobs of the processes that a later job finds on the node.
 fn running_jobs(node: &TestNode) -> Vec<Nonce> {
-    let lines = lines(node, running(&lease_location(node), "3a1c").unwrap());
+    let lines =
+        lines(node, running(&lease_location(node), &["::1".into(), "3a1c".into()]).unwrap());
     let entries = lines.iter().filter_map(|line| line.strip_prefix("running "));
     entries.map(|entry| parse_entry(entry).unwrap().nonce).collect()
 }

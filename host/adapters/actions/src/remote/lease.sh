@@ -93,8 +93,10 @@ look)
 release) rm -f "$commons"/bid,"$whose",*,"$turn","$run",* "$commons"/lease,"$whose",*,"$turn","$run",* ;;
 running)
   tick
-  for entry in "$commons/$fenced",*; do
-    if counts "$entry" && runs; then say "running ${entry##*/}"; fi
+  for fenced in $kinds; do
+    for entry in "$commons/$fenced",*; do
+      if counts "$entry" && runs; then say "running ${entry##*/}"; fi
+    done
   done
   ;;
 leave)

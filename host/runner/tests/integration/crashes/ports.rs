@@ -470,7 +470,7 @@ impl Leases for FakePorts {
         &'a self,
         target: &'a NodeHost,
         _: &'a SharedDir,
-        _: &'a str,
+        _: &'a [String],
         _: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
         Box::pin(async move {
