@@ -56,6 +56,12 @@ impl TestEnv {
         }
     }
 
+    /// Makes `df` show 1 KiB of free space for the data directories of all nodes.
+    pub fn fill_data_disks(&self) {
+        let df = "case $* in */data*) echo 'disk 9 8 1 90% /' ;; *) exec /bin/df \"$@\" ;; esac";
+        self.install_program("df", df);
+    }
+
     /// Stops the cluster, and asserts that exactly these nodes form the ring and have all their
     /// rows, that no quorum was lost, and that no two changes overlapped.
     pub async fn shutdown_with_ring(self, members: &[usize]) {

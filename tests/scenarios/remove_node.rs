@@ -77,3 +77,14 @@ async fn two_dead_nodes_are_removed_in_turn() {
     assert_eq!((env.sim.ring(), env.sim.missing_rows()), (vec![0, 1, 2], vec![]));
     env.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refuses_full_disk() {
+    let env = TestEnv::one_rack(V5_0_4, 4).await;
+    env.kill_node(3).await;
+    env.fill_data_disks();
+    env.expect_line(REMOVE, 1, "not enough disk space: 1.0 KiB free").await;
+    env.expect_line("remove-node --node @3 --disk-margin 0", 4, "@3 can be removed").await;
+    assert_eq!(env.nodetool_counts("removenode"), [0; 3]);
+    env.shutdown().await;
+}

@@ -1,5 +1,5 @@
 //! The manifest and the plan.
-use crate::{remove, repair};
+use crate::{check, remove, repair};
 use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, flags, nodes, seeds, text};
 use quorate_sdk::{
@@ -13,6 +13,9 @@ struct RemoveOptions {
     node: String,
     /// Do not repair afterwards; reads may miss rows until you do.
     no_repair: bool,
+    /// Free space that other nodes need, in percent of the leaving load.
+    #[argument(default = "100")]
+    disk_margin: u32,
 }
 
 /// Returns the manifest of `remove-node`.
@@ -48,9 +51,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let dead = (!all.is_empty()).then(|| dead_node(all, &options.node)).transpose()?;
     let coordinator = dead.map_or(nodes::select([]), |dead| nodes::coordinator(all, dead));
     let mut stages = vec![Stage {
-        select: coordinator.clone(),
+        select: dead
+            .map_or(nodes::select([]), |dead| check::select(all, dead, options.disk_margin)),
         if_stopped: Some("Nothing was changed.".into()),
-        ..Stage::at_once("check", "Check that the dead node neither runs nor is being replaced")
+        ..Stage::at_once("check", "Check free disk space, and that the node is really dead")
     }];
     stages.extend(seeds::removal_stage(&args, all, dead.as_slice())?);
     stages.push(Stage {
@@ -111,9 +115,6 @@ pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fa
             let todo = if options.no_repair { "; now run `quorate repair`" } else { "" };
             Ok(Outcome::done(format!("removed {}{todo}", dead.address)))
         }
-        _ => {
-            remove::check(node, args, &all, dead)?;
-            Ok(Outcome::done(format!("{} can be removed; keep its service disabled", dead.address)))
-        }
+        _ => check::run(node, args, &all, dead, options.disk_margin),
     }
 }

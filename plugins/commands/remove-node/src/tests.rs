@@ -13,7 +13,8 @@ const STATUS: &str = "script [] removal {quorate:nodetool}";
 const REMOVING: &str = "removing,id2 REMOVAL_COORDINATOR:1:REMOVER,id3";
 const IDLE: &str = "= No token removals in process.";
 
-fn plan(arguments: Value) -> Result<Vec<Stage>, String> {
+fn plan(mut arguments: Value) -> Result<Vec<Stage>, String> {
+    arguments["disk-margin"] = 100.into();
     let arguments = serde_json::from_value(arguments).unwrap();
     let context = PlanContext { arguments, ..plan_context(&["UN a", "DN b", "UN b", "DN a"]) };
     crate::plan(&context).map(|plan| plan.stages).map_err(|failure| failure.message)

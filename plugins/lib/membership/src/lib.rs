@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod dead;
+pub mod disk;
 pub mod endpoint;
 pub mod flags;
 pub mod gossip;
