@@ -33,11 +33,11 @@ async fn refusals_name_keyspace_rack_and_disk() {
     let mut spec = TestEnv::installed_spec(V4_1_9);
     spec.data_centers[0].racks[2].nodes = 2;
     let env = TestEnv::from_spec(spec).await;
+    env.run_cli(&["decommission"]).await.code(2).assert_stderr("did you mean `shrink`?");
     let factor = "keyspace shop has replication factor 3 in dc1, but 2 nodes would be left";
     env.expect_line("shrink --node @2 --node @3", 3, factor).await;
     env.expect_line("shrink --node @1", 3, "keyspace shop has more replicas than racks").await;
-    let df = "case $* in */data*) echo 'disk 9 8 1 90% /' ;; *) exec /bin/df \"$@\" ;; esac";
-    env.install_program("df", df);
+    env.fill_data_disks();
     env.expect_line(SHRINK, 1, "not enough disk space: 1.0 KiB free").await;
     let paused = "if you stop here: The ring is unchanged";
     env.expect_line("shrink --node @3 --disk-margin 0", 4, paused).await;

@@ -20,6 +20,13 @@ const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
     (&["--check", "-n"], &["dry-run"]),
 ];
 
+/// Other names of the topology changes, each with the command that makes it.
+const USUAL_COMMANDS: [(&[&str], &str); 3] = [
+    (&["add-node", "add-nodes", "bootstrap", "join"], "grow"),
+    (&["decommission"], "shrink"),
+    (&["replace-node"], "replace"),
+];
+
 /// Joins `--jvm -Xmx8G` into one word, which clap would otherwise read as two flags. Other values
 /// that begin with a dash stay apart: in `--jvm --dry-run`, the value was forgotten.
 pub(crate) fn join_jvm_options(words: Vec<OsString>) -> Vec<OsString> {
@@ -43,13 +50,19 @@ pub(crate) fn render(error: &clap::Error, command: &Command, words: &[OsString])
         Some(ContextValue::String(flag)) if error.kind() == ErrorKind::UnknownArgument => {
             unknown_flag_hint(flag, command, words)
         }
-        _ => None,
+        _ => unknown_command_hint(error, command),
     };
     match hint {
         Some(hint) => format!("{}\n hint: {hint}\n", text.lines().next().unwrap_or_default()),
         None if error.kind() == ErrorKind::ValueValidation => plain_number_error(&text),
         None => text,
     }
+}
+
+fn unknown_command_hint(error: &clap::Error, parent: &Command) -> Option<String> {
+    let typed = error.get(ContextKind::InvalidSubcommand)?.to_string();
+    let (_, meant) = USUAL_COMMANDS.iter().find(|(names, _)| names.contains(&typed.as_str()))?;
+    parent.find_subcommand(meant).map(|_| format!("did you mean `{meant}`?"))
 }
 
 fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Option<String> {

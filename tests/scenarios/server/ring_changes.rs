@@ -20,7 +20,8 @@ async fn grows_from_a_file_and_shrinks_the_seed_host() {
     let refused = as_operator(&format!("grow -c prod --new-host {}", sim.address(3))).await;
     assert!(refused.err.contains("--allow-shell"), "{}", refused.err);
     let grow = format!("grow -c prod --new-hosts {}", file.display());
-    server.run(&grow).await.code(0).assert_stdout("has joined the ring");
+    let grown = server.run(&grow).await.code(0).assert_stdout("has joined the ring");
+    grown.assert_stdout("grow --new-hosts …/new-hosts");
 
     let shrink = format!("shrink -c prod --node {} --yes-through leave", sim.address(0));
     as_operator(&shrink).await.code(0).assert_stdout("has left the ring");

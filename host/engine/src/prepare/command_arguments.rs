@@ -240,10 +240,21 @@ pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
     for argument in manifest.arguments.iter().filter(|argument| is_given(spec, argument)) {
         words.push(if argument.trailing { "--".into() } else { format!("--{}", argument.name) });
         for text in given_texts(spec, argument).unwrap_or_default() {
-            words.push(shell_quote(text));
+            words.push(shortened_value(argument, text));
         }
     }
     shortened_line(&words)
+}
+
+/// Quotes a value. A file keeps only its name if the path would take up half of the summary, as
+/// that of a file on a server does.
+fn shortened_value(argument: &Argument, text: &str) -> String {
+    match text.rsplit_once('/') {
+        Some((directory, name)) if argument.kind == ArgumentKind::File && directory.len() > 60 => {
+            format!("…/{}", shell_quote(name))
+        }
+        _ => shell_quote(text),
+    }
 }
 
 /// Joins words into one line, cut after 120 characters.
