@@ -49,3 +49,15 @@ async fn dead_member_needs_consent_and_a_repair() {
     env.run_job("repair", &["--keyspace-name", "shop", "--whole"]).await.code(0);
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }
+
+#[tokio::test]
+async fn member_is_assassinated_once_despite_kills() {
+    let env = TestEnv::one_rack(V5_0_4, 4).await;
+    env.kill_node(3).await;
+    let id = env.sim.host_id(3);
+    let flags = [&id, "--node", &id, "--yes-through", "assassinate"];
+    run_with_kills(&env, "assassinate --accept-data-loss", &flags).await;
+    assert_eq!(env.nodetool_counts("assassinate").iter().sum::<usize>(), 1);
+    assert_eq!(env.sim.ring(), [0, 1, 2]);
+    env.shutdown().await;
+}

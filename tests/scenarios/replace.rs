@@ -1,7 +1,7 @@
 //! `replace` and `scrub --mode replace`. Node 3 is a spare machine.
 use crate::kills::run_with_kills;
 use crate::procedure_helpers::{per_node, split_args};
-use crate::test_env::{TestEnv, files_containing};
+use crate::test_env::{RunningCli, TestEnv, files_containing};
 use quorate_sim::{
     NodetoolFault,
     SimRelease::{V3_11_17, V4_1_9, V5_0_4},
@@ -24,6 +24,17 @@ async fn install_and_replacement_survive_kills() {
     assert!(!env.conf_text(3, "cassandra-env.sh").contains("replace_address"));
     assert_eq!(env.written_seeds(0), env.with_addresses("@0,@1,@3"));
     env.shutdown_with_ring(&[0, 1, 3]).await;
+}
+
+#[tokio::test]
+async fn same_address_survives_kills() {
+    let env = TestEnv::with_spares(V4_1_9, 0).await;
+    env.kill_node(2).await;
+    env.sim.wipe(2);
+    run_with_kills(&env, "replace --yes-through join", &["--node", &env.sim.address(2)]).await;
+    assert_eq!(env.launch_counts(), [0, 0, 1]);
+    assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(0)));
+    env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
 /// CASSANDRA-14463: a replacement that is its own seed joins without data.
@@ -51,7 +62,8 @@ async fn failed_stream_and_repair_are_retried() {
     env.sim.break_nodetool(3, Some(fault)).unwrap();
     let line = "replace --node @2 --new-host @3 --yes-through join";
     let failed = env.expect_line(line, 1, "streaming failed").await.assert_stdout("num_tokens 2");
-    env.retry_failed(&failed).await.code(1).assert_stdout("stop Cassandra on this host");
+    let refused = env.retry_failed(&failed).await.code(1).assert_stdout("does not resume a join");
+    refused.assert_stdout("stop Cassandra on this host");
     assert_eq!(env.sim.quorum_losses(), [""; 0]);
     env.sim.kill(3);
     let retry = env.retry_failed(&failed).await.code(1).assert_stdout("moving the data aside");
@@ -105,9 +117,17 @@ async fn host_stays_unconfigured_until_consent() {
     let line = "replace --node @2 --new-host @3 --no-repair";
     let job = env.expect_line(line, 4, "--yes-through configure").await.job_id();
     assert_eq!(env.conf_text(3, "cassandra.yaml"), stock);
-    let done = env.run_cli(&["continue", &job, "--yes-through", "configure"]).await;
-    done.code(0).assert_stdout("until you run `quorate repair`");
-    env.shutdown_with_ring(&[0, 1, 3]).await;
+    // The join has to wait, and a reboot meanwhile must not add a fourth node.
+    env.sim.kill(1);
+    env.wait_until(|sim| sim.observed_up(0, 1) == Some(false)).await;
+    let mut words = env.command(&["continue", &job, "--yes-through", "configure"]);
+    let mut continued = RunningCli::new(words.spawn().unwrap());
+    continued.wait_for_line("--also-dead").await;
+    assert!(env.conf_text(3, "cassandra-env.sh").contains("replace_address_first_boot"));
+    env.sim.start_node(1);
+    continued.finish().await.code(0).assert_stdout("until you run `quorate repair`");
+    assert_eq!(env.sim.ring(), [0, 1, 3]);
+    env.shutdown().await;
 }
 
 /// A configuration manager makes the node its own seed after the first check.
@@ -122,5 +142,38 @@ async fn scrub_checks_configuration_right_before_start() {
     let failed = job.finish().await.code(1).assert_stdout("its own seed joins without its data");
     assert_eq!(env.launch_counts(), [0; 3]);
     env.retry_failed(&failed).await.code(0);
+    env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+/// The replacement was fenced before it had a host id.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn orphaned_repair_holds_other_jobs() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    env.kill_node(2).await;
+    env.sim.hold("repair");
+    let mut replacement = env.spawn_line("replace --node @2 --new-host @3 --yes-through join");
+    replacement.wait_for_line("repairing").await;
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    replacement.child.kill().await.unwrap();
+    let job = replacement.job_id();
+    let mut other = env.spawn_line(&format!("run --host @0 --command true --steal-lease {job}"));
+    other.wait_for_line(&env.with_addresses("@3 still runs a command of another job")).await;
+    env.sim.release_all();
+    other.finish().await.code(0);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn temporary_seed_is_removed_after_retry() {
+    let env = TestEnv::with_spares(V5_0_4, 0).await;
+    env.kill_node(2).await;
+    env.sim.wipe(2);
+    let command = "reloadseeds".into();
+    let fault = NodetoolFault::Refuses { command, code: 2, stderr: "no".into() };
+    env.sim.break_nodetool(1, Some(fault)).unwrap();
+    let failed = env.expect_line("replace --node @2 --yes-through join", 1, "not loaded").await;
+    env.sim.break_nodetool(1, None).unwrap();
+    env.retry_failed(&failed).await.code(0);
+    assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(0)));
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }

@@ -88,12 +88,12 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// # Errors
 /// The step that failed.
 pub fn run<H: BootstrapHost + PeerFiles>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
-    let nodes = node.host().topology()?.nodes;
+    let nodes = || node.host().topology().map(|topology| topology.nodes);
     match node.context().stage.as_str() {
-        "join" => join(node, args, &nodes),
-        "seeds" => seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None }),
+        "join" => join(node, args, &nodes()?),
+        "seeds" => seeds::update(node, args, &nodes()?, &seeds::Rule::Spread { per_dc: None }),
         "cleanup" => cleanup::run(node),
-        _ => prepare::run(node, args, &nodes, None),
+        _ => prepare::run(node, args, &nodes()?, None),
     }
 }
 

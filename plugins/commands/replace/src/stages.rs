@@ -47,8 +47,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ));
     }
     let mut stages = prepare::stages(&args, &nodes::select(host))?;
-    // The job must not wait for consent with a configured host, which a reboot would make join as
-    // an additional node.
+    // The job must not wait for consent with a configured host, which a reboot would make join.
     if let Some(configure) = stages.last_mut() {
         configure.no_way_back = Some(
             "the join follows at once. Writes that only the dead node has are lost, and it must \
@@ -154,8 +153,8 @@ fn join_and_repair(
     let mut summary = if args.flag("no-repair")? {
         format!("replaced {}; it may miss writes until you run `quorate repair`", dead.address)
     } else {
-        repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
-        format!("replaced {} and repaired", dead.address)
+        let repaired = repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
+        format!("replaced {} and {repaired}", dead.address)
     };
     if !join.moved_data().is_empty() {
         summary += &format!("; the data of the failed join is in {}", join.moved_data());

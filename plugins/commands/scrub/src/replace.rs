@@ -55,6 +55,6 @@ pub(crate) fn run(
     }
     let mut join = join.map_err(|failure| keep_out_on_retry(node, failure))?;
     let result = join.run().and_then(|()| repair::all_keyspaces(node));
-    result.map_err(|failure| join.keep_out(failure))?;
-    Ok(Outcome::done(format!("replaced and repaired; the old data is in {}", join.moved_data())))
+    let repaired = result.map_err(|failure| join.keep_out(failure))?;
+    Ok(Outcome::done(format!("replaced and {repaired}; the old data is in {}", join.moved_data())))
 }

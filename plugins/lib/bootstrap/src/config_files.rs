@@ -106,6 +106,21 @@ impl ConfigDraft {
         (actual != wanted).then(|| format!("{snitch} puts this host into {actual}, not {wanted}"))
     }
 
+    /// Creates the directories for the account that owns the donor's. A new disk belongs to root.
+    pub(crate) fn create_directories(
+        &self,
+        node: &Node<impl BootstrapHost>,
+        donor: &Donor,
+    ) -> Result<(), Failure> {
+        let own = &self.installation;
+        let data = donor.installation.data_directories()?;
+        let account = probe_peer(node, &donor.facts.key, &["account", &data[0]])?;
+        if let Some(owner) = account.last_value("owner") {
+            storage(node, "creating the directories", &["create", owner], &own.directories()?)?;
+        }
+        Ok(())
+    }
+
     /// Writes the files, and creates the directories that they name.
     pub(crate) fn write(
         &self,
@@ -122,11 +137,7 @@ impl ConfigDraft {
             let backup = format!("{path}.quorate-{}", node.context().job);
             storage(node, "renaming the topology file", &["rename", &path, &backup], &[])?;
         }
-        let data = donor.installation.data_directories()?;
-        let account = probe_peer(node, &donor.facts.key, &["account", &data[0]])?;
-        if let Some(owner) = account.last_value("owner") {
-            storage(node, "creating the directories", &["create", owner], &own.directories()?)?;
-        }
+        self.create_directories(node, donor)?;
         // Last, because the cluster's name in this file marks a host as configured.
         let access = donor.listing.last_value("yaml").unwrap_or_default();
         write_file(node, &own.paths.yaml, own.yaml.text(), access)

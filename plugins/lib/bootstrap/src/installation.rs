@@ -1,10 +1,11 @@
 //! The installation of Cassandra on the run's own node.
 use crate::scripts::{BootstrapHost, storage};
-use quorate_confedit::{Refusal, Yaml};
+use quorate_confedit::{Refusal, Yaml, env};
 use quorate_lifecycle::{Directories, Paths};
 use quorate_membership::text::bytes;
-use quorate_sdk::{Condition, Failure, Node, WriteOptions};
+use quorate_sdk::{Condition, Failure, Node, NodeFacts, WriteOptions};
 
+pub(crate) const ENV_FILE: &str = "cassandra-env.sh";
 pub(crate) const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// An installation with its cassandra.yaml.
@@ -48,6 +49,17 @@ impl Installation {
             node.sleep_ms(1000);
         }
         Err(Failure::new("not-ready", "Cassandra is still running, so its data was not moved"))
+    }
+
+    /// Makes the first start replace `old`. The line is marked as this job's.
+    pub(crate) fn set_replace_flag(
+        &self,
+        node: &Node<impl BootstrapHost>,
+        old: &NodeFacts,
+    ) -> Result<(), Failure> {
+        let flag = format!("-Dcassandra.replace_address_first_boot={}", old.address);
+        let mark = |text: &str| env::mark(text, &node.context().job, &flag);
+        edit_file(node, &self.conf_file(ENV_FILE), &mark)
     }
 
     pub(crate) fn conf_file(&self, name: &str) -> String {

@@ -8,7 +8,7 @@ use crate::{
     config_files::{GOSSIPING_SNITCH, RACK_FILE, snitch},
     donor::choose_donor,
     installation::{
-        Installation, MAX_FILE_BYTES, disk_problem, edit_file, edit_yaml, in_file,
+        ENV_FILE, Installation, MAX_FILE_BYTES, disk_problem, edit_file, edit_yaml, in_file,
         old_data_problems, refuse_problems, utf8,
     },
     preflight::GossipFacts,
@@ -24,7 +24,6 @@ use quorate_membership::{
 use quorate_sdk::{Args, Condition, Failure, Node, NodeFacts, OnLost, STAYS_OUT};
 use quorate_service::Service;
 
-const ENV_FILE: &str = "cassandra-env.sh";
 const DEFAULT_RING_DELAY_MS: u64 = 30_000;
 /// The longest wait until gossip forgets a node whose join has failed.
 const EVICTION_MS: u64 = 900_000;
@@ -364,7 +363,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             // the start. Other services fail to stop what is dead, so the status means nothing.
             self.node.shell(self.service.argv("stop")).internal().finish()?;
         }
-        let log = LogEvents::read(self.node, &self.own, None)?;
+        let log = LogEvents::read(self.node, &self.own.paths, None)?;
         self.append(&[
             format!("log {}", log.position()),
             "streams new".into(),
@@ -379,10 +378,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     }
 
     fn set_replace_flag(&self) -> Result<(), Failure> {
-        let Some(old) = self.replaced() else { return Ok(()) };
-        let flag = format!("-Dcassandra.replace_address_first_boot={}", old.address);
-        let mark = |text: &str| env::mark(text, &self.node.context().job, &flag);
-        edit_file(self.node, &self.own.conf_file(ENV_FILE), &mark)
+        self.replaced().map_or(Ok(()), |old| self.own.set_replace_flag(self.node, old))
     }
 
     fn replaced(&self) -> Option<&'a NodeFacts> {
@@ -407,7 +403,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     }
 
     fn read_log(&self) -> Result<LogEvents, Failure> {
-        LogEvents::read(self.node, &self.own, self.record.last_value("log"))
+        LogEvents::read(self.node, &self.own.paths, self.record.last_value("log"))
     }
 
     fn has(&self, name: &str) -> bool {

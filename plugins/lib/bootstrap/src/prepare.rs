@@ -242,6 +242,7 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
         refuse_problems(&survey.draft.address_problems)?;
         let tokens = self.choose_token_count(&mut survey.draft.installation)?;
         let summary = if survey.keeps_files {
+            survey.draft.create_directories(self.node, &self.donor)?;
             edit_yaml(self.node, &survey.draft.installation.paths.yaml, &|yaml| {
                 yaml.set("num_tokens", &tokens)
             })?;
@@ -254,6 +255,10 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
                 self.donor.facts.key
             )
         };
+        if let Some(dead) = self.dead.filter(|_| !self.is_in_place()) {
+            // The join may have to wait, and a reboot meanwhile must not add a node to the ring.
+            survey.draft.installation.set_replace_flag(self.node, dead)?;
+        }
         if self.installer.config_script.is_some() {
             let (release, paths) =
                 (Release::of(&self.donor.facts)?, survey.draft.installation.paths);

@@ -22,6 +22,22 @@ connect() {
   case $error in *efused*) echo refused ;; *) echo blocked ;; esac
 }
 
+# log_since FILE INODE:SIZE[:TIME]: prints what was logged after this position, also in the files
+# that were rotated since. gzip reads logback's zip files too.
+log_since() {
+  inode=${2%%:*} offset=$(echo "$2" | cut -d : -f 2) since=$(echo "$2" | cut -d : -f 3)
+  stat -c '%Y %n' "$1".* 2>/dev/null | sort -n | {
+    while read -r modified file; do
+      if [ "$modified" -gt "${since:-$modified}" ]; then
+        case $file in *.zip | *.gz) gzip -dc <"$file" ;; *) cat "$file" ;; esac | tail -c "+$((offset + 1))"
+        offset=0
+      fi
+    done
+    if [ "$inode" != "$(stat -L -c %i "$1")" ] || [ "$offset" -gt "$(stat -L -c %s "$1")" ]; then offset=0; fi
+    tail -c "+$((offset + 1))" "$1"
+  }
+}
+
 step=$1
 shift
 case $step in
@@ -106,14 +122,12 @@ tokens) # HOST_ID NODETOOL...
     /^--/ { counted = / Tokens / }
     { for (i = 3; i <= NF; i++) if ($i == id) print "count " (counted ? $(i - 2) : 1) }'
   ;;
-log) # FILE [INODE:SIZE]: the position of the log's end, and the events after the given position.
+log) # FILE [POSITION]: the position of the log's end, and the events after the given position.
   now=$(stat -L -c %i:%s "$1" 2>/dev/null) || now=0:0
-  echo "position $now"
+  echo "position $now:$(date +%s)"
   [ $# = 2 ] && [ -r "$1" ] || exit 0
-  offset=0
-  if [ "${2%:*}" = "${now%:*}" ] && [ "${2#*:}" -le "${now#*:}" ]; then offset=${2#*:}; fi
   # The exception follows its ERROR line, and may quote a setting.
-  tail -c "+$((offset + 1))" "$1" | awk '
+  log_since "$1" "$2" | awk '
     follows && NF && !/^(TRACE|DEBUG|INFO|WARN|ERROR)/ { cause = cause ": " $0 }
     { follows = 0 }
     /^ERROR/ && event != "exited" { cause = $0; sub(/^[^]]*\][^-]*-[^ ]* [^-]* - /, "", cause); follows = 1 }

@@ -60,3 +60,16 @@ fn log_shows_new_errors_without_secrets() {
     machine.sh("echo 'INFO Resuming bootstrap...' >>log");
     assert_eq!(read().last_value("event"), Some("started"));
 }
+
+#[test]
+fn log_includes_files_rotated_since() {
+    let (machine, fail) = (Machine::default(), "echo 'WARN Some data streaming failed' >>log");
+    machine.sh(&format!("{fail}; cp log log.old"));
+    let start = probe(&machine, &["log", "log"]);
+    let read = || probe(&machine, &["log", "log", start.last_value("position").unwrap()]);
+    let rotate = |n| format!("gzip <log >log.{n}.gz; touch -d '{n} hours' log.{n}.gz; echo >log");
+    machine.sh(&rotate(1));
+    assert_eq!(read().last_value("event"), None);
+    machine.sh(&format!("{fail}; {}; {}", rotate(2), rotate(3)));
+    assert_eq!(read().last_value("event"), Some("stream-failed"));
+}

@@ -55,7 +55,11 @@ pub fn run(
         node.warn(&risk);
     }
     Ok(match seeds::update_and_reload(node, args, nodes, &rule)? {
-        Outcome::Done(message) if message.ends_with(UNCHANGED) => Outcome::skipped(message),
+        Outcome::Done(message)
+            if message.ends_with(UNCHANGED) && !seeds::was_edited_earlier(node, args)? =>
+        {
+            Outcome::skipped(message)
+        }
         outcome => outcome,
     })
 }

@@ -4,7 +4,7 @@ use crate::{
     installation::Installation,
     scripts::{BootstrapHost, probe},
 };
-use quorate_lifecycle::ScriptReport;
+use quorate_lifecycle::{Paths, ScriptReport};
 use quorate_sdk::{Condition, Failure, Healthy, Host, Node, Nodetool, OnLost, Shell};
 use quorate_service::Service;
 
@@ -28,10 +28,10 @@ impl LogEvents {
     /// Reads the log. Without `since`, only its position is known.
     pub(crate) fn read(
         node: &Node<impl BootstrapHost>,
-        own: &Installation,
+        paths: &Paths,
         since: Option<&str>,
     ) -> Result<Self, Failure> {
-        let words = ["log", own.paths.log.as_deref().unwrap_or_default()];
+        let words = ["log", paths.log.as_deref().unwrap_or_default()];
         probe(node, &[&words, since.as_slice()].concat()).map(Self)
     }
 
@@ -79,6 +79,7 @@ pub(crate) fn await_join(
     let (mut waited_ms, mut failed_probes, mut was_gone) = (0, 0, false);
     // The file of this snitch was checked before the start.
     let mut knows_rack = snitch(&own.yaml) == GOSSIPING_SNITCH;
+    let mut running_paths = None;
     loop {
         let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, MAX_WAIT_MS);
         match node.wait(Healthy, Some(wait_ms)) {
@@ -87,7 +88,8 @@ pub(crate) fn await_join(
             result => return result.map(drop),
         }
         let probed = own.is_running(node).and_then(|is_running| {
-            Ok((is_running, LogEvents::read(node, own, Some(log_position))?))
+            let paths = running_paths.as_ref().unwrap_or(&own.paths);
+            Ok((is_running, LogEvents::read(node, paths, Some(log_position))?))
         });
         let (is_running, log) = match probed {
             Err(_) if failed_probes < MAX_FAILED_PROBES => {
@@ -107,8 +109,22 @@ pub(crate) fn await_join(
             return Err(log.failure("Cassandra exited during the join"));
         }
         was_gone = is_gone;
+        // Any sooner, the log that is found could still end with the events of an earlier start.
+        if is_running && !log.has_lines() && waited_ms >= LAUNCH_MS && running_paths.is_none() {
+            running_paths = find_running_paths(node, &own.paths);
+        }
         knows_rack = knows_rack || is_running && confirm_rack(node)?;
     }
+}
+
+/// Finds the paths again, because only the process shows a log directory that its service sets.
+fn find_running_paths(node: &Node<impl BootstrapHost>, assumed: &Paths) -> Option<Paths> {
+    let paths = Paths::find_stopped(node, Some(&assumed.conf_dir)).ok()?;
+    if paths.log == assumed.log {
+        let log = paths.log.as_deref().unwrap_or("system.log");
+        node.warn(&format!("{log} has no new lines, so a failed stream may show only as a stall"));
+    }
+    Some(paths)
 }
 
 /// Stops a node that joins in the wrong place. The action is internal, because the topology check
@@ -149,6 +165,32 @@ mod tests {
         let service = Service::read(&quorate_sdk::Args::new(Default::default())).unwrap();
         abort_join(&host.node("UJ"), &service).unwrap();
         assert!(host.requests()[0].options.internal);
+    }
+
+    #[test]
+    fn failed_stream_is_found_in_custom_log_directory() {
+        let poll = |read: &'static str, log: &str| {
+            [
+                ("wait healthy", Reply::Error(quorate_sdk::CallError::new("timed-out", "UJ"))),
+                ("peer-script n1 [] running /c", printed("yes")),
+                (read, printed(log)),
+            ]
+        };
+        let paths = |log: &str| {
+            ("script [] paths /c stopped", printed(&format!("conf /c\nyaml /c/y\nlog {log}")))
+        };
+        let mut calls = vec![paths("/usual")];
+        // These polls take a minute.
+        calls.extend((0..14).flat_map(|_| poll("peer-script n1 [] log /usual 0:0", "")));
+        calls.push(paths("/custom"));
+        calls.extend(poll("peer-script n1 [] log /custom 0:0", "lines 9\nevent stream-failed"));
+        let node = Scripted::new(calls).node("UJ");
+        let own = Installation {
+            paths: quorate_lifecycle::Paths::find_stopped(&node, Some("/c")).unwrap(),
+            yaml: quorate_confedit::Yaml::parse(&format!("endpoint_snitch: {GOSSIPING_SNITCH}\n"))
+                .unwrap(),
+        };
+        assert_eq!(await_join(&node, &own, "0:0").unwrap_err().code, STREAM_FAILED);
     }
 
     #[test]

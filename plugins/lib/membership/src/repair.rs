@@ -12,12 +12,12 @@ pub fn keyspaces(host: &impl Replicas) -> Result<Vec<String>, Failure> {
     Ok(names.filter(|name| name != "system_traces" && name != "system_distributed").collect())
 }
 
-/// Repairs all ranges of the run's node with the replicas that are up. Returns how many keyspaces
-/// were repaired.
+/// Repairs all ranges of the run's node with the replicas that are up. Returns the words for the
+/// run's summary, which name the keyspaces that could not be repaired.
 ///
 /// # Errors
 /// The first repair that fails.
-pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<usize, Failure> {
+pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<String, Failure> {
     let all = node.host().topology()?.nodes;
     // The facts of the run's node date from before it joined.
     let others = || all.iter().filter(|it| nodes::is_member(it) && it.key != node.facts().key);
@@ -29,23 +29,29 @@ pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<us
         ["-full".to_owned()].into_iter().chain(hosts).collect()
     };
     let names = keyspaces(node.host())?;
-    let (total, mut repaired) = (names.len() as u64, 0);
+    let (total, mut unrepaired) = (names.len() as u64, Vec::new());
     for (name, done) in names.into_iter().zip(0..) {
         node.progress_of(&format!("repairing {name}"), done, total);
         match repair(node, &[&options[..], core::slice::from_ref(&name)].concat(), None) {
-            Ok(()) => repaired += 1,
+            Ok(()) => {}
             // The keyspace has no replica in this data center.
             Err(failure) if failure.message.contains("No repair is needed") => {}
             // The operator has accepted the loss of a range whose other replicas are all dead. The
             // long list of hosts may cut off the rest of Cassandra's message.
-            Err(failure) if failure.message.contains("Specified hosts [") => node.warn(&format!(
-                "{name} is not repaired, because a range has no other live replica: run `quorate \
-                 repair` when all nodes are up"
-            )),
+            Err(failure) if failure.message.contains("Specified hosts [") => {
+                node.warn(&format!(
+                    "{name} is not repaired, because a range has no other live replica: run \
+                     `quorate repair` when all nodes are up"
+                ));
+                unrepaired.push(name);
+            }
             Err(failure) => return Err(failure),
         }
     }
-    Ok(repaired)
+    Ok(match unrepaired.is_empty() {
+        true => "repaired".into(),
+        false => format!("could not repair {}", unrepaired.join(", ")),
+    })
 }
 
 #[cfg(test)]
@@ -65,7 +71,7 @@ mod tests {
             ("nodetool repair -full far", printed("Replication factor is 1. No repair is needed")),
             ("nodetool repair -full shop", printed("Repair completed successfully")),
         ]);
-        assert_eq!(all_keyspaces(&host.node("--")), Ok(1));
+        assert_eq!(all_keyspaces(&host.node("--")), Ok("repaired".into()));
     }
 
     #[test]
@@ -76,7 +82,7 @@ mod tests {
             ("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": 2}]))),
             ("nodetool repair -full -hosts 192.0.2.1 shop", refusal),
         ]);
-        assert_eq!(all_keyspaces(&host.node("--")), Ok(0));
+        assert_eq!(all_keyspaces(&host.node("--")), Ok("could not repair shop".into()));
         assert!(host.lines()[1].starts_with("warn: shop is not repaired"));
     }
 }

@@ -69,6 +69,27 @@ pub fn update_and_reload<H: Host + Script + Files + Nodetool>(
     reload(node, &edit_file(node, args, nodes, rule, false)?)
 }
 
+/// Returns `true` if an earlier attempt of this stage has changed the node's list.
+///
+/// # Errors
+/// The file cannot be read.
+pub fn was_edited_earlier<H: Host + Script + Files>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<bool, Failure> {
+    let attempts = 1..node.context().attempt;
+    if attempts.is_empty() {
+        return Ok(false);
+    }
+    let (_, file) = Paths::find(node, args)?.read_yaml(node)?;
+    for attempt in attempts {
+        if node.host().stat(&backup_path(node, &file.path, attempt))?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Describes what [`update`] would do, and checks that the file can be written.
 ///
 /// # Errors
@@ -180,6 +201,12 @@ fn uneditable(why: impl ToString) -> Failure {
     Failure::new(UNEDITABLE, why.to_string()).because("cassandra.yaml")
 }
 
+/// One job may edit the file in two stages, and no backup may overwrite another.
+fn backup_path(node: &Node<impl Host>, yaml: &str, attempt: u32) -> String {
+    let run = node.context();
+    format!("{yaml}.quorate-{}-{}-{attempt}", run.job, run.stage)
+}
+
 fn edit_file<H: Host + Script + Files>(
     node: &Node<H>,
     args: &Args,
@@ -198,10 +225,7 @@ fn edit_file<H: Host + Script + Files>(
     let new = list.texts();
     if new != old {
         yaml.set_seeds(&new).map_err(uneditable)?;
-        // One job may edit the file in two stages, and no backup may overwrite another.
-        let run = node.context();
-        let backup = format!("{}.quorate-{}-{}-{}", file.path, run.job, run.stage, run.attempt);
-        let backup = (!dry_run).then_some(backup);
+        let backup = (!dry_run).then(|| backup_path(node, &file.path, node.context().attempt));
         let options = WriteOptions { replaces: file.sha256, backup, dry_run, ..Default::default() };
         node.host().write_atomic(&file.path, yaml.text().as_bytes(), &options)?;
     }

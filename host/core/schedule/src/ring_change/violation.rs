@@ -131,6 +131,16 @@ impl ChangeViolation {
                 name(node),
                 topology.node(*node).data_center
             ),
+            Self::WrongRack { node, .. } | Self::NewRack(node, _)
+                if !topology.gone.contains(node)
+                    && topology.node(*node).status.mode == NodeMode::Joining =>
+            {
+                format!(
+                    "{} is joining in the wrong rack, {}: stop its Cassandra now, or it will finish",
+                    name(node),
+                    rack(node)
+                )
+            }
             Self::WrongRack { node, dead } => format!(
                 "{} is in {}, but a replacement of {} must be in {}",
                 name(node),

@@ -204,3 +204,12 @@ fn plan_is_refused_if_any_step_would_be() {
     }
     assert!(seeds().count() == 1 || refused_later.len() == 2);
 }
+
+/// After a crash, the job can no longer stop such a node itself.
+#[test]
+fn join_in_wrong_rack_asks_for_a_stop() {
+    let (mut topology, node) = (random_case(&mut TestRng(1)).topology, NodeId(0));
+    topology.nodes[0].status.mode = quorate_ring::NodeMode::Joining;
+    let text = ChangeViolation::WrongRack { node, dead: NodeId(1) }.text(&topology);
+    assert!(text.contains("stop its Cassandra now"), "{text}");
+}
