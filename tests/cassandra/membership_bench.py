@@ -7,6 +7,7 @@ import statistics
 import sys
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 from archive import make_archives
 from by_hand import Operator
@@ -23,8 +24,14 @@ CHANGES = ("grow", "replace-same-address", "replace-other-address", "shrink", "r
 AIM = 1.2
 
 
-def measure(change: str, cluster: Cluster, actor: Operator | Commands) -> float:
-    """Prepares a change of the fourth node, makes it, and returns the seconds of the change alone."""
+class Result(NamedTuple):
+    seconds: float
+    failed_requests: int
+    """Of the client that retries once."""
+
+
+def measure(change: str, cluster: Cluster, actor: Operator | Commands, traffic: Traffic) -> Result:
+    """Prepares a change of the fourth node and makes it. The result leaves out the preparation."""
     if change == "grow":
         if len(cluster.nodes) > 3:
             Operator(cluster).shrink(cluster.nodes[3])
@@ -36,6 +43,7 @@ def measure(change: str, cluster: Cluster, actor: Operator | Commands) -> float:
     new = fresh_host(cluster, node) if change == "replace-other-address" else node
     if change not in ("grow", "shrink"):
         destroy(cluster, node)
+    failed_before = traffic.ask()["retrying"]["failed"]
     began = time.monotonic()
     match change:
         case "grow":
@@ -51,7 +59,7 @@ def measure(change: str, cluster: Cluster, actor: Operator | Commands) -> float:
             actor.remove_node(node)
         case "assassinate":
             actor.assassinate(node, host_id)
-    return time.monotonic() - began
+    return Result(time.monotonic() - began, traffic.ask()["retrying"]["failed"] - failed_before)
 
 
 def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -> None:
@@ -63,19 +71,23 @@ def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -
     commands.run("seeds")
     Oracle(cluster)
     actors: dict[str, Operator | Commands] = {"quorate": commands, "by hand": Operator(cluster)}
-    seconds: dict[tuple[str, str], list[float]] = {(change, name): [] for change in changes for name in actors}
-    with Traffic(cluster, "bench", rate=RATE):
+    results: dict[tuple[str, str], list[Result]] = {(change, name): [] for change in changes for name in actors}
+    with Traffic(cluster, "bench", rate=RATE) as traffic:
         for run in range(runs):
             # The side that goes first meets colder JVMs, so the sides take turns.
             for name in reversed(actors) if run % 2 else actors:
                 for change in changes:
-                    seconds[change, name].append(measure(change, cluster, actors[name]))
-                    print(f"run {run + 1}, {change}, {name}: {seconds[change, name][-1]:.1f} s", flush=True)
-    print(f"\n| Cassandra {cluster.shape.version}, median of {runs} | quorate | by hand | ratio (aim: {AIM}) |")
-    print("| --- | ---: | ---: | ---: |")
+                    seconds, failed = result = measure(change, cluster, actors[name], traffic)
+                    results[change, name].append(result)
+                    print(f"run {run + 1}, {change}, {name}: {seconds:.1f} s, {failed} failed requests", flush=True)
+    title = f"Cassandra {cluster.shape.version}, median of {runs}"
+    print(f"\n| {title} | quorate | by hand | ratio (aim: {AIM}) | failed requests of each, in all runs |")
+    print("| --- | ---: | ---: | ---: | ---: |")
     for change in changes:
-        ours, by_hand = (statistics.median(seconds[change, name]) for name in actors)
-        print(f"| {change} | {ours:.1f} s | {by_hand:.1f} s | {ours / by_hand:.2f} |")
+        sides = [results[change, name] for name in actors]
+        ours, by_hand = (statistics.median(result.seconds for result in side) for side in sides)
+        failures = ", ".join(str(sum(result.failed_requests for result in side)) for side in sides)
+        print(f"| {change} | {ours:.1f} s | {by_hand:.1f} s | {ours / by_hand:.2f} | {failures} |")
 
 
 def main() -> int:
@@ -85,6 +97,7 @@ def main() -> int:
     parser.add_argument("--only", nargs="+", choices=CHANGES, default=CHANGES, help="the changes to measure")
     parser.add_argument("--version", choices=SHAPES, default=DEFAULT_VERSION, help="of Cassandra")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
+    parser.add_argument("--keep", action="store_true", help="keep the logs after a success too")
     args = parser.parse_args()
     if args.runs < 1:
         parser.error("--runs must be at least 1")
@@ -97,7 +110,8 @@ def main() -> int:
     with Cluster(installation, SHAPES[args.version]) as cluster:
         print(f"logs, kept after a failure: {cluster.directory}", flush=True)
         compare(cluster, Quorate(binary, cluster), [change for change in CHANGES if change in args.only], args.runs)
-    cluster.remove()
+    if not args.keep:
+        cluster.remove()
     return 0
 
 
