@@ -64,6 +64,8 @@ class Machine(Node):
         container.write("/etc/hosts", f"127.0.0.1 localhost\n{self.address} {container.name}\n")
         container.write("/etc/apt/sources.list", f"deb [trusted=yes] {repository_url} ./\n")
         container.write("/etc/resolv.conf", "")
+        # Cassandra's idle workers wake every few microseconds, which would take most of a core.
+        container.write("/etc/systemd/system/cassandra.service.d/timers.conf", "[Service]\nTimerSlackNSec=1ms\n")
         container.boot()
         container.shell(f"useradd --create-home --shell /bin/bash {LOGIN}; apt-get -qq update")
         container.write(f"/home/{LOGIN}/.ssh/authorized_keys", public_key)
@@ -89,8 +91,6 @@ class Machine(Node):
             container.shell(f"apt-get -qy install cassandra={release.package_version}; rm /usr/sbin/policy-rc.d")
         if self.setup is not Setup.INIT_SCRIPT:
             container.write("/etc/systemd/system/cassandra.service", unit)
-        # Cassandra's idle workers wake every few microseconds, which would take most of a core.
-        container.write("/etc/systemd/system/cassandra.service.d/timers.conf", "[Service]\nTimerSlackNSec=1ms\n")
         container.shell("systemctl daemon-reload; systemctl enable cassandra")
 
     def unpack(self, release: Release, repository_url: str) -> None:

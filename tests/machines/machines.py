@@ -25,14 +25,13 @@ class Machines(Cluster):
 
     def __init__(self, supplies: Supplies, url: str, directory: Path, release: Release, setups: tuple[Setup, ...]):
         self.installation = supplies
-        self.shape = Shape(own_reads=True)
+        self.shape = Shape(version=release.version, own_reads=True)
         self.repository_url = url
         self.directory = directory
         self.release = release
-        self.nodes = [
-            Machine(Container(f"node{n}", f"{NETWORK}.{n}", supplies.image, directory / f"node{n}"), f"rack{n}", setup)
-            for n, setup in enumerate(setups, start=1)
-        ]
+        # `nodes` has only the live members of the ring.
+        self.machines: list[Machine] = []
+        self.nodes = [self.create_machine(f"rack{n}", setup) for n, setup in enumerate(setups, start=1)]
         self.ssh_config = directory / "ssh_config"
         self.cql_access = directory / "cql-access.json"
         self.stack = contextlib.ExitStack()
@@ -50,6 +49,20 @@ class Machines(Cluster):
             self.stack = stack.pop_all()
         return self
 
+    def create_machine(self, rack: str, setup: Setup) -> Machine:
+        n = len(self.machines) + 1
+        container = Container(f"node{n}", f"{NETWORK}.{n}", self.installation.image, self.directory / f"node{n}")
+        self.machines.append(Machine(container, rack, setup))
+        return self.machines[-1]
+
+    def boot_spare(self, neighbour: Machine) -> Machine:
+        """Returns a new machine for the neighbour's rack, with neither Java nor Cassandra."""
+        spare = self.create_machine(neighbour.rack, neighbour.setup)
+        self.stack.enter_context(spare.container)
+        spare.set_up_system((self.directory / "login.pub").read_text(), self.repository_url)
+        self.write_ssh_config()
+        return spare
+
     def each(self, work: Callable[[Machine], object]) -> list:
         """Does something on all machines at once."""
         with concurrent.futures.ThreadPoolExecutor(len(self.nodes)) as pool:
@@ -62,7 +75,7 @@ class Machines(Cluster):
 
     def write_ssh_config(self) -> None:
         known_hosts = self.directory / "known_hosts"
-        known_hosts.write_text("".join(f"{node} {node.host_key()}" for node in self.nodes))
+        known_hosts.write_text("".join(f"{node} {node.host_key()}" for node in self.machines))
         self.ssh_config.write_text(
             f'User {LOGIN}\nIdentityFile "{self.directory}/login"\nIdentitiesOnly yes\n'
             f'UserKnownHostsFile "{known_hosts}"\nStrictHostKeyChecking yes\n'
@@ -93,6 +106,6 @@ class Machines(Cluster):
     def down(self) -> None:
         """Switches the machines off. Of their files, the logs, the configuration and quorate's own stay."""
         self.stack.close()
-        for node in self.nodes:
+        for node in self.machines:
             for name in ("usr", "opt", "var/lib", "var/cache"):
                 shutil.rmtree(node.container.directory / "changes" / name, ignore_errors=True)
