@@ -1,7 +1,7 @@
 //! `replace` and `scrub --mode replace`. Node 3 is a spare machine.
 use crate::kills::run_with_kills;
 use crate::procedure_helpers::{per_node, split_args};
-use crate::test_env::{RunningCli, TestEnv, files_containing};
+use crate::test_env::{RunningCli, TestEnv, files_containing, write_script};
 use quorate_sim::{
     NodetoolFault,
     SimRelease::{V3_11_17, V4_1_9, V5_0_4},
@@ -114,8 +114,10 @@ async fn host_stays_unconfigured_until_consent() {
     let stock = env.conf_text(3, "cassandra.yaml");
     env.kill_node(2).await;
     env.expect_line("replace --node @2 --no-repair", 3, "--no-repair needs a new host").await;
-    let line = "replace --node @2 --new-host @3 --no-repair";
-    let job = env.expect_line(line, 4, "--yes-through configure").await.job_id();
+    let unflag = "cd $CONF_DIR; grep replace_address *env.sh && sed -i /replace_address/d *env.sh";
+    let script = write_script(&env.home.path().join("s"), unflag);
+    let line = format!("replace --node @2 --new-host @3 --no-repair --config-script {script}");
+    let job = env.expect_line(&line, 4, "--yes-through configure").await.job_id();
     assert_eq!(env.conf_text(3, "cassandra.yaml"), stock);
     // The join has to wait, and a reboot meanwhile must not add a fourth node.
     env.sim.kill(1);

@@ -5,7 +5,7 @@ use crate::{
         setting,
     },
     donor::{Donor, read_text},
-    installation::{Installation, in_file, replacing},
+    installation::{ENV_FILE, Installation, in_file, replacing, with_replace_flag},
     scripts::{BootstrapHost, probe_peer, storage},
 };
 use quorate_confedit::{Yaml, properties};
@@ -104,6 +104,14 @@ impl ConfigDraft {
             }
         };
         (actual != wanted).then(|| format!("{snitch} puts this host into {actual}, not {wanted}"))
+    }
+
+    /// Makes the configuration that of a replacement of `old`.
+    pub(crate) fn add_replace_flag(&mut self, job: &str, old: &NodeFacts) -> Result<(), Failure> {
+        for file in self.files.iter_mut().filter(|file| file.name == ENV_FILE) {
+            file.text = with_replace_flag(&file.text, job, old).map_err(in_file(ENV_FILE))?;
+        }
+        Ok(())
     }
 
     /// Creates the directories for the account that owns the donor's. A new disk belongs to root.

@@ -51,14 +51,13 @@ impl Installation {
         Err(Failure::new("not-ready", "Cassandra is still running, so its data was not moved"))
     }
 
-    /// Makes the first start replace `old`. The line is marked as this job's.
+    /// Makes the first start replace `old`.
     pub(crate) fn set_replace_flag(
         &self,
         node: &Node<impl BootstrapHost>,
         old: &NodeFacts,
     ) -> Result<(), Failure> {
-        let flag = format!("-Dcassandra.replace_address_first_boot={}", old.address);
-        let mark = |text: &str| env::mark(text, &node.context().job, &flag);
+        let mark = |text: &str| with_replace_flag(text, &node.context().job, old);
         edit_file(node, &self.conf_file(ENV_FILE), &mark)
     }
 
@@ -78,6 +77,11 @@ impl Installation {
     pub(crate) fn runs_or_answers(&self, node: &Node<impl BootstrapHost>) -> Result<bool, Failure> {
         Ok(self.is_running(node)? || node.refresh().is_ok())
     }
+}
+
+/// Adds the flag to the text of cassandra-env.sh, in a line that is marked as the job's.
+pub(crate) fn with_replace_flag(text: &str, job: &str, old: &NodeFacts) -> Result<String, Refusal> {
+    env::mark(text, job, &format!("-Dcassandra.replace_address_first_boot={}", old.address))
 }
 
 /// Describes the directories that are not known to be empty.

@@ -241,6 +241,11 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
         refuse_problems(&self.preflight(&survey)?.problems)?;
         refuse_problems(&survey.draft.address_problems)?;
         let tokens = self.choose_token_count(&mut survey.draft.installation)?;
+        // The join may have to wait, and a reboot meanwhile must not add a node to the ring.
+        let replaced = self.dead.filter(|_| !self.is_in_place());
+        if let Some(dead) = replaced {
+            survey.draft.add_replace_flag(&self.node.context().job, dead)?;
+        }
         let summary = if survey.keeps_files {
             survey.draft.create_directories(self.node, &self.donor)?;
             edit_yaml(self.node, &survey.draft.installation.paths.yaml, &|yaml| {
@@ -255,16 +260,14 @@ impl<H: BootstrapHost + PeerFiles> NewHost<'_, H> {
                 self.donor.facts.key
             )
         };
-        if let Some(dead) = self.dead.filter(|_| !self.is_in_place()) {
-            // The join may have to wait, and a reboot meanwhile must not add a node to the ring.
-            survey.draft.installation.set_replace_flag(self.node, dead)?;
-        }
         if self.installer.config_script.is_some() {
             let (release, paths) =
                 (Release::of(&self.donor.facts)?, survey.draft.installation.paths);
             let target = InstallTarget::for_new_host(&release, &paths.conf_dir);
             self.installer.run_config_script(self.node, &target)?;
             let edited = Installation::read(self.node, paths)?;
+            // The script may have brought its own cassandra-env.sh.
+            replaced.map_or(Ok(()), |dead| edited.set_replace_flag(self.node, dead))?;
             let mut preflight = self.empty_preflight(&edited)?;
             preflight.check_provided(&Service::read(self.args)?)?;
             refuse_problems(&preflight.problems)?;

@@ -23,13 +23,16 @@ connect() {
 }
 
 # log_since FILE INODE:SIZE[:TIME]: prints what was logged after this position, also in the files
-# that were rotated since. gzip reads logback's zip files too.
+# that were rotated since. GNU gzip reads logback's zip files too; BusyBox has unzip for them.
 log_since() {
   inode=${2%%:*} offset=$(echo "$2" | cut -d : -f 2) since=$(echo "$2" | cut -d : -f 3)
   stat -c '%Y %n' "$1".* 2>/dev/null | sort -n | {
     while read -r modified file; do
       if [ "$modified" -gt "${since:-$modified}" ]; then
-        case $file in *.zip | *.gz) gzip -dc <"$file" ;; *) cat "$file" ;; esac | tail -c "+$((offset + 1))"
+        case $file in
+        *.zip | *.gz) gzip -dc <"$file" 2>/dev/null || unzip -p "$file" ;;
+        *) cat "$file" ;;
+        esac | tail -c "+$((offset + 1))"
         offset=0
       fi
     done

@@ -8,6 +8,8 @@ use quorate_sdk::{Args, Failure, Node};
 /// # Errors
 /// Code `disk`: gossip has no load.
 pub fn load_of(address: &str, state: Option<&GossipState>) -> Result<u64, Failure> {
+    // After a failed replacement at the same address, the load is only what had been streamed.
+    let state = state.filter(|state| state.status != "hibernate");
     state.and_then(|state| state.load_bytes).ok_or_else(|| {
         let message = format!(
             "gossip does not show the load of {address}: if it has just started, try again in a \
@@ -40,4 +42,19 @@ pub fn check_room(
         return Err(Failure::new("disk", message));
     }
     Ok(space)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn load_of_failed_replacement_is_unknown() {
+        let load = |status: &str| {
+            let state =
+                GossipState { status: status.into(), load_bytes: Some(7), ..Default::default() };
+            load_of("192.0.2.2", Some(&state)).ok()
+        };
+        assert_eq!([load("NORMAL"), load("hibernate")], [Some(7), None]);
+    }
 }
