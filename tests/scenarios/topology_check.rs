@@ -9,6 +9,7 @@ use std::fs;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn refuses_wrong_new_hosts_and_weakening_flags() {
     let env = TestEnv::with_spares(V5_0_4, 2).await;
+    env.expect_line("grow --new-hosts @3", 2, "for one address, use --new-host").await;
     let file = env.home.path().join("new-hosts");
     let plan = format!("grow --dry-run --new-hosts {}", file.display());
     for (list, code, text) in [

@@ -95,12 +95,15 @@ pub(crate) fn parse_command_arguments(
             if !(argument.new_hosts && argument.kind == ArgumentKind::File) {
                 return parse_value(argument, text);
             }
-            let list = InputFiles::default().read(
-                &format!("--{}", argument.name),
-                text.as_ref(),
-                || None,
-            )?;
-            Ok(Value::String(list.to_string()))
+            let list =
+                InputFiles::default().read(&format!("--{}", argument.name), text.as_ref(), || None);
+            match list {
+                Ok(list) => Ok(Value::String(list.to_string())),
+                Err(error) if text.parse::<std::net::IpAddr>().is_ok() => {
+                    Err(error.hint("for one address, use --new-host"))
+                }
+                Err(error) => Err(error),
+            }
         });
         let value = if argument.repeated || argument.trailing {
             Value::Array(read.collect::<Result<_, _>>()?)
