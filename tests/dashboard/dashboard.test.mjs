@@ -4,9 +4,11 @@ import { browser, settings } from "./browser.mjs";
 import * as jobs from "./jobs.test.mjs";
 import * as pages from "./pages.test.mjs";
 import * as security from "./security.test.mjs";
+import * as topology from "./topology.test.mjs";
 
 let [passed, failed] = [0, 0];
-for (const [name, test] of [jobs, pages, security].flatMap(Object.entries)) {
+const suites = settings.mode === "topology" ? [topology] : [jobs, pages, security];
+for (const [name, test] of suites.flatMap(Object.entries)) {
   if (settings.names.length > 0 && !settings.names.some((part) => name.includes(part))) continue;
   const began = Date.now();
   const open = () => browser.contexts().flatMap((context) => context.pages());

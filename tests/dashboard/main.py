@@ -30,6 +30,7 @@ TOOLS = ROOT / "target/tools/browser"
 # Each mode's script, and the function that fills its server.
 MODES = {
     "test": ("dashboard.test.mjs", fleets.for_tests),
+    "topology": ("dashboard.test.mjs", fleets.for_tests),
     "screenshots": ("screenshots.mjs", fleets.for_screenshots),
     "bench-job": ("bench.mjs", fleets.large_cluster),
     "bench-fleet": ("bench.mjs", fleets.many_clusters),
@@ -91,6 +92,7 @@ def main() -> int:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-dashboard-")))
         server = fill(fleets.Setup(stack, args.quorate.resolve(), directory, args.size))
         settings = {"mode": args.mode, "names": args.names, "size": args.size, "chromium": chromium, "tools": str(TOOLS)}
+        settings["directory"] = str(directory)
         status = run_script(args.script or HERE / script, server, settings)
         if status != 0:
             print(f"the end of the server's log:\n{server.log()[-600:]}", file=sys.stderr)

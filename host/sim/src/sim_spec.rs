@@ -202,7 +202,8 @@ impl Timings {
             native_after_up: ms(300),
             repair: ms(100),
             ring_delay: ms(500),
-            stream: ms(4000),
+            // Long enough for two polls, so that the board can show the time left.
+            stream: ms(15_000),
             nodetool: ms(0),
         }
     }
