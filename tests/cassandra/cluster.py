@@ -127,6 +127,8 @@ class Cluster:
         settings = node.settings([self.nodes[0].address], shape.tokens) | {"auto_bootstrap": bootstrap}
         if shape.own_reads:
             settings["dynamic_snitch"] = False
+        if not shape.waits_for_peers:
+            settings["block_for_peers_timeout_in_secs"] = -1
         if shape.second_disk:
             settings["data_file_directories"].append(str(node.directory / "data2"))
         if shape.cql_login:

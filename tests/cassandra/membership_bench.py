@@ -30,8 +30,8 @@ class Result(NamedTuple):
     """Of the client that retries once."""
 
 
-def measure(change: str, cluster: Cluster, actor: Operator | Commands, traffic: Traffic) -> Result:
-    """Prepares a change of the fourth node and makes it. The result leaves out the preparation."""
+def measure(change: str, cluster: Cluster, actor: Operator | Commands, label: str) -> Result:
+    """Prepares a change of the fourth node and makes it under load. The result leaves out the preparation."""
     if change == "grow":
         if len(cluster.nodes) > 3:
             Operator(cluster).shrink(cluster.nodes[3])
@@ -43,23 +43,24 @@ def measure(change: str, cluster: Cluster, actor: Operator | Commands, traffic: 
     new = fresh_host(cluster, node) if change == "replace-other-address" else node
     if change not in ("grow", "shrink"):
         destroy(cluster, node)
-    failed_before = traffic.ask()["retrying"]["failed"]
-    began = time.monotonic()
-    match change:
-        case "grow":
-            actor.grow(new)
-            cluster.nodes.append(new)
-        case "replace-same-address" | "replace-other-address":
-            actor.replace(node, new)
-            cluster.nodes.append(new)
-        case "shrink":
-            actor.shrink(node)
-            cluster.nodes.remove(node)
-        case "remove-node":
-            actor.remove_node(node)
-        case "assassinate":
-            actor.assassinate(node, host_id)
-    return Result(time.monotonic() - began, traffic.ask()["retrying"]["failed"] - failed_before)
+    with Traffic(cluster, label, rate=RATE) as traffic:
+        began = time.monotonic()
+        match change:
+            case "grow":
+                actor.grow(new)
+                cluster.nodes.append(new)
+            case "replace-same-address" | "replace-other-address":
+                actor.replace(node, new)
+                cluster.nodes.append(new)
+            case "shrink":
+                actor.shrink(node)
+                cluster.nodes.remove(node)
+            case "remove-node":
+                actor.remove_node(node)
+            case "assassinate":
+                actor.assassinate(node, host_id)
+        seconds = time.monotonic() - began
+    return Result(seconds, traffic.report["retrying"]["failed"])
 
 
 def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -> None:
@@ -72,14 +73,14 @@ def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -
     Oracle(cluster)
     actors: dict[str, Operator | Commands] = {"quorate": commands, "by hand": Operator(cluster)}
     results: dict[tuple[str, str], list[Result]] = {(change, name): [] for change in changes for name in actors}
-    with Traffic(cluster, "bench", rate=RATE) as traffic:
-        for run in range(runs):
-            # The side that goes first meets colder JVMs, so the sides take turns.
-            for name in reversed(actors) if run % 2 else actors:
-                for change in changes:
-                    seconds, failed = result = measure(change, cluster, actors[name], traffic)
-                    results[change, name].append(result)
-                    print(f"run {run + 1}, {change}, {name}: {seconds:.1f} s, {failed} failed requests", flush=True)
+    for run in range(runs):
+        # The side that goes first meets colder JVMs, so the sides take turns.
+        for name in reversed(actors) if run % 2 else actors:
+            for change in changes:
+                label = f"run {run + 1}, {change}, {name}"
+                seconds, failed = result = measure(change, cluster, actors[name], label)
+                results[change, name].append(result)
+                print(f"{label}: {seconds:.1f} s, {failed} failed requests", flush=True)
     title = f"Cassandra {cluster.shape.version}, median of {runs}"
     print(f"\n| {title} | quorate | by hand | ratio (aim: {AIM}) | failed requests of each, in all runs |")
     print("| --- | ---: | ---: | ---: | ---: |")
@@ -107,7 +108,9 @@ def main() -> int:
     except Missing as fault:
         parser.error(str(fault))
     make_archives(installation)
-    with Cluster(installation, SHAPES[args.version]) as cluster:
+    # Otherwise the nodes of earlier runs would add 10 s to every later start.
+    shape = SHAPES[args.version]._replace(waits_for_peers=False)
+    with Cluster(installation, shape) as cluster:
         print(f"logs, kept after a failure: {cluster.directory}", flush=True)
         compare(cluster, Quorate(binary, cluster), [change for change in CHANGES if change in args.only], args.runs)
     if not args.keep:

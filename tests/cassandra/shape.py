@@ -32,6 +32,8 @@ class Shape(NamedTuple):
     """Whether a replica always answers a read at ONE from its own data: no dynamic snitch."""
     second_disk: bool = False
     """Whether nodes have a data directory `data2` beside `data`."""
+    waits_for_peers: bool = True
+    """Whether a starting node waits up to 10 s for its peers, including those that have left."""
 
     def places(self) -> list[tuple[str, str]]:
         """The data center and rack of each node."""
