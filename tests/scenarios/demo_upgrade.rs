@@ -1,4 +1,5 @@
 //! `demo --keep-running`: its printed commands rehearse an upgrade.
+use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{CliOutput, RunningCli, operator_command, send_signal, wait_for_exit};
 use std::path::Path;
 use tokio::process::Child;
@@ -21,7 +22,7 @@ async fn stop(demo: RunningCli) {
 /// The second demo has other addresses, and its `cluster add` replaces the saved cluster.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn printed_commands_upgrade_the_default_demo() {
-    let home = tempfile::tempdir().unwrap();
+    let home = home_with_shared_cache();
     let home = home.path();
     let mut newest = RunningCli::new(demo(home, &["--cassandra-version", "5.0", "--no-restart"]));
     newest.wait_for_line("Simulating Cassandra 5.0.4").await;

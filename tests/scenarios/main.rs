@@ -6,6 +6,7 @@ mod assassinate;
 mod backup;
 mod backup_list_conflicts;
 mod backup_listing;
+mod bundled_manifests;
 mod bundled_scripts;
 mod cassandra_6;
 mod clusters;

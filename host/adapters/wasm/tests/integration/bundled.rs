@@ -2,7 +2,7 @@
 
 use crate::support;
 use crate::support::{FakeCalls, bundled, engine, exited, input, run};
-use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument};
+use quorate_contract::{Impact, PlanContext, PlanDocument};
 use quorate_ports::{CallError, CommandHost, ComponentKind, Outcome};
 use quorate_wasm::{Capability, GuestLimits, WasmCommand, inspect};
 use serde_json::json;
@@ -29,27 +29,11 @@ async fn capabilities_match_imports() {
     assert_eq!(behaves.capabilities(), []);
 }
 
-/// One test, since compiling every command is slow.
-#[tokio::test]
-async fn stored_manifests_and_inspect_match_compiled_components() {
-    let mut manifests = Vec::new();
+#[test]
+fn inspect_tells_kinds_and_refuses_other_files() {
     for component in quorate_bundled::commands() {
-        let compiled = command(component.name).await;
-        assert_eq!(component.name, compiled.manifest().name);
-        manifests.push(compiled.manifest().clone());
-        let inspected = inspect(component.bytes()).unwrap();
-        assert_eq!(inspected.kind, ComponentKind::Command);
-        assert_eq!(inspected.capabilities, compiled.capabilities());
-        // Half a file is none.
+        assert_eq!(inspect(component.bytes()).unwrap().kind, ComponentKind::Command);
         assert!(inspect(&component.bytes()[..component.bytes().len() / 2]).is_err());
-    }
-    if std::env::var_os("UPDATE_EXPECTED").is_some() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../support/bundled/manifests.json");
-        std::fs::write(path, serde_json::to_string_pretty(&manifests).unwrap() + "\n").unwrap();
-    } else {
-        let stored: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
-        let hint = "run `UPDATE_EXPECTED=1 cargo test --workspace stored_manifests`";
-        assert!(stored == manifests, "a manifest changed: {hint}");
     }
     for component in quorate_bundled::strategies() {
         let inspected = inspect(component.bytes()).unwrap();

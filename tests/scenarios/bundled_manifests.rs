@@ -1,0 +1,27 @@
+//! What quorate knows about its bundled commands without compiling them. The test is here because
+//! the scenarios compile all of them anyway.
+use crate::shared_cache::shared_cache;
+use quorate_contract::Manifest;
+use quorate_ports::CommandHost;
+use quorate_wasm::{WasmEngine, WasmEngineOptions, inspect};
+
+#[tokio::test]
+async fn stored_manifests_and_inspect_match_compiled_components() {
+    let cache_dir = Some(shared_cache().to_owned());
+    let engine = WasmEngine::new(WasmEngineOptions { cache_dir, ..Default::default() }).unwrap();
+    let mut manifests = Vec::new();
+    for component in quorate_bundled::commands() {
+        let compiled = engine.load(component.name, component.bytes()).await.unwrap();
+        assert_eq!(component.name, compiled.manifest().name);
+        assert_eq!(inspect(component.bytes()).unwrap().capabilities, compiled.capabilities());
+        manifests.push(compiled.manifest().clone());
+    }
+    if std::env::var_os("UPDATE_EXPECTED").is_some() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../support/bundled/manifests.json");
+        std::fs::write(path, serde_json::to_string_pretty(&manifests).unwrap() + "\n").unwrap();
+    } else {
+        let stored: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
+        let hint = "run `UPDATE_EXPECTED=1 cargo test --workspace stored_manifests`";
+        assert!(stored == manifests, "a manifest changed: {hint}");
+    }
+}
