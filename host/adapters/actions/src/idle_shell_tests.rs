@@ -12,12 +12,14 @@ fn signal(signal: &str, pid: &str) {
     assert!(Command::new("kill").args([signal, pid.trim()]).status().unwrap().success());
 }
 
-/// Makes every new shell record its pid.
+/// Makes every new shell record its pid. Like one from sshd, it starts with descriptors 3 to 9
+/// closed, even if the test process inherited them.
 fn record_shell_pids(node: &mut TestNode) {
     replace_program(
         node,
         "sh",
-        "case $2 in *quorate-greets*) echo $$ >>\"$HOME/shells\" ;; esac\nexec $own \"$@\"",
+        "case $2 in *quorate-greets*) echo $$ >>\"$HOME/shells\"\n\
+         exec 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&- ;; esac\nexec $own \"$@\"",
     );
 }
 
