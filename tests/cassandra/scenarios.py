@@ -15,7 +15,7 @@ from events import JSON, beyond_stable, events, spread
 from node import Node, NodeFault
 from quorate import Quorate, Running
 from stress import stress_without_failure
-from traffic import Traffic
+from traffic import RATE, Traffic
 from watch import Watch
 
 # Generous: the machine may be busy with something else. What is slow shows in the times that are
@@ -128,9 +128,9 @@ def restart_by_hand(cluster: Cluster, *, same_steps: bool = False) -> list[float
     return times
 
 
-def restart_under_load(via: str, cluster: Cluster, quorate: Quorate) -> tuple[Running, float, Traffic]:
+def restart_under_load(via: str, cluster: Cluster, quorate: Quorate, rate: int) -> tuple[Running, float, Traffic]:
     """Restarts every node and checks what that cost. Returns the run, its seconds and its load."""
-    with Traffic(cluster, f"restart-{via}") as traffic, Watch(cluster.nodes) as watch:
+    with Traffic(cluster, f"restart-{via}", rate=rate) as traffic, Watch(cluster.nodes) as watch:
         with quorate.start("restart", "--seed-host", cluster.nodes[0].address, "--via", via, *JSON) as run:
             seconds = run.succeeds(RESTART_TIMEOUT)
     say(f"quorate restart: {watch}")
@@ -143,14 +143,15 @@ def restart_under_load(via: str, cluster: Cluster, quorate: Quorate) -> tuple[Ru
 
 def restart_costs_nothing(cluster: Cluster, quorate: Quorate) -> None:
     with stress_without_failure(cluster, quorate):
-        restart_under_load("auto", cluster, quorate)
+        # Beside `stress`, the full rate would leave nodetool almost no processor time.
+        restart_under_load("auto", cluster, quorate, RATE // 3)
 
 
 def restart_beside_one_by_hand(via: str, cluster: Cluster, quorate: Quorate) -> None:
     # Under the same load, or the comparison would flatter the hand.
     with Traffic(cluster, f"restart-by-hand-{via}") as by_hand:
         floor = sum(restart_by_hand(cluster))
-    run, seconds, traffic = restart_under_load(via, cluster, quorate)
+    run, seconds, traffic = restart_under_load(via, cluster, quorate, RATE)
     say(f"quorate restart took {seconds:.1f} s, by hand {floor:.1f} s: ratio {seconds / floor:.2f}")
     say(f"FIGURES quorate {seconds:.0f} s, ratio {seconds / floor:.2f}, {traffic.figures()}")
     say(f"FIGURES by hand {floor:.0f} s, {by_hand.figures()}")
