@@ -8,7 +8,7 @@ pub struct Rows {
     /// For each row's token, the nodes that have the row on disk.
     holders: BTreeMap<i64, BTreeSet<usize>>,
     ranges: Vec<HeldRange>,
-    /// Nodes that were wiped. They miss writes until they are repaired.
+    /// Nodes that were wiped. They lack rows until they are repaired.
     pub unrepaired: BTreeSet<usize>,
 }
 
@@ -22,11 +22,12 @@ impl Rows {
         self.ranges = place_replicas(&state.members, &state.keyspaces[0].1);
     }
 
-    /// Writes a row to its present and pending replicas. Hints reach those that are down.
+    /// Writes a row to its present and pending replicas. Hints reach those that are down. Only a
+    /// repair fills a wiped node's own ranges, but it takes writes for ranges that it is gaining.
     pub fn write(&mut self, token: i64) {
         let range = range_of(&self.ranges, token);
-        let nodes: BTreeSet<usize> = range.replicas.iter().chain(&range.pending).copied().collect();
-        self.holders.insert(token, &nodes - &self.unrepaired);
+        let replicas = range.replicas.iter().filter(|node| !self.unrepaired.contains(node));
+        self.holders.insert(token, replicas.chain(&range.pending).copied().collect());
     }
 
     /// Copies rows from their replicas to the pending ones.
