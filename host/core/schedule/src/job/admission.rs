@@ -53,12 +53,16 @@ impl Job {
             }
         }
         // A target that has left the ring is in no order. It is skipped once a round agrees.
-        if self.holds.is_empty() && self.policy.observes() && self.active_nodes().next().is_none() {
-            let has_left =
-                |id: &NodeId| self.topology.gone.contains(id) && !self.state.nodes[id].out;
+        // Until then it holds later data centers and groups, whose nodes ask for no round.
+        if self.policy.observes() && self.active_nodes().next().is_none() {
+            let has_left = |id: &NodeId| {
+                self.topology.gone.contains(id)
+                    && (!self.state.nodes[id].out || self.topology.successor_of(*id).is_none())
+            };
             let reason = self.stale_round_hold(now).unwrap_or(HoldReason::NoFreshRound);
-            let left = self.in_phase(NodePhase::Waiting).filter(has_left);
-            self.holds = left.map(|id| (id, reason.clone())).collect();
+            for node in Vec::from_iter(self.in_phase(NodePhase::Waiting).filter(has_left)) {
+                self.holds.entry(node).or_insert_with(|| reason.clone());
+            }
         }
         if let Some(limit) = self.state.stop_after
             && self.state.started >= limit

@@ -1,11 +1,12 @@
 //! Tests of changes while a job runs: the ring, the schema, and a strategy component's proposals.
 
 use crate::world::{NodeBehaviour, World, meshed_cluster, racked_cluster};
+use quorate_contract::STAYS_OUT;
 use quorate_fixtures::ClusterFixture;
 use quorate_ring::{ClusterName, HostId, NodeId, NodeMode};
 use quorate_schedule::{
-    GateFailure, HoldReason, Instruction, JobEnd, NodeGroup, NodePhase, Policy, StopCause,
-    Strategy, Transition,
+    GateFailure, HoldReason, Instruction, Job, JobEnd, JobEvent, NodeGroup, NodePhase, Outcome,
+    Policy, StopCause, Strategy, Transition,
 };
 use std::collections::BTreeSet;
 
@@ -146,7 +147,7 @@ fn earlier_schema_versions_hold_nothing() {
     topology.schema_versions.insert("v0".into(), vec![lagging]);
     let mut world = World::new(cluster, Policy::default());
     let targets = topology.ids().collect();
-    world.job = quorate_schedule::Job::new(topology, &targets, Policy::default()).unwrap();
+    world.job = Job::new(topology, &targets, Policy::default()).unwrap();
     world.schemas.insert("v0".into(), [NodeId(2)].into());
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.topology_reads, 0);
@@ -248,8 +249,8 @@ fn new_proposal_keeps_earlier_nodes_and_pause() {
     world.groups = Ok(vec![group(&[1, 2])]);
     world.cluster.schema_version = "v2".into();
     world.advance(60_000);
-    world.job.handle(quorate_schedule::JobEvent::TopologyRead(world.topology().into()), world.now);
-    world.handle(quorate_schedule::JobEvent::Tick);
+    world.job.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
+    world.handle(JobEvent::Tick);
     assert_eq!(world.start_order(), [0]);
     let reason = &world.job.holds()[&NodeId(1)];
     assert!(matches!(reason, HoldReason::LaterGroup { turn: 0, .. }), "{reason:?}");
@@ -312,7 +313,7 @@ fn topology_with_unsettled_schema_is_read_again() {
     let late = torn.nodes[2].address;
     torn.schema_versions.get_mut("v2").unwrap().retain(|address| *address != late);
     torn.schema_versions.insert("v1".into(), vec![late]);
-    world.handle(quorate_schedule::JobEvent::TopologyRead(torn.into()));
+    world.handle(JobEvent::TopologyRead(torn.into()));
     let before = topology_changes(&world);
     world.advance(60_000);
     assert!(topology_changes(&world) > before, "it is read again");
@@ -511,10 +512,35 @@ fn replaced_node_can_be_skipped() {
 fn removed_node_with_waiting_command_can_be_skipped() {
     let mut world = World::new(meshed_cluster("dc1 r1 5"), Policy::default());
     world.run_until_first_start();
-    world.handle(quorate_schedule::JobEvent::WaitHealthy(NodeId(0)));
+    world.handle(JobEvent::WaitHealthy(NodeId(0)));
     world.cluster.left.insert(0);
     assert_eq!(world.advance(HOUR), None, "its command waits for ever");
     world.instruct(Instruction::Skip(NodeId(0)));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }));
     assert_eq!(world.start_order(), [0, 1, 2, 3, 4]);
+}
+
+#[test]
+fn departed_target_does_not_hold_next_data_center() {
+    let cluster = meshed_cluster("dc1 r1 5, dc2 r1 3");
+    let mut world = World::new(cluster, Policy::default());
+    let targets = [NodeId(4), NodeId(5)].into();
+    world.job = Job::new(world.topology(), &targets, Policy::default()).unwrap();
+    world.cluster.left.insert(4);
+    assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
+    assert_eq!(world.start_order(), [5]);
+}
+
+#[test]
+fn retry_skips_node_that_stayed_out_and_was_removed() {
+    let mut world = World::new(meshed_cluster("dc1 r1 5"), Policy::default());
+    world.job = Job::new(world.topology(), &[NodeId(0)].into(), Policy::default()).unwrap();
+    world.run_until_first_start();
+    let outcome = Outcome::Failed { code: STAYS_OUT.into(), message: "its disk failed".into() };
+    world.handle(JobEvent::Ended(NodeId(0), outcome));
+    assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    world.cluster.left.insert(0);
+    world.now += HOUR;
+    assert_eq!(world.retry(HOUR), Some(JobEnd::Completed));
+    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Skipped);
 }
