@@ -264,6 +264,18 @@ impl Policy {
         self.change.is_some() || self.needs_stable_ring
     }
 
+    /// Returns `true` if a run whose Cassandra is down continues without the guard, so that it can
+    /// bring the node back. It does not if that start changes the ring. Nor does a run that needs a
+    /// stable ring and takes no node down: its node may be back in time for the next action.
+    pub fn exempts_down_nodes(&self) -> bool {
+        self.change.is_none() && !self.serves_on_stable_ring()
+    }
+
+    /// Returns `true` for a stage such as a cleanup: it needs a stable ring, and its nodes stay up.
+    pub(crate) fn serves_on_stable_ring(&self) -> bool {
+        self.needs_stable_ring && self.change.is_none() && self.impact == Impact::Load
+    }
+
     /// Returns the changes of the ring that the job's stages make.
     pub fn changes(&self) -> impl Iterator<Item = &StageChange> {
         self.stages.iter().filter_map(|stage| stage.change.as_ref())

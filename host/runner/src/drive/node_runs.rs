@@ -234,6 +234,7 @@ impl Driver {
             observes: policy.observes(),
             changes_ring: policy.change.is_some(),
             excludes_other_changes: policy.excludes_other_changes(),
+            exempts_down_nodes: policy.exempts_down_nodes(),
             max_round_age_ms: max_round_age_ms(policy),
             windows: policy.windows.clone(),
             round_pause_ms: policy.round_pause_ms,

@@ -70,8 +70,8 @@ impl AdmissionControl {
 
     /// Asks the guard again before an action if the run was interrupted, this machine was
     /// suspended, another node has gone out, or this node was down and may be back. A node that is
-    /// drained or stopped continues at once: waiting would keep it down. `work` is `None` if the
-    /// run only terminates earlier actions.
+    /// drained or stopped continues at once if the policy exempts it: waiting would keep it down.
+    /// `work` is `None` if the run only terminates earlier actions.
     ///
     /// Returns `true` if the guard was asked; its answer expires.
     pub(super) async fn ensure_admitted(
@@ -99,7 +99,7 @@ impl AdmissionControl {
         if !is_allowed && !self.state.is_touched() {
             self.requeue().await;
         }
-        let is_stopped = self.hold.wait_for_guard(!self.settings.changes_ring).await?;
+        let is_stopped = self.hold.wait_for_guard(&self.settings).await?;
         self.admitted_at.store(self.access.clock.now(), Ordering::Relaxed);
         match is_stopped {
             true => self.state.admit_as_down(slept),

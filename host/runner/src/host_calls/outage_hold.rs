@@ -1,12 +1,13 @@
 //! Holds a run between two actions until the guard allows its node to be out.
 //!
-//! A node whose Cassandra is drained or stopped is never held, unless its run changes the ring. A
-//! node that is held serves clients: if its command has closed the CQL port ahead of a stop, the
-//! port is opened for that time.
+//! A node whose Cassandra is drained or stopped is never held, unless the policy denies it that
+//! exemption. A node that is held serves clients: if its command has closed the CQL port ahead of a
+//! stop, the port is opened for that time.
 use super::{
     call_log::CallLog,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
+    run_config::NodeRunConfig,
     state::RunState,
     stopped_error,
 };
@@ -53,9 +54,10 @@ pub(super) struct OutageHold {
 }
 
 impl OutageHold {
-    /// Waits until the guard readmits the node, or, with `exempts_down`, until its Cassandra is
-    /// found down. Returns `true` in the second case.
-    pub(super) async fn wait_for_guard(&self, exempts_down: bool) -> Result<bool, CallError> {
+    /// Waits until the guard readmits the node, or, if down nodes are exempt, until its Cassandra
+    /// is found down. Returns `true` in the second case.
+    pub(super) async fn wait_for_guard(&self, settings: &NodeRunConfig) -> Result<bool, CallError> {
+        let NodeRunConfig { exempts_down_nodes: exempts_down, changes_ring, .. } = *settings;
         let mut state = self.probe_cassandra().await;
         if exempts_down && state == CassandraState::Down {
             return Ok(true);
@@ -68,7 +70,7 @@ impl OutageHold {
         // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
-            let text = format!("blocked before its next step: {}", failed_check(!exempts_down));
+            let text = format!("blocked before its next step: {}", failed_check(changes_ring));
             self.log.message(LogLevel::Warn, text);
         }
         loop {

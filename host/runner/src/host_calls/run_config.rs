@@ -11,6 +11,8 @@ pub(crate) struct NodeRunConfig {
     pub(crate) changes_ring: bool,
     /// See [`quorate_schedule::Policy::excludes_other_changes`].
     pub(crate) excludes_other_changes: bool,
+    /// See [`quorate_schedule::Policy::exempts_down_nodes`].
+    pub(crate) exempts_down_nodes: bool,
     /// The longest delay between an action's admission and its sending, in milliseconds: the round
     /// that allowed it is too old afterwards.
     pub(crate) max_round_age_ms: Option<u64>,

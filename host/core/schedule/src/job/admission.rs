@@ -78,19 +78,20 @@ impl Job {
         if self.awaiting_readmission.is_empty() {
             return;
         }
-        // If this job has every node out, there is no observer left and nothing can get worse.
+        // If this job has every node down, there is no observer left and nothing can get worse.
         let out = self.out_nodes();
         let asks_guard = self.policy.is_guarded() || self.policy.excludes_other_changes();
-        let matters = asks_guard && self.topology.ids().any(|id| !out.contains(&id));
+        let matters = asks_guard && self.topology.ids().any(|id| !out.contains(&id))
+            || self.policy.serves_on_stable_ring();
         let stale = if matters { self.stale_round_hold(now) } else { None };
         let mut scheduling = self.take_scheduling();
         let SchedulingState { guard, outages, .. } = &mut scheduling;
         self.refresh_outages_for_readmission(guard, outages);
         // Another lease holder may be about to take a neighbour down. A node that is down already
-        // can only come back, so it needs no lease, unless its start changes the ring.
+        // can only come back, so it needs no lease, if the policy exempts such nodes.
         let lease = self.lease_hold(now);
         for node in self.awaiting_readmission.clone() {
-            let is_up = self.may_still_serve(node) || self.policy.change.is_some();
+            let is_up = self.may_still_serve(node) || !self.policy.exempts_down_nodes();
             let held = match may_start(&self.topology, guard, outages, node) {
                 // Only a fresh round shows whether the node was drained meanwhile.
                 Verdict::Admit => stale.clone().or_else(|| lease.clone().filter(|_| is_up)),

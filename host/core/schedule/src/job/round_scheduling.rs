@@ -171,6 +171,12 @@ impl Job {
             Some(change) if change.has_coordinator() => out.retain(|id| !self.is_in_stage(*id)),
             // A node that joins or has left knows too little of the ring.
             Some(_) => out.extend(self.out_nodes()),
+            // Some node has to report on the ring, and these still serve.
+            None if self.policy.serves_on_stable_ring()
+                && self.topology.ids().all(|id| out.contains(&id) || down.contains(&id)) =>
+            {
+                out.clear()
+            }
             None => {}
         }
         // The ring omits a node that is being replaced, so `down` lacks it. In a small cluster its

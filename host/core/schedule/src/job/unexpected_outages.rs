@@ -50,8 +50,8 @@ impl ExternalOutages {
         };
     }
 
-    /// Notes that a run whose Cassandra is not down asks for readmission. If the node is shown as
-    /// down, it has come back since that round, which therefore admits nothing any more.
+    /// Notes that a run asks for readmission. If its node is shown as down, it may have come back
+    /// since that round, which therefore admits nothing any more.
     pub(super) fn note_readmission_request(&mut self, node: NodeId, is_down: bool, now: u64) {
         self.affected.insert(node);
         self.safe_to_interrupt.remove(&node);

@@ -23,7 +23,7 @@ use quorate_runner::{
 use quorate_schedule::{FailureBudget, JobEnd, Policy, Strategy};
 use ring::{FACTOR, Kind, Request, State};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -54,6 +54,10 @@ const FAULTS: [Event; 6] = [
 ];
 /// The number of rings for each of `QUORATE_CRASH_SEEDS`.
 const RINGS_PER_SEED: u64 = 30;
+/// Rings that every run includes. In the first two, a cleanup is continued on a node that is down
+/// while the ring changes. In the third, the last target of a data center leaves the ring. In the
+/// last, another node begins to leave between a replacement and its repair.
+const RARE_RINGS: [u64; 4] = [1993, 2659, 7989, 3073];
 const JOBS_PER_RING: usize = 5;
 /// The first processes of a job may crash and meet new faults. The others have to finish it.
 const FAULTY_PROCESSES: usize = 8;
@@ -258,7 +262,7 @@ fn random_jobs_with_crashes_keep_ring_safe() {
     let only = number("QUORATE_SEED");
     let all = 0..RINGS_PER_SEED * number("QUORATE_CRASH_SEEDS").unwrap_or(1);
     let (mut counts, mut failed) = (BTreeMap::<String, u32>::new(), Vec::new());
-    for seed in only.map_or(all, |seed| seed..seed + 1) {
+    for seed in only.map_or(BTreeSet::from_iter(all.chain(RARE_RINGS)), |seed| [seed].into()) {
         let world = Arc::new(Mutex::new(World::new(seed)));
         let scenario = Scenario { world, journal: Arc::default() };
         if catch_unwind(AssertUnwindSafe(|| scenario.run())).is_err() {

@@ -214,13 +214,7 @@ fn dead_node_must_be_down_for_every_observer() {
 
 #[test]
 fn unguarded_start_and_readmission_wait_for_other_change() {
-    let cleanup = json!({
-        "name": "cleanup",
-        "select": {"keys": [key(4)]},
-        "keeps-serving": true,
-        "needs-stable-ring": true,
-    });
-    for stage in [change("leave", &[4], None), cleanup] {
+    for stage in [change("leave", &[4], None), cleanup_on(&[4])] {
         let mut world = world(ring(), stage);
         for readmissions in [0, 1] {
             show(&mut world, 1, "UL");
@@ -311,4 +305,37 @@ fn departure_reads_topology_before_its_round() {
     assert_eq!(world.job.next_round_at(world.now), None);
     world.job.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
     assert!(world.job.next_round_at(world.now).is_some());
+}
+
+fn cleanup_on(nodes: &[usize]) -> Value {
+    json!({
+        "name": "cleanup",
+        "impact": "load",
+        "select": {"keys": keys(nodes)},
+        "keeps-serving": true,
+        "needs-stable-ring": true,
+    })
+}
+
+#[test]
+fn cleanup_on_down_node_waits_for_cluster_lock() {
+    let mut world = started(ring(), cleanup_on(&[4]));
+    show(&mut world, 4, "DN");
+    world.down.insert(NodeId(4));
+    world.job.require_lease();
+    world.handle(JobEvent::ReadmitRequested(NodeId(4)));
+    assert_eq!((world.advance(MINUTE), world.continued.len()), (None, 0));
+}
+
+#[test]
+fn cleanup_on_all_nodes_at_once_sees_other_change() {
+    let mut world = world(ring(), cleanup_on(&[0, 1, 2, 3, 4]));
+    assert_eq!((world.run(MINUTE), world.starts.len()), (None, 5));
+    show(&mut world, 1, "UL");
+    world.now += MINUTE;
+    world.handle(JobEvent::ReadmitRequested(NodeId(4)));
+    assert_eq!((world.advance(MINUTE), world.continued.len()), (None, 0));
+    assert_held(&world, 4, ChangeViolation::OtherChange(NodeId(1), NodeMode::Leaving));
+    show(&mut world, 1, "UN");
+    assert_eq!((world.advance(MINUTE), world.continued.len()), (None, 1));
 }
