@@ -1,4 +1,4 @@
-"""The command lines of Cassandra's programs: the server, nodetool and sstablescrub."""
+"""The command lines of Cassandra's programs: the server, nodetool, sstablescrub and sstableloader."""
 from __future__ import annotations
 
 import typing
@@ -10,6 +10,7 @@ if typing.TYPE_CHECKING:
 
 NODETOOL = "org.apache.cassandra.tools.NodeTool"
 SCRUBBER = "org.apache.cassandra.tools.StandaloneScrubber"
+LOADER = "org.apache.cassandra.tools.BulkLoader"
 
 JMX_PORT = 7199
 
@@ -109,8 +110,8 @@ def server(node: Node, installation: Installation, extra: list[str]) -> list[str
     ]
 
 
-def sstablescrub(node: Node, installation: Installation) -> list[str]:
-    """sstablescrub for this node; the caller's arguments follow."""
+def sstable_tool(node: Node, installation: Installation, main_class: str) -> list[str]:
+    """A tool that reads SSTables, for this node; the caller's arguments follow."""
     conf = node.directory / "conf"
     return [
         *shared(installation, installation.server_archive),
@@ -119,7 +120,7 @@ def sstablescrub(node: Node, installation: Installation) -> list[str]:
         "-Xmx256M",
         f"-Dcassandra-rackdc.properties=file://{conf}/cassandra-rackdc.properties",
         f"-Dlogback.configurationFile={conf}/nodetool-log.xml",
-        SCRUBBER,
+        main_class,
     ]
 
 

@@ -145,7 +145,8 @@ class Node:
             (place / "lib" / f"apache-cassandra-{release.version}.jar").symlink_to(jar)
             jvm.write_args(place / "server.args", jvm.server(self, release, flags))
             jvm.write_args(place / "nodetool.args", jvm.nodetool(self, release))
-            jvm.write_args(place / "sstablescrub.args", jvm.sstablescrub(self, release))
+            jvm.write_args(place / "sstablescrub.args", jvm.sstable_tool(self, release, jvm.SCRUBBER))
+            jvm.write_args(place / "sstableloader.args", jvm.sstable_tool(self, release, jvm.LOADER))
         (self.directory / "lib").symlink_to("release/lib")
         self.install(releases[0].version)
 
