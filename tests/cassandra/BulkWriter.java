@@ -3,6 +3,7 @@ import java.util.Comparator;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
 
+import org.apache.cassandra.config.DatabaseDescriptor;
 import org.apache.cassandra.dht.Murmur3Partitioner;
 import org.apache.cassandra.io.sstable.CQLSSTableWriter;
 import org.apache.cassandra.utils.ByteBufferUtil;
@@ -10,6 +11,8 @@ import org.apache.cassandra.utils.ByteBufferUtil;
 /** Writes random rows for bulk_data.py: `BulkWriter.java DIRECTORY SSTABLES ROWS_EACH BYTES_A_ROW`. */
 public class BulkWriter {
     public static void main(String[] args) throws Exception {
+        // Without a node's settings, 5.0 writes the format `oa`, which a node with default settings ignores.
+        DatabaseDescriptor.toolInitialization();
         int sstables = Integer.parseInt(args[1]);
         long rows = Long.parseLong(args[2]);
         var random = new SplittableRandom(1);

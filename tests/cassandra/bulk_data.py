@@ -9,7 +9,7 @@ from pathlib import Path
 
 import jvm
 from cluster import Cluster
-from install import HERE, Installation, digest, locked, run
+from install import HERE, digest, locked, run
 from node import Node
 
 WRITER = HERE / "BulkWriter.java"
@@ -24,8 +24,9 @@ def row_count(megabytes: int) -> int:
     return megabytes * 1_000_000 // ROW_BYTES // SSTABLES * SSTABLES
 
 
-def cached_sstables(installation: Installation, megabytes: int) -> Path:
+def cached_sstables(cluster: Cluster, megabytes: int) -> Path:
     """Returns a directory of SSTables, which it writes at the first call. Each SSTable spans the whole ring."""
+    installation = cluster.installation
     sizes = [str(number) for number in (SSTABLES, row_count(megabytes) // SSTABLES, ROW_BYTES)]
     directory = installation.cache / f"bulk-{installation.version}-{megabytes}-{digest(WRITER.read_text(), *sizes)}"
     with locked(installation.cache):
@@ -34,9 +35,8 @@ def cached_sstables(installation: Installation, megabytes: int) -> Path:
             unfinished = directory.with_name(f"{directory.name}.unfinished")
             shutil.rmtree(unfinished, ignore_errors=True)
             unfinished.mkdir()
-            opens = [f"--add-opens={package}=ALL-UNNAMED" for package in jvm.EXPORTS + jvm.OPENS]
-            options = ["-cp", ":".join(map(str, installation.jars)), *opens, "-Xmx512M", "-XX:+UseSerialGC"]
-            run([installation.java, *options, WRITER, unfinished, *sizes], installation.cache / "bulk.log")
+            writer = jvm.sstable_tool(cluster.nodes[0], installation, str(WRITER))
+            run([installation.java, *writer, unfinished, *sizes], installation.cache / "bulk.log")
             unfinished.rename(directory)
     return directory
 
@@ -49,6 +49,8 @@ def import_owned(node: Node, keyspace: str, sstables: Path) -> None:
         # Cassandra never changes a data file, but may rewrite the smaller components.
         (os.link if path.name.endswith("-Data.db") else shutil.copy)(path, staging / path.name)
     node.tell("import", "--no-verify", "--no-tokens", keyspace, TABLE, str(staging))
+    imported = [path for path in node.sstables(keyspace) if path.parent.name.startswith(f"{TABLE}-")]
+    assert len(imported) == SSTABLES, f"{node} imported {len(imported)} of {SSTABLES} SSTables: {node.log}"
     throughput = re.search(r"\d+", node.tell("getcompactionthroughput"))[0]
     node.tell("setcompactionthroughput", "0")
     node.tell("cleanup", keyspace, TABLE, timeout=1200)
@@ -60,7 +62,7 @@ def fill(cluster: Cluster, keyspace: str, megabytes: int) -> None:
 
     Each replica gets the same rows. Where a ring has more nodes than replicas, a node has only its share of them.
     """
-    sstables = cached_sstables(cluster.installation, megabytes)
+    sstables = cached_sstables(cluster, megabytes)
     no_compaction = {"class": "SizeTieredCompactionStrategy", "enabled": "false"}
     columns = "id bigint PRIMARY KEY, value blob"
     cluster.execute(f"CREATE TABLE {keyspace}.{TABLE} ({columns}) WITH compaction = {no_compaction}")
