@@ -109,7 +109,7 @@ class Cluster:
         self.nodes = list(self.all_nodes)
         login_key = self.directory / "login"
         make_key(login_key, "quorate test")
-        self.sshds = [Sshd(node, login_key, shape.forwarding) for node in self.all_nodes]
+        self.sshds = [Sshd(node, login_key, shape.forwarding, shape.counts_detached) for node in self.all_nodes]
         self.ssh_config = self.directory / "ssh_config"
         self.tls = Authority(self.directory / "tls", installation.java) if shape.tls else None
         self.cql_access = self.directory / "cql-access.json"
@@ -146,7 +146,7 @@ class Cluster:
         node = Node(self.directory / f"node{number}", address, neighbour.data_center, neighbour.rack)
         self.write_node(node, bootstrap)
         self.all_nodes.append(node)
-        self.sshds.append(Sshd(node, self.directory / "login", self.shape.forwarding))
+        self.sshds.append(Sshd(node, self.directory / "login", self.shape.forwarding, self.shape.counts_detached))
         self.sshds[-1].start()
         write_client_config(self.ssh_config, self.directory / "login", self.sshds)
         return node

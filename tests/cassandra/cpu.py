@@ -16,7 +16,7 @@ class Spent(NamedTuple):
     servers: float
     """Of those that run now: a restart begins at zero."""
     logins: float
-    """Of the sshds and what they started, ended or not; without what detached itself."""
+    """Of the sshds and what they started, ended or not; without what detached itself, but see `Shape`."""
 
     def __sub__(self, earlier: Spent) -> Spent:
         return Spent(self.servers - earlier.servers, self.logins - earlier.logins)
@@ -38,11 +38,13 @@ def processes() -> dict[int, tuple[int, float]]:
 def spent(sshds: list[Sshd]) -> Spent:
     """What the nodes of these sshds have spent so far, together."""
     table = processes()
+    servers = {sshd.node.pid() for sshd in sshds}
 
     def tree(root: int | None) -> float:
         if root not in table:
             return 0.0
-        return table[root][1] + sum(tree(pid) for pid, (parent, _) in table.items() if parent == root)
+        children = {pid for pid, (parent, _) in table.items() if parent == root}
+        return table[root][1] + sum(map(tree, children - servers))
 
     return Spent(
         servers=sum(tree(sshd.node.pid()) for sshd in sshds),

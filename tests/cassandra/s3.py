@@ -41,6 +41,11 @@ class Transferred(NamedTuple):
         return Transferred(self.uploaded - earlier.uploaded, self.downloaded - earlier.downloaded)
 
 
+class StoredObject(NamedTuple):
+    size: int
+    uploaded_at: str
+
+
 def install_programs(cache: Path) -> Path:
     """Returns the directory with `weed` and `rclone`, which come from conda-forge at the first call."""
     prefix = cache / f"s3-{digest(*PACKAGES)}"
@@ -100,9 +105,8 @@ class Store:
         words = [program("setpriv", "util-linux"), "--pdeathsig", "KILL", self.programs / "weed", "-logtostderr"]
         words += ["server", *(f"-{name}={value}" for name, value in flags.items())]
         with open(self.log, "w") as log:
-            self.process = subprocess.Popen(
-                words, cwd=self.directory, env={}, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
-            )
+            streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
+            self.process = subprocess.Popen(words, cwd=self.directory, env={}, start_new_session=True, **streams)
         until = time.monotonic() + 120
         while (HOST, self.port) not in listeners():
             if self.process.poll() is not None or time.monotonic() > until:
@@ -131,7 +135,7 @@ class Store:
 
     def rclone(self, *args: str, content: bytes = b"") -> bytes:
         words = [self.programs / "rclone", "--config", self.rclone_conf, *args]
-        answer = subprocess.run(words, input=content, env={}, capture_output=True, timeout=300)
+        answer = subprocess.run(words, check=False, input=content, env={}, capture_output=True, timeout=300)
         if answer.returncode != 0:
             raise NodeFault(f"rclone {' '.join(args)}: {answer.stderr.decode().strip()[-500:]}")
         return answer.stdout
@@ -142,11 +146,11 @@ class Store:
         self.write("first", b"object")
         self.delete("first")
 
-    def objects(self, prefix: str) -> dict[str, int]:
-        """Returns the size of each object below a prefix, by its key."""
-        flags = ("--recursive", "--files-only", "--no-modtime", "--no-mimetype", "--fast-list")
+    def objects(self, prefix: str) -> dict[str, StoredObject]:
+        """Returns the objects below a prefix, by key."""
+        flags = ("--recursive", "--files-only", "--use-server-modtime", "--no-mimetype", "--fast-list")
         entries = json.loads(self.rclone("lsjson", *flags, f"s3:{BUCKET}/{prefix}"))
-        return {f"{prefix}/{entry['Path']}": entry["Size"] for entry in entries}
+        return {f"{prefix}/{entry['Path']}": StoredObject(entry["Size"], entry["ModTime"]) for entry in entries}
 
     def read(self, key: str) -> bytes:
         return self.rclone("cat", f"s3:{BUCKET}/{key}")
@@ -155,7 +159,7 @@ class Store:
         self.rclone("rcat", f"s3:{BUCKET}/{key}", content=content)
 
     def flip_byte(self, key: str) -> None:
-        """Inverts the middle byte of an object. A second call undoes that."""
+        """Inverts the middle byte of an object."""
         content = bytearray(self.read(key))
         content[len(content) // 2] ^= 0xFF
         self.write(key, bytes(content))
@@ -171,7 +175,7 @@ class Store:
 
         def total(direction: str) -> int:
             pattern = rf"^SeaweedFS_s3_bucket_traffic_{direction}_bytes_total\S* (\S+)$"
-            return round(sum(map(float, re.findall(pattern, metrics, re.M))))
+            return round(sum(map(float, re.findall(pattern, metrics, re.MULTILINE))))
 
         return Transferred(uploaded=total("received"), downloaded=total("sent"))
 

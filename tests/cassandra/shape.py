@@ -34,6 +34,8 @@ class Shape(NamedTuple):
     """Whether nodes have a data directory `data2` beside `data`."""
     waits_for_peers: bool = True
     """Whether a starting node waits up to 10 s for its peers, including those that have left."""
+    counts_detached: bool = False
+    """Whether `cpu.spent` counts processes that detached themselves from a login, as quorate's actions do."""
 
     def places(self) -> list[tuple[str, str]]:
         """The data center and rack of each node."""

@@ -1,6 +1,7 @@
 """An sshd per node: `ssh ADDRESS nodetool status` means the node of that address."""
 from __future__ import annotations
 
+import ctypes
 import getpass
 import os
 import signal
@@ -15,6 +16,15 @@ SSH_PORT = 2222
 
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
+LIBC = ctypes.CDLL(None)
+PR_SET_CHILD_SUBREAPER = 36
+
+
+def adopt_orphans() -> None:
+    """Makes this process the parent of descendants that lose theirs, also after an exec: prctl(2)."""
+    if LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
+        raise OSError("cannot become a subreaper")
+
 
 def make_key(path: Path, comment: str) -> None:
     words = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", path]
@@ -24,10 +34,11 @@ def make_key(path: Path, comment: str) -> None:
 class Sshd:
     """The sshd of one node. Logins are this user's, with the node's own PATH and HOME."""
 
-    def __init__(self, node: Node, login_key: Path, forwarding: bool = True):
+    def __init__(self, node: Node, login_key: Path, forwarding: bool = True, counts_detached: bool = False):
         self.node = node
         self.login_key = login_key
         self.forwarding = forwarding
+        self.counts_detached = counts_detached
         self.directory = node.directory / "ssh"
         self.config = self.directory / "sshd_config"
         self.pid_file = self.directory / "pid"
@@ -41,7 +52,8 @@ class Sshd:
             # Its unprivileged half is locked in there; the package's service makes it otherwise.
             Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
         words = [program("sshd", "openssh-server"), "-D", "-f", self.config, "-E", self.directory / "log"]
-        self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, start_new_session=True)
+        prepare = adopt_orphans if self.counts_detached else None
+        self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, start_new_session=True, preexec_fn=prepare)
         until = time.monotonic() + 60
         while (self.node.address, SSH_PORT) not in listeners():
             if self.process.poll() is not None or time.monotonic() > until:
