@@ -50,6 +50,18 @@ pub struct Manifest {
     /// The command creates or deletes a whole cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_change: Option<ClusterChange>,
+    /// The command imports `cql` or `cql-change`, but can work without them. It is then accepted
+    /// with `--via nodetool`, where its statements fail with the code `cql-login`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub optional_cql: bool,
+    /// If new hosts are listed, the job runs on them alone and reads no ring. The argument
+    /// `cluster-name` then names the cluster. Every stage must have the impact `none`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub optional_ring: bool,
+    /// The runs' standard output is the command's answer. The command line prints it unchanged, and
+    /// all else on standard error. `--output json` sets the command's flag `json`, if it has one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub report: bool,
 }
 
 /// A change of a whole cluster, before or after which there is no ring.
@@ -96,6 +108,9 @@ pub struct Argument {
     /// Taken without `--NAME`, and takes all that follows `--`.
     #[serde(default)]
     pub trailing: bool,
+    /// A single text that is typed without `--NAME`. A command has at most one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub positional: bool,
     /// The value never appears in a log, a journal, an event or an error.
     #[serde(default)]
     pub secret: bool,

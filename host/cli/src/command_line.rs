@@ -1,20 +1,22 @@
 //! Builds the clap tree of all verbs and commands, and parses a command line with it.
 use crate::{
-    args::{self, Cli, DetachArgs, DisplayArgs, DryRunArgs, IgnoredCommandArgs, Verb},
+    args::{
+        self, Cli, DetachArgs, DisplayArgs, DryRunArgs, IgnoredCommandArgs, OutputFormat, Verb,
+    },
     clock::now,
     command_catalog::{CommandCatalog, LATER_VERBS},
     error_output, flags_to_spec, help,
     invoked_name::ProgramName,
     logging, manifest_flags,
     terminal_client::Passwords,
-    ui::stdout_stderr::{eprint_line, print_line},
+    ui::stdout_stderr::{eprint_line, print_line, set_report_mode},
     usage_errors,
     verbs::{completions, par},
 };
 use clap::{ArgMatches, FromArgMatches, Subcommand};
 use quorate_contract::Manifest;
 use quorate_engine::{AppliedDescription, EngineError};
-use quorate_spec::Spec;
+use quorate_spec::{ArgumentValue, Spec};
 use std::{ffi::OsString, ops::ControlFlow, path::PathBuf};
 
 /// A command, with the flags that were given.
@@ -55,6 +57,20 @@ impl<'a> CommandCall<'a> {
         let mode = DryRunArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
         let is_plan = after_plan.is_some() || mode.dry_run;
         Ok(Some(Self { manifest, spec, passwords, show, is_plan, description }))
+    }
+
+    /// Reserves standard output for the command's answer, if it gives one.
+    pub(crate) fn with_report_output(mut self) -> Self {
+        let is_json = self.show.output == OutputFormat::Json;
+        let has_json = self.manifest.arguments.iter().any(|it| it.name == "json");
+        if self.manifest.report && !self.is_plan && !self.show.detach && (has_json || !is_json) {
+            if is_json {
+                self.spec.arguments.insert("json".into(), ArgumentValue::Flag(true));
+            }
+            self.show.output = OutputFormat::Text;
+            set_report_mode(true);
+        }
+        self
     }
 }
 

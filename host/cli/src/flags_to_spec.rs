@@ -264,6 +264,7 @@ mod tests {
             help: "x".into(),
             repeated: name == "tag",
             secret: false,
+            positional: false,
             tunable: false,
             program: false,
             new_hosts: false,
@@ -290,6 +291,9 @@ mod tests {
             variables: Vec::new(),
             minimum_host: None,
             cluster_change: None,
+            optional_cql: false,
+            optional_ring: false,
+            report: false,
             lighter_stages: Vec::new(),
         }
     }

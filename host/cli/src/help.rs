@@ -297,6 +297,9 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         variables: Vec::new(),
         minimum_host: None,
         cluster_change: None,
+        optional_cql: false,
+        optional_ring: false,
+        report: false,
         lighter_stages: Vec::new(),
     });
     for id in ProviderArgs::IDS {

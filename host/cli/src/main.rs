@@ -70,9 +70,9 @@ fn main() -> ExitCode {
         ui::stdout_stderr::set_json_mode();
     }
     ProgramName::from_args(&words).remember();
-    let code = runtime
-        .block_on(dispatch(words))
-        .unwrap_or_else(|error| error_report::report_error(&error, is_json));
+    let result = runtime.block_on(dispatch(words));
+    ui::stdout_stderr::set_report_mode(false);
+    let code = result.unwrap_or_else(|error| error_report::report_error(&error, is_json));
     ui::stdout_stderr::flush_all();
     // An unanswered prompt or a hanging `Match exec` program may still be running.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
@@ -118,7 +118,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     logging::init(&matches)?;
     last_job_check::check_last_job(&matches).await?;
     if let Some(call) = CommandCall::from_matches(&plugins, &matches)? {
-        return command::run_call(call).await;
+        return command::run_call(call.with_report_output()).await;
     }
     match command_line::parse_verb(&matches)? {
         Verb::Demo(args) => demo::demo(args).await,

@@ -30,8 +30,9 @@ const LATER_FLAGS: [&str; 10] = [
 ];
 
 /// The bundled commands that `--canary` does not fit, each with the reason.
-pub(crate) const WITHOUT_CANARY: [(&str, &str); 5] = [
+pub(crate) const WITHOUT_CANARY: [(&str, &str); 6] = [
     ("backup", "a backup takes its snapshots on all nodes at once"),
+    ("backups", "it changes no node"),
     ("restore", "a restore is complete only with all nodes"),
     ("snapshot", "snapshots are taken on all nodes at once"),
     ("status", "it changes nothing"),
@@ -199,11 +200,11 @@ fn to_clap_arg(argument: &Argument) -> Arg {
         .help(argument.help.clone())
         .required(argument.required)
         .conflicts_with_all(argument.conflicts.iter().map(|name| arg_id(name)));
-    if !argument.trailing {
+    if !argument.trailing && !argument.positional {
         arg = arg.long(argument.name.clone());
     }
     // As in cstar, whose scripts may have `-d`.
-    if let [letter] = argument.name.as_bytes() {
+    if let ([letter], false) = (argument.name.as_bytes(), argument.positional) {
         arg = arg.short(char::from(*letter));
     }
     if let Some(default) = &argument.default {
@@ -254,7 +255,9 @@ fn value_name(name: &str) -> &'static str {
         "jvm" => "OPTION",
         "to" | "version" => "VERSION",
         "tag" => "TAG",
-        "url" => "URL",
+        "url" | "store" => "URL",
+        "action" => "ACTION",
+        "bandwidth" => "RATE",
         "days" | "jobs" => "N",
         _ => "VALUE",
     }

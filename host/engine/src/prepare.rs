@@ -12,6 +12,7 @@ pub(crate) mod launch_request;
 mod past_durations;
 pub(crate) mod policy;
 pub(crate) mod ring_changes;
+mod ringless_jobs;
 pub(crate) mod secret_arguments;
 pub(crate) mod stage_validation;
 pub(crate) mod targets;

@@ -95,6 +95,7 @@ pub async fn drive(
     events: mpsc::UnboundedSender<RunnerEvent>,
     stop: watch::Receiver<StopRequest>,
 ) -> Result<Option<JobEnd>, RunnerError> {
+    let created_at = view.created_at;
     let JobView { definition, roster, job, blobs, unsettled, diverged, copy_nonce, .. } = view;
     let (messages, inbox) = mpsc::unbounded_channel();
     let (store, clock) = (deps.store.clone(), deps.clock.clone());
@@ -128,6 +129,7 @@ pub async fn drive(
         machines: deps.provider.clone().map(|it| Arc::new(MachineDirectory::new(it, &definition))),
         deps,
         definition,
+        created_at,
         copy_nonce,
         ranges: Arc::new(PrimaryRanges::new(job.topology().clone())),
         readings: None,
@@ -174,6 +176,8 @@ pub async fn drive(
 struct Driver {
     deps: RunnerDeps,
     definition: JobDefinition,
+    /// When the job was created, in milliseconds since 1970.
+    created_at: u64,
     /// Identifies this copy of an exported job. Part of every action digest.
     copy_nonce: Option<Nonce>,
     job: Job,

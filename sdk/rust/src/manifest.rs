@@ -18,6 +18,9 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         variables: Vec::new(),
         minimum_host: None,
         cluster_change: None,
+        optional_cql: false,
+        optional_ring: false,
+        report: false,
     }
 }
 
@@ -45,6 +48,7 @@ pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
         repeated: false,
         trailing: false,
         secret: false,
+        positional: false,
         tunable: false,
         program: false,
         new_hosts: false,

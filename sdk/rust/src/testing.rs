@@ -120,6 +120,9 @@ impl Scripted {
             arguments: BTreeMap::new(),
             timeout_ms: None,
             left_out: 0,
+            target_index: 0,
+            target_count: 1,
+            created_ms: 0,
             new_hosts: Vec::new(),
         };
         Node::new(self.clone(), facts(state), context)

@@ -177,6 +177,9 @@ fn check_arguments(arguments: &[Argument]) -> Result<(), String> {
     if arguments.iter().filter(|argument| argument.trailing).count() > 1 {
         return Err("only one argument may be `trailing` (take everything after --)".into());
     }
+    if arguments.iter().filter(|argument| argument.positional).count() > 1 {
+        return Err("only one argument may be `positional`".into());
+    }
     Ok(())
 }
 
@@ -205,6 +208,9 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     let flag = argument.kind == ArgumentKind::Flag;
     if given_without_name {
         return Err("is `trailing`, so it must also be `repeated`".into());
+    }
+    if argument.positional && (argument.kind != ArgumentKind::Text || argument.repeated) {
+        return Err("is `positional`, so it must be a single text".into());
     }
     if flag && (argument.required || argument.default.is_some() || argument.repeated) {
         return Err("is a flag, so it cannot be required, be repeated or have a default".into());
@@ -365,6 +371,7 @@ mod tests {
             (json!({"a.name": "b"}), "two arguments have the name 'b'"),
             (json!({"a.name": "--b"}), "not a valid option name"),
             (json!({"a.trailing": true}), "must also be `repeated`"),
+            (json!({"a.positional": true, "a.repeated": true}), "must be a single text"),
             (json!({"a.kind": "flag", "a.required": true}), "is a flag"),
             (json!({"a.required": true, "a.default": "x"}), "be required and have a default"),
             (json!({"a.default": "\u{1b}[2J"}), "unprintable characters"),

@@ -24,6 +24,7 @@ fn originals() -> Command {
         flag("inventory", "FILE", "Ansible inventory that says how to reach the nodes"),
         flag("service", "COMMAND", "How to stop and start Cassandra; {verb} becomes stop or start"),
         flag("conf-dir", "DIR", "Directory of cassandra.yaml on the nodes"),
+        flag("store", "URL", "Where the nodes keep their backups, such as s3://BUCKET/PREFIX"),
     ]);
     let groups = [
         super::host_access::AddressingArgs::augment_args,

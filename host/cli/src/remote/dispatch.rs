@@ -41,6 +41,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         _ => {}
     }
     if let Some(call) = CommandCall::from_matches(&commands, &matches)? {
+        let call = call.with_report_output();
         let (target, request) = requests::for_command(client, &call)?;
         return match call.is_plan {
             true => inspection::plan(client, &target, &request, &call.show),

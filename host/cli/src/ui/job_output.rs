@@ -2,7 +2,7 @@
 use crate::{
     control::job_access::{JobAccess, NodeOutput},
     invoked_name::{ProgramName, with_server_flag},
-    ui::stdout_stderr::{eprint_line, print_line},
+    ui::stdout_stderr::{eprint_line, escape_controls, is_report_mode, print_line, print_raw},
 };
 use quorate_engine::EngineError;
 use quorate_journal::JobView;
@@ -20,6 +20,10 @@ pub(crate) fn print_job_output(access: &dyn JobAccess, view: &JobView) {
     let program = ProgramName::from_args(&Vec::from_iter(env::args_os().take(1)));
     if view.job.end().is_none() || program != ProgramName::Quorate {
         return;
+    }
+    if is_report_mode() {
+        return print_report(access, view)
+            .unwrap_or_else(|error| eprint_line(&format!("quorate: {}", error.message)));
     }
     let mut is_shortened = false;
     let logs = with_server_flag(&format!("`quorate logs {}`", view.definition.job));
@@ -43,6 +47,18 @@ pub(crate) fn print_job_output(access: &dyn JobAccess, view: &JobView) {
     if is_shortened {
         print_line(&format!("output shortened; see all of it with {logs}"));
     }
+}
+
+/// Prints the whole standard output of each node, without a heading.
+fn print_report(access: &dyn JobAccess, view: &JobView) -> Result<(), EngineError> {
+    for node in access.nodes_with_output(view, OutputStream::Stdout)? {
+        let (output, mut bytes) = (NodeOutput::new(view, node, OutputStream::Stdout), Vec::new());
+        while let piece @ [_, ..] = &access.read(&output, bytes.len() as u64, 1 << 20)?[..] {
+            bytes.extend_from_slice(piece);
+        }
+        print_raw(escape_controls(&String::from_utf8_lossy(&bytes)).as_bytes().to_vec());
+    }
+    Ok(())
 }
 
 fn fold(

@@ -45,6 +45,9 @@ static ERR: OutputQueue = OutputQueue::new(text_dropped_marker);
 /// Whether standard output is JSON.
 static JSON: AtomicBool = AtomicBool::new(false);
 
+/// Whether standard output is reserved for the answer of a command.
+static REPORT: AtomicBool = AtomicBool::new(false);
+
 /// Whether an immediate stop was requested.
 static EXITING_NOW: AtomicBool = AtomicBool::new(false);
 
@@ -230,8 +233,11 @@ fn print(stream: &OutputQueue, mut to: impl Write, text: Vec<u8>, max_bytes: usi
     }
 }
 
-/// Prints one or more lines on standard output.
+/// Prints one or more lines on standard output, unless that is reserved for a report.
 pub(crate) fn print_line(line: &str) {
+    if is_report_mode() {
+        return eprint_line(line);
+    }
     print(&OUT, stdout(), format!("{}\n", escape_controls(line)).into_bytes(), MAX_QUEUED_BYTES);
 }
 
@@ -304,6 +310,16 @@ pub(crate) fn print_raw(bytes: Vec<u8>) {
 /// Records that standard output is JSON.
 pub(crate) fn set_json_mode() {
     JSON.store(true, Ordering::Relaxed);
+}
+
+/// Reserves standard output for the answer of a command, or ends that.
+pub(crate) fn set_report_mode(is_on: bool) {
+    REPORT.store(is_on, Ordering::Relaxed);
+}
+
+/// Returns whether standard output is reserved for the answer of a command.
+pub(crate) fn is_report_mode() -> bool {
+    REPORT.load(Ordering::Relaxed)
 }
 
 /// Waits until the readers have taken everything. After an immediate stop, does not wait for a

@@ -81,7 +81,7 @@ pub struct Setting {
 }
 
 /// The settings that are arguments of commands. They go to every command that has such an argument.
-pub const SHARED_ARGUMENTS: [&str; 2] = ["service", "conf-dir"];
+pub const SHARED_ARGUMENTS: [&str; 3] = ["service", "conf-dir", "store"];
 
 /// The settings that limit when a job works.
 pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
@@ -204,6 +204,10 @@ pub const SETTINGS: &[Setting] = {
         },
         setting("service", Text, |_, _| Ok(())),
         setting("conf-dir", Text, |_, _| Ok(())),
+        setting("store", Text, |_, url| match url.contains(['@', '?']) || url.starts_with(':') {
+            true => Err("takes no login or options: put them into rclone.conf on the nodes".into()),
+            false => Ok(()),
+        }),
         setting("nodetool", Text, |s, v| some(&mut s.nodetool.command, v)),
         setting("nodetool-timeout", Text, |s, v| {
             put(&mut s.nodetool.timeout_ms, parse_duration(v)?)

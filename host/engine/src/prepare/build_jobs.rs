@@ -9,7 +9,7 @@ use crate::{
     machines::check_provider,
     plugins::parse_resource_limits::parse_plugin_limits,
     prepare::past_durations::past_durations,
-    prepare::{cluster_changes, ring_changes},
+    prepare::{cluster_changes, ring_changes, ringless_jobs},
     prepare::{
         cluster_discovery::{
             ClusterReader, TargetCluster, check_data_centers, check_host_ids_are_unique,
@@ -125,6 +125,7 @@ pub(crate) async fn prepare_jobs_from(
     let cluster_change = request.command.manifest().cluster_change;
     let clusters = match cluster_change {
         Some(ClusterChange::Create) => vec![cluster_changes::empty_cluster(&request.arguments)?],
+        None if request.is_ringless() => vec![cluster_changes::empty_cluster(&request.arguments)?],
         Some(ClusterChange::Delete) | None => reader.read_clusters(seeds, named).await?,
     };
     check_data_centers(&clusters, &request.spec.targets.data_centers)?;
@@ -174,7 +175,10 @@ async fn prepare_job(
     let ClusterPolicy { policy, component, strategy } =
         policy::finalize_policy(draft, &request.spec, &found.topology, &hosts)?;
     cluster_changes::check_first_node(&policy)?;
-    ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?;
+    match request.is_ringless() {
+        true => ringless_jobs::check_policy(&policy)?,
+        false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
+    }
     ring_changes::check_changes(&found.topology, &policy, &targets)?;
     let cluster = found.topology.cluster.as_str();
     session.components.check_policies(&*request.command, component.as_ref(), cluster)?;

@@ -249,7 +249,9 @@ pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
     let mut words = vec![name];
     words.extend(spec.local_command_line.iter().map(|line| shell_quote(line)));
     for argument in manifest.arguments.iter().filter(|argument| is_given(spec, argument)) {
-        words.push(if argument.trailing { "--".into() } else { format!("--{}", argument.name) });
+        if !argument.positional {
+            words.push(format!("--{}", if argument.trailing { "" } else { &argument.name }));
+        }
         for text in given_texts(spec, argument).unwrap_or_default() {
             words.push(shortened_value(argument, text));
         }

@@ -17,7 +17,7 @@ use crate::{
         command_arguments,
         host_variables::HostVariables,
         policy::{self, PolicyDraft},
-        stage_validation,
+        ringless_jobs, stage_validation,
         targets::{named_hosts, seed_hosts},
         upload_arguments,
     },
@@ -73,6 +73,7 @@ impl LaunchRequest {
             cluster.check_argument_tables(command.manifest(), exists)?;
             cluster.apply_to_job(&mut spec, command.manifest())?;
         }
+        ringless_jobs::name_hosts(&mut spec, command.manifest());
         spec.validate()?;
         prepare_provider(&session.home, &mut spec)?;
         let caller = &session.caller;
@@ -120,6 +121,11 @@ impl LaunchRequest {
         request.nodetool_call =
             nodetool_jmx_options::build_call(caller, &request.spec.nodetool, &request.spec.site)?;
         Ok(request)
+    }
+
+    /// Returns `true` if the job runs on its new hosts alone, and reads no ring.
+    pub(super) fn is_ringless(&self) -> bool {
+        self.command.manifest().optional_ring && !self.new_hosts.is_empty()
     }
 
     /// Refuses `--keyspace` if the operator could mistake it for a limit on a bundled command's

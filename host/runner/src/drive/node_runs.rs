@@ -124,6 +124,9 @@ impl Driver {
                 timeout_ms,
                 left_out: self.job.left_out_of_stage(),
                 new_hosts: new_host_keys(&self.definition.topology, &self.definition.hosts),
+                target_index: self.definition.targets.range(..node).count() as u32,
+                target_count: self.definition.targets.len() as u32,
+                created_ms: self.created_at,
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());

@@ -33,9 +33,10 @@ impl CqlCalls<'_> {
 
     async fn send(&self, call: &CqlCall) -> Result<CqlRows, CallError> {
         let access = &self.peers.access;
-        let statements = self
-            .statements
-            .ok_or_else(|| CallError::Denied("this job has no CQL access".into()))?;
+        let statements = self.statements.ok_or_else(|| CallError::Other {
+            code: "cql-login".into(),
+            message: "this job has no CQL access (--via nodetool)".into(),
+        })?;
         let own = access.locator.target(access.node).key.0;
         let (node, host, _) = self.peers.locate(call.options.node.as_ref().unwrap_or(&own)).await?;
         if call.is_change {

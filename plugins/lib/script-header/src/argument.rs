@@ -109,6 +109,7 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         repeated: false,
         trailing: false,
         secret: false,
+        positional: false,
         tunable: false,
         program: false,
         new_hosts: false,

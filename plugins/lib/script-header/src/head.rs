@@ -61,6 +61,9 @@ impl Head {
             variables: Vec::new(),
             minimum_host: None,
             cluster_change: None,
+            optional_cql: false,
+            optional_ring: false,
+            report: false,
             lighter_stages: Vec::new(),
         };
         let mut arguments = Vec::new();

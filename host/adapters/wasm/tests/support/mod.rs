@@ -105,6 +105,9 @@ pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
             arguments: serde_json::from_value::<BTreeMap<_, _>>(arguments).unwrap(),
             timeout_ms: None,
             left_out: 0,
+            target_index: 0,
+            target_count: 1,
+            created_ms: 0,
             new_hosts: Vec::new(),
         },
     }

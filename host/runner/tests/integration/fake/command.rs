@@ -48,6 +48,9 @@ pub fn command(
         variables: Vec::new(),
         minimum_host: None,
         cluster_change: None,
+        optional_cql: false,
+        optional_ring: false,
+        report: false,
         lighter_stages: Vec::new(),
     };
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
