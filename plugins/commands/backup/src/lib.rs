@@ -1,7 +1,11 @@
 //! The command `backup`: a snapshot of each node, sent to the operator's store with a manifest.
 
+mod by_command;
+mod differential;
 mod list;
 mod logic;
+mod medusa;
+mod snapshot;
 mod stages;
 
 pub use logic::run;

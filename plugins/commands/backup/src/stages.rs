@@ -1,4 +1,5 @@
 //! The arguments and the stages of `backup`.
+use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
 use quorate_sdk::{
@@ -8,32 +9,42 @@ use quorate_sdk::{
 };
 
 const DEFAULT_LABEL: &str = "backup";
+/// Leaves room for the job's id and the endings of the store's file names.
+const MAX_STORE_LABEL_BYTES: usize = 64;
 
 /// Returns the manifest of `backup`.
 pub fn manifest() -> Manifest {
+    let excluding = |others: &[&str], argument| Argument {
+        conflicts: others.iter().map(|name| name.to_string()).collect(),
+        ..argument
+    };
+    let [store, bandwidth] = StoreOptions::arguments("50M");
+    let others = ["upload", "tool", "list"];
+    let upload =
+        "Command that copies $LOCAL_DIR on the node to $REMOTE_DIR; logged, so use no secrets";
     let own = vec![
-        argument(
-            "upload",
-            Text,
-            "Command that copies $LOCAL_DIR on the node to $REMOTE_DIR; logged, so use no secrets",
+        excluding(&others, store),
+        excluding(&others, bandwidth),
+        excluding(&others, argument("full", Flag, "Also upload the files that --store has")),
+        argument("upload", Text, upload),
+        excluding(
+            &["upload", "keyspace-name", "table", "conf-dir"],
+            argument("tool", Text, "Use Medusa instead of --store; the only value is medusa"),
         ),
-        Argument {
-            conflicts: ["upload", "keyspace-name", "table", "conf-dir"].map(Into::into).into(),
-            ..argument("tool", Text, "Use Medusa instead of --upload; the only value is medusa")
-        },
         Argument {
             default: Some(DEFAULT_LABEL.into()),
             ..argument("label", Text, "Prefix of the backup's tag; the job id follows it")
         },
-        Argument {
-            conflicts: ["upload", "tool", "keyspace-name", "table"].map(Into::into).into(),
-            ..argument("list", Flag, "List the backups that the nodes have uploaded")
-        },
+        excluding(
+            &["upload", "tool", "keyspace-name", "table"],
+            argument("list", Flag, "List the backups of --upload; for --store, see `backups`"),
+        ),
     ];
     Manifest {
         arguments: [own, Transfer::arguments("Back up only this keyspace")].concat(),
-        lighter_stages: ["snapshot", "upload", "medusa", "list"].map(Into::into).into(),
+        lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"].map(Into::into).into(),
         programs: vec!["medusa".into()],
+        optional_cql: true,
         ..quorate_sdk::manifest(
             "backup",
             env!("CARGO_PKG_VERSION"),
@@ -47,12 +58,30 @@ pub(crate) fn label(args: &Args) -> Result<&str, Failure> {
     Ok(args.text("label")?.unwrap_or(DEFAULT_LABEL))
 }
 
-pub(crate) fn upload_command(args: &Args) -> Result<&str, Failure> {
-    let command = args.text("upload")?.filter(|command| !command.trim().is_empty());
-    command.ok_or_else(|| Failure::usage("backup needs --upload COMMAND or --tool medusa"))
+/// The way in which the snapshots leave the nodes.
+pub(crate) enum Method<'a> {
+    Store(StoreOptions),
+    Command(&'a str),
+    Medusa,
 }
 
-/// Plans the stages `snapshot` and `upload`, or `medusa` or `list` alone. A failed node does not
+impl<'a> Method<'a> {
+    pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
+        let command = args.text("upload")?.filter(|command| !command.trim().is_empty());
+        match (args.text("tool")?, command) {
+            (Some("medusa"), _) => Ok(Self::Medusa),
+            (Some(other), _) => {
+                Err(Failure::usage(format!("unknown --tool '{other}': only medusa is supported")))
+            }
+            (None, Some(command)) => Ok(Self::Command(command)),
+            (None, None) => StoreOptions::read(args)?.map(Self::Store).ok_or_else(|| {
+                Failure::usage("backup needs --store URL, --upload COMMAND or --tool medusa")
+            }),
+        }
+    }
+}
+
+/// Plans a snapshot on all nodes and then their uploads, or `list` alone. A failed node does not
 /// hold back the others.
 ///
 /// # Errors
@@ -73,19 +102,22 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         after_failure,
         ..Stage::new(name, summary)
     };
-    let stages = match args.text("tool")? {
-        Some("medusa") => vec![bounded("medusa", "Run medusa backup")],
-        Some(other) => {
-            return Err(Failure::usage(format!(
-                "unknown --tool '{other}': only medusa is supported"
-            )));
+    let snapshot =
+        Stage { after_failure, ..Stage::at_once("snapshot", "Flush and take a snapshot") };
+    let stages = match Method::read(&args)? {
+        Method::Medusa => vec![snapshot, bounded("medusa", "Run medusa backup")],
+        Method::Command(command) => {
+            Transfer::check_command("upload", command)?;
+            let summary = "Upload the snapshot and its manifest, then clear the snapshot";
+            vec![snapshot, bounded("upload", summary)]
         }
-        None => {
-            Transfer::check_command("upload", upload_command(&args)?)?;
-            vec![
-                Stage { after_failure, ..Stage::at_once("snapshot", "Flush and take a snapshot") },
-                bounded("upload", "Upload the snapshot and its manifest, then clear the snapshot"),
-            ]
+        Method::Store(_) if label(&args)?.len() > MAX_STORE_LABEL_BYTES => {
+            return Err(Failure::usage("--label can have at most 64 characters"));
+        }
+        Method::Store(_) => {
+            let begin = Stage::at_once("begin", "Save the schema and the ring in the store");
+            let summary = "Upload the files that the store lacks, then clear the snapshot";
+            vec![Stage { once: true, ..begin }, snapshot, bounded("upload", summary)]
         }
     };
     Ok(PlanDocument { stages })

@@ -4,7 +4,7 @@ use command_backup::{plan, run};
 use quorate_node_data::{BackupManifest, testing::Machine};
 use quorate_sdk::{
     Failure, Node, NodeFacts, Outcome, PlanContext, RunContext,
-    testing::{Scripted, args, ok},
+    testing::{Scripted, args, ok, printed},
 };
 use serde_json::json;
 
@@ -79,10 +79,23 @@ fn unrestorable_snapshot_is_not_uploaded() {
 }
 
 #[test]
-fn medusa_takes_its_own_snapshot() {
-    let host = Scripted::new([("shell medusa backup --backup-name backup-job", ok())]);
-    run(&host.node_in("medusa", "UN"), &args([("tool", json!("medusa"))])).unwrap();
-    host.assert_finished();
+fn medusa_uploads_the_common_snapshot_if_it_can() {
+    let help = |text| ("shell medusa backup --help", printed(text));
+    let new = vec![
+        help("  --use-existing-snapshot"),
+        ("nodetool snapshot -t medusa-backup-job", ok()),
+        help("  --use-existing-snapshot"),
+        ("shell medusa backup --backup-name backup-job --use-existing-snapshot", ok()),
+    ];
+    let old = vec![help(""), help(""), ("shell medusa backup --backup-name backup-job", ok())];
+    for calls in [new, old] {
+        let (host, given) = (Scripted::new(calls), [("tool".into(), json!("medusa"))]);
+        let context = PlanContext { arguments: given.into(), ..Default::default() };
+        for stage in plan(&context).unwrap().stages {
+            run(&host.node_in(&stage.name, "UN"), &args([("tool", json!("medusa"))])).unwrap();
+        }
+        host.assert_finished();
+    }
 }
 
 #[test]
@@ -144,7 +157,8 @@ fn manifests_of_both_json_libraries_are_compared() {
 fn named_table_must_be_in_the_snapshot() {
     let machine = Machine::default();
     let snapshot = |tables| {
-        let names = [("keyspace-name", json!(["shop"])), ("table", tables)];
+        let names =
+            [("keyspace-name", json!(["shop"])), ("upload", json!(UPLOAD)), ("table", tables)];
         run(&machine.node("snapshot"), &args(names))
     };
     let failure = snapshot(json!(["carts", "items"])).unwrap_err();

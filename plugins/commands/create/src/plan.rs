@@ -141,23 +141,12 @@ fn ring_stages(hosts: &[&NodeFacts]) -> [Stage; 10] {
 }
 
 fn check_arguments(args: &Args) -> Result<(), Failure> {
-    for flag in ["cluster-name", "admin"] {
-        let is_bad = |it: &str| it.is_empty() || it.trim() != it || it.contains(char::is_control);
-        if args.text(flag)?.is_some_and(is_bad) {
-            let why = format!("--{flag} takes one line of text, without spaces at its ends");
-            return Err(Failure::usage(why));
-        }
-    }
+    new_cluster::check_name(args, "admin")?;
     if args.text("admin")? == Some(DEFAULT_ROLE) {
         return Err(Failure::usage("--admin needs another name: the role cassandra gets locked"));
     }
     seeds_per_dc(args)?;
-    if !prepare::lists_hosts(args)? && !machines::are_requested(args)? {
-        return Err(Failure::usage(
-            "name the hosts with --new-hosts, --new-host or --new-machines",
-        ));
-    }
-    Ok(())
+    new_cluster::check_arguments(args)
 }
 
 pub(crate) fn seeds_per_dc(args: &Args) -> Result<Option<usize>, Failure> {

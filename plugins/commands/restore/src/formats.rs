@@ -1,7 +1,6 @@
 //! Checks which versions of the SSTable format `big` a node can read. The source is Cassandra's
 //! `BigFormat`.
 use quorate_lifecycle::{Line, Release};
-use quorate_node_data::BackupManifest;
 use quorate_sdk::Failure;
 
 /// The storage mode in which 5.0 reads and writes the format of 4.x.
@@ -33,8 +32,14 @@ impl SstableReader {
         Self { release, old_mode_hint }
     }
 
-    /// Refuses the backup unless the node reads all `versions`, one on each line.
-    pub(crate) fn check(&self, versions: &str, backup: &BackupManifest) -> Result<(), Failure> {
+    /// Refuses a backup unless the node reads all `versions`, one on each line. The backup is from
+    /// a node of `release` in `storage_mode`.
+    pub(crate) fn check(
+        &self,
+        versions: &str,
+        release: &str,
+        storage_mode: Option<&str>,
+    ) -> Result<(), Failure> {
         // The oldest version, and the first letter of the newest.
         let (oldest, newest) = match self.release.line() {
             Line(3, _) => ("jb", "m"),
@@ -47,16 +52,15 @@ impl SstableReader {
         let Some(version) = versions.lines().find(|it| *it < oldest || is_too_new(it)) else {
             return Ok(());
         };
-        let then = backup.storage_mode.as_ref().map(|mode| format!(" in the storage mode {mode}"));
+        let then = storage_mode.map(|mode| format!(" in the storage mode {mode}"));
         let (mode, hint) = match self.old_mode_hint.filter(|_| version.starts_with('o')) {
             Some(hint) => (format!(" in the storage mode {OLD_MODE}"), hint),
             None if is_too_new(version) => (String::new(), "restore into a newer version"),
             None => (String::new(), "restore into an older version, and run upgradesstables"),
         };
         let message = format!(
-            "the backup of Cassandra {}{} has SSTables in format {version}, which {}{mode} \
+            "the backup of Cassandra {release}{} has SSTables in format {version}, which {}{mode} \
              can't read: {hint}",
-            backup.origin.release,
             then.unwrap_or_default(),
             self.release
         );

@@ -1,22 +1,40 @@
 //! Runs the stages of `restore` on one node.
-use crate::{compatibility, formats::SstableReader, stages::RestoreOptions};
+use crate::{
+    compatibility,
+    formats::SstableReader,
+    stages::{RestoreOptions, Source},
+    stream::StreamRestore,
+};
+use quorate_backup_store::{DOWNLOAD_SCRIPT, Store};
 use quorate_lifecycle::{DirectorySettings, Paths, Release};
-use quorate_node_data::{BackupManifest, FileList, Origin, answer, place, step};
-use quorate_sdk::{Args, Call, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script};
+use quorate_node_data::{BackupManifest, FileList, Origin, answer, part_name, place, step};
+use quorate_sdk::{
+    Args, Call, Cql, CqlChange, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script,
+};
 
 /// Runs one stage on one node.
 ///
 /// # Errors
 /// The step that failed. No stage before `load` changes what the node serves.
-pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
+pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let options = RestoreOptions::read(args)?;
-    let settings = Paths::find(node, args)?.directory_settings(node)?;
-    let settings = settings.with_working_directory(node)?;
+    let paths = Paths::find(node, args)?;
+    let settings = paths.directory_settings(node)?.with_working_directory(node)?;
+    let store = match &options.source {
+        Source::Store(store) => {
+            Some(store.open(node, options.from_cluster.unwrap_or(&node.context().cluster)))
+        }
+        Source::Command(_) => None,
+    };
+    if let Some((store, stream)) = store.as_ref().zip(options.stream.as_ref()) {
+        return StreamRestore { store, options: &options, stream, paths, settings }.run();
+    }
     let restore = NodeRestore {
         node,
+        store,
         options,
         name: format!("restore-{}", node.context().job),
         directories: settings.data()?,
@@ -44,6 +62,8 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
 
 struct NodeRestore<'a, H> {
     node: &'a Node<H>,
+    /// `None` with `--download`.
+    store: Option<Store<'a, H>>,
     options: RestoreOptions<'a>,
     /// The name of this job's directory and of its snapshot.
     name: String,
@@ -51,24 +71,55 @@ struct NodeRestore<'a, H> {
     settings: DirectorySettings,
 }
 
-impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         self.step_in(name, &self.directories)
     }
 
     fn step_in(&self, name: &str, directories: &[String]) -> Call<'_> {
-        step(self.node, include_str!("restore.sh"), name, directories).env("RESTORE", &self.name)
+        let script = include_str!("restore.sh");
+        let call = match &self.store {
+            Some(store) => {
+                let scripts = [script, DOWNLOAD_SCRIPT, include_str!("from_store.sh")];
+                store.step(&scripts.concat(), name, directories)
+            }
+            None => step(self.node, script, name, directories),
+        };
+        call.env("RESTORE", &self.name)
     }
 
     fn transfer(&self, name: &str, origin: &Origin) -> Result<(), Failure> {
-        let RestoreOptions { tag, download, from_cluster, .. } = self.options;
+        let RestoreOptions { tag, from_cluster, .. } = self.options;
+        let call = self.step(name).env("TAG", tag);
+        let Source::Command(download) = self.options.source else {
+            return call.env("PART", part_name(&origin.identity)).check().map(drop);
+        };
         let place = place(tag, from_cluster.unwrap_or(&origin.cluster), &origin.identity);
-        let call = self.step(name).env("TRANSFER", download).env("TAG", tag).env("PLACE", &place);
+        let call = call.env("TRANSFER", download).env("PLACE", &place);
         call.check().map(drop).map_err(|failure| failure.because(place))
     }
 
     fn manifest(&self) -> Result<BackupManifest, Failure> {
-        BackupManifest::parse(&answer(self.step("read_manifest"))?)
+        let text = answer(self.step("read_manifest"))?;
+        match self.store {
+            Some(_) => BackupManifest::parse_stored(&text),
+            None => BackupManifest::parse(&text),
+        }
+    }
+
+    /// Downloads the manifest and the list of the node that had the tokens of `now`.
+    fn download_manifest(&self, now: &Origin) -> Result<(), Failure> {
+        let Some(store) = &self.store else {
+            return (self.transfer("download_manifest", now))
+                .map_err(|failure| failure.because("no complete backup was found"));
+        };
+        let tag = self.options.tag;
+        if store.find(tag)?.finish.is_none() {
+            self.node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
+        }
+        self.transfer("download_manifest", now).map_err(|failure| {
+            failure.because("no part has this node's tokens (for another ring, add --stream)")
+        })
     }
 
     /// The backup's manifest, if the backup belongs on the node as it is `now`.
@@ -91,7 +142,8 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
         } else {
             SstableReader::new(release)
         };
-        reader.check(&answer(self.step("chosen_versions"))?, manifest)
+        let versions = answer(self.step("chosen_versions"))?;
+        reader.check(&versions, &manifest.origin.release, manifest.storage_mode.as_deref())
     }
 
     fn compare_rings(
@@ -120,8 +172,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
         if Release::parse(&now.release)?.has_import() {
             compatibility::check_importable(&self.directories[0])?;
         }
-        self.transfer("download_manifest", &now)
-            .map_err(|failure| failure.because("no complete backup was found"))?;
+        self.download_manifest(&now)?;
         let manifest = self.checked_manifest(&now)?;
         let recorded = &manifest.origin;
         self.compare_rings(recorded, &now, self.options.other_ring)?;

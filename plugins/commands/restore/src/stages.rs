@@ -1,35 +1,50 @@
 //! The arguments and the stages of `restore`.
+use crate::stream::StreamOptions;
+use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, PlanContext, PlanDocument, Stage, argument,
+    Failure, Impact, Manifest, PlanContext, PlanDocument, Select, Stage, argument,
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
 const NODE_STATE_KEYSPACES: [&str; 4] =
     ["system", "system_schema", "system_cluster_metadata", "system_accord"];
 
+const MERGE_WARNING: &str = "The backup is merged with the live data: newer writes and deletions \
+                             win, and deleted rows may come back.";
+
 /// Returns the manifest of `restore`.
 pub fn manifest() -> Manifest {
-    let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
+    let excluding = |other: &str, argument| Argument { conflicts: vec![other.into()], ..argument };
+    let [store, bandwidth] = StoreOptions::arguments("off");
+    let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`");
+    let download =
+        "Command that copies $REMOTE_DIR to $LOCAL_DIR on the node; logged, so use no secrets";
+    let stream = argument("stream", Flag, "Stream the rows into a ring with any tokens and size");
     let own = vec![
-        required("tag", "Tag of the backup; see `quorate backup --list`"),
-        required(
-            "download",
-            "Command that copies $REMOTE_DIR to $LOCAL_DIR on the node; logged, so use no secrets",
-        ),
+        Argument { required: true, ..tag },
+        excluding("download", store),
+        excluding("download", bandwidth),
+        argument("download", Text, download),
+        excluding("download", stream),
+        argument("roles", Flag, "With --stream: also restore the roles and their permissions"),
+        argument("source-dc", Text, "With --stream: load only the nodes of this data center"),
+        argument("accept-incomplete", Flag, "With --stream: accept a backup that lacks nodes"),
+        argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)"),
         argument("other-host-ids", Flag, "Accept a backup from another node with the same tokens"),
         argument("other-ring", Flag, "Continue even if nodes joined or left since the backup"),
         argument("from-cluster", Text, "Accept a backup from the cluster with this name"),
     ];
     Manifest {
-        arguments: [own, Transfer::arguments("Keyspace to restore (at least one is required)")]
+        arguments: [own, Transfer::arguments("Keyspace to restore (required without --stream)")]
             .concat(),
-        lighter_stages: ["check", "download", "tables", "statements", "load", "clear"]
+        lighter_stages: ["check", "download", "schema", "tables", "statements", "load", "clear"]
             .map(Into::into)
             .into(),
+        optional_cql: true,
         ..quorate_sdk::manifest(
             "restore",
             env!("CARGO_PKG_VERSION"),
@@ -39,9 +54,17 @@ pub fn manifest() -> Manifest {
     }
 }
 
+/// The place that the backup comes from.
+pub(crate) enum Source<'a> {
+    Store(StoreOptions),
+    /// The command of `--download`.
+    Command(&'a str),
+}
+
 pub(crate) struct RestoreOptions<'a> {
     pub(crate) tag: &'a str,
-    pub(crate) download: &'a str,
+    pub(crate) source: Source<'a>,
+    pub(crate) stream: Option<StreamOptions<'a>>,
     pub(crate) other_host_ids: bool,
     pub(crate) other_ring: bool,
     pub(crate) from_cluster: Option<&'a str>,
@@ -56,8 +79,18 @@ impl<'a> RestoreOptions<'a> {
         };
         let (tag, transfer) = (needed("tag")?, Transfer::read(args)?);
         check_tag(tag)?;
-        Transfer::check_command("download", needed("download")?)?;
-        if transfer.keyspaces.is_empty() {
+        let stream = StreamOptions::read(args)?;
+        let source = match StoreOptions::read(args)? {
+            Some(store) => Source::Store(store),
+            None if stream.is_some() => return Err(Failure::usage("--stream needs --store")),
+            None => {
+                let neither = |_| Failure::usage("restore needs --store or --download");
+                let command = needed("download").map_err(neither)?;
+                Transfer::check_command("download", command)?;
+                Source::Command(command)
+            }
+        };
+        if transfer.keyspaces.is_empty() && stream.is_none() {
             return Err(Failure::usage("restore needs --keyspace-name"));
         }
         if let Some(own) =
@@ -69,7 +102,8 @@ impl<'a> RestoreOptions<'a> {
         }
         Ok(Self {
             tag,
-            download: needed("download")?,
+            source,
+            stream,
             other_host_ids: args.flag("other-host-ids")?,
             other_ring: args.flag("other-ring")?,
             from_cluster: args.text("from-cluster")?,
@@ -79,12 +113,16 @@ impl<'a> RestoreOptions<'a> {
 }
 
 /// Plans the stages `check`, `download`, `tables`, `load` and `clear`. If every node is restored,
-/// `statements` precedes `load`.
+/// `statements` precedes `load`. With `--stream`, `schema` takes the place of `download`.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
-    let transfer = RestoreOptions::read(&Args::new(context.arguments.clone()))?.transfer;
+    let args = Args::new(context.arguments.clone());
+    let RestoreOptions { transfer, stream, .. } = RestoreOptions::read(&args)?;
+    if stream.is_some() {
+        return Ok(PlanDocument { stages: stream_stages(&transfer) });
+    }
     let (targets, nodes) = (context.targets.len(), context.nodes.len());
     let mut stages = vec![
         Stage::at_once("check", "Check that the backup matches each node"),
@@ -114,16 +152,30 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument { stages })
 }
 
+fn stream_stages(transfer: &Transfer) -> Vec<Stage> {
+    let loaded = Select { done_of: Some("load".into()), ..Select::default() };
+    vec![
+        Stage::at_once("check", "Divide the backup among the nodes, and check its formats"),
+        Stage { once: true, ..Stage::at_once("schema", "Create the missing keyspaces and tables") },
+        Stage::at_once("tables", "Check that every table exists"),
+        Stage {
+            no_way_back: Some(MERGE_WARNING.into()),
+            max_concurrency: Some(transfer.nodes),
+            keeps_serving: true,
+            ..Stage::new("load", "Download, verify and stream one table after the other")
+        },
+        Stage { select: loaded, ..Stage::at_once("clear", "Remove the job's directories") },
+    ]
+}
+
 fn merge_warning(targets: usize, nodes: usize) -> String {
-    let merged = "The backup is merged with the live data: newer writes and deletions win, and \
-                  deleted rows may come back.";
     if targets < nodes {
         return format!(
-            "{merged} Do not truncate: this job restores only {targets} of {nodes} nodes"
+            "{MERGE_WARNING} Do not truncate: this job restores only {targets} of {nodes} nodes"
         );
     }
     format!(
-        "{merged} To keep only the backup's rows, first run the TRUNCATE statements that \
+        "{MERGE_WARNING} To keep only the backup's rows, first run the TRUNCATE statements that \
          `quorate logs JOB` shows. Truncate only if no node was skipped in this job: TRUNCATE \
          also empties a skipped node, which is never loaded"
     )

@@ -30,7 +30,7 @@ impl Installation {
     }
 
     /// Returns the directories that hold SSTables of the users' tables.
-    pub(crate) fn data_directories(&self) -> Result<Vec<String>, Failure> {
+    pub fn data_directories(&self) -> Result<Vec<String>, Failure> {
         Ok(Directories::of(self.yaml.text(), &self.paths)?.data)
     }
 

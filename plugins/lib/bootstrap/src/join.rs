@@ -448,7 +448,8 @@ pub fn keep_out_on_retry(node: &Node<impl BootstrapHost>, failure: Failure) -> F
     if node.context().attempt > 1 { stays_out(node, failure) } else { failure }
 }
 
-fn stays_out(node: &Node<impl BootstrapHost>, failure: Failure) -> Failure {
+/// Makes a failure keep the node out, because it may lack data.
+pub fn stays_out(node: &Node<impl BootstrapHost>, failure: Failure) -> Failure {
     let message = format!(
         "{failure}; the node may be missing data, and counts as unavailable until `quorate \
          continue {} --retry-failed` has finished",

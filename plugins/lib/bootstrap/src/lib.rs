@@ -4,6 +4,7 @@
 //! copy the configuration of a healthy member, the *donor*. [`Join`] starts the node, and recovers
 //! from an earlier attempt. Data is only ever renamed. [`new_dc`] has these steps for a whole data
 //! center; [`new_cluster`] and [`first_node`] add those that come before there is a ring.
+//! [`restored`] starts a node from the files of a backup.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -19,6 +20,7 @@ pub mod new_dc;
 mod new_host;
 mod preflight;
 pub mod prepare;
+pub mod restored;
 #[cfg(all(test, target_os = "linux"))]
 mod script_tests;
 mod scripts;
@@ -27,6 +29,6 @@ mod tokens;
 mod watch;
 
 pub use installation::{ENV_FILE, Installation, edit_file, edit_yaml};
-pub use join::{Join, JoinKind, keep_out_on_retry};
+pub use join::{Join, JoinKind, keep_out_on_retry, stays_out};
 pub use prepare::join_order;
 pub use scripts::BootstrapHost;

@@ -18,7 +18,7 @@ use crate::{
 use quorate_confedit::{Refusal, Yaml};
 use quorate_install::{InstallTarget, Installer};
 use quorate_lifecycle::{Line, Paths, Release};
-use quorate_membership::{endpoint::Endpoint, start_block};
+use quorate_membership::{endpoint::Endpoint, machines, start_block};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, Select, Stage};
 use quorate_service::Service;
 
@@ -27,6 +27,27 @@ const AUTHENTICATOR: &str = "PasswordAuthenticator";
 const ACCOUNT: &str = "cassandra";
 /// Nothing is shared but a few probes of the first hosts.
 const MAX_CONCURRENCY: u32 = 8;
+
+/// Checks `--cluster-name`, and that hosts or machines are named.
+pub fn check_arguments(args: &Args) -> Result<(), Failure> {
+    check_name(args, "cluster-name")?;
+    if !prepare::lists_hosts(args)? && !machines::are_requested(args)? {
+        return Err(Failure::usage(
+            "name the hosts with --new-hosts, --new-host or --new-machines",
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that the value of a flag, if it is given, is one line of text.
+pub fn check_name(args: &Args, flag: &str) -> Result<(), Failure> {
+    let is_bad = |it: &str| it.is_empty() || it.trim() != it || it.contains(char::is_control);
+    if args.text(flag)?.is_some_and(is_bad) {
+        let why = format!("--{flag} takes one line of text, without spaces at its ends");
+        return Err(Failure::usage(why));
+    }
+    Ok(())
+}
 
 /// Checks the arguments, and plans `check`, `install` if a method is given, and `configure`.
 pub fn stages(args: &Args, hosts: &Select) -> Result<Vec<Stage>, Failure> {

@@ -11,6 +11,8 @@ pub mod testing;
 mod transfer;
 
 pub use identity::{Identity, is_counter_host_id};
-pub use manifest::{BackupManifest, FileList, Origin, place};
+pub use manifest::{
+    BackupManifest, FileList, Origin, STORE_FORMAT, part_name, place, predecessors,
+};
 pub use steps::{answer, step};
 pub use transfer::Transfer;

@@ -3,11 +3,16 @@ use crate::{
     identity::{Identity, values},
     steps::answer,
 };
-use quorate_sdk::{Failure, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas};
+use quorate_sdk::{Cql, CqlOptions, Failure, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// The format of backups that the operator's command uploads.
 const FORMAT: u32 = 1;
+/// The format of differential backups, and of all their records in the store.
+pub const STORE_FORMAT: u32 = 2;
+/// A node that does not answer over CQL this soon is asked with nodetool.
+const QUERY_TIMEOUT_MS: u64 = 5_000;
 
 /// The manifest of one node's backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,6 +25,12 @@ pub struct BackupManifest {
     /// The node's `storage_compatibility_mode`. Absent before Cassandra 5.0, and in older backups.
     #[serde(default, rename = "storage-mode", skip_serializing_if = "Option::is_none")]
     pub storage_mode: Option<String>,
+    /// The `partitioner` of cassandra.yaml. Only in a store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitioner: Option<String>,
+    /// The class of the `authenticator`, without its package. Only in a store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authenticator: Option<String>,
     /// Absent until every file is uploaded.
     pub files: Option<FileList>,
 }
@@ -63,7 +74,21 @@ pub struct FileList {
 impl BackupManifest {
     /// The manifest of a backup that has only begun.
     pub fn new(tag: &str, origin: Origin) -> Self {
-        Self { format: FORMAT, tag: tag.into(), origin, storage_mode: None, files: None }
+        Self {
+            format: FORMAT,
+            tag: tag.into(),
+            origin,
+            storage_mode: None,
+            partitioner: None,
+            authenticator: None,
+            files: None,
+        }
+    }
+
+    /// Makes this the manifest of a differential backup.
+    #[must_use]
+    pub fn for_store(self) -> Self {
+        Self { format: STORE_FORMAT, ..self }
     }
 
     /// Reads `manifest.json`.
@@ -71,10 +96,22 @@ impl BackupManifest {
     /// # Errors
     /// The text is no manifest, or one of another format (code `manifest`).
     pub fn parse(text: &str) -> Result<Self, Failure> {
+        Self::parse_format(text, FORMAT)
+    }
+
+    /// Reads the manifest of a differential backup.
+    ///
+    /// # Errors
+    /// As for [`Self::parse`].
+    pub fn parse_stored(text: &str) -> Result<Self, Failure> {
+        Self::parse_format(text, STORE_FORMAT)
+    }
+
+    fn parse_format(text: &str, format: u32) -> Result<Self, Failure> {
         let manifest: Self = serde_json::from_str(text).map_err(unusable)?;
         match manifest.format {
-            FORMAT => Ok(manifest),
-            other => Err(unusable(format!("its format is {other}; this quorate reads {FORMAT}"))),
+            found if found == format => Ok(manifest),
+            other => Err(unusable(format!("its format is {other}; this quorate reads {format}"))),
         }
     }
 
@@ -119,13 +156,41 @@ impl Origin {
         // The answer lists every node, so only its head may arrive; schema versions stand there.
         let cluster =
             node.nodetool(["describecluster"]).internal().on_lost(OnLost::Again).check()?;
+        let schemas = schema_versions(&String::from_utf8_lossy(&cluster.stdout.head));
+        Ok(Self::new(node, identity, release, schemas))
+    }
+
+    /// The current node as its `system.local` shows it. That has only its own schema version.
+    ///
+    /// # Errors
+    /// CQL is not available, or another node has answered.
+    pub fn query<H: Host + Replicas + Cql>(node: &Node<H>) -> Result<Self, Failure> {
+        let statement = "SELECT host_id, release_version, schema_version, tokens FROM system.local";
+        let options = CqlOptions { timeout_ms: Some(QUERY_TIMEOUT_MS), ..CqlOptions::default() };
+        let rows = node.host().query(statement, &options)?.rows;
+        let row = rows.into_iter().next().map(serde_json::Value::Array).unwrap_or_default();
+        let (host_id, release, schema, mut tokens): (String, String, String, Vec<String>) =
+            serde_json::from_value(row).map_err(|it| Failure::new("cql", it.to_string()))?;
+        if node.facts().host_id.as_ref() != Some(&host_id) || tokens.is_empty() {
+            return Err(Failure::new("cql", "system.local does not describe this node"));
+        }
+        tokens.sort();
+        Ok(Self::new(node, Identity { host_id, tokens }, &release, vec![schema]))
+    }
+
+    fn new<H: Host + Replicas>(
+        node: &Node<H>,
+        identity: Identity,
+        release: &str,
+        schema_versions: Vec<String>,
+    ) -> Self {
         // A backup has to work while a node joins, when no ranges are told.
         let predecessors = predecessors(node.host(), &identity).unwrap_or_else(|failure| {
             node.warn(&format!("cannot read the node's token ranges: {failure}"));
             BTreeMap::new()
         });
         let facts = node.facts();
-        Ok(Self {
+        Self {
             cluster: node.context().cluster.clone(),
             identity,
             predecessors,
@@ -133,9 +198,9 @@ impl Origin {
             data_center: facts.data_center.clone(),
             rack: facts.rack.clone(),
             release: release.into(),
-            schema_versions: schema_versions(&String::from_utf8_lossy(&cluster.stdout.head)),
+            schema_versions,
             time_ms: node.host().now_ms(),
-        })
+        }
     }
 
     /// The same as [`Origin::ask`], for a job's first stage.
@@ -153,9 +218,17 @@ impl Origin {
     }
 }
 
-/// Any keyspace tells them that has replicas in the node's data center. The list of all nodes would
-/// be simpler to compare, but the journal would keep that list once for each node.
-fn predecessors(host: &impl Replicas, own: &Identity) -> Result<BTreeMap<String, String>, Failure> {
+/// Returns, for each of these tokens that the run's node has, the token before it in the ring.
+///
+/// Any keyspace with replicas in the node's data center shows them. The list of all nodes would be
+/// simpler to compare, but the journal would keep that list once for each node.
+///
+/// # Errors
+/// The node has none of the tokens, or a node joins or leaves.
+pub fn predecessors(
+    host: &impl Replicas,
+    own: &Identity,
+) -> Result<BTreeMap<String, String>, Failure> {
     for keyspace in host.keyspaces()? {
         let ranges = host.ranges(&keyspace.name)?.into_iter().map(|it| (it.end, it.start));
         let found: BTreeMap<_, _> = ranges.filter(|(end, _)| own.tokens.contains(end)).collect();
@@ -175,9 +248,16 @@ fn schema_versions(described: &str) -> Vec<String> {
 /// Where a node's backup lies in the store: `TAG/CLUSTER/token_FIRST`. A token names the place, so
 /// that a node which has replaced another finds that node's backup.
 pub fn place(tag: &str, cluster: &str, identity: &Identity) -> String {
-    let plain = |text: &str| text.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
-    let token = identity.tokens.first().map_or("", String::as_str);
-    format!("{tag}/{}/token_{}", plain(cluster), plain(token))
+    format!("{tag}/{}/{}", plain(cluster), part_name(identity))
+}
+
+/// Returns the name of a node's part of a backup: `token_FIRST`.
+pub fn part_name(identity: &Identity) -> String {
+    format!("token_{}", plain(identity.tokens.first().map_or("", String::as_str)))
+}
+
+fn plain(text: &str) -> String {
+    text.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_")
 }
 
 #[cfg(test)]

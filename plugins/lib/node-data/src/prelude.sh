@@ -40,9 +40,11 @@ make_aside() {
     give "$1" "$1/.quorate-$2" "$1/.quorate-$2/backups"
 }
 
+free_kibibytes() { df -Pk "$1" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }
+
 # need_room DIRECTORY KIBIBYTES: asks for a tenth more, since the node goes on writing.
 need_room() (
-    free=$(df -Pk "$1" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p')
+    free=$(free_kibibytes "$1")
     needed=$(($2 + $2 / 10))
     [ "$free" -ge "$needed" ] ||
         fail "$1 has $((free / 1024)) MiB free, and $((needed / 1024)) MiB are needed"

@@ -1,9 +1,9 @@
 //! A node in a temporary directory: scripts really run, and `testing.sh` plays Cassandra.
 #![allow(clippy::unwrap_used)]
 use quorate_sdk::{
-    CallError, Claim, Claimed, Condition, Content, Exit, FileFacts, Files, Finished, Host,
-    Keyspace, Level, Node, NodeFacts, NodeFactsExt, Nodetool, Output, Range, Replicas, Request,
-    Script, Shell, Topology, WaitResult, WriteOptions,
+    CallError, Claim, Claimed, Condition, Content, Cql, CqlChange, CqlOptions, CqlRows, Exit,
+    FileFacts, Files, Finished, Host, Keyspace, Level, Node, NodeFacts, NodeFactsExt, Nodetool,
+    Output, Range, Replicas, Request, Script, Shell, Topology, WaitResult, WriteOptions,
     testing::{BEGIN_OF_2026, Scripted, facts},
 };
 use std::{
@@ -84,6 +84,7 @@ impl Machine {
             .current_dir(&self.root)
             .envs([("CASSANDRA_CONF", &self.root), ("CASSANDRA_HOME", &self.root)])
             .envs([("QUORATE_TEST_PROC", &self.root), ("HOME", &self.root)])
+            .env("TMPDIR", &self.root)
             .env_remove("LD_LIBRARY_PATH")
             .env("PATH", format!("{}/bin:{}", self.root, env::var("PATH").unwrap()))
             .envs(&request.options.env)
@@ -110,7 +111,7 @@ impl Host for &Machine {
         4
     }
     fn topology(&self) -> Result<Topology, CallError> {
-        denied()
+        Ok(Topology { cluster: "test".into(), nodes: vec![self.facts()] })
     }
     fn refresh(&self, _: &str) -> Result<NodeFacts, CallError> {
         let facts = self.facts();
@@ -141,6 +142,18 @@ impl Replicas for &Machine {
     }
     fn release(&self, _: u64) -> Result<(), CallError> {
         denied()
+    }
+}
+
+impl Cql for &Machine {
+    fn query(&self, _: &str, _: &CqlOptions) -> Result<CqlRows, CallError> {
+        Err(CallError::new("cql-login", "the test's node has no CQL"))
+    }
+}
+
+impl CqlChange for &Machine {
+    fn execute(&self, statement: &str, options: &CqlOptions) -> Result<CqlRows, CallError> {
+        self.query(statement, options)
     }
 }
 
@@ -196,7 +209,7 @@ impl Files for &Machine {
     fn copy(&self, _: &str, _: &str, _: &WriteOptions) -> Result<FileFacts, CallError> {
         denied()
     }
-    fn remove(&self, _: &str, _: &str) -> Result<(), CallError> {
-        denied()
+    fn remove(&self, path: &str, _: &str) -> Result<(), CallError> {
+        fs::remove_file(path).map_err(|error| CallError::new("file", error.to_string()))
     }
 }

@@ -3,6 +3,7 @@ use super::{Paths, look};
 use quorate_confedit::Yaml;
 use quorate_sdk::{Failure, Host, Node, Script};
 
+const NO_AUTHENTICATOR: &str = "AllowAllAuthenticator";
 const DATA: &str = "data_file_directories";
 const LOCAL_SYSTEM_DATA: &str = "local_system_data_file_directory";
 const COMMITLOG: &str = "commitlog_directory";
@@ -112,6 +113,42 @@ impl DirectorySettings {
     /// Code `yaml`: the setting isn't a single value.
     pub fn storage_mode(&self) -> Result<&str, Failure> {
         Ok(self.scalar("storage_compatibility_mode")?.unwrap_or("CASSANDRA_4"))
+    }
+
+    /// Returns `partitioner`.
+    ///
+    /// # Errors
+    /// Code `yaml`: the setting isn't a single value.
+    pub fn partitioner(&self) -> Result<Option<&str>, Failure> {
+        self.scalar("partitioner")
+    }
+
+    /// Returns the class of `authenticator`, without its package.
+    ///
+    /// # Errors
+    /// Code `yaml`: the setting has an unknown form.
+    pub fn authenticator(&self) -> Result<&str, Failure> {
+        let nested = "authenticator.class_name";
+        let class = self.scalar(if self.yaml.has(nested) { nested } else { "authenticator" })?;
+        Ok(class.and_then(|it| it.rsplit('.').next()).unwrap_or(NO_AUTHENTICATOR))
+    }
+
+    /// Returns `true` if a CQL client needs neither a login nor TLS.
+    ///
+    /// # Errors
+    /// As for [`Self::authenticator`].
+    pub fn is_open_to_clients(&self) -> Result<bool, Failure> {
+        let tls = self.yaml.scalar("client_encryption_options.enabled").ok().flatten();
+        let has_tls = tls.is_some_and(|it| !it.eq_ignore_ascii_case("false"));
+        Ok(self.authenticator()? == NO_AUTHENTICATOR && !has_tls)
+    }
+
+    /// Returns `rpc_address`, unless it is unset or stands for all addresses.
+    ///
+    /// # Errors
+    /// Code `yaml`: the setting isn't a single value.
+    pub fn client_address(&self) -> Result<Option<&str>, Failure> {
+        Ok(self.scalar("rpc_address")?.filter(|it| !["", "0.0.0.0", "::"].contains(it)))
     }
 
     fn scalar(&self, key: &str) -> Result<Option<&str>, Failure> {

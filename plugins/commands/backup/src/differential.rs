@@ -1,0 +1,169 @@
+//! The stages of `backup --store`.
+use crate::snapshot::{NodeSnapshot, SCRIPT};
+use quorate_backup_store::{
+    Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, SchemaObject, StartRecord, Store,
+    to_json_line,
+};
+use quorate_lifecycle::{DirectorySettings, Line, Release};
+use quorate_membership::{nodes::is_member, text::bytes};
+use quorate_node_data::{
+    BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
+};
+use quorate_sdk::{
+    Call, Cql, Failure, Files, Host, Node, NodeFacts, Nodetool, Outcome, Replicas, Script,
+};
+
+const RECORDS: &str = include_str!("records.sh");
+/// The keyspaces with the schema and the roles, which every backup has.
+const ALWAYS: [&str; 2] = ["system_auth", "system_schema"];
+
+/// Returns `false` for a node that is still joining, and so owns no data.
+pub(crate) fn owns_data(node: &NodeFacts) -> bool {
+    is_member(node) && !node.state.0.ends_with('J')
+}
+
+/// Records in the store that the backup has begun, with the ring and the schema.
+pub(crate) fn begin<H: Host + Script + Files + Cql>(
+    store: &Store<'_, H>,
+    tag: &str,
+    scope: &Transfer,
+) -> Result<Outcome, Failure> {
+    let node = store.node();
+    let mut members = node.host().topology()?.nodes;
+    members.retain(owns_data);
+    let schema = read_schema(node).inspect_err(|why| {
+        node.warn(&format!(
+            "the backup has the schema only as SSTables, so `restore --stream` cannot create its \
+             tables: {why}"
+        ));
+    });
+    let start = StartRecord {
+        format: STORE_FORMAT,
+        tag: tag.into(),
+        job_ms: node.context().created_ms,
+        started_ms: node.host().now_ms(),
+        keyspaces: scope.keyspaces.clone(),
+        tables: scope.tables.clone(),
+        members: members.len() as u32,
+        has_schema: schema.is_ok(),
+    };
+    let mut input = to_json_line(&start)? + &to_json_line(&members)?;
+    if let Ok(schema) = &schema {
+        input += &to_json_line(schema)?;
+        input.extend(schema.iter().flat_map(|object| [&object.statements, "\n\n"]));
+    }
+    let call = store.step(RECORDS, "begin_backup", &[]).env("TAG", tag);
+    call.env("JOB_MS", start.job_ms.to_string()).stdin(input).check()?;
+    Ok(Outcome::done(format!("began the backup {tag}")))
+}
+
+fn read_schema<H: Host + Cql>(node: &Node<H>) -> Result<Vec<SchemaObject>, Failure> {
+    match Release::of(node.facts()) {
+        Ok(release) if release.line() < Line(4, 0) => {
+            Err(Failure::new("cql", "DESCRIBE needs Cassandra 4.0"))
+        }
+        _ => SchemaObject::read_all(node.host()),
+    }
+}
+
+/// One node's part of a differential backup.
+pub(crate) struct NodeUpload<'a, H> {
+    pub(crate) store: &'a Store<'a, H>,
+    pub(crate) snapshot: NodeSnapshot<'a, H>,
+}
+
+impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
+    fn step(&self, name: &str) -> Call<'_> {
+        let NodeSnapshot { tag, directories, .. } = &self.snapshot;
+        let script = [SCRIPT, include_str!("differential.sh")].concat();
+        self.store.step(&script, name, directories).env("TAG", tag)
+    }
+
+    /// Takes the snapshot, once the node is known to reach the store.
+    pub(crate) fn take_snapshot(
+        &self,
+        scope: &Transfer,
+        settings: &DirectorySettings,
+    ) -> Result<Outcome, Failure> {
+        // nodetool gives the same answers, but starts three JVMs for them.
+        let origin = Origin::query(self.store.node()).or_else(|_| self.snapshot.ask_origin())?;
+        let mut manifest = self.snapshot.draft(origin, settings)?.for_store();
+        manifest.partitioner = settings.partitioner()?.map(Into::into);
+        manifest.authenticator = Some(settings.authenticator()?.into());
+        self.step("claim_tag_in_store").stdin(manifest.to_json()?).check()?;
+        self.snapshot.take(scope, &ALWAYS)
+    }
+
+    /// Uploads the files that the store lacks, or with `is_full` all, and then the node's records.
+    pub(crate) fn upload(&self, is_full: bool) -> Result<String, Failure> {
+        let node = self.store.node();
+        let mut manifest = BackupManifest::parse_stored(&self.snapshot.read_draft()?)?;
+        let name = part_name(&manifest.origin.identity);
+        node.progress("hashing and uploading");
+        let call = self.step("upload_once").env("PART", &name);
+        let output = answer(call.env("FULL", if is_full { "yes" } else { "" }))?;
+        if output.lines().any(|line| line == "no cache") {
+            node.warn("cannot write to ~/.quorate-backups, so each backup reads all files");
+        }
+        let mut lines = output.lines().rev();
+        let [uploaded, sums, digest] = [(); 3].map(|()| lines.next().unwrap_or_default());
+        let files = FileList::parse(&format!("{digest} {sums}"))?;
+        let invalid = |_| Failure::new("exit", "the upload did not report its size");
+        let uploaded_bytes = uploaded.parse().map_err(invalid)?;
+        let summary = format!(
+            "{} files, {}, of which {} were uploaded",
+            files.count,
+            bytes(files.bytes),
+            bytes(uploaded_bytes)
+        );
+        manifest.files = Some(files.clone());
+        let origin = manifest.origin.clone();
+        let part = Part {
+            name,
+            host_id: origin.identity.host_id,
+            address: origin.address,
+            data_center: origin.data_center,
+            rack: origin.rack,
+            release: origin.release,
+            token_count: origin.identity.tokens.len() as u32,
+            files,
+            uploaded_bytes,
+            manifest_sha256: SHA256_PLACEHOLDER.into(),
+        };
+        Ok(summary + finish_node(self.store, &manifest.tag, Some((part, &manifest)))?)
+    }
+}
+
+/// Writes the node's record. The last node to do so also finishes the backup, so that a retry of
+/// a failed upload can. Returns the words that end the run's summary.
+pub(crate) fn finish_node<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    tag: &str,
+    content: Option<(Part, &BackupManifest)>,
+) -> Result<&'static str, Failure> {
+    let (node, (part, manifest)) = (store.node(), content.unzip());
+    let call = store.step(RECORDS, "finish_node", &[]).env("TAG", tag);
+    let call = call.env("PART", part.as_ref().map_or("", |part| &part.name));
+    let (job_ms, targets) = (node.context().created_ms, node.context().target_count as usize);
+    let key = node.facts().key.clone();
+    let record = NodeRecord { job_ms, key, finished_ms: node.host().now_ms(), part };
+    let input = to_json_line(&record)? + &manifest.map_or(Ok(String::new()), |it| it.to_json())?;
+    let output = answer(call.env("RECORD", store.node_record_name()).stdin(input))?;
+    if output.lines().last().and_then(|it| it.parse().ok()).is_some_and(|it: usize| it < targets) {
+        return Ok("");
+    }
+    let backup = store.find(tag)?;
+    let records = store.node_records(&backup)?;
+    if records.len() < targets {
+        return Ok("");
+    }
+    let finish = FinishRecord::new(job_ms, &store.members(tag)?, &records);
+    let input = to_json_line(&finish)? + &to_json_line(&records)?;
+    store.step(RECORDS, "finish_backup", &[]).env("TAG", tag).stdin(input).check()?;
+    if finish.coverage == Coverage::Ring {
+        return Ok("; the backup is complete");
+    }
+    let (some, all) = (finish.nodes, backup.start.members);
+    node.warn(&format!("the backup {tag} is partial: it has {some} of {all} nodes"));
+    Ok("; the backup is partial")
+}

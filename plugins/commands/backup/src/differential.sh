@@ -1,0 +1,177 @@
+# The steps of `backup --store`, after backup.sh and store.sh. Each takes the node's data
+# directories. docs/reference/backup-store.md explains why they are safe beside a purge.
+# shellcheck disable=SC2154 # $work, $root and $scratch are set by the other scripts.
+entries=$work/$TAG.txt
+# The digests of the last backup, by the identities of the files.
+cache=$HOME/.quorate-backups/digests-${PART-}
+
+claim_tag_in_store() {
+    open_store
+    case $root in
+    /*) [ -f "$root/index/$TAG.started.json" ] ||
+        fail "$STORE is not the same directory on all nodes: it must be on a shared file system" ;;
+    esac
+    claim_tag "$@"
+}
+
+# Prints `IDENTITY BYTES KEYSPACE/TABLE-ID/FILE SOURCE` for each file of the snapshot. Cassandra's
+# manifests differ in each snapshot, so only an empty table gets one, with constant content.
+describe_snapshot() {
+    echo '{"files":[]}' >"$work/empty"
+    tr '\n' '\0' <"$work/snapshot" | xargs -0r stat -c '%i,%s,%.9Y %s %n' -- >"$scratch/stat"
+    EMPTY=$work/empty awk '
+        {
+            source = substr($0, length($1 $2) + 3)
+            at = count = split(source, name, "/")
+            while (name[at] != ENVIRON["TAG"] || name[at - 1] != "snapshots") at--
+            path = table = name[at - 3] "/" name[at - 2]
+            while (at < count) path = path "/" name[++at]
+            if (path == table "/manifest.json") { tables[table] = 1; next }
+            used[table] = 1
+            if (!seen[path]++) print $1 "," path, $2, path, source
+        }
+        END {
+            for (table in tables)
+                if (!(table in used)) print "empty", 13, table "/manifest.json", ENVIRON["EMPTY"]
+        }' "$scratch/stat"
+}
+
+source_column() { cut -d ' ' -f 4-; }
+
+# Cassandra rewrites these two components in place, also in a snapshot, so copies are uploaded.
+copy_changing_files() {
+    mkdir -p "$work/copies"
+    awk '$3 ~ /-(TOC\.txt|Summary\.db)$/' "$1" | source_column | tr '\n' '\0' |
+        xargs -0r cp --parents -t "$work/copies" --
+    COPIES=$work/copies awk '
+        {
+            source = substr($0, length($1 $2 $3) + 4)
+            if ($3 ~ /-(TOC\.txt|Summary\.db)$/) source = ENVIRON["COPIES"] source
+            print $1, $2, $3, source
+        }' "$1"
+}
+
+# Adds `IDENTITY SHA256 BYTES SOURCE` to $work/digests for each file of a description. rclone hashes
+# the large ones, because it is several times faster than sha256sum.
+hash_files() {
+    copy_changing_files "$1" >"$scratch/sources"
+    awk '$2 < 4194304' "$scratch/sources" >"$scratch/small"
+    source_column <"$scratch/small" | tr '\n' '\0' >"$scratch/names"
+    xargs -0r sha256sum -- <"$scratch/names" >"$scratch/sums"
+    xargs -0r stat -c %s -- <"$scratch/names" >"$scratch/sizes"
+    cut -d ' ' -f 1 "$scratch/small" >"$scratch/identities"
+    sed 's/^\\//' "$scratch/sums" | cut -c -64 >"$scratch/digests"
+    source_column <"$scratch/small" |
+        paste -d ' ' "$scratch/identities" "$scratch/digests" "$scratch/sizes" - >"$scratch/hashed"
+    awk '$2 >= 4194304' "$scratch/sources" >"$scratch/large"
+    if [ -s "$scratch/large" ]; then
+        source_column <"$scratch/large" | awk '{ print NR, $0 }' | link_sources "$scratch/to-hash"
+        gently run_rclone hashsum sha256 --copy-links --checkers 2 "$scratch/to-hash" >"$scratch/sums"
+        awk 'FILENAME == ARGV[1] { digest[$2] = $1; next }
+            { source = substr($0, length($1 $2 $3) + 4) }
+            FNR in digest { print $1, digest[FNR], $2, source }' "$scratch/sums" "$scratch/large" >>"$scratch/hashed"
+    fi
+    cat "$work/digests" "$scratch/hashed" >"$work/digests.new"
+    mv "$work/digests.new" "$work/digests"
+}
+
+# link_sources DIRECTORY: reads lines `NAME SOURCE`, and makes a symbolic link for each.
+link_sources() {
+    rm -rf "$1"
+    mkdir "$1"
+    while read -r name source; do ln -s "$source" "$1/$name"; done
+}
+
+# Matches the snapshot's files with the store's objects. Writes the list's entries, the objects
+# that are reused, those to upload, the files that must be hashed first, and the next cache. An old
+# digest counts only if its object is reused, so that whatever is uploaded has just been read.
+match_objects() {
+    for name in entries reused new unknown cache; do : >"$scratch/$name"; done
+    OUT=$scratch/ SUFFIX=$suffix awk '
+        FILENAME == ARGV[1] { retired[$1] = 1; next }
+        FILENAME == ARGV[2] { own[$1] = 1; next }
+        FILENAME == ARGV[3] {
+            if (split($2, name, ".") == 2 && !($2 in retired) && (!ENVIRON["FULL"] || name[2] in own))
+                stored[name[1] " " $1] = name[2]
+            next
+        }
+        FILENAME == ARGV[4] { cached[$1] = $2 " " $3; next }
+        FILENAME == ARGV[5] { hashed[$1] = $2 " " $3; source[$1] = substr($0, length($1 $2 $3) + 4); next }
+        {
+            content = $1 in hashed ? hashed[$1] : cached[$1]
+            digest = substr(content, 1, 64)
+            if (content in stored) {
+                print content, $3, stored[content] >(ENVIRON["OUT"] "entries")
+                print digest "." stored[content] >(ENVIRON["OUT"] "reused")
+            } else if ($1 in hashed) {
+                print content, $3, ENVIRON["SUFFIX"] >(ENVIRON["OUT"] "entries")
+                if (!planned[content]++)
+                    print substr(content, 66), digest "." ENVIRON["SUFFIX"], source[$1] >(ENVIRON["OUT"] "new")
+            } else {
+                print >(ENVIRON["OUT"] "unknown")
+                next
+            }
+            print $1, content >(ENVIRON["OUT"] "cache")
+        }' "$scratch/retired" "$work/suffixes" "$scratch/objects" "$scratch/old-cache" "$work/digests" "$scratch/files"
+}
+
+# Publishes the node's list, which keeps purges away from its objects. Then checks that no purge
+# has chosen a reused object before that. The order of these three requests matters.
+claim_objects() {
+    match_objects
+    if [ -s "$scratch/unknown" ]; then
+        hash_files "$scratch/unknown"
+        match_objects
+        [ ! -s "$scratch/unknown" ] || fail "cannot read $(sed 1q "$scratch/unknown" | source_column)"
+    fi
+    sort -k 3 "$scratch/entries" >"$entries"
+    check_object_list "$entries"
+    put_file "$entries" "lists/$PART"
+    : >"$scratch/lost"
+    [ -s "$scratch/reused" ] || return 0
+    get_directory "retired/$PART" "$scratch/notices"
+    find "$scratch/notices" -type f -exec awk 1 {} + >>"$scratch/retired"
+    list_files "data/$PART" >"$scratch/objects"
+    awk 'FILENAME == ARGV[1] { retired[$1] = 1; next }
+        FILENAME == ARGV[2] { present[$2] = 1; next }
+        $1 in retired || !($1 in present)' "$scratch/retired" "$scratch/objects" "$scratch/reused" >"$scratch/lost"
+}
+
+upload_objects() {
+    open_store
+    snapshot_files "$@" | cmp -s - "$work/snapshot" ||
+        fail "the snapshot $TAG has been cleared or changed since it was taken: make a new backup"
+    describe_snapshot >"$scratch/files"
+    suffix=$(random_suffix)
+    echo "$suffix" >>"$work/suffixes"
+    : >>"$work/digests"
+    : >"$scratch/retired"
+    : >"$scratch/old-cache"
+    [ ! -r "$cache" ] || cat "$cache" >"$scratch/old-cache"
+    list_files "data/$PART" >"$scratch/objects"
+    for tries_left in 4 3 2 1 0; do
+        claim_objects
+        [ -s "$scratch/lost" ] || break
+        [ $tries_left != 0 ] || fail "purges keep removing the files that this backup would reuse"
+    done
+    if [ -s "$scratch/new" ]; then
+        cut -d ' ' -f 2- "$scratch/new" | link_sources "$scratch/to-upload"
+        gently put_directory "$scratch/to-upload" "data/$PART" --copy-links --no-check-dest \
+            --transfers 8 --bwlimit "$BANDWIDTH"
+    fi
+    {
+        sum_up_list "$entries"
+        awk '{ bytes += $1 } END { printf "%.0f\n", bytes }' "$scratch/new"
+    } >"$work/stored.new"
+    mv "$work/stored.new" "$work/stored"
+    # Without the cache, the next backup only has to read all files again.
+    (umask 077 && mkdir -p "${cache%/*}" && cat "$scratch/cache" >"$cache.$suffix" &&
+        mv "$cache.$suffix" "$cache") 2>/dev/null || echo "no cache"
+}
+
+# Prints the summary of the list, and then the bytes that were uploaded. The list is never changed
+# afterwards, since the backup may already count as complete.
+upload_once() {
+    [ -f "$work/stored" ] || upload_objects "$@"
+    cat "$work/stored"
+}

@@ -1,0 +1,49 @@
+# Writes the records of a backup to the store. Needs store.sh, and TAG in the environment.
+# shellcheck disable=SC2154 # $scratch is set by open_store.
+
+# Reads the start record, ring.json and, if there is a schema, schema.json and schema.cql. All but
+# the last are one line each. The start record goes first: a purge removes whatever lacks one.
+begin_backup() {
+    open_store
+    cat >"$scratch/input"
+    get_directory index "$scratch/index" --include "/$TAG.started.json"
+    start=$scratch/index/$TAG.started.json
+    [ ! -s "$start" ] || grep -qF "\"job-ms\":$JOB_MS," "$start" || ! grep -q '}$' "$start" ||
+        fail "the store already has a backup $TAG: use another --label or job id"
+    sed -n 1p "$scratch/input" >"$start"
+    put_file "$start" index
+    mkdir "$scratch/backup"
+    sed -n 2p "$scratch/input" >"$scratch/backup/ring.json"
+    if [ -n "$(sed -n '3{p;q}' "$scratch/input")" ]; then
+        sed -n 3p "$scratch/input" >"$scratch/backup/schema.json"
+        sed 1,3d "$scratch/input" >"$scratch/backup/schema.cql"
+    fi
+    (cd "$scratch/backup" && sha256sum -- *) >"$scratch/SHA256SUMS"
+    mv "$scratch/SHA256SUMS" "$scratch/backup"
+    put_directory "$scratch/backup" "backups/$TAG" --checksum
+}
+
+# put_pair FILE DIRECTORY RECORD RECORD_DIRECTORY: reads a record on one line, and then a file.
+# Uploads the file, if there is one, and then the record with the file's digest.
+put_pair() {
+    cat >"$scratch/input"
+    mkdir "$scratch/first" "$scratch/second"
+    sed 1d "$scratch/input" >"$scratch/first/$1"
+    sed -n "1s/\"@SHA256@\"/\"$(sha256_of "$scratch/first/$1")\"/;1p" "$scratch/input" >"$scratch/second/$3"
+    [ ! -s "$scratch/first/$1" ] || put_file "$scratch/first/$1" "$2"
+    put_file "$scratch/second/$3" "$4"
+}
+
+# Reads the node's record and its manifest. Prints how many nodes have a record now.
+finish_node() {
+    open_store
+    put_pair "$TAG.json" "lists/$PART" "$RECORD" "backups/$TAG/nodes"
+    list_files "backups/$TAG/nodes" >"$scratch/records"
+    grep -c '\.json$' "$scratch/records"
+}
+
+# Reads the finish record and nodes.json.
+finish_backup() {
+    open_store
+    put_pair nodes.json "backups/$TAG" "$TAG.finished.json" index
+}

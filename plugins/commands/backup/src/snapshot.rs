@@ -1,0 +1,104 @@
+//! Takes and clears the snapshot of one node.
+use quorate_lifecycle::{DirectorySettings, Release};
+use quorate_node_data::{BackupManifest, Origin, Transfer, answer, step};
+use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, Script};
+
+pub(crate) const SCRIPT: &str = include_str!("backup.sh");
+
+/// The snapshot of the run's node.
+pub(crate) struct NodeSnapshot<'a, H> {
+    pub(crate) node: &'a Node<H>,
+    pub(crate) tag: String,
+    pub(crate) directories: Vec<String>,
+}
+
+impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
+    pub(crate) fn step(&self, name: &str) -> Call<'_> {
+        step(self.node, SCRIPT, name, &self.directories).env("TAG", &self.tag)
+    }
+
+    pub(crate) fn ask_origin(&self) -> Result<Origin, Failure> {
+        let advice = "back it up later with --host, or skip it with --ignore-down-nodes";
+        Origin::ask_or_advise(self.node, advice)
+    }
+
+    /// Returns the manifest without its files.
+    pub(crate) fn draft(
+        &self,
+        origin: Origin,
+        settings: &DirectorySettings,
+    ) -> Result<BackupManifest, Failure> {
+        let mut manifest = BackupManifest::new(&self.tag, origin);
+        if Release::parse(&manifest.origin.release).is_ok_and(|it| it.has_storage_mode()) {
+            manifest.storage_mode = Some(settings.storage_mode()?.into());
+        }
+        Ok(manifest)
+    }
+
+    pub(crate) fn read_draft(&self) -> Result<String, Failure> {
+        answer(self.step("read_draft"))
+    }
+
+    /// Takes the snapshot of `scope` and of the `extra` keyspaces. The tag must be claimed.
+    pub(crate) fn take(&self, scope: &Transfer, extra: &[&str]) -> Result<Outcome, Failure> {
+        // The job goes on without a node that fails here, so no later stage would clear it.
+        self.take_and_check(scope, extra).inspect_err(|_| {
+            if let Err(failure) = self.clear() {
+                self.node.warn(&format!("the snapshot {} may remain: {failure}", self.tag));
+            }
+        })?;
+        Ok(Outcome::done(format!("took the snapshot {}", self.tag)))
+    }
+
+    fn take_and_check(&self, scope: &Transfer, extra: &[&str]) -> Result<(), Failure> {
+        if self.node.context().attempt > 1 {
+            // An earlier attempt may have left a part of the snapshot.
+            self.clear_snapshot()?;
+        }
+        self.node.progress("taking the snapshot");
+        for selection in selections(scope, extra) {
+            let words = ["snapshot", "-t", &self.tag].map(String::from);
+            self.node.nodetool(words.into_iter().chain(selection)).check()?;
+        }
+        // A keyspace may have no table, so only named tables must be in the snapshot.
+        let wanted = scope.tables.join(" ").replace('.', "/");
+        self.step("note_snapshot").env("WANTED", wanted).check().map(drop)
+    }
+
+    /// Runs an upload, which returns its summary, and then clears the snapshot.
+    pub(crate) fn upload_and_clear(
+        &self,
+        upload: impl FnOnce() -> Result<String, Failure>,
+    ) -> Result<Outcome, Failure> {
+        let tag = &self.tag;
+        let summary = upload().map_err(|failure| {
+            failure.because(format!("{tag} is incomplete; its snapshot is kept for a retry"))
+        })?;
+        self.clear().map_err(|failure| {
+            failure.because(format!("{tag} was uploaded, but its snapshot was not cleared"))
+        })?;
+        Ok(Outcome::done(format!("backed up as {tag}: {summary}")))
+    }
+
+    fn clear_snapshot(&self) -> Result<(), Failure> {
+        answer(self.node.nodetool(["clearsnapshot", "-t", &self.tag])).map(drop)
+    }
+
+    pub(crate) fn clear(&self) -> Result<(), Failure> {
+        self.node.progress("clearing the snapshot");
+        self.clear_snapshot()?;
+        self.step("clean_up").check().map(drop)
+    }
+}
+
+/// Returns the last arguments of each `nodetool snapshot`. One call takes keyspaces or tables.
+fn selections(scope: &Transfer, extra: &[&str]) -> Vec<Vec<String>> {
+    let is_new = |name: &&&str| !scope.keyspaces.iter().any(|it| it == *name);
+    let extra = Vec::from_iter(extra.iter().filter(is_new).map(|name| name.to_string()));
+    match (&scope.keyspaces[..], &scope.tables[..]) {
+        ([], _) => vec![Vec::new()],
+        (keyspaces, []) => vec![[keyspaces, &extra].concat()],
+        (_, tables) if extra.is_empty() => vec![vec!["-kt".into(), tables.join(",")]],
+        (_, tables) => vec![vec!["-kt".into(), tables.join(",")], extra],
+    }
+}

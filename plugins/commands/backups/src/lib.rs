@@ -1,0 +1,14 @@
+//! The command `backups`: lists, shows, verifies and purges the backups of a store.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod options;
+mod purge;
+mod report;
+mod retention;
+mod stages;
+mod verify;
+
+pub use stages::{manifest, plan, run};
+
+quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

@@ -1,0 +1,118 @@
+//! The arguments of `backups`.
+use crate::retention::Retention;
+use quorate_backup_store::StoreOptions;
+use quorate_lifecycle::check_tag;
+use quorate_sdk::{
+    Args, Argument,
+    ArgumentKind::{Flag, Integer, Text},
+    Failure, argument,
+};
+
+const DAY_MS: u64 = 86_400_000;
+const DEFAULT_KEEP_INCOMPLETE_DAYS: u64 = 7;
+
+pub(crate) fn arguments() -> Vec<Argument> {
+    let action = argument("action", Text, "list, show, verify or purge");
+    let tag =
+        argument("tag", Text, "The backup to show or verify (default: the newest), or to purge");
+    let keep =
+        |name, help| Argument { conflicts: vec!["tag".into()], ..argument(name, Integer, help) };
+    let on_host =
+        argument("on-host", Text, "Use this machine and read no ring: ADDRESS [ssh=HOST]");
+    let [store, bandwidth] = StoreOptions::arguments("50M");
+    vec![
+        Argument { required: true, positional: true, ..action },
+        store,
+        tag,
+        argument("schema", Flag, "show: print the schema as CQL"),
+        argument("quick", Flag, "verify: check only that each file exists with its size"),
+        bandwidth,
+        keep("keep-last", "purge: keep the newest N backups"),
+        keep("keep-days", "purge: keep the backups of the last N days"),
+        keep("keep-incomplete-days", "purge: keep unfinished backups for N days [default: 7]"),
+        argument("dry-run", Flag, "purge: only print what would be removed"),
+        argument(
+            "cluster-name",
+            Text,
+            "Cassandra's cluster_name in the store (default: the ring's)",
+        ),
+        Argument { new_hosts: true, ..on_host },
+        argument("json", Flag, "Print JSON; the same as --output json"),
+    ]
+}
+
+/// The backups that a purge removes.
+pub(crate) enum PurgeTarget<'a> {
+    Tag(&'a str),
+    Expired(Retention),
+}
+
+pub(crate) enum Action<'a> {
+    List,
+    Show { is_schema: bool },
+    Verify { is_quick: bool },
+    Purge { target: PurgeTarget<'a>, is_dry_run: bool },
+}
+
+pub(crate) struct Options<'a> {
+    pub(crate) action: Action<'a>,
+    pub(crate) store: StoreOptions,
+    pub(crate) tag: Option<&'a str>,
+    pub(crate) cluster_name: Option<&'a str>,
+    pub(crate) is_json: bool,
+}
+
+impl<'a> Options<'a> {
+    pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
+        let (tag, cluster_name) = (args.text("tag")?, args.text("cluster-name")?);
+        tag.map_or(Ok(()), check_tag)?;
+        let action = match args.text("action")?.unwrap_or_default() {
+            "list" if tag.is_some() => return Err(Failure::usage("for one --tag, use `show`")),
+            "list" => Action::List,
+            "show" => Action::Show { is_schema: args.flag("schema")? },
+            "verify" => Action::Verify { is_quick: args.flag("quick")? },
+            "purge" => {
+                let target =
+                    tag.map_or_else(|| read_retention(args), |it| Ok(PurgeTarget::Tag(it)));
+                Action::Purge { target: target?, is_dry_run: args.flag("dry-run")? }
+            }
+            other => {
+                let why = format!("unknown action '{other}': use list, show, verify or purge");
+                return Err(Failure::usage(why));
+            }
+        };
+        // The keep flags may be saved with the cluster, so every action accepts them.
+        for (flag, owner) in [("schema", "show"), ("quick", "verify"), ("dry-run", "purge")] {
+            if args.flag(flag)? && args.text("action")? != Some(owner) {
+                return Err(Failure::usage(format!("--{flag} is only for `backups {owner}`")));
+            }
+        }
+        if cluster_name == Some("") || cluster_name.is_none() && args.text("on-host")?.is_some() {
+            let why = "give --cluster-name, with the cluster_name of the cluster's cassandra.yaml";
+            return Err(Failure::usage(why));
+        }
+        let (store, is_json) = (StoreOptions::require(args)?, args.flag("json")?);
+        Ok(Self { action, store, tag, cluster_name, is_json })
+    }
+}
+
+fn read_retention(args: &Args) -> Result<PurgeTarget<'_>, Failure> {
+    let number = |flag: &str, min: i64| match args.integer(flag)? {
+        Some(value) if value < min => {
+            Err(Failure::usage(format!("--{flag} must be at least {min}")))
+        }
+        value => Ok(value.map(i64::unsigned_abs)),
+    };
+    let (last, days) = (number("keep-last", 1)?, number("keep-days", 1)?);
+    if last.is_none() && days.is_none() {
+        return Err(Failure::usage("purge needs --keep-last N, --keep-days N or --tag TAG"));
+    }
+    let incomplete_days = number("keep-incomplete-days", 1)?;
+    Ok(PurgeTarget::Expired(Retention {
+        last: usize::try_from(last.unwrap_or(1)).unwrap_or(usize::MAX),
+        within_ms: days.unwrap_or(0).saturating_mul(DAY_MS),
+        incomplete_ms: incomplete_days
+            .unwrap_or(DEFAULT_KEEP_INCOMPLETE_DAYS)
+            .saturating_mul(DAY_MS),
+    }))
+}

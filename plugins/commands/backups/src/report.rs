@@ -1,0 +1,168 @@
+//! The output of `backups list` and `backups show`, and the choice of a backup.
+use crate::options::Options;
+use quorate_backup_store::{Backup, BackupState, Part, Store};
+use quorate_membership::text::{bytes, utc};
+use quorate_sdk::{Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
+use serde_json::{Value, json};
+
+/// Prints text on the run's standard output.
+pub(crate) fn print<H: Host + Script>(node: &Node<H>, text: String) -> Result<(), Failure> {
+    let call = node.script("cat\n", [""; 0]).titled("printing the answer");
+    call.stdin(text).on_lost(OnLost::Again).check().map(drop)
+}
+
+/// Returns the backup of `--tag`, or else the newest that was finished when the job was created.
+/// All runs of a job thus choose the same one.
+pub(crate) fn choose<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    options: &Options<'_>,
+) -> Result<Backup, Failure> {
+    if let Some(tag) = options.tag {
+        return store.find(tag);
+    }
+    let (backups, created_ms) = (store.backups()?, store.node().context().created_ms);
+    let is_usable = |backup: &&Backup| {
+        backup.state() != BackupState::Unreadable
+            && backup.finish.as_ref().is_some_and(|finish| finish.finished_ms <= created_ms)
+    };
+    match backups.iter().rfind(is_usable) {
+        Some(backup) => Ok(backup.clone()),
+        None if backups.is_empty() => Err(Failure::new("absent", store.describe_empty()?)),
+        None => Err(Failure::new("absent", "no backup is finished yet: choose one with --tag")),
+    }
+}
+
+pub(crate) fn list<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    is_json: bool,
+) -> Result<Outcome, Failure> {
+    let backups = store.backups()?;
+    // Also for JSON, since this fails if the store does not exist.
+    let empty = backups.is_empty().then(|| store.describe_empty()).transpose()?;
+    let text = match empty {
+        _ if is_json => json_line(&json!({"backups": Vec::from_iter(backups.iter().map(to_json))})),
+        Some(text) => text + "\n",
+        None => backup_table(&backups),
+    };
+    print(store.node(), text)?;
+    Ok(Outcome::done("listed the backups"))
+}
+
+pub(crate) fn show<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    options: &Options<'_>,
+    is_schema: bool,
+) -> Result<Outcome, Failure> {
+    let backup = choose(store, options)?;
+    let tag = &backup.start.tag;
+    let text = if is_schema {
+        let why = format!("{tag} has the schema only as SSTables, and as each table's schema.cql");
+        let schema = store.schema_text(&backup)?.ok_or_else(|| Failure::new("absent", why))?;
+        if options.is_json { json_line(&json!({"tag": tag, "schema": schema})) } else { schema }
+    } else {
+        let (members, records) = (store.members(tag)?, store.node_records(&backup)?);
+        let part_of = |member: &NodeFacts| {
+            let index = records.binary_search_by(|record| record.key.cmp(&member.key)).ok()?;
+            records[index].part.as_ref()
+        };
+        let nodes = members.iter().map(|member| (member, part_of(member)));
+        if options.is_json {
+            let mut all = to_json(&backup);
+            all["ring"] = nodes.map(node_json).collect();
+            json_line(&all)
+        } else {
+            let head = "NODE|DC|RACK|HOST ID|VERSION|TOKENS|FILES|SIZE|UPLOADED";
+            backup_table(std::slice::from_ref(&backup)) + "\n" + &table(head, nodes.map(node_row))
+        }
+    };
+    print(store.node(), text)?;
+    Ok(Outcome::done(format!("showed {tag}")))
+}
+
+pub(crate) fn json_line(value: &Value) -> String {
+    format!("{value}\n")
+}
+
+pub(crate) fn to_json(backup: &Backup) -> Value {
+    let Backup { start, finish } = backup;
+    let finish = finish.as_ref();
+    json!({
+        "tag": start.tag,
+        "state": backup.state().word(),
+        "started_ms": start.started_ms,
+        "finished_ms": finish.map(|it| it.finished_ms),
+        "keyspaces": start.keyspaces,
+        "tables": start.tables,
+        "has_schema": start.has_schema,
+        "ring_nodes": start.members,
+        "nodes": finish.map(|it| it.nodes),
+        "files": finish.map(|it| it.files),
+        "bytes": finish.map(|it| it.bytes),
+        "uploaded_bytes": finish.map(|it| it.uploaded_bytes),
+    })
+}
+
+fn node_json((member, part): (&NodeFacts, Option<&Part>)) -> Value {
+    json!({
+        "address": member.address,
+        "data_center": member.data_center,
+        "rack": member.rack,
+        "host_id": member.host_id,
+        "part": part.map(|it| &it.name),
+        "version": part.map(|it| &it.release),
+        "tokens": part.map(|it| it.token_count),
+        "files": part.map(|it| it.files.count),
+        "bytes": part.map(|it| it.files.bytes),
+        "uploaded_bytes": part.map(|it| it.uploaded_bytes),
+    })
+}
+
+fn node_row((member, part): (&NodeFacts, Option<&Part>)) -> Vec<String> {
+    let host_id = member.host_id.clone().unwrap_or_else(|| "-".into());
+    let mut row =
+        vec![member.address.clone(), member.data_center.clone(), member.rack.clone(), host_id];
+    match part {
+        Some(part) => row.extend([
+            part.release.clone(),
+            part.token_count.to_string(),
+            part.files.count.to_string(),
+            bytes(part.files.bytes),
+            bytes(part.uploaded_bytes),
+        ]),
+        None => row.push("missing".into()),
+    }
+    row
+}
+
+pub(crate) fn backup_table<'a>(backups: impl IntoIterator<Item = &'a Backup>) -> String {
+    let row = |backup: &Backup| {
+        let Backup { start, finish } = backup;
+        let mut row = vec![start.tag.clone(), backup.state().word().into()];
+        if backup.state() != BackupState::Unreadable {
+            row.push(utc(start.started_ms));
+            row.extend(finish.as_ref().map_or(["-"; 3].map(Into::into), |it| {
+                [
+                    format!("{}/{}", it.nodes, start.members),
+                    bytes(it.bytes),
+                    bytes(it.uploaded_bytes),
+                ]
+            }));
+            row.push(backup.content());
+        }
+        row
+    };
+    table("TAG|STATE|STARTED|NODES|SIZE|UPLOADED|CONTENT", backups.into_iter().map(row))
+}
+
+/// Aligns rows below a heading, whose columns are separated by `|`.
+fn table(heading: &str, rows: impl Iterator<Item = Vec<String>>) -> String {
+    let mut all = vec![Vec::from_iter(heading.split('|').map(String::from))];
+    all.extend(rows);
+    let width = |column: usize| all.iter().filter_map(|row| row.get(column)).map(String::len).max();
+    let widths = Vec::from_iter((0..all[0].len()).filter_map(width));
+    let line = |row: &Vec<String>| {
+        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}  "));
+        String::from_iter(cells).trim_end().to_owned() + "\n"
+    };
+    all.iter().map(line).collect()
+}

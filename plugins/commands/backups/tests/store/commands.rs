@@ -1,0 +1,107 @@
+//! `backup --store` and `backups`, one after the other.
+use crate::site::{DATA, Site};
+use serde_json::json;
+
+#[test]
+#[ignore = "needs rclone"]
+fn file_is_uploaded_once_and_only_by_content() {
+    let site = Site::new();
+    site.sh("head -c 5000000 /dev/urandom >d2/shop/carts-01/nb-2-big-Index.db");
+    assert!(site.backup("1", json!({})).unwrap().ends_with("; the backup is complete"));
+    assert!(site.backup("2", json!({})).unwrap().contains("of which 0 B were uploaded"));
+    // After a TRUNCATE and a restart, Cassandra uses the same name again.
+    site.sh("cd d1/shop/carts-01; mv nb-1-big-Data.db old; echo new >nb-1-big-Data.db
+        touch -r old nb-1-big-Data.db; rm old");
+    assert!(site.backup("3", json!({})).unwrap().contains("of which 4 B were uploaded"));
+    site.sh("rm -r .quorate-backups");
+    assert!(site.backup("4", json!({})).unwrap().contains("of which 0 B were uploaded"));
+    assert!(site.backup("5", json!({"full": true})).unwrap().contains("which 4.7 MiB were"));
+    assert_eq!(site.restored_rows("backup-2").unwrap(), "one\ntwo");
+    assert_eq!(site.restored_rows("backup-4").unwrap(), "new\ntwo");
+    assert_eq!(site.sh("ls -A d1; ls d1/*/*/snapshots"), "shop");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn damage_is_found_and_not_inherited() {
+    let site = Site::new();
+    site.backup("1", json!({})).unwrap();
+    site.backups("verify", json!({})).unwrap();
+    site.sh(&format!("echo onf >{}", site.object("one")));
+    site.backups("verify", json!({"quick": true})).unwrap();
+    assert!(site.backups("verify", json!({})).unwrap_err().message.contains("bad files: 1"));
+    let failure = site.restored_rows("backup-1").unwrap_err();
+    assert!(failure.message.contains("nb-1-big-Data.db is damaged"), "{failure}");
+    site.sh(&format!("rm {}", site.object("two")));
+    let failure = site.backups("verify", json!({"quick": true})).unwrap_err();
+    assert!(failure.message.contains("bad files: 1"), "{failure}");
+    assert!(site.backup("2", json!({})).unwrap().contains("of which 8 B were uploaded"));
+    site.backups("verify", json!({})).unwrap();
+    site.backups("purge", json!({"keep-last": 1})).unwrap();
+    assert_eq!(
+        site.sh(&format!("cat {DATA}/* | sort; find store -path '*/retired/*' -type f")),
+        "idx\none\ntoc\ntwo"
+    );
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn damaged_record_fails_verification() {
+    let site = Site::new();
+    site.backup("1", json!({})).unwrap();
+    for path in ["lists/*/*.txt", "lists/*/*.json", "backups/*/ring.json", "backups/*/nodes.json"] {
+        site.sh(&format!("cd store/test; cp {path} ../sound; echo >>$(ls {path})"));
+        let failure = site.backups("verify", json!({"quick": true})).unwrap_err();
+        assert!(failure.message.contains("bad files") || failure.message.contains("is damaged"));
+        site.sh(&format!("cd store/test; mv ../sound {path}"));
+    }
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn purge_without_an_index_deletes_nothing() {
+    let site = Site::new();
+    site.backup("1", json!({})).unwrap();
+    let before = site.sh("mv store/test/index index; find store | sort");
+    let keep = json!({"action": "purge", "keep-last": 1});
+    for stage in ["expire", "sweep"] {
+        let (node, args) = site.node("job", stage, &keep);
+        command_backups::run(&node, &args).unwrap_err();
+    }
+    assert_eq!(site.sh("find store | sort"), before);
+    site.sh("mv index store/test/index");
+    site.backups("purge", json!({"tag": "backup-1", "dry-run": true})).unwrap();
+    assert_eq!(site.complete_tags(), ["backup-1"]);
+    site.backups("purge", json!({"tag": "backup-1"})).unwrap();
+    assert_eq!(site.sh("find store -type f"), "");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn missing_directory_is_not_created() {
+    let site = Site::new();
+    let store = json!({"store": format!("file://{}/unmounted", site.machine.root)});
+    assert!(site.backup("1", store).unwrap_err().message.ends_with("is it mounted?"));
+    assert_eq!(site.sh("test ! -e unmounted; cat calls"), "");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn scheme_uses_the_remote_of_its_name() {
+    let site = Site::new();
+    site.sh(r#"mkdir -p .config/rclone store/bucket
+        printf '[gs]\ntype = alias\nremote = %s/store\n' "$PWD" >.config/rclone/rclone.conf"#);
+    site.backup("1", json!({"store": "gs://bucket/my prefix"})).unwrap();
+    assert_eq!(site.sh("ls 'store/bucket/my prefix/test/index' | wc -l"), "2");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn long_index_is_read_whole() {
+    let site = Site::new();
+    site.backup("0", json!({})).unwrap();
+    site.sh(r#"cd store/test/index; for n in $(seq 150); do for kind in started finished; do
+        sed "s/backup-0/backup-$n/" backup-0.$kind.json >backup-$n.$kind.json; done; done"#);
+    assert_eq!(site.complete_tags().len(), 151);
+    assert_eq!(site.sh("find . -maxdepth 1 -name 'tmp.*'"), "");
+}

@@ -1,0 +1,67 @@
+//! The restores that only a store allows: by streaming, and of all files of a node.
+use crate::site::Site;
+use quorate_backup_store::{NodeFiles, StoreOptions};
+use serde_json::json;
+use std::cell::Cell;
+
+/// Gives the node system tables, an `sstableloader`, and the answers of nodetool for a stream.
+fn site_with_backup() -> Site {
+    let site = Site::new();
+    site.sh(r#"for table in system/local-0a system/peers_v2-0b system/paxos-0c system_auth/roles-0d; do
+            mkdir -p d1/$table; echo $table >d1/$table/nb-1-big-Data.db; echo toc >d1/$table/nb-1-big-TOC.txt
+        done
+        printf 'Keyspace : shop\n\t\tTable: carts\nKeyspace : system_auth\n\t\tTable: roles\n' >tables
+        echo 'cd "$HOME"; case $1 in tablestats) cat tables ;; *) cat "$9"/*Data.db >>jmx; cat answer ;; esac' >'bin/{quorate:nodetool}'
+        echo 'cd "$HOME"; cat "$6"/*Data.db >>streamed; cat answer' >bin/sstableloader
+        sed -i '1i#!/bin/sh' bin/*; chmod +x bin/*; echo null >answer"#);
+    site.backup("1", json!({})).unwrap();
+    site
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn stream_needs_tables_and_a_good_answer() {
+    let site = site_with_backup();
+    let stream = |roles| site.restore(json!({"tag": "backup-1", "stream": true, "roles": roles}));
+    site.sh("sed -i s/carts/other/ tables");
+    assert!(stream(false).unwrap_err().message.contains("create these tables first: shop.carts"));
+    site.sh("sed -i s/other/carts/ tables; echo 'Skipping file nb-1-big-Data.db' >answer");
+    assert!(stream(false).unwrap_err().message.contains("cannot stream shop/carts"));
+    site.sh("echo null >answer; rm streamed");
+    stream(false).unwrap();
+    assert_eq!(site.sh("cat streamed; ls -A d1"), "one\ntwo\nshop\nsystem\nsystem_auth");
+
+    site.sh("echo 'authenticator: PasswordAuthenticator' >>cassandra.yaml; : >answer");
+    assert!(stream(true).unwrap_err().message.contains("cannot stream shop/carts"));
+    site.sh("echo null >answer; rm jmx");
+    stream(true).unwrap();
+    assert_eq!(site.sh("cat jmx"), "one\ntwo\nsystem_auth/roles-0d");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn new_node_gets_all_but_the_identity_once() {
+    let site = site_with_backup();
+    let (node, args) = site.node("job", "download", &json!({}));
+    let store = StoreOptions::require(&args).unwrap().open(&node, "test");
+    let parts = store.parts(&store.find("backup-1").unwrap()).unwrap();
+    site.sh("rm -r d1/* d2/*");
+    let directories = ["d1", "d 2"].map(|name| format!("{}/{name}", site.machine.root));
+    let files = NodeFiles::new(&store, "backup-1", &parts[0], directories.into());
+    files.download(false).unwrap();
+    let clears = Cell::new(0);
+    let clear = || {
+        clears.set(clears.get() + 1);
+        Ok(())
+    };
+    files.place(clear).unwrap();
+    let content =
+        "find d1/ d2/ -name '.quorate-*' -prune -o -name '*Data.db' -exec cat {} + | sort";
+    assert_eq!(site.sh(content), "idx\none\nsystem/paxos-0c\nsystem_auth/roles-0d\ntwo");
+    // Cassandra appends to a TOC, so equal ones must be separate files.
+    assert_eq!(site.sh("find d1/ d2/ -type f -links +1"), "");
+    // A retry must not bring back what the running node has compacted away.
+    site.sh("rm d1/system/paxos-0c/*");
+    files.place(clear).unwrap();
+    assert_eq!((clears.get(), site.sh("ls d1/system/paxos-0c")), (1, String::new()));
+}

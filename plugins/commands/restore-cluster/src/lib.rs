@@ -1,0 +1,13 @@
+//! The command `restore-cluster`: each empty host gets the tokens and the files of one node of a
+//! backup. No node serves clients until all have started.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod pairing;
+mod run;
+mod stages;
+
+pub use run::run;
+pub use stages::{manifest, plan};
+
+quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

@@ -1,0 +1,116 @@
+//! The arguments and the stages of `restore-cluster`.
+use quorate_backup_store::StoreOptions;
+use quorate_bootstrap::{join_order, new_cluster, new_dc, prepare};
+use quorate_lifecycle::check_tag;
+use quorate_membership::{
+    machines::{self, Placement},
+    nodes::select,
+};
+use quorate_sdk::{
+    Args, Argument,
+    ArgumentKind::{Flag, Text},
+    ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts, PlanContext, PlanDocument,
+    RingChange, Stage, argument,
+};
+
+const WHILE_CLOSED: &str = "the nodes that run serve no client, and lack the rows of the other \
+                            nodes: continue the job";
+
+/// Returns the manifest of `restore-cluster`.
+pub fn manifest() -> Manifest {
+    let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
+    let mut arguments = vec![
+        required("name", "Name under which the cluster is saved, for --cluster"),
+        required("tag", "Tag of the backup; see `quorate backups list`"),
+    ];
+    arguments.extend(StoreOptions::arguments("off"));
+    let [_, set] = new_dc::arguments();
+    arguments.extend([
+        argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)"),
+        argument("from-cluster", Text, "The backup's cluster_name, if it is another one"),
+        argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4"),
+        argument("no-auth", Flag, "Let clients connect without a login"),
+        set,
+        machines::new_machines_flag(),
+    ]);
+    arguments.extend(prepare::arguments());
+    let own = ["match", "download", "first", "seeds", "open", "verify"];
+    let shared = [machines::CREATE, "check", "install", "configure"];
+    let summary = "Restore a whole cluster onto empty hosts";
+    Manifest {
+        arguments,
+        dc_parallel: true,
+        cluster_change: Some(ClusterChange::Create),
+        lighter_stages: own.into_iter().chain(shared).map(Into::into).collect(),
+        programs: vec!["service".into()],
+        optional_cql: true,
+        ..quorate_sdk::manifest("restore-cluster", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+pub(crate) fn tag(args: &Args) -> Result<&str, Failure> {
+    let tag = args.text("tag")?.ok_or_else(|| Failure::usage("restore-cluster needs --tag"))?;
+    check_tag(tag).map(|()| tag)
+}
+
+/// Plans the way from unused hosts to a cluster that serves the backup's rows.
+///
+/// # Errors
+/// The arguments are invalid.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    let args = Args::new(context.arguments.clone());
+    tag(&args)?;
+    StoreOptions::require(&args)?;
+    new_cluster::check_arguments(&args)?;
+    if let Some(request) = machines::first_pass(context, Placement::NewCluster)? {
+        return Ok(request);
+    }
+    let hosts = join_order(&context.nodes, &context.new_hosts);
+    let (first, others) = hosts.split_at(hosts.len().min(1));
+    let on = |name, summary, nodes: &[&NodeFacts]| Stage {
+        select: select(nodes.iter().copied()),
+        ..Stage::at_once(name, summary)
+    };
+    let closed = |name, summary, nodes: &[&NodeFacts]| Stage {
+        if_stopped: Some(WHILE_CLOSED.into()),
+        without_clients: true,
+        ..on(name, summary, nodes)
+    };
+    let all = select(hosts.iter().copied());
+    let mut stages = Vec::from_iter(machines::create_stage(&args, &all)?);
+    stages.push(on("match", "Choose a node of the backup for each host", &hosts));
+    stages.extend(new_cluster::stages(&args, &all)?);
+    stages.extend([
+        Stage {
+            if_stopped: Some("no node was started; the download is in .quorate-restore-JOB".into()),
+            ..on("download", "Download and verify the files, and set the tokens", &hosts)
+        },
+        Stage {
+            cluster_change: Some(ClusterChange::Create),
+            ..closed("first", "Start the first node, closed to clients", first)
+        },
+        Stage {
+            impact: None,
+            strategy: None,
+            change: Some(RingChange {
+                whole_data_center: true,
+                ..RingChange::new(ChangeKind::Join)
+            }),
+            ..closed("join", "Start the other nodes, closed to clients", others)
+        },
+        Stage { refresh: true, ..closed("seeds", "Give each rack a seed", &hosts) },
+        Stage {
+            if_stopped: Some("some nodes may serve no clients: continue the job".into()),
+            ..closed("open", "Open the nodes to clients", &hosts)
+        },
+        Stage {
+            impact: None,
+            keeps_serving: true,
+            refresh: true,
+            max_concurrency: Some(16),
+            ..on("verify", "Check each node's health and tokens", &hosts)
+        },
+    ]);
+    stages.retain(|stage| hosts.len() != 1 || !["join", "seeds"].contains(&stage.name.as_str()));
+    Ok(PlanDocument { stages })
+}

@@ -1,0 +1,199 @@
+//! `restore --stream`: the targets divide the parts of a backup among themselves, and stream each
+//! row to the nodes that own its token now.
+use crate::{formats::SstableReader, schema, stages::RestoreOptions};
+use quorate_backup_store::{Backup, DOWNLOAD_SCRIPT, Part, Store};
+use quorate_lifecycle::{DirectorySettings, Line, Paths, Release};
+use quorate_membership::endpoint::Endpoint;
+use quorate_node_data::answer;
+use quorate_sdk::{
+    Args, Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Outcome, Replicas, Script,
+};
+
+/// Cassandra's own keyspaces, except that of the roles.
+const INTERNAL_KEYSPACES: &str = "system(_schema|_distributed|_traces|_cluster_metadata|_accord)?";
+const ROLES: &str = "system_auth";
+
+/// The flags of `--stream`.
+pub(crate) struct StreamOptions<'a> {
+    has_roles: bool,
+    source_dc: Option<&'a str>,
+    accepts_incomplete: bool,
+    loader: Option<&'a str>,
+}
+
+impl<'a> StreamOptions<'a> {
+    /// Returns `None` without `--stream`.
+    pub(crate) fn read(args: &'a Args) -> Result<Option<Self>, Failure> {
+        let options = Self {
+            has_roles: args.flag("roles")?,
+            source_dc: args.text("source-dc")?,
+            accepts_incomplete: args.flag("accept-incomplete")?,
+            loader: args.text("loader")?,
+        };
+        if options.loader.is_some_and(|name| !["sstableloader", "jmx"].contains(&name)) {
+            return Err(Failure::usage("--loader must be sstableloader or jmx"));
+        }
+        let has_any =
+            options.has_roles || options.source_dc.is_some() || options.accepts_incomplete;
+        match args.flag("stream")? {
+            true => Ok(Some(options)),
+            false if has_any => {
+                Err(Failure::usage("--roles, --source-dc and --accept-incomplete need --stream"))
+            }
+            false => Ok(None),
+        }
+    }
+}
+
+/// One node's work in a streamed restore.
+pub(crate) struct StreamRestore<'a, H> {
+    pub(crate) store: &'a Store<'a, H>,
+    pub(crate) options: &'a RestoreOptions<'a>,
+    pub(crate) stream: &'a StreamOptions<'a>,
+    pub(crate) paths: Paths,
+    pub(crate) settings: DirectorySettings,
+}
+
+impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H> {
+    pub(crate) fn run(&self) -> Result<Outcome, Failure> {
+        let context = self.store.node().context();
+        if context.stage == "clear" {
+            self.step("clean_up", None)?.check()?;
+            if context.left_out > 0 {
+                let why = "a node was skipped, so its share of the backup is not loaded: run the \
+                           restore again without that node";
+                return Err(Failure::new("incomplete", why));
+            }
+            return Ok(Outcome::done(format!("streamed {} into the ring", self.options.tag)));
+        }
+        let backup = self.store.find(self.options.tag)?;
+        if context.stage == "schema" {
+            return schema::create_missing(self.store, &backup, &self.options.transfer);
+        }
+        let parts = self.store.share_of(self.parts(&backup)?);
+        if parts.is_empty() {
+            return Ok(Outcome::done("the other nodes load all parts of the backup"));
+        }
+        match context.stage.as_str() {
+            "check" => self.check(&parts),
+            "tables" => self.check_tables().map(|()| Outcome::done("every table exists")),
+            _ => self.load(&parts),
+        }
+    }
+
+    fn step(&self, name: &str, part: Option<&Part>) -> Result<Call<'_>, Failure> {
+        let scripts = [include_str!("restore.sh"), DOWNLOAD_SCRIPT, include_str!("stream.sh")];
+        let words = [self.settings.data()?.swap_remove(0), NODETOOL_CALL.into()];
+        let call = match part {
+            Some(part) => {
+                self.store.part_step(&scripts.concat(), name, &words, self.options.tag, part)
+            }
+            None => self.store.step(&scripts.concat(), name, &words),
+        };
+        let node = self.store.node();
+        let own_address = Endpoint::parse(&node.facts().address).host;
+        let bin = self.paths.home.as_ref().map_or("/usr/bin".into(), |home| format!("{home}/bin"));
+        Ok(call
+            .env("RESTORE", format!("restore-{}", node.context().job))
+            .env("LOADER", self.loader()?)
+            .env("CASSANDRA_BIN", bin)
+            .env("YAML", &self.paths.yaml)
+            .env("ADDRESS", self.settings.client_address()?.unwrap_or(&own_address)))
+    }
+
+    /// sstableloader takes a password only on its command line, where other users could read it.
+    /// Cassandra has the same loader built in, and that needs no CQL connection.
+    fn loader(&self) -> Result<&str, Failure> {
+        let is_open = self.settings.is_open_to_clients()?;
+        let loader = self.stream.loader.unwrap_or(if is_open { "sstableloader" } else { "jmx" });
+        let is_old = Release::of(self.store.node().facts()).is_ok_and(|it| it.line() < Line(4, 0));
+        if loader == "jmx" && is_old {
+            let why = "before Cassandra 4.0, put a wrapper named sstableloader that adds the login \
+                       on the nodes' PATH, and use --loader sstableloader";
+            return Err(Failure::new("refused", why));
+        }
+        Ok(loader)
+    }
+
+    /// Returns the parts that the job loads.
+    fn parts(&self, backup: &Backup) -> Result<Vec<Part>, Failure> {
+        let StreamOptions { source_dc, accepts_incomplete, .. } = *self.stream;
+        let (tag, mut parts) = (self.options.tag, self.store.parts(backup)?);
+        parts.retain(|part| source_dc.is_none_or(|name| part.data_center == name));
+        let expected = match source_dc {
+            Some(name) => {
+                self.store.members(tag)?.iter().filter(|it| it.data_center == name).count()
+            }
+            None => backup.start.members as usize,
+        };
+        let why = match source_dc {
+            Some(name) if parts.is_empty() => format!("has no node of the data center {name}"),
+            None if parts.is_empty() => "has no finished node".into(),
+            _ if parts.len() >= expected || accepts_incomplete => return Ok(parts),
+            _ => format!(
+                "has only {} of {expected} nodes, so rows may be missing: add --accept-incomplete, \
+                 or name a whole data center with --source-dc",
+                parts.len()
+            ),
+        };
+        Err(Failure::new("refused", format!("the backup {tag} {why}")))
+    }
+
+    fn check(&self, parts: &[Part]) -> Result<Outcome, Failure> {
+        let scope = &self.options.transfer;
+        let names = if scope.tables.is_empty() { &scope.keyspaces } else { &scope.tables };
+        let mut names = Vec::from_iter(names.iter().map(|name| name.replace('.', "/")));
+        let (wanted, unwanted) = match (names.is_empty(), self.stream.has_roles) {
+            (true, true) => (".".into(), format!("^{INTERNAL_KEYSPACES}/")),
+            (true, false) => (".".into(), format!("^({INTERNAL_KEYSPACES}|{ROLES})/")),
+            (false, has_roles) => {
+                names.extend(has_roles.then(|| ROLES.into()));
+                (format!("^({})/", names.join("|")), "^$".into())
+            }
+        };
+        let release = Release::of(self.store.node().facts())?;
+        let reader = match release.has_storage_mode() {
+            true => {
+                SstableReader::with_storage_mode(release.clone(), self.settings.storage_mode()?, "")
+            }
+            false => SstableReader::new(release.clone()),
+        };
+        for part in parts {
+            if Release::parse(&part.release)?.line() > release.line() {
+                let why = format!("Cassandra {} is too new for {release}", part.release);
+                return Err(Failure::new("format", format!("the backup's {why}")));
+            }
+            let call = self.step("choose_sstables", Some(part))?.env("NAMED", names.join(" "));
+            let call = call.env("WANTED", &wanted).env("UNWANTED", &unwanted);
+            let versions = answer(call.env("LIST_SHA256", &part.files.sha256))?;
+            reader.check(&versions, &part.release, None)?;
+        }
+        Ok(Outcome::done(format!("will load the data of {}", addresses(parts))))
+    }
+
+    fn check_tables(&self) -> Result<(), Failure> {
+        self.step("check_tables", None)?.check().map(drop)
+    }
+
+    fn load(&self, parts: &[Part]) -> Result<Outcome, Failure> {
+        // The job may have stood before this stage for days.
+        self.check_tables()?;
+        for (done, part) in (0..).zip(parts) {
+            let text = format!("streaming the data of {}", part.address);
+            self.store.node().progress_of(&text, done, parts.len() as u64);
+            self.step("stream_part", Some(part))?.titled(text).check()?;
+        }
+        Ok(Outcome::done(format!(
+            "streamed the data of {} with {}",
+            addresses(parts),
+            self.loader()?
+        )))
+    }
+}
+
+fn addresses(parts: &[Part]) -> String {
+    match parts {
+        [only] => only.address.clone(),
+        _ => format!("{} nodes", parts.len()),
+    }
+}

@@ -1,0 +1,237 @@
+//! Reads which backups the store has, and what each consists of.
+use crate::{
+    Coverage, DOWNLOAD_SCRIPT, FinishRecord, NodeRecord, Part, SchemaObject, StartRecord, Store,
+};
+use quorate_lifecycle::check_tag;
+use quorate_node_data::{BackupManifest, FileList, STORE_FORMAT, answer};
+use quorate_sdk::{Failure, Files, Host, NodeFacts, Script};
+use serde::de::DeserializeOwned;
+use std::collections::BTreeMap;
+
+/// A backup in the store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Backup {
+    /// Has only the tag if the record is unreadable.
+    pub start: StartRecord,
+    /// `None` until every target has uploaded its part.
+    pub finish: Option<FinishRecord>,
+}
+
+/// How much of a backup is in the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BackupState {
+    /// Every node of the ring has its part.
+    Complete,
+    /// Every target has its part, but the job left nodes out.
+    Partial,
+    /// The job still runs, or has failed.
+    Incomplete,
+    /// The start record is damaged, or from a newer quorate.
+    Unreadable,
+}
+
+impl BackupState {
+    /// Returns the word for tables and JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Complete => "complete",
+            Self::Partial => "partial",
+            Self::Incomplete => "incomplete",
+            Self::Unreadable => "unreadable",
+        }
+    }
+}
+
+impl Backup {
+    /// Returns how much of the backup is in the store.
+    pub fn state(&self) -> BackupState {
+        match &self.finish {
+            _ if self.start.format != STORE_FORMAT => BackupState::Unreadable,
+            Some(finish) if finish.coverage == Coverage::Ring => BackupState::Complete,
+            Some(_) => BackupState::Partial,
+            None => BackupState::Incomplete,
+        }
+    }
+
+    /// Names the keyspaces or tables that the backup has.
+    pub fn content(&self) -> String {
+        let StartRecord { keyspaces, tables, .. } = &self.start;
+        let names = if tables.is_empty() { keyspaces } else { tables };
+        if names.is_empty() { "all keyspaces".into() } else { names.join(", ") }
+    }
+}
+
+/// Parses the lines `NAME CONTENT` of the index. Returns the backups, oldest first.
+fn parse_index(text: &str) -> Vec<Backup> {
+    let files: BTreeMap<_, _> = text.lines().filter_map(|line| line.split_once(' ')).collect();
+    let backup = |(name, content): (&&str, &&str)| {
+        let tag = name.strip_suffix(".started.json").filter(|tag| check_tag(tag).is_ok())?;
+        let start = serde_json::from_str(content).ok().filter(|it: &StartRecord| it.tag == tag);
+        let start = start.unwrap_or(StartRecord { tag: tag.into(), ..Default::default() });
+        let finish = files.get(format!("{tag}.finished.json").as_str());
+        let finish = finish.and_then(|content| serde_json::from_str(content).ok());
+        Some(Backup { finish: finish.filter(|it: &FinishRecord| it.job_ms == start.job_ms), start })
+    };
+    let mut backups = Vec::from_iter(files.iter().filter_map(backup));
+    backups.sort_by_key(|it| it.start.started_ms);
+    backups
+}
+
+impl<H: Host + Script + Files> Store<'_, H> {
+    /// Returns the cluster's backups, oldest first.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn backups(&self) -> Result<Vec<Backup>, Failure> {
+        Ok(parse_index(&self.document(self.step("", "read_index", &[]))?))
+    }
+
+    /// Says that the cluster has no backups, and names the clusters that have some.
+    ///
+    /// # Errors
+    /// The store cannot be read, or does not exist.
+    pub fn describe_empty(&self) -> Result<String, Failure> {
+        let clusters = answer(self.step("", "list_clusters", &[]))?;
+        let mut text = format!("the store has no backup of the cluster {}", self.cluster());
+        let others = Vec::from_iter(clusters.lines().filter(|it| *it != self.directory()));
+        if !others.is_empty() {
+            text.push_str(&format!("; it has the directories {}", others.join(", ")));
+        }
+        Ok(text)
+    }
+
+    /// Returns the backup with this tag.
+    ///
+    /// # Errors
+    /// There is none (code `absent`), or it is unreadable.
+    pub fn find(&self, tag: &str) -> Result<Backup, Failure> {
+        let backups = self.backups()?;
+        let why = match backups.iter().find(|it| it.start.tag == tag) {
+            Some(backup) if backup.state() != BackupState::Unreadable => return Ok(backup.clone()),
+            Some(_) => format!("the backup {tag} is damaged, or from a newer quorate"),
+            None if backups.is_empty() => self.describe_empty()?,
+            None => {
+                let newest = Vec::from_iter(backups.iter().rev().take(3).map(|it| &*it.start.tag));
+                format!("the store has no backup {tag}; the newest are {}", newest.join(", "))
+            }
+        };
+        Err(Failure::new("absent", why))
+    }
+
+    /// Returns the records of the nodes that have finished their part, ordered by key.
+    ///
+    /// # Errors
+    /// The store cannot be read, or the records of a finished backup are damaged.
+    pub fn node_records(&self, backup: &Backup) -> Result<Vec<NodeRecord>, Failure> {
+        let start = &backup.start;
+        if let Some(finish) = &backup.finish {
+            return self.read_json(&start.tag, &["nodes.json".into(), finish.nodes_sha256.clone()]);
+        }
+        let text = self.document(self.step("", "read_node_records", &[]).env("TAG", &start.tag))?;
+        // A record that is being written may be cut off.
+        let parse = |line: &str| serde_json::from_str(line.split_once(' ')?.1).ok();
+        let mut records: Vec<NodeRecord> = text.lines().filter_map(parse).collect();
+        records.retain(|it| it.job_ms == start.job_ms);
+        records.sort_by(|a, b| a.key.cmp(&b.key));
+        Ok(records)
+    }
+
+    /// Returns the finished parts, ordered by their nodes' keys. Of a backup that finishes later
+    /// than the job was created, those up to that time: all runs must get the same list.
+    ///
+    /// # Errors
+    /// Those of [`Self::node_records`], or a part has a name that quorate does not write.
+    pub fn parts(&self, backup: &Backup) -> Result<Vec<Part>, Failure> {
+        let (mut records, created_ms) =
+            (self.node_records(backup)?, self.node().context().created_ms);
+        records.retain(|record| record.finished_ms <= created_ms);
+        let parts = Vec::from_iter(records.into_iter().flat_map(|it| it.part));
+        match parts.iter().all(|part| check_tag(&part.name).is_ok()) {
+            true => Ok(parts),
+            false => Err(Failure::new("manifest", "a node of the backup has an invalid name")),
+        }
+    }
+
+    /// Reads the manifest of a part, and checks its list of files.
+    ///
+    /// # Errors
+    /// The manifest or the list is missing or damaged.
+    pub fn manifest(&self, tag: &str, part: &Part) -> Result<BackupManifest, Failure> {
+        let text = self.document(self.part_step(DOWNLOAD_SCRIPT, "read_part", &[], tag, part))?;
+        let (list, manifest) = text.split_once('\n').unwrap_or_default();
+        let manifest = BackupManifest::parse_stored(manifest)?;
+        if manifest.files != Some(FileList::parse(list)?) {
+            let why = format!("the file list of {} is damaged", part.name);
+            return Err(Failure::new("manifest", why));
+        }
+        Ok(manifest)
+    }
+
+    /// Returns the nodes that owned data when the backup began.
+    ///
+    /// # Errors
+    /// `ring.json` is missing or damaged.
+    pub fn members(&self, tag: &str) -> Result<Vec<NodeFacts>, Failure> {
+        self.read_json(tag, &["ring.json".into()])
+    }
+
+    /// Returns the schema; `None` if the backup has it only as SSTables.
+    ///
+    /// # Errors
+    /// `schema.json` is missing or damaged.
+    pub fn schema(&self, backup: &Backup) -> Result<Option<Vec<SchemaObject>>, Failure> {
+        let read = || self.read_json(&backup.start.tag, &["schema.json".into()]);
+        backup.start.has_schema.then(read).transpose()
+    }
+
+    /// Returns the schema as CQL; `None` if the backup has it only as SSTables.
+    ///
+    /// # Errors
+    /// `schema.cql` is missing or damaged.
+    pub fn schema_text(&self, backup: &Backup) -> Result<Option<String>, Failure> {
+        let read = || self.read_text(&backup.start.tag, &["schema.cql".into()]);
+        backup.start.has_schema.then(read).transpose()
+    }
+
+    /// `words` are the file's name, and its digest unless `SHA256SUMS` has it.
+    fn read_text(&self, tag: &str, words: &[String]) -> Result<String, Failure> {
+        self.document(self.step("", "read_document", words).env("TAG", tag))
+    }
+
+    fn read_json<T: DeserializeOwned>(&self, tag: &str, words: &[String]) -> Result<T, Failure> {
+        serde_json::from_str(&self.read_text(tag, words)?).map_err(|error| {
+            Failure::new("manifest", format!("cannot read {} of {tag}: {error}", words[0]))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::to_json_line;
+
+    #[test]
+    fn only_matching_records_finish_a_backup() {
+        let start = |tag: &str, format, job_ms| {
+            let record = StartRecord { format, tag: tag.into(), job_ms, ..Default::default() };
+            format!("{tag}.started.json {}", to_json_line(&record).unwrap())
+        };
+        let finish = |tag: &str| {
+            let record = to_json_line(&FinishRecord::new(7, &[], &[])).unwrap();
+            format!("{tag}.finished.json {record}")
+        };
+        let index = [
+            start("a", 2, 7) + &finish("a"),
+            start("b", 2, 8) + &finish("b"),
+            start("c", 2, 7) + "c.finished.json {\"format\":2,\n",
+            start("d", 3, 7) + &finish("d"),
+            "e.started.json \n".to_owned() + &finish("e"),
+            finish("purged"),
+        ];
+        let backups = parse_index(&index.concat());
+        assert_eq!(
+            Vec::from_iter(backups.iter().map(|it| it.state().word())),
+            ["complete", "incomplete", "incomplete", "unreadable", "unreadable"]
+        );
+    }
+}

@@ -1,0 +1,19 @@
+//! The store of differential backups, which nodes reach through rclone.
+//!
+//! `docs/reference/backup-store.md` has the layout, and the rules by which backups and purges run
+//! side by side without a lock.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod catalog;
+mod node_files;
+mod records;
+mod schema;
+mod store;
+mod url;
+
+pub use catalog::{Backup, BackupState};
+pub use node_files::NodeFiles;
+pub use records::{Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, StartRecord};
+pub use schema::SchemaObject;
+pub use store::{DOWNLOAD_SCRIPT, Store, StoreOptions, to_json_line};

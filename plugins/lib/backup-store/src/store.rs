@@ -1,0 +1,150 @@
+//! The flags that name a store, and the scripts that reach it from the run's node.
+use crate::{
+    Part,
+    url::{StoreUrl, path_component},
+};
+use quorate_node_data::{answer, step};
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, Call, Failure, Files, Host, Node, Script, argument,
+};
+use serde::Serialize;
+
+/// The shell functions that download a node's files. Put them before the script of a step.
+pub const DOWNLOAD_SCRIPT: &str = include_str!("download.sh");
+/// The host hands over no larger answer.
+const MAX_DOCUMENT_BYTES: u64 = 8 << 20;
+
+/// The values of `--store` and `--bandwidth`.
+#[derive(Clone, Debug)]
+pub struct StoreOptions {
+    url: StoreUrl,
+    bandwidth: String,
+}
+
+impl StoreOptions {
+    /// Describes `--store` and `--bandwidth`, which has this default.
+    pub fn arguments(bandwidth: &str) -> [Argument; 2] {
+        let store = "s3://BUCKET/PREFIX, gs://…, azure://…, file:///DIR, or rclone's REMOTE:PATH";
+        let limit = "Bytes per second on each node for --store, such as 50M, or off";
+        [
+            argument("store", ArgumentKind::Text, store),
+            Argument {
+                default: Some(bandwidth.into()),
+                ..argument("bandwidth", ArgumentKind::Text, limit)
+            },
+        ]
+    }
+
+    /// Reads the arguments. Returns `None` without `--store`.
+    ///
+    /// # Errors
+    /// A value is invalid (code `usage`).
+    pub fn read(args: &Args) -> Result<Option<Self>, Failure> {
+        let bandwidth = args.text("bandwidth")?.unwrap_or("off");
+        let number = bandwidth.strip_suffix(['K', 'M', 'G']).filter(|it| !it.starts_with('+'));
+        if bandwidth != "off" && !number.is_some_and(|it| it.parse().is_ok_and(|n: u32| n > 0)) {
+            let why = "--bandwidth takes a whole number with K, M or G, such as 50M, or off";
+            return Err(Failure::usage(why));
+        }
+        let url = args.text("store")?.map(StoreUrl::parse).transpose()?;
+        Ok(url.map(|url| Self { url, bandwidth: bandwidth.into() }))
+    }
+
+    /// Reads the arguments of a command that cannot work without a store.
+    ///
+    /// # Errors
+    /// `--store` is missing, or a value is invalid (code `usage`).
+    pub fn require(args: &Args) -> Result<Self, Failure> {
+        let why = "--store is missing; `quorate cluster set NAME --store URL` saves it";
+        Self::read(args)?.ok_or_else(|| Failure::usage(why))
+    }
+
+    /// Returns the backups of `cluster` in this store, as the run's node reaches them.
+    pub fn open<'a, H>(&self, node: &'a Node<H>, cluster: &str) -> Store<'a, H> {
+        Store { node, options: self.clone(), cluster: cluster.into() }
+    }
+}
+
+/// The backups of one cluster in a store.
+pub struct Store<'a, H> {
+    node: &'a Node<H>,
+    options: StoreOptions,
+    cluster: String,
+}
+
+impl<'a, H: Host + Script + Files> Store<'a, H> {
+    /// Returns the node from which the store is reached.
+    pub fn node(&self) -> &'a Node<H> {
+        self.node
+    }
+
+    pub(crate) fn cluster(&self) -> &str {
+        &self.cluster
+    }
+
+    pub(crate) fn directory(&self) -> String {
+        path_component(&self.cluster)
+    }
+
+    /// Returns the name of the file that has the record of the run's node.
+    pub fn node_record_name(&self) -> String {
+        format!("{}.json", path_component(&self.node.facts().key))
+    }
+
+    /// Returns the run's share of a list that all targets of the job divide among themselves.
+    pub fn share_of<T>(&self, all: Vec<T>) -> Vec<T> {
+        let context = self.node.context();
+        let (index, count) = (context.target_index as usize, context.target_count.max(1) as usize);
+        all.into_iter().skip(index).step_by(count).collect()
+    }
+
+    /// Calls the function `name` of a script, with the functions of `store.sh` at hand. The
+    /// function must be safe to run twice.
+    pub fn step(&self, script: &str, name: &str, arguments: &[String]) -> Call<'a> {
+        let StoreOptions { url, bandwidth } = &self.options;
+        step(self.node, &[include_str!("store.sh"), script].concat(), name, arguments)
+            .env("STORE", &url.path)
+            .env("BACKEND", url.default_backend)
+            .env("CLUSTER", self.directory())
+            .env("BANDWIDTH", bandwidth)
+    }
+
+    /// Like [`Self::step`], for one part of the backup `tag`.
+    pub fn part_step(
+        &self,
+        script: &str,
+        name: &str,
+        arguments: &[String],
+        tag: &str,
+        part: &Part,
+    ) -> Call<'a> {
+        let call = self.step(script, name, arguments).env("TAG", tag).env("PART", &part.name);
+        call.env("MANIFEST_SHA256", &part.manifest_sha256)
+    }
+
+    /// Runs a step that ends with `hand_over`, and returns the text of that file.
+    ///
+    /// # Errors
+    /// The step failed, or the file is too large or not UTF-8.
+    pub fn document(&self, call: Call<'_>) -> Result<String, Failure> {
+        let output = answer(call)?;
+        // A login script may print lines of its own first.
+        if let Some((_, text)) = format!("\n{output}").split_once("\ninline\n") {
+            return Ok(text.into());
+        }
+        let (host, path) = (self.node.host(), output.lines().last().unwrap_or_default());
+        let content = host.read(path, MAX_DOCUMENT_BYTES)?;
+        host.remove(path, content.facts.sha256.as_deref().unwrap_or_default())?;
+        String::from_utf8(content.bytes)
+            .map_err(|_| Failure::new("manifest", "a record in the store is not UTF-8"))
+    }
+}
+
+/// Encodes a record as one line.
+///
+/// # Errors
+/// Those of the JSON encoder.
+pub fn to_json_line(record: &impl Serialize) -> Result<String, Failure> {
+    let line = serde_json::to_string(record);
+    Ok(line.map_err(|error| Failure::new("manifest", error.to_string()))? + "\n")
+}

@@ -1,0 +1,150 @@
+# Access to the store through rclone. STORE is its path, BACKEND replaces a remote that rclone.conf
+# lacks, CLUSTER is the cluster's directory, and BANDWIDTH is the limit.
+
+# Sets $root to the cluster's directory in the store, and $scratch to a private directory.
+open_store() {
+    # sudo's PATH lacks this directory on some systems.
+    PATH=$PATH:/usr/local/bin
+    command -v rclone >/dev/null || fail "rclone is not installed on this node"
+    scratch=$(mktemp -d)
+    trap 'rm -rf "$scratch"' EXIT
+    trap 'exit 1' HUP INT TERM
+    # A misspelled bucket must not be created. Older releases of rclone ignore these variables.
+    export RCLONE_S3_NO_CHECK_BUCKET=true RCLONE_GCS_NO_CHECK_BUCKET=true
+    export RCLONE_AZUREBLOB_NO_CHECK_CONTAINER=true
+    base=$STORE priority=
+    case $STORE in
+    /*) [ -d "$STORE" ] || fail "the directory $STORE does not exist on this node: is it mounted?" ;;
+    esac
+    if [ -n "$BACKEND" ]; then
+        run_rclone listremotes >"$scratch/remotes"
+        grep -qxF "${STORE%%:*}:" "$scratch/remotes" || base=$BACKEND:${STORE#*:}
+    fi
+    root=$base/$CLUSTER
+}
+
+# Runs a function that reads whole SSTables, with a low priority for the processor and the disk.
+# Short requests keep the usual priority, so that a busy node does not delay them.
+gently() (
+    priority='nice -n 10'
+    if command -v ionice >/dev/null; then priority="$priority ionice -t -c 2 -n 7"; fi
+    "$@"
+)
+
+try_rclone() {
+    # shellcheck disable=SC2086 # A command with its options.
+    $priority rclone --ask-password=false --use-server-modtime "$@" </dev/null 2>"$scratch/log"
+}
+
+fail_rclone() {
+    fail "rclone $1 failed: $(tail -n 1 "$scratch/log" | sed -E 's|^[0-9/]+ [0-9:]+ ||' | cut -c -400)"
+}
+
+run_rclone() { try_rclone "$@" || fail_rclone "$1"; }
+
+# Like run_rclone, but a directory that does not exist counts as empty.
+run_rclone_if_found() { try_rclone "$@" || [ $? = 3 ] || fail_rclone "$1"; }
+
+# list_files DIRECTORY: prints `BYTES NAME` for each file.
+list_files() { run_rclone_if_found lsf --files-only --format sp --separator ' ' "$root/$1"; }
+
+# get_directory DIRECTORY LOCAL_DIRECTORY [FILTER...]: replaces the local directory.
+get_directory() {
+    from=$root/$1 to=$2
+    shift 2
+    rm -rf "$to"
+    mkdir -p "$to"
+    run_rclone_if_found copy --transfers 16 "$@" "$from" "$to"
+}
+
+# put_directory LOCAL_DIRECTORY DIRECTORY [OPTION...]
+put_directory() {
+    from=$1 to=$root/$2
+    shift 2
+    run_rclone copy --no-traverse "$@" "$from" "$to"
+    case $to in
+    /*) find -L "$from" -type f -printf '%f\n' | (cd "$to" && xargs sync .) 2>/dev/null || sync ;;
+    esac
+}
+
+# put_file LOCAL_FILE DIRECTORY: an equal file is not written again, since some stores would show
+# half of it meanwhile.
+put_file() { put_directory "$1" "$2" --checksum; }
+
+# delete_files DIRECTORY FILE_OF_NAMES
+delete_files() { [ ! -s "$2" ] || run_rclone_if_found delete --checkers 16 --files-from-raw "$2" "$root/$1"; }
+
+random_suffix() { od -An -N8 -tx1 /dev/urandom | tr -d ' \n'; }
+
+sha256_of() { sha256sum <"$1" | cut -c -64; }
+
+# retire_objects PART FILE_OF_NAMES: tells backups not to use these objects. Sets $notice to the
+# name of the list in the store. Its last line shows that it is whole.
+retire_objects() {
+    notice=$(random_suffix).txt
+    { cat "$2" && echo end; } >"$scratch/$notice"
+    put_file "$scratch/$notice" "retired/$1"
+}
+
+# Refuses a node's list unless each line is `SHA256 BYTES KEYSPACE/TABLE-ID/[.INDEX/]FILE SUFFIX`,
+# in characters that lead to no other directory and mean nothing to a shell.
+check_object_list() (
+    word='[A-Za-z0-9_]+'
+    path="$word/$word(-[0-9a-f]+)?/(\\.$word/)?${word}[A-Za-z0-9_.+-]*"
+    odd=$(grep -anvxE -m 1 "[0-9a-f]{64} [0-9]{1,15} $path [0-9a-f]{16}" "$1") || [ $? = 1 ]
+    [ -z "$odd" ] || fail "line ${odd%%:*} of the file list is not a valid table file entry"
+    twice=$(cut -d ' ' -f 3 "$1" | sort | uniq -d | sed -n 1p)
+    [ -z "$twice" ] || fail "the file list has $twice twice"
+)
+
+# get_part PART LOCAL_DIRECTORY: downloads TAG.json and TAG.txt of one node.
+get_part() { get_directory "lists/$1" "$2" --include "/$TAG.json" --include "/$TAG.txt"; }
+
+# Hands a file to quorate: as output if it is short, and otherwise by the path of a copy.
+hand_over() {
+    if [ "$(wc -c <"$1")" -le 30000 ]; then
+        echo inline
+        cat "$1"
+    else
+        copy=$(mktemp)
+        cat "$1" >"$copy"
+        echo "$copy"
+    fi
+}
+
+# Prints `NAME CONTENT` on one line for each JSON file of a directory.
+print_records() (
+    cd "$1" || exit
+    find . -maxdepth 1 -name '*.json' -size 0 -printf '%P \n'
+    find . -maxdepth 1 -name '*.json' -exec awk '{ print substr(FILENAME, 3) " " $0 }' {} +
+)
+
+read_index() {
+    open_store
+    get_directory index "$scratch/index"
+    print_records "$scratch/index" >"$scratch/records"
+    hand_over "$scratch/records"
+}
+
+list_clusters() {
+    open_store
+    run_rclone lsf --dirs-only --dir-slash=false "$base" >"$scratch/clusters"
+    head -n 20 "$scratch/clusters"
+}
+
+read_node_records() {
+    open_store
+    get_directory "backups/$TAG/nodes" "$scratch/nodes"
+    print_records "$scratch/nodes" >"$scratch/records"
+    hand_over "$scratch/records"
+}
+
+# read_document NAME [SHA256]: a file of the backup, checked against the digest or SHA256SUMS.
+read_document() {
+    open_store
+    get_directory "backups/$TAG" "$scratch/backup" --include "/$1" --include /SHA256SUMS
+    [ -f "$scratch/backup/$1" ] || fail "$1 of the backup $TAG is missing"
+    expected=${2:-$(awk -v name="$1" '$2 == name { print $1 }' "$scratch/backup/SHA256SUMS")}
+    [ "$(sha256_of "$scratch/backup/$1")" = "$expected" ] || fail "$1 of the backup $TAG is damaged"
+    hand_over "$scratch/backup/$1"
+}

@@ -1,0 +1,124 @@
+//! Starts a node from the files of a backup, without streaming.
+use crate::{
+    config_edits::{is_true, setting},
+    installation::{Installation, edit_yaml, old_data_problems, refuse_problems},
+    new_dc,
+    preflight::installed_releases,
+    prepare::find_paths,
+    scripts::BootstrapHost,
+    watch::{LogEvents, await_join},
+};
+use quorate_lifecycle::Release;
+use quorate_sdk::{Args, Condition, Failure, Node};
+use quorate_service::Service;
+
+/// Cassandra exits on a key that it does not know, and names that key in its log.
+const BLOCK_KEY: &str = "being_restored_by_quorate_job";
+
+/// Checks that Cassandra is stopped, and returns the installed release.
+pub fn check_stopped(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+) -> Result<Release, Failure> {
+    if own.is_running(node)? {
+        return Err(Failure::new("not-ready", "Cassandra is running (stop it)"));
+    }
+    let unknown =
+        || Failure::new("not-ready", "cannot find the version of the installed Cassandra");
+    installed_releases(node, &own.paths)?.pop().ok_or_else(unknown)
+}
+
+/// Checks that Cassandra is stopped and has no data.
+pub fn check_empty(node: &Node<impl BootstrapHost>, own: &Installation) -> Result<(), Failure> {
+    check_stopped(node, own)?;
+    refuse_problems(&old_data_problems(node, &own.directories()?)?)
+}
+
+/// Checks that cassandra.yaml is this cluster's, and that Cassandra can read SSTables that were
+/// written with this partitioner and storage mode.
+pub fn check_settings(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+    partitioner: Option<&str>,
+    storage_mode: Option<&str>,
+) -> Result<(), Failure> {
+    let (get, cluster) = (|key| setting(&own.yaml, key), node.context().cluster.as_str());
+    let class = |name: Option<&str>| name.and_then(|it| it.rsplit('.').next()).map(str::to_owned);
+    let is_old = |mode: Option<&str>| mode.is_none_or(|it| it.eq_ignore_ascii_case("CASSANDRA_4"));
+    let mode_key = "storage_compatibility_mode";
+    let checks = [
+        ("cluster_name", Some(cluster), get("cluster_name").unwrap_or("Test Cluster") == cluster),
+        ("partitioner", partitioner, class(get("partitioner")) == class(partitioner)),
+        (mode_key, storage_mode, is_old(storage_mode) || !is_old(get(mode_key))),
+    ];
+    let problem = |(key, value, is_met): (&str, Option<&str>, bool)| {
+        value.filter(|_| !is_met).map(|it| format!("{} must have {key}: {it}", own.paths.yaml))
+    };
+    refuse_problems(&Vec::from_iter(checks.into_iter().filter_map(problem)))
+}
+
+/// Keeps Cassandra from starting until [`start`], so that a reboot cannot start it with a part of
+/// its files.
+pub fn block_start(node: &Node<impl BootstrapHost>, own: &Installation) -> Result<(), Failure> {
+    let job = format!("'{}'", node.context().job);
+    edit_yaml(node, &own.paths.yaml, &|yaml| yaml.set(BLOCK_KEY, &job))
+}
+
+/// Makes a new host take these tokens without a bootstrap. Returns the changed installation.
+pub fn configure(
+    node: &Node<impl BootstrapHost>,
+    own: Installation,
+    tokens: &[String],
+    storage_mode: Option<&str>,
+) -> Result<Installation, Failure> {
+    let is_word = |text: &&str| text.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    if !tokens.iter().map(String::as_str).chain(storage_mode).all(|text| is_word(&text)) {
+        return Err(Failure::new("manifest", "the backup has an invalid token or storage mode"));
+    }
+    edit_yaml(node, &own.paths.yaml, &|yaml| {
+        yaml.set("num_tokens", &tokens.len().to_string())?;
+        yaml.set("initial_token", &format!("'{}'", tokens.join(",")))?;
+        yaml.set("auto_bootstrap", "false")?;
+        storage_mode.map_or(Ok(()), |mode| yaml.set("storage_compatibility_mode", mode))
+    })?;
+    Installation::read(node, own.paths)
+}
+
+/// Checks that the settings of [`configure`] still stand, and that the node serves no client. A
+/// configuration manager may have changed the file.
+pub fn check_closed(own: &Installation, tokens: &[String]) -> Result<(), Failure> {
+    let mut problems = Vec::from_iter(own.open_port_problem(false));
+    if setting(&own.yaml, "initial_token") != Some(&tokens.join(","))
+        || setting(&own.yaml, "auto_bootstrap").is_none_or(is_true)
+    {
+        let path = &own.paths.yaml;
+        problems.push(format!("initial_token or auto_bootstrap has been changed in {path}"));
+    }
+    refuse_problems(&problems)
+}
+
+/// Starts the node, unless an earlier attempt has, and waits until `goal` holds.
+pub fn start(
+    node: &Node<impl BootstrapHost>,
+    args: &Args,
+    own: &Installation,
+    goal: &Condition,
+) -> Result<(), Failure> {
+    edit_yaml(node, &own.paths.yaml, &|yaml| yaml.unset(BLOCK_KEY))?;
+    let log = LogEvents::read(node, &own.paths, None)?;
+    if !own.is_running(node)? {
+        let service = Service::read(args)?;
+        // systemd shows an init script as active after its process has died, and would ignore the
+        // start. Other services fail to stop what is dead, so the status means nothing.
+        node.shell(service.argv("stop")).internal().finish()?;
+        service.bring_up(node)?;
+    }
+    await_join(node, own, log.position(), goal)
+}
+
+/// Lets a node of a restored cluster serve clients. Left in the file, `auto_bootstrap: false` would
+/// make the node join empty after a loss of its disk.
+pub fn open(node: &Node<impl BootstrapHost>, args: &Args) -> Result<(), Failure> {
+    edit_yaml(node, &find_paths(node, args)?.yaml, &|yaml| yaml.unset("auto_bootstrap"))?;
+    new_dc::open(node, args)
+}
