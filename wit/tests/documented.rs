@@ -28,6 +28,10 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
             "Topology" => again::<contract::Topology>(text),
             "Keyspace" => again::<contract::Keyspace>(text),
             "Range" => again::<contract::Range>(text),
+            "RepairedRanges" => again::<contract::RepairedRanges>(text),
+            "RepairQuery" => again::<contract::RepairQuery>(text),
+            "RemainingRanges" => again::<contract::RemainingRanges>(text),
+            "RingState" => again::<contract::RingState>(text),
             "Claim" => again::<contract::Claim>(text),
             "Claimed" => again::<contract::Claimed>(text),
             "Condition" => again::<contract::Condition>(text),
@@ -51,7 +55,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 25);
+    assert_eq!(seen, 29);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

@@ -17,8 +17,8 @@ use crate::{
     action_io::output_storage::RunOutputs,
     clock_wait::SuspendDetector,
     host_calls::{
-        CleanupTasks, DriverMessage, PeerTargets, UnsettledActions, login_slot::LoginSlots,
-        token_ranges::PrimaryRanges,
+        CleanupTasks, DriverMessage, JobRepairs, PeerTargets, UnsettledActions,
+        login_slot::LoginSlots, token_ranges::PrimaryRanges,
     },
     journal_writer::RunnerJournal,
     locate::locator::NodeLocator,
@@ -91,11 +91,13 @@ pub async fn drive(
     deps: RunnerDeps,
     fences: Option<FenceConfig>,
     view: JobView,
-    recovery: RecoveryPlan,
+    mut recovery: RecoveryPlan,
     events: mpsc::UnboundedSender<RunnerEvent>,
     stop: watch::Receiver<StopRequest>,
 ) -> Result<Option<JobEnd>, RunnerError> {
     let created_at = view.created_at;
+    let repairs = Arc::new(JobRepairs::new(&view, &mut recovery));
+    let topology_read_at = (!view.job.has_ever_run()).then_some(view.created_at);
     let JobView { definition, roster, job, blobs, unsettled, diverged, copy_nonce, .. } = view;
     let (messages, inbox) = mpsc::unbounded_channel();
     let (store, clock) = (deps.store.clone(), deps.clock.clone());
@@ -133,6 +135,8 @@ pub async fn drive(
         copy_nonce,
         ranges: Arc::new(PrimaryRanges::new(job.topology().clone())),
         readings: None,
+        repairs,
+        topology_read_at,
         job,
         journal,
         locator,
@@ -182,6 +186,9 @@ struct Driver {
     copy_nonce: Option<Nonce>,
     job: Job,
     ranges: Arc<PrimaryRanges>,
+    repairs: Arc<JobRepairs>,
+    /// The time of the job's creation, if this process is its first.
+    topology_read_at: Option<u64>,
     peers: Arc<PeerTargets>,
     machines: Option<Arc<MachineDirectory>>,
     /// Set once a run of a stage with claims has started.
@@ -237,7 +244,7 @@ impl Driver {
         recovery: RecoveryPlan,
         diverged: &BTreeSet<NodeId>,
     ) -> Result<Option<JobEnd>, RunnerError> {
-        let RecoveryPlan { stop_after, same_run, retry_nodes: retry, interrupted } = recovery;
+        let RecoveryPlan { stop_after, same_run, retry_nodes: retry, interrupted, .. } = recovery;
         self.read_wall_clock();
         if self.deps.lease_config.is_some() {
             self.job.require_lease();
@@ -331,6 +338,10 @@ impl Driver {
                 Wakeup::Message(DriverMessage::ClaimReplicas(..)) => JobEvent::Tick,
                 Wakeup::Message(DriverMessage::QueryTunables(reply)) => {
                     let _ = reply.send(self.job.tunables().clone());
+                    JobEvent::Tick
+                }
+                Wakeup::Message(DriverMessage::QueryStage(reply)) => {
+                    let _ = reply.send((self.stage_nodes(), self.ranges.clone()));
                     JobEvent::Tick
                 }
                 Wakeup::Message(DriverMessage::QueryMachine(node, reply)) => {

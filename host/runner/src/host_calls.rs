@@ -9,6 +9,7 @@
 //! - `unsettled_actions` and `terminate_actions` track and terminate actions that may still run.
 //! - `wait_conditions` waits for conditions, and reads fresh facts of a node.
 //! - `claim_calls` answers calls for token ranges, claims on replicas and tunables.
+//! - `repair_calls` journals repaired ranges, and returns those that are left.
 //! - `peer_calls` runs scripts and reads files on other targets.
 //! - `machine_calls` creates, stops and deletes machines.
 //! - `cql_calls` runs CQL statements.
@@ -33,6 +34,7 @@ mod node_access;
 mod outage_hold;
 mod peer_calls;
 mod reboot_wait;
+mod repair_calls;
 mod run_config;
 mod state;
 mod terminate_actions;
@@ -46,6 +48,7 @@ pub(crate) use call_log::log;
 pub(crate) use driver_link::{DriverLink, DriverMessage};
 pub(crate) use node_access::NodeAccess;
 pub(crate) use peer_calls::PeerTargets;
+pub(crate) use repair_calls::JobRepairs;
 pub(crate) use run_config::NodeRunConfig;
 pub(crate) use state::RunState;
 pub(crate) use unsettled_actions::UnsettledActions;
@@ -70,8 +73,9 @@ use quorate_ports::{
     ProgressCount,
 };
 use quorate_ring::NodeId;
+use repair_calls::RepairCalls;
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use terminate_actions::ActionTerminator;
 use wait_conditions::ConditionWaiter;
 
@@ -83,6 +87,7 @@ const LONG_SLEEP_MS: u64 = 1_000;
 pub(crate) struct JobResources {
     pub(crate) journal: RunnerJournal,
     pub(crate) ranges: Arc<PrimaryRanges>,
+    pub(crate) repairs: Arc<JobRepairs>,
     /// Present in a stage with claims.
     pub(crate) readings: Option<Arc<ClaimReadings>>,
     pub(crate) uploads: Uploads,
@@ -103,12 +108,17 @@ pub(crate) struct NodeCalls {
     pub(crate) claims: Arc<ReplicaClaims>,
     pub(crate) peers: PeerCalls,
     machines: MachineCalls,
+    repairs: RepairCalls,
     statements: Option<Arc<dyn CqlStatements>>,
     conditions: ConditionWaiter,
 }
 
 fn call_error(code: &str, message: String) -> CallError {
     CallError::Other { code: code.into(), message }
+}
+
+fn to_json(answer: impl serde::Serialize) -> Result<Value, CallError> {
+    serde_json::to_value(answer).map_err(|error| call_error("contract", error.to_string()))
 }
 
 fn stopped_error() -> CallError {
@@ -135,6 +145,7 @@ impl NodeCalls {
             statements,
             journal,
             ranges,
+            repairs,
             readings,
             uploads,
             peers,
@@ -145,13 +156,14 @@ impl NodeCalls {
         let (state, access, settings) =
             (access.state.clone(), Arc::new(access), Arc::new(settings));
         let log = Arc::new(CallLog::new(access.node, journal, link.clone()));
+        let ranges = Arc::new(Mutex::new(ranges));
         let claims = Arc::new(ReplicaClaims {
             state: state.clone(),
             access: access.clone(),
             link: link.clone(),
             log: log.clone(),
             settings: settings.clone(),
-            ranges,
+            ranges: ranges.clone(),
             readings,
             claim: Default::default(),
         });
@@ -207,7 +219,26 @@ impl NodeCalls {
             log: log.clone(),
             directory: machines,
         };
-        Self { state, access, link, log, actions, claims, peers, statements, machines, conditions }
+        let repairs = RepairCalls {
+            job: repairs,
+            access: access.clone(),
+            link: link.clone(),
+            log: log.clone(),
+            ranges,
+        };
+        Self {
+            state,
+            access,
+            link,
+            log,
+            actions,
+            claims,
+            peers,
+            statements,
+            machines,
+            repairs,
+            conditions,
+        }
     }
 
     /// Terminates what still runs of a killed command. See [`ActionTerminator::kill`].
@@ -277,7 +308,7 @@ impl HostCalls for NodeCalls {
     }
 
     fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
-        Box::pin(self.claims.answer_job_call(call, &self.machines))
+        Box::pin(self.claims.answer_job_call(call, &self.machines, &self.repairs))
     }
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {

@@ -25,6 +25,7 @@ mod node_probes;
 mod notice_delivery;
 mod observe;
 mod recovery_plan;
+mod repair_progress;
 mod replay;
 mod stop_request;
 
@@ -46,4 +47,5 @@ pub use observe::health_check::HealthCheck;
 pub use observe::node_queries::NodeQueries;
 pub use observe::second_view_query::second_view;
 pub use recovery_plan::{RecoveryError, RecoveryPlan, RetryOptions};
+pub use repair_progress::{RepairProgress, StageNodes};
 pub use stop_request::StopRequest;

@@ -1,6 +1,7 @@
 //! Decides from a job's journal what a process does when it starts to run the job: which runs it
 //! replays, and which nodes it retries.
-use quorate_journal::{HistoryError, JobView, JournalEntry, RunHistory};
+use quorate_contract::RepairedRanges;
+use quorate_journal::{HistoryError, JobView, JournalEntry, Record, RunHistory};
 use quorate_ports::STUBS_VERSION;
 use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, NodeRun};
@@ -17,6 +18,8 @@ pub struct RecoveryPlan {
     pub retry_nodes: BTreeSet<NodeId>,
     /// The history of each interrupted run, for every node that is running.
     pub interrupted: BTreeMap<NodeId, RunHistory>,
+    /// The repairs that the job has journalled.
+    pub repaired: Vec<RepairedRanges>,
 }
 
 /// The kinds of failed nodes to run again.
@@ -97,7 +100,8 @@ impl RecoveryPlan {
         if retry_nodes.is_empty() && interrupted.is_empty() && !waits {
             return Err(RecoveryError::NothingLeft);
         }
-        let mut plan = Self { retry_nodes, interrupted, ..Self::default() };
+        let repaired = journalled_repairs(records);
+        let mut plan = Self { retry_nodes, interrupted, repaired, ..Self::default() };
         if undecided.is_some() {
             plan.finish_interrupted_only();
         }
@@ -120,7 +124,8 @@ impl RecoveryPlan {
             return Err(RecoveryError::NothingLeft);
         }
         let interrupted = replayable_runs(view, records)?;
-        Ok(Self { same_run: true, interrupted, ..Self::default() })
+        let repaired = journalled_repairs(records);
+        Ok(Self { same_run: true, interrupted, repaired, ..Self::default() })
     }
 
     /// Limits the plan to finishing the interrupted runs: no other node starts, and no failed node
@@ -129,6 +134,14 @@ impl RecoveryPlan {
         self.stop_after = Some(0);
         self.retry_nodes.clear();
     }
+}
+
+fn journalled_repairs(records: &[JournalEntry]) -> Vec<RepairedRanges> {
+    let repair = |entry: &JournalEntry| {
+        let Record::Repaired { repaired, .. } = &entry.record else { return None };
+        Some((**repaired).clone())
+    };
+    records.iter().filter_map(repair).collect()
 }
 
 /// Returns the histories of the interrupted runs, if all of them can be replayed.

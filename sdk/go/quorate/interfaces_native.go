@@ -14,3 +14,4 @@ func peerScriptHost(host Host) PeerScriptHost { return host.(PeerScriptHost) }
 func cqlHost(host Host) CQLHost             { return host.(CQLHost) }
 func cqlChangeHost(host Host) CQLChangeHost { return host.(CQLChangeHost) }
 func machinesHost(host Host) MachinesHost   { return host.(MachinesHost) }
+func repairsHost(host Host) RepairsHost     { return host.(RepairsHost) }

@@ -64,7 +64,7 @@ function place(error) {
 /** The host's functions with JavaScript's types. */
 function hostOf({
   log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables,
-  cql, cqlChange, machines,
+  cql, cqlChange, machines, repairs,
 }) {
   const granted = (one, name) => {
     if (one) return one;
@@ -103,6 +103,9 @@ function hostOf({
     ranges: (keyspace) => asked(() => granted(replicas, 'replicas').ranges(keyspace)),
     claim: (claim) => asked(() => granted(replicas, 'replicas').claim(claim)),
     release: (restMs) => asked(() => granted(replicas, 'replicas').release(BigInt(restMs))),
+    addRepaired: (repaired) => asked(() => granted(repairs, 'repairs').add(repaired)),
+    remaining: (query) => asked(() => granted(repairs, 'repairs').remaining(query)),
+    ring: (refresh) => asked(() => granted(repairs, 'repairs').ring(refresh)),
     changed: () => asked(() => granted(tunables, 'tunables').changed()),
   };
 }

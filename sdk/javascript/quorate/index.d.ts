@@ -16,12 +16,14 @@
 import type { Cql } from './cql.js';
 import type { Files, Upload } from './files.js';
 import type { Machines, NewMachine } from './machines.js';
+import type { Repairs } from './repairs.js';
 import type { Replicas } from './replicas.js';
 
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
 export type { Cql, CqlLogin, CqlOptions, CqlRows, CqlValue } from './cql.js';
 export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
 export type { Machine, Machines, NewMachine } from './machines.js';
+export type { RemainingRanges, RepairKind, Repairs, RingState } from './repairs.js';
 export type { Claimed, Keyspace, Range, Replicas, Unmet } from './replicas.js';
 
 /** The version of this SDK. */
@@ -296,6 +298,8 @@ export class Node {
   get files(): Files;
   /** Token ranges and replica locks. wit/world.wit must import `replicas`. */
   get replicas(): Replicas;
+  /** The job's repaired and remaining ranges. wit/world.wit must import `repairs`. */
+  get repairs(): Repairs;
   /** CQL statements. wit/world.wit must import `cql`, `cql-change` or both. */
   get cql(): Cql;
   /** The machines of the cluster's provider. wit/world.wit must import `machines`. */

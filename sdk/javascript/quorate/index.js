@@ -3,6 +3,7 @@
 import { cqlOf } from './cql.js';
 import { filesOf } from './files.js';
 import { machinesOf } from './machines.js';
+import { repairsOf } from './repairs.js';
 import { replicasOf } from './replicas.js';
 import {
   Failure, bytes, fromContract, knownLevel, limitMs, part, sizeLimit, toContract, told, wholeMs, words,
@@ -183,6 +184,10 @@ export class Node {
 
   get replicas() {
     return replicasOf(this.#host);
+  }
+
+  get repairs() {
+    return repairsOf(this.#host);
   }
 
   get cql() {

@@ -23,6 +23,8 @@ export class ScriptedInterfaces {
   written = [];
   /** @type {import('./testing.js').Scripted['claims']} */
   claims = [];
+  /** @type {import('./testing.js').Scripted['repaired']} */
+  repaired = [];
   /** @type {import('./cql.js').CqlOptions[]} */
   cqlOptions = [];
 
@@ -72,6 +74,19 @@ export class ScriptedInterfaces {
 
   /** @type {import('./replicas.js').ReplicasHost['release']} */
   release = (restMs) => void this.#next(`release ${restMs}`);
+
+  /** @type {import('./repairs.js').RepairsHost['addRepaired']} */
+  addRepaired = (request) => {
+    const repaired = fromContract(JSON.parse(request));
+    this.repaired.push(repaired);
+    this.#next(`repairs add ${repaired.keyspace}`);
+  };
+
+  /** @type {import('./repairs.js').RepairsHost['remaining']} */
+  remaining = (query) => json(this.#next(`repairs remaining ${JSON.parse(query).keyspace}`));
+
+  /** @type {import('./repairs.js').RepairsHost['ring']} */
+  ring = (refresh) => json(this.#next(refresh ? 'repairs ring refresh' : 'repairs ring'));
 
   // The keys are the names of arguments, which keep their spelling.
   changed = () => JSON.stringify(this.#next('tunables'));

@@ -23,6 +23,9 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `keyspaces`, `ranges KEYSPACE`, `claim KEY KEY` | `Keyspace[]`, `Range[]`, `Claimed` |
  * | `tunables` | an object with the changed arguments |
  * | `cql STATEMENT`, `cql-change STATEMENT` | `CqlRows`, or none for no rows |
+ * | `repairs add KEYSPACE` | none |
+ * | `repairs remaining KEYSPACE` | `RemainingRanges` |
+ * | `repairs ring`, `repairs ring refresh` | `RingState` |
  * | `machines create`, `machines find KEY` | `Machine`, or none if `find` finds none |
  * | `sleep MS`, `remove PATH`, `release MS`, `machines stop KEY`, `machines delete KEY` | none |
  */
@@ -38,6 +41,8 @@ export class Scripted {
   written: { bytes: Uint8Array; options: WriteOptions & { render?: boolean } }[];
   /** The request of each `claim`. */
   claims: { nodes: string[]; gates: string[]; patienceMs: number }[];
+  /** The contract's `RepairedRanges` of each `repairs add`. */
+  repaired: Record<string, unknown>[];
   /** The options of each CQL statement. */
   cqlOptions: CqlOptions[];
   /** The result of `node.now()`. It begins at 2026-01-01 and advances with each sleep. */

@@ -43,6 +43,10 @@ from .manifest import Impact as Impact
 from .manifest import argument as argument
 from .manifest import command as command
 from .manifest import strategy as strategy
+from .repairs import RemainingRanges as RemainingRanges
+from .repairs import Repairs as Repairs
+from .repairs import RepairsHost
+from .repairs import RingState as RingState
 from .replicas import Claimed as Claimed
 from .replicas import Keyspace as Keyspace
 from .replicas import Range as Range
@@ -278,6 +282,11 @@ class Node:
     def replicas(self) -> Replicas:
         """Token ranges and replica locks. wit/world.wit must import `replicas`."""
         return Replicas(cast(ReplicasHost, self._host))
+
+    @property
+    def repairs(self) -> Repairs:
+        """The job's repaired and remaining ranges. wit/world.wit must import `repairs`."""
+        return Repairs(cast(RepairsHost, self._host))
 
     @property
     def cql(self) -> Cql:

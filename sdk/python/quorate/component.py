@@ -50,6 +50,10 @@ try:
 except ImportError:
     replicas = None
 try:
+    from wit_world.imports import repairs
+except ImportError:
+    repairs = None
+try:
     from wit_world.imports import tunables
 except ImportError:
     tunables = None
@@ -184,6 +188,15 @@ class _Host:
 
     def release(self, rest_ms: int) -> None:
         _asked(_granted(replicas, "replicas").release, rest_ms)
+
+    def add_repaired(self, repaired: str) -> None:
+        _asked(_granted(repairs, "repairs").add, repaired)
+
+    def remaining(self, query: str) -> str:
+        return _asked(_granted(repairs, "repairs").remaining, query)
+
+    def ring(self, refresh: bool) -> str:
+        return _asked(_granted(repairs, "repairs").ring, refresh)
 
     def changed(self) -> str:
         return _asked(_granted(tunables, "tunables").changed)

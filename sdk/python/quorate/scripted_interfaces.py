@@ -19,7 +19,8 @@ class ScriptedInterfaces(ABC):
     `ranges KEYSPACE`: a list of `Range`; `claim KEY KEY`: `Claimed`; `release MS`: None;
     `tunables`: a dict of the changed arguments; `cql STATEMENT` and `cql-change STATEMENT`:
     `CqlRows`, or None for no rows; `machines create`: `Machine`; `machines find KEY`: `Machine` or
-    None; `machines stop KEY` and `machines delete KEY`: None.
+    None; `machines stop KEY` and `machines delete KEY`: None; `repairs add KEYSPACE`: None;
+    `repairs remaining KEYSPACE`: `RemainingRanges`; `repairs ring [refresh]`: `RingState`.
     """
 
     def __init__(self) -> None:
@@ -27,6 +28,8 @@ class ScriptedInterfaces(ABC):
         """The data and options of each `write`, `put` and `copy`. Only `write` has data."""
         self.claims: list[dict[str, Any]] = []
         """The contract's `Claim` of each `claim`."""
+        self.repaired: list[dict[str, Any]] = []
+        """The contract's `RepairedRanges` of each `repairs add`."""
         self.cql_options: list[CqlOptions] = []
         """The options of each CQL statement."""
 
@@ -69,6 +72,16 @@ class ScriptedInterfaces(ABC):
 
     def release(self, rest_ms: int) -> None:
         self._next(f"release {rest_ms}")
+
+    def add_repaired(self, repaired: str) -> None:
+        self.repaired.append(json.loads(repaired))
+        self._next(f"repairs add {self.repaired[-1]['keyspace']}")
+
+    def remaining(self, query: str) -> str:
+        return _json(self._next(f"repairs remaining {json.loads(query)['keyspace']}"))
+
+    def ring(self, refresh: bool) -> str:
+        return _json(self._next("repairs ring refresh" if refresh else "repairs ring"))
 
     def changed(self) -> str:
         return _json(self._next("tunables"))

@@ -7,12 +7,13 @@ use crate::{
     Args, Arguments, CallError, Claim, Claimed, Condition, Content, Cql, CqlChange, CqlOptions,
     CqlRows, ErrorExtra, Exit, Failure, FileFacts, Files, Finished, Host, Keyspace, Level, Machine,
     Machines, Manifest, Node, NodeFacts, Nodetool, Outcome, Output, PeerFiles, PeerScript,
-    PlanContext, PlanDocument, Proposal, Range, Replicas, Request, RunContext, Script, Shell,
-    StrategyManifest, StrategyView, Topology, Tunables, WaitResult, WriteOptions,
+    PlanContext, PlanDocument, Proposal, Range, RemainingRanges, RepairQuery, RepairedRanges,
+    Repairs, Replicas, Request, RingState, RunContext, Script, Shell, StrategyManifest,
+    StrategyView, Topology, Tunables, WaitResult, WriteOptions,
 };
 use bindings::quorate::plugin::{
     cluster, cql, cql_change, files, flow, log, machines, nodetool, peer_files, peer_script,
-    replicas, script, shell, tunables,
+    repairs, replicas, script, shell, tunables,
     types::{self, Error},
 };
 use serde::Serialize;
@@ -39,6 +40,7 @@ pub mod bindings {
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
+                import quorate:plugin/repairs@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
             }
         "#,
@@ -307,6 +309,20 @@ impl Replicas for Real {
 
     fn release(&self, rest_ms: u64) -> Result<(), CallError> {
         replicas::release(rest_ms).map_err(call_error)
+    }
+}
+
+impl Repairs for Real {
+    fn add_repaired(&self, repaired: &RepairedRanges) -> Result<(), CallError> {
+        repairs::add(&asked(repaired)?).map_err(call_error)
+    }
+
+    fn remaining(&self, query: &RepairQuery) -> Result<RemainingRanges, CallError> {
+        read("ranges", repairs::remaining(&asked(query)?))
+    }
+
+    fn ring(&self, refresh: bool) -> Result<RingState, CallError> {
+        read("the ring", repairs::ring(refresh))
     }
 }
 

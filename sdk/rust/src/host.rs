@@ -2,7 +2,7 @@
 use crate::{CallError, Finished, Request};
 use quorate_contract::{
     Claim, Claimed, Condition, CqlOptions, CqlRows, FileFacts, Keyspace, Machine, NodeFacts, Range,
-    Topology, WaitResult, WriteOptions,
+    RemainingRanges, RepairQuery, RepairedRanges, RingState, Topology, WaitResult, WriteOptions,
 };
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -207,6 +207,26 @@ pub trait Replicas {
     /// # Errors
     /// The run has no claim.
     fn release(&self, rest_ms: u64) -> Result<(), CallError>;
+}
+
+/// The ranges that the job has repaired, and those that are left. Always granted.
+pub trait Repairs {
+    /// Journals a repair. Call it only after Cassandra has reported success.
+    ///
+    /// # Errors
+    /// `invalid`: the keyspace, the data center or a token is unknown.
+    fn add_repaired(&self, repaired: &RepairedRanges) -> Result<(), CallError>;
+    /// Returns the part of the current node's work that no run of the job has added.
+    ///
+    /// # Errors
+    /// `invalid` for an unknown keyspace or data center; `pending` while a range is moving.
+    fn remaining(&self, query: &RepairQuery) -> Result<RemainingRanges, CallError>;
+    /// Returns the state of the ring. With `refresh`, and once after `continue`, the ring is read
+    /// again first. From then on, [`Replicas`] answers from this ring.
+    ///
+    /// # Errors
+    /// The journal cannot be written.
+    fn ring(&self, refresh: bool) -> Result<RingState, CallError>;
 }
 
 /// Arguments that a person may change while the job runs. Always granted.

@@ -70,7 +70,7 @@ pub use facts::NodeFactsExt;
 pub use failure::Failure;
 pub use host::{
     Content, Cql, CqlChange, Files, Host, Level, Machines, Nodetool, PeerFiles, PeerScript,
-    Replicas, Script, Shell, Tunables,
+    Repairs, Replicas, Script, Shell, Tunables,
 };
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
@@ -79,8 +79,9 @@ pub use quorate_contract::{
     Condition, CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group,
     Impact, Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine,
     NodeFacts, NodeState, OnLost, Outcome, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD,
-    Range, RingChange, RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode,
-    StrategyView, Topology, Unmet, Upload, WaitResult, WriteOptions,
+    Range, RemainingRanges, RepairQuery, RepairedRanges, RingChange, RingState, RunContext,
+    STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, TokenSpan, Topology,
+    Unmet, Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
 

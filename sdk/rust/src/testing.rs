@@ -2,8 +2,9 @@
 use crate::{
     CallError, Claim, Claimed, Condition, Content, Cql, CqlChange, CqlOptions, CqlRows, Exit,
     FileFacts, Files, Finished, Host, Keyspace, Level, Machine, Machines, Node, NodeFacts,
-    NodeState, Nodetool, Output, PeerFiles, PeerScript, Range, Replicas, Request, RunContext,
-    Script, Shell, StrategyNode, StrategyView, Topology, Tunables, WaitResult, WriteOptions,
+    NodeState, Nodetool, Output, PeerFiles, PeerScript, Range, RemainingRanges, RepairQuery,
+    RepairedRanges, Repairs, Replicas, Request, RingState, RunContext, Script, Shell, StrategyNode,
+    StrategyView, Topology, Tunables, WaitResult, WriteOptions,
 };
 use serde_json::Value;
 use std::{
@@ -19,6 +20,7 @@ use std::{
 /// `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `sleep 500`, `stat PATH`,
 /// `read PATH`, `write PATH`, `put PATH`, `copy SOURCE PATH`, `remove PATH`, `keyspaces`,
 /// `ranges KEYSPACE`, `claim KEY KEY`, `release 500`, `tunables`,
+/// `repairs add KEYSPACE`, `repairs remaining KEYSPACE`, `repairs ring [refresh]`,
 /// `peer-script KEY [INTERPRETER] ARGS`, `peer-read KEY PATH`, `cql STATEMENT`,
 /// `cql-change STATEMENT`, `machines create`, `machines find|stop|delete KEY`. A `peer-read` is
 /// answered with [`peer_file`], and a statement with [`rows`].
@@ -33,6 +35,8 @@ struct State {
     limits: Vec<Option<u64>>,
     written: Vec<(Vec<u8>, WriteOptions)>,
     cql_options: Vec<CqlOptions>,
+    repaired: Vec<RepairedRanges>,
+    repair_queries: Vec<RepairQuery>,
     now_ms: u64,
 }
 
@@ -147,6 +151,16 @@ impl Scripted {
     /// The options of each CQL statement, in order.
     pub fn cql_options(&self) -> Vec<CqlOptions> {
         self.0.borrow().cql_options.clone()
+    }
+
+    /// The argument of each `repairs add`, in order.
+    pub fn repaired(&self) -> Vec<RepairedRanges> {
+        self.0.borrow().repaired.clone()
+    }
+
+    /// The argument of each `repairs remaining`, in order.
+    pub fn repair_queries(&self) -> Vec<RepairQuery> {
+        self.0.borrow().repair_queries.clone()
     }
 
     /// The time limits of nodetool calls and waits, in order.
@@ -426,6 +440,22 @@ impl Replicas for Scripted {
 
     fn release(&self, rest_ms: u64) -> Result<(), CallError> {
         self.document(&format!("release {rest_ms}"))
+    }
+}
+
+impl Repairs for Scripted {
+    fn add_repaired(&self, repaired: &RepairedRanges) -> Result<(), CallError> {
+        self.0.borrow_mut().repaired.push(repaired.clone());
+        self.document(&format!("repairs add {}", repaired.keyspace))
+    }
+
+    fn remaining(&self, query: &RepairQuery) -> Result<RemainingRanges, CallError> {
+        self.0.borrow_mut().repair_queries.push(query.clone());
+        self.document(&format!("repairs remaining {}", query.keyspace))
+    }
+
+    fn ring(&self, refresh: bool) -> Result<RingState, CallError> {
+        self.document(if refresh { "repairs ring refresh" } else { "repairs ring" })
     }
 }
 

@@ -59,6 +59,8 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 		return lockRole(node, args)
 	case "machines":
 		return swapMachine(node)
+	case "repairs":
+		return addRemaining(node)
 	}
 	if peers := node.Context.NewHosts; len(peers) > 0 {
 		text := string(must(quorate.ReadPeer(node, peers[0], "/conf", 1<<32)))
@@ -102,6 +104,16 @@ func swapMachine(node *quorate.Node) (quorate.Outcome, error) {
 	check(machines.Stop("n2"))
 	check(machines.Delete("n2"))
 	return quorate.Done(fmt.Sprintf("%s %s %s", created.Name, created.Address, old.ID))
+}
+
+func addRemaining(node *quorate.Node) (quorate.Outcome, error) {
+	repairs := quorate.RepairsOf(node)
+	ring := must(repairs.Ring(true))
+	left := must(repairs.Remaining(quorate.RepairQuery{Keyspace: "shop", DataCenter: "dc1", SinceMS: 5}))
+	spans := []quorate.TokenSpan{{Start: left.Ranges[0].Start, End: left.Ranges[0].End}}
+	log := []string{"log"}
+	check(repairs.Add(quorate.RepairedRanges{Keyspace: "shop", ExcludedTables: log, BeganMS: 7, Ranges: spans}))
+	return quorate.Done(fmt.Sprintf("%s %d", ring.ID, len(left.Stranded)))
 }
 
 func lockRanges(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {

@@ -18,6 +18,7 @@ const manifest = {
 function run(node, args) {
   if (node.context.stage === 'cql') return lockRole(node, args);
   if (node.context.stage === 'machines') return swapMachine(node);
+  if (node.context.stage === 'repairs') return addRemaining(node);
   const [peer] = node.newHosts;
   if (peer) {
     const text = new TextDecoder().decode(node.readPeer(peer, '/conf', 2 ** 32));
@@ -51,6 +52,13 @@ function swapMachine({ machines }) {
   machines.stop('n2');
   machines.delete('n2');
   return done(`${created.name} ${created.address} ${old.id}`);
+}
+
+function addRemaining({ repairs }) {
+  const ring = repairs.ring({ refresh: true });
+  const left = repairs.remaining('shop', { dataCenter: 'dc1', sinceMs: 5 });
+  repairs.add('shop', left.ranges, 7, { excludedTables: ['log'] });
+  return done(`${ring.id} ${left.stranded.length}`);
 }
 
 function lockRanges(node, args) {

@@ -55,6 +55,8 @@ def run(node: Node, args: Args) -> Outcome:
         return lock_role(node, args)
     if node.context["stage"] == "machines":
         return swap_machine(node)
+    if node.context["stage"] == "repairs":
+        return add_remaining(node)
     if peers := node.new_hosts:
         text = node.read_peer(peers[0], "/conf", 2**32).decode()
         call = node.peer_script(peers[0], "df", text, NODETOOL_CALL, timeout_ms=5)
@@ -89,6 +91,13 @@ def swap_machine(node: Node) -> Outcome:
     node.machines.stop("n2")
     node.machines.delete("n2")
     return Done(f"{new.name} {new.address} {old.id}")
+
+
+def add_remaining(node: Node) -> Outcome:
+    ring = node.repairs.ring(refresh=True)
+    left = node.repairs.remaining("shop", data_center="dc1", since_ms=5)
+    node.repairs.add("shop", left.ranges, 7, excluded_tables=["log"])
+    return Done(f"{ring.id} {len(left.stranded)}")
 
 
 def lock_ranges(node: Node, args: Args) -> Outcome:

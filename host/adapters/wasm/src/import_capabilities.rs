@@ -96,6 +96,7 @@ pub(crate) enum ContractInterface {
     Flow,
     Cluster,
     Replicas,
+    Repairs,
     Tunables,
     Granted(Capability),
 }
@@ -214,6 +215,7 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "flow" => ContractInterface::Flow,
             "cluster" => ContractInterface::Cluster,
             "replicas" => ContractInterface::Replicas,
+            "repairs" => ContractInterface::Repairs,
             "tunables" => ContractInterface::Tunables,
             "nodetool" => ContractInterface::Granted(Capability::Nodetool),
             "shell" => ContractInterface::Granted(Capability::Shell),
@@ -243,6 +245,7 @@ fn check_strategy_imports(interfaces: &[ContractInterface]) -> Result<(), String
         ContractInterface::Flow => Some("flow"),
         ContractInterface::Cluster => Some("cluster"),
         ContractInterface::Replicas => Some("replicas"),
+        ContractInterface::Repairs => Some("repairs"),
         ContractInterface::Tunables => Some("tunables"),
         ContractInterface::Granted(capability) => Some(capability.name()),
     });

@@ -133,6 +133,7 @@ impl NoticeState {
             | Record::Answered { .. }
             | Record::Blob(_)
             | Record::Diverged { .. }
+            | Record::Repaired { .. }
             | Record::Observed { .. }
             | Record::Log { .. }
             | Record::Progress { .. }

@@ -1,6 +1,6 @@
 //! Host calls of a component and their answers. Both are journalled, so that an interrupted run can
 //! be replayed.
-use crate::{CqlCall, Exit};
+use crate::{CqlCall, Exit, RepairCall};
 use core::fmt;
 use quorate_contract::{Claim, Condition, CqlRows, NodeFacts, OnLost, Topology, WaitResult};
 use serde::{Deserialize, Serialize};
@@ -83,7 +83,7 @@ pub struct PeerRead {
     pub max_bytes: u64,
 }
 
-/// A call of `replicas`, `tunables` or `machines`.
+/// A call of `replicas`, `repairs`, `tunables` or `machines`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JobCall {
@@ -99,6 +99,8 @@ pub enum JobCall {
     Tunables,
     /// A call to the cluster's provider.
     Machine(MachineCall),
+    /// A call about the job's repairs.
+    Repairs(RepairCall),
 }
 
 /// A call of `machines`. Nodes are named by their keys.
@@ -388,6 +390,7 @@ impl fmt::Display for CallRequest {
             }
             Self::Job(JobCall::Release(ms)) => write!(f, "unlock replicas, then wait {ms} ms"),
             Self::Job(JobCall::Tunables) => f.write_str("tunables"),
+            Self::Job(JobCall::Repairs(call)) => call.fmt(f),
             Self::Job(JobCall::Machine(call)) => match call.parts() {
                 (verb, None) => write!(f, "machines {verb}"),
                 (verb, Some(key)) => write!(f, "machines {verb} {}", key.escape_debug()),

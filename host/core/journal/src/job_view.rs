@@ -244,6 +244,7 @@ impl JobView {
             }
             Record::Run { .. }
             | Record::Answered { .. }
+            | Record::Repaired { .. }
             | Record::Observed { .. }
             | Record::ReceiversChanged(_)
             | Record::Notice(_)

@@ -9,6 +9,7 @@ mod action;
 mod action_usage;
 mod apply_amendments;
 mod component_replacement;
+pub mod coverage;
 mod cql_call;
 mod due_notices;
 mod error;
@@ -19,6 +20,7 @@ mod large_values;
 mod node_hosts;
 mod notice_record;
 mod record;
+mod repair_call;
 mod run_history;
 mod sudo_service_correction;
 
@@ -43,5 +45,6 @@ pub use record::{
     LogLevel, NodeHost, OLDEST, REBOOTING_STATUS, Record, RunSettings, RunStart, StoredSpec,
     StrategyComponent, decode, encode, is_rebooting_status,
 };
+pub use repair_call::RepairCall;
 pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};
 pub use sudo_service_correction::Correction;

@@ -3,7 +3,7 @@ use crate::{
     ActionId, Blob, BootId, CallAnswer, CallRequest, ComponentReplacement, Exit, Nonce, Notice,
     ProgressCount, RecordError, RecordValue,
 };
-use quorate_contract::NodeFacts;
+use quorate_contract::{NodeFacts, RepairedRanges};
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
 use quorate_spec::{ExecutionSite, NotifySettings, Spec};
@@ -117,6 +117,13 @@ pub enum Record {
         request: Option<Box<RecordValue<CallRequest>>>,
         /// The answer that the component received.
         answer: Box<RecordValue<CallAnswer>>,
+    },
+    /// A component reported a successful repair. Written together with the answer to its call.
+    Repaired {
+        /// The node whose run reported it.
+        node: NodeId,
+        /// The repair.
+        repaired: Box<RepairedRanges>,
     },
     /// A long value. Later records refer to it by its digest.
     Blob(Blob),

@@ -142,6 +142,7 @@ impl RunHistory {
                 | Record::Connection { .. }
                 | Record::Observed { .. }
                 | Record::Diverged { .. }
+                | Record::Repaired { .. }
                 | Record::Log { .. }
                 | Record::Progress { .. }
                 | Record::NodeLocated { .. }

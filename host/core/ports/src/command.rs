@@ -110,7 +110,8 @@ pub trait HostCalls: Send + Sync {
     fn refresh(&self, node: String) -> BoxFuture<'_, Result<NodeFacts, CallError>>;
     /// The nodes as the job knows them.
     fn topology(&self) -> BoxFuture<'_, Result<quorate_contract::Topology, CallError>>;
-    /// Handles a call about ranges, claims, tunables or machines. Returns the contract's document.
+    /// Handles a call about ranges, claims, repairs, tunables or machines. Returns the contract's
+    /// document.
     fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<serde_json::Value, CallError>>;
     /// Sleeps.
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()>;

@@ -40,10 +40,11 @@ pub use outputs::{NodeOutput, OutputStream, Outputs, OutputsError};
 pub use preflight::{Preflight, ProbeRequest};
 pub use provider::{MachineRequest, ProvidedMachine, Provider, ProviderError, ProviderFuture};
 pub use quorate_contract::OnLost;
+pub use quorate_journal::coverage::TableSchema;
 pub use quorate_journal::{
     ActionId, ActionKind, ActionOutcome, ActionRequest, BootId, CallError, CapturedOutput, CqlCall,
     Exit, JobCall, LogLevel, MachineCall, NodeHost, Nonce, PastAction, PeerRead, PeerScript,
-    ProgressCount,
+    ProgressCount, RepairCall,
 };
 pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, Gauge, Instruction, IssuedInstruction, JobId,

@@ -60,6 +60,8 @@ pub struct Job {
     topology: Arc<Topology>,
     /// The topology at the start of a job that changes the ring.
     first_topology: Option<Arc<Topology>>,
+    /// The topology at the start of the present stage.
+    stage_topology: Arc<Topology>,
     policy: Policy,
     targets: BTreeSet<NodeId>,
     machines: BTreeMap<NodeId, JobMachine>,
@@ -185,6 +187,7 @@ impl Job {
         Ok(Self {
             schema_before: SchemaView::from_topology(&topology).versions_per_release(),
             first_topology,
+            stage_topology: Arc::clone(&topology),
             topology,
             policy,
             targets: targets.clone(),
@@ -228,6 +231,11 @@ impl Job {
     /// Returns the topology last read for this job.
     pub fn topology(&self) -> &Arc<Topology> {
         &self.topology
+    }
+
+    /// Returns the topology at the start of the present stage, or of a job without stages.
+    pub fn stage_topology(&self) -> &Arc<Topology> {
+        &self.stage_topology
     }
 
     /// Returns the job's policy.

@@ -69,6 +69,8 @@ pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
         Record::NodeLocated { node, address, host } => {
             at(node, "found", json!({ "address": address.to_string(), "host": host }))
         }
+        // Its call is reported.
+        Record::Repaired { .. } => None,
         // Reported through their consequences, and by `plugin why`.
         Record::Addresses(_) | Record::Granted(_) => None,
         // A warning follows it.

@@ -1,6 +1,7 @@
 //! Dry runs of a component without a cluster. The nodes are simulated, and each call is recorded
 //! and answered, but not carried out.
 mod simulated_disk;
+mod simulated_ring;
 mod simulated_topology;
 
 use crate::{
@@ -20,12 +21,12 @@ use quorate_ports::{
     PeerScript, RunInput, Secret, StrategyHost,
 };
 use quorate_ring::NodeId;
-use quorate_runner::PrimaryRanges;
 use quorate_schedule::{NodeKey, NodePhase, Policy, StageRun};
 use quorate_spec::Spec;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use simulated_disk::SimulatedDisk;
+use simulated_ring::SimulatedRing;
 use std::{
     collections::BTreeMap,
     future::ready,
@@ -127,8 +128,7 @@ impl DryRun {
         let mut policy = policy::with_stages(Policy::default(), spec, command.manifest(), &stages)?;
         policy::resolve_stage_names(&mut policy, &node_hosts(&nodes))?;
         let topology = Arc::new(simulated_topology::build_topology(&nodes)?);
-        let (targets, ranges) =
-            (topology.ids().collect(), Arc::new(PrimaryRanges::new(topology.clone())));
+        let (targets, ring) = (topology.ids().collect(), Arc::new(SimulatedRing::new(&topology)));
         let (mut started, mut all) = (Vec::new(), Vec::new());
         for stage in &stages {
             let selected = policy.select_stage_nodes(&started, &topology, &targets);
@@ -141,7 +141,7 @@ impl DryRun {
                     *id,
                     nodes.clone(),
                     disks.clone(),
-                    ranges.clone(),
+                    ring.clone(),
                 ));
                 let mut input = self.run_input(node, &stage.name, &arguments, spec);
                 input.context.left_out = (targets.len() - selected.len()) as u32;
@@ -198,6 +198,9 @@ impl DryRun {
             arguments: arguments.clone(),
             timeout_ms: spec.limits.timeout_ms,
             left_out: 0,
+            target_index: 0,
+            target_count: 1,
+            created_ms: 0,
             new_hosts: Vec::new(),
         };
         RunInput { seed: 1, now_ms: START_MS, node: node.clone(), context }
@@ -264,7 +267,7 @@ struct DryRunCalls {
     nodes: Vec<NodeFacts>,
     /// The disk of each node.
     disks: Arc<[Mutex<SimulatedDisk>]>,
-    ranges: Arc<PrimaryRanges>,
+    ring: Arc<SimulatedRing>,
     events: Mutex<Vec<DryRunEvent>>,
     /// The simulated time that the run has slept.
     slept_ms: AtomicU64,
@@ -276,14 +279,14 @@ impl DryRunCalls {
         node: NodeId,
         nodes: Vec<NodeFacts>,
         disks: Arc<[Mutex<SimulatedDisk>]>,
-        ranges: Arc<PrimaryRanges>,
+        ring: Arc<SimulatedRing>,
     ) -> Self {
         Self {
             dry_run,
             node,
             nodes,
             disks,
-            ranges,
+            ring,
             events: Mutex::default(),
             slept_ms: AtomicU64::new(0),
         }
@@ -455,13 +458,19 @@ impl HostCalls for DryRunCalls {
 
     fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
         let answer = match &call {
-            JobCall::Keyspaces => Ok(json!(self.ranges.keyspaces())),
-            JobCall::Ranges(name) => {
-                self.ranges.for_node(self.node, name, &node_hosts(&self.nodes)).map(|it| json!(it))
-            }
+            JobCall::Keyspaces => Ok(json!(self.ring.ranges.keyspaces())),
+            JobCall::Ranges(name) => self
+                .ring
+                .ranges
+                .for_node(self.node, name, &node_hosts(&self.nodes))
+                .map(|it| json!(it)),
             JobCall::Claim(_) => Ok(json!(Claimed::default())),
             JobCall::Release(_) => Ok(Value::Null),
             JobCall::Tunables => Ok(json!({})),
+            JobCall::Repairs(call) => {
+                let now = START_MS.saturating_add(self.slept_ms.load(Ordering::Relaxed));
+                self.ring.answer(self.node, call, &node_hosts(&self.nodes), now)
+            }
             JobCall::Machine(call) => self.machine_answer(call),
         };
         self.record(DryRunEvent::Call(Box::new((

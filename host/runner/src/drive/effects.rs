@@ -112,6 +112,7 @@ impl Driver {
     /// Resets all state of the previous stage before a new one starts on these nodes.
     async fn begin_stage(&mut self, nodes: &BTreeSet<NodeId>) {
         (self.round, self.readings) = (None, None);
+        self.repairs.progress().begin_stage(self.job.stage_topology().clone());
         for node in nodes {
             self.finish_previous_run(*node).await;
         }
@@ -157,6 +158,7 @@ impl Driver {
     fn apply_new_topology(&mut self) {
         let topology = self.job.topology().clone();
         self.locator.update_topology(topology.clone());
+        self.repairs.progress().set_topology(topology.clone());
         self.ranges = Arc::new(PrimaryRanges::new(topology));
         self.restart_rounds();
     }

@@ -12,13 +12,14 @@ use crate::{
     locate::locator::new_host_keys,
     observe::claim_readings::ClaimReadings,
     observe::stream_monitor::StreamMonitor,
+    repair_progress::StageNodes,
     replay::Replay,
 };
 use quorate_contract::{NodeFacts, NodeState, RunContext};
 use quorate_journal::{ExecutionSite, Record, RunHistory, RunSettings, RunStart};
 use quorate_ports::{HostCalls as _, Outcome, RunInput, STUBS_VERSION};
 use quorate_ring::NodeId;
-use quorate_schedule::{JobEvent, Policy, Transition};
+use quorate_schedule::{JobEvent, NodePhase, Policy, Transition};
 use sha2::{Digest, Sha256};
 use std::sync::{Arc, atomic::Ordering};
 use tokio::task::AbortHandle;
@@ -190,6 +191,13 @@ impl Driver {
         }
     }
 
+    pub(super) fn stage_nodes(&self) -> StageNodes {
+        let nodes = self.job.nodes().iter().filter(|(id, _)| self.job.is_in_stage(**id));
+        nodes
+            .map(|(id, run)| (*id, matches!(run.phase, NodePhase::Waiting | NodePhase::Running)))
+            .collect()
+    }
+
     fn stage_name(&self) -> String {
         self.job.stage().map_or(&self.definition.command.stage, |stage| &stage.planned.name).clone()
     }
@@ -205,8 +213,11 @@ impl Driver {
         let unsettled = self.unsettled.entry(node).or_default().clone();
         if self.readings.is_none() && self.job.stage().is_some_and(|stage| stage.planned.claims) {
             let (cluster, clock) = (self.deps.cluster.clone(), self.deps.clock.clone());
-            self.readings =
-                Some(Arc::new(ClaimReadings::new(cluster, self.locator.clone(), clock)));
+            let readings = ClaimReadings::new(cluster, self.locator.clone(), clock);
+            // An earlier stage with an impact may have changed the states.
+            let is_current = |_: &u64| !self.job.policy().affects_clients();
+            self.topology_read_at.filter(is_current).inspect(|at| readings.use_topology(*at));
+            self.readings = Some(Arc::new(readings));
         }
         let policy = self.job.policy();
         let state = RunState::new(
@@ -262,6 +273,7 @@ impl Driver {
         let resources = JobResources {
             journal: self.journal.clone(),
             ranges: self.ranges.clone(),
+            repairs: self.repairs.clone(),
             readings: self.readings.clone(),
             uploads: self.deps.uploads.clone(),
             statements: self.deps.statements.clone(),

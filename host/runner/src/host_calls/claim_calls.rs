@@ -1,13 +1,13 @@
 //! Host calls that the job answers: token ranges, claims on replicas, and changed arguments.
 use super::{
-    call_error,
     call_log::CallLog,
     driver_link::{DriverLink, DriverMessage},
     machine_calls::MachineCalls,
     node_access::NodeAccess,
+    repair_calls::RepairCalls,
     run_config::NodeRunConfig,
     state::RunState,
-    stopped_error, unwrap_or_park,
+    stopped_error, to_json, unwrap_or_park,
 };
 use crate::{host_calls::token_ranges::PrimaryRanges, observe::claim_readings::ClaimReadings};
 use quorate_contract::{Claim, Claimed, Unmet};
@@ -15,7 +15,6 @@ use quorate_journal::{CallAnswer, CallRequest, JobCall};
 use quorate_ports::{ActionOutcome, CallError, Exit, Gauge, LogLevel};
 use quorate_ring::NodeId;
 use quorate_schedule::{Gate, GaugeExcess, JobEvent};
-use serde::Serialize;
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -56,10 +55,6 @@ struct ClaimRequest {
     readings: Arc<ClaimReadings>,
 }
 
-fn to_json(answer: impl Serialize) -> Result<Value, CallError> {
-    serde_json::to_value(answer).map_err(|error| call_error("contract", error.to_string()))
-}
-
 /// A run's claim on replicas. Also answers the run's other queries to the job.
 pub(crate) struct ReplicaClaims {
     pub(super) state: Arc<RunState>,
@@ -67,7 +62,8 @@ pub(crate) struct ReplicaClaims {
     pub(super) link: DriverLink,
     pub(super) log: Arc<CallLog>,
     pub(super) settings: Arc<NodeRunConfig>,
-    pub(super) ranges: Arc<PrimaryRanges>,
+    /// The ranges at the start of the run, or at its last call of `repairs.ring`.
+    pub(super) ranges: Arc<Mutex<Arc<PrimaryRanges>>>,
     /// Present in a stage with claims.
     pub(super) readings: Option<Arc<ClaimReadings>>,
     pub(super) claim: Mutex<Option<HeldClaim>>,
@@ -78,12 +74,13 @@ impl ReplicaClaims {
         &self,
         call: JobCall,
         machines: &MachineCalls,
+        repairs: &RepairCalls,
     ) -> Result<Value, CallError> {
         let mut released = None;
         let result = match &call {
-            JobCall::Keyspaces => to_json(self.ranges.keyspaces()),
+            JobCall::Keyspaces => to_json(self.ranges().keyspaces()),
             JobCall::Ranges(keyspace) => self
-                .ranges
+                .ranges()
                 .for_node(self.access.node, keyspace, &self.access.locator.targets())
                 .and_then(to_json),
             JobCall::Claim(claim) => self.claim(claim).await.and_then(to_json),
@@ -96,6 +93,7 @@ impl ReplicaClaims {
                 )
             }
             JobCall::Machine(call) => machines.answer(call).await,
+            JobCall::Repairs(call) => return repairs.answer(call.clone()).await,
             JobCall::Tunables => {
                 let (reply, response) = oneshot::channel();
                 self.link.send(DriverMessage::QueryTunables(reply));
@@ -113,6 +111,10 @@ impl ReplicaClaims {
 
     async fn pause(&self, started_at: u64, limit_ms: u64) {
         self.settings.pause(&*self.access.clock, started_at, limit_ms).await;
+    }
+
+    fn ranges(&self) -> Arc<PrimaryRanges> {
+        self.ranges.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn held_claim(&self) -> MutexGuard<'_, Option<HeldClaim>> {
@@ -280,7 +282,11 @@ impl ReplicaClaims {
     async fn down_replicas(&self, request: &ClaimRequest) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
         for _ in 0..MAX_VIEW_TRIES {
             match request.readings.not_up(self.access.node, &request.replicas).await {
-                Ok(not_up) => return (not_up.clone(), &not_up & &request.replicas),
+                Ok(mut not_up) => {
+                    // The run may have got its ranges before one of their replicas left.
+                    not_up.extend(&self.access.locator.topology().gone & &request.replicas);
+                    return (not_up.clone(), &not_up & &request.replicas);
+                }
                 Err(why) => self.log.message(LogLevel::Warn, why),
             }
             self.pause(self.access.clock.now(), u64::MAX).await;

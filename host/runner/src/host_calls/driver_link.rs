@@ -1,5 +1,6 @@
 //! The channels between a run and the driver: messages to the driver, and the state it publishes.
-use crate::machine_directory::MachineStatus;
+use super::token_ranges::PrimaryRanges;
+use crate::{machine_directory::MachineStatus, repair_progress::StageNodes};
 use quorate_ring::NodeId;
 use quorate_schedule::{GateFailure, JobEvent, Outcome};
 use serde_json::Value;
@@ -30,6 +31,8 @@ pub(crate) enum DriverMessage {
     ClaimReplicas(NodeId, BTreeSet<NodeId>, oneshot::Sender<()>),
     /// Send this run the arguments that operators have changed.
     QueryTunables(oneshot::Sender<BTreeMap<String, Value>>),
+    /// Send this run the nodes of the stage, and the ranges of the newest topology.
+    QueryStage(oneshot::Sender<(StageNodes, Arc<PrimaryRanges>)>),
     /// Send this run what the job knows of the node's machine.
     QueryMachine(NodeId, oneshot::Sender<MachineStatus>),
     /// End this run, which cannot continue. Holds an error code and a message.

@@ -83,6 +83,13 @@ impl ClaimReadings {
         }
     }
 
+    /// Uses the states in the topology, which was read at this time, as the first view of the ring.
+    pub(crate) fn use_topology(&self, read_at: u64) {
+        let topology = self.locator.topology();
+        let not_up = topology.ids().filter(|id| !topology.node(*id).status.is_up_normal());
+        self.cache().view = Some((read_at, not_up.collect()));
+    }
+
     fn cache(&self) -> MutexGuard<'_, ReadingCache> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -21,6 +21,9 @@ import (
 //	cql STATEMENT, cql-change STATEMENT     quorate.CQLRows, or nil for no rows
 //	machines create, machines find KEY      quorate.Machine, or nil if `find` finds none
 //	machines stop KEY, machines delete KEY  no value
+//	repairs add KEYSPACE                    no value
+//	repairs remaining KEYSPACE              quorate.RemainingRanges
+//	repairs ring, repairs ring refresh      quorate.RingState
 //	remove PATH, release MS                 no value
 
 // Write is the content and the options of a `write`, `put` or `copy`. Only `write` has content.
@@ -157,3 +160,30 @@ func (s *Scripted) StopMachine(key string) error { return s.next("machines stop 
 
 // DeleteMachine implements [quorate.MachinesHost].
 func (s *Scripted) DeleteMachine(key string) error { return s.next("machines delete " + key).Err }
+
+// AddRepaired implements [quorate.RepairsHost].
+func (s *Scripted) AddRepaired(request string) error {
+	var repaired quorate.RepairedRanges
+	if err := json.Unmarshal([]byte(request), &repaired); err != nil {
+		return err
+	}
+	s.Repaired = append(s.Repaired, repaired)
+	return s.next("repairs add " + repaired.Keyspace).Err
+}
+
+// Remaining implements [quorate.RepairsHost].
+func (s *Scripted) Remaining(request string) (string, error) {
+	var query quorate.RepairQuery
+	if err := json.Unmarshal([]byte(request), &query); err != nil {
+		return "", err
+	}
+	return s.value("repairs remaining " + query.Keyspace)
+}
+
+// Ring implements [quorate.RepairsHost].
+func (s *Scripted) Ring(refresh bool) (string, error) {
+	if refresh {
+		return s.value("repairs ring refresh")
+	}
+	return s.value("repairs ring")
+}

@@ -27,6 +27,8 @@ type Scripted struct {
 
 	CQLOptions []quorate.CQLOptions // those of each CQL statement, in order
 
+	Repaired []quorate.RepairedRanges // each `repairs add`, in order
+
 	script []Reply
 	test   testing.TB
 }

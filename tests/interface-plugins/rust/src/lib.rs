@@ -2,8 +2,9 @@
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, Claim, ClusterChange, Cql, CqlChange, CqlLogin,
     CqlOptions, Failure, Files, Host, Impact, Machines, Manifest, NODETOOL_CALL, NewMachine, Node,
-    Outcome, PeerFiles, PeerScript, PlanContext, PlanDocument, RANDOM_PASSWORD, Replicas,
-    RingChange, Select, Stage, Tunables, WriteOptions, argument,
+    Outcome, PeerFiles, PeerScript, PlanContext, PlanDocument, RANDOM_PASSWORD, RepairQuery,
+    RepairedRanges, Repairs, Replicas, RingChange, Select, Stage, TokenSpan, Tunables,
+    WriteOptions, argument,
     cql::{quote_name, quote_string},
 };
 
@@ -48,7 +49,16 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 
 /// Uses the interface that the stage, a new host or an upload selects, or else locks ranges.
 pub fn run<
-    H: Host + Files + PeerFiles + PeerScript + Cql + CqlChange + Machines + Replicas + Tunables,
+    H: Host
+        + Files
+        + PeerFiles
+        + PeerScript
+        + Cql
+        + CqlChange
+        + Machines
+        + Repairs
+        + Replicas
+        + Tunables,
 >(
     node: &Node<H>,
     args: &Args,
@@ -56,6 +66,7 @@ pub fn run<
     match node.context().stage.as_str() {
         "cql" => return lock_role(node.host(), args),
         "machines" => return swap_machine(node.host()),
+        "repairs" => return add_remaining(node.host()),
         _ => {}
     }
     if let Some(peer) = node.context().new_hosts.first() {
@@ -105,6 +116,24 @@ fn swap_machine(machines: &impl Machines) -> Result<Outcome, Failure> {
     machines.stop_machine("n2")?;
     machines.delete_machine("n2")?;
     Ok(Outcome::done(format!("{} {} {}", new.name, new.address, old.id)))
+}
+
+fn add_remaining(repairs: &impl Repairs) -> Result<Outcome, Failure> {
+    let ring = repairs.ring(true)?;
+    let left = repairs.remaining(&RepairQuery {
+        keyspace: "shop".into(),
+        data_center: Some("dc1".into()),
+        since_ms: 5,
+        ..RepairQuery::default()
+    })?;
+    repairs.add_repaired(&RepairedRanges {
+        keyspace: "shop".into(),
+        excluded_tables: vec!["log".into()],
+        began_ms: 7,
+        ranges: left.ranges.iter().map(TokenSpan::from).collect(),
+        ..RepairedRanges::default()
+    })?;
+    Ok(Outcome::done(format!("{} {}", ring.id, left.stranded.len())))
 }
 
 fn lock_ranges<H: Host + Replicas + Tunables>(node: &Node<H>) -> Result<Outcome, Failure> {

@@ -6,6 +6,7 @@ mod guest_exports;
 mod host_imports;
 mod machine_imports;
 mod peer_imports;
+mod repair_imports;
 pub(crate) mod type_conversion;
 
 pub(crate) use guest_exports::{CommandPlugin, Exports, GuestRefusal, StrategyPlugin};
@@ -16,8 +17,8 @@ use crate::{
     wasi_linker,
 };
 use bindings::quorate::plugin::{
-    cluster, cql, cql_change, flow, log, machines, nodetool, peer_files, peer_script, replicas,
-    script, shell, tunables, types,
+    cluster, cql, cql_change, flow, log, machines, nodetool, peer_files, peer_script, repairs,
+    replicas, script, shell, tunables, types,
 };
 use wasmtime::{
     Engine,
@@ -35,6 +36,7 @@ mod bindings {
             world everything {
                 include quorate:plugin/command@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
+                import quorate:plugin/repairs@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
                 import quorate:plugin/nodetool@0.1.0;
                 import quorate:plugin/shell@0.1.0;
@@ -91,6 +93,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         }
         ContractInterface::Replicas => {
             replicas::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Repairs => {
+            repairs::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Tunables => {
             tunables::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

@@ -269,6 +269,7 @@ impl HostCalls for CaseHost {
             JobCall::Claim(claim) => format!("claim {}", serde_json::to_string(&claim).unwrap()),
             JobCall::Release(rest_ms) => format!("release {rest_ms}"),
             JobCall::Tunables => "tunables".into(),
+            JobCall::Repairs(call) => format!("repairs {}", serde_json::to_string(&call).unwrap()),
             JobCall::Machine(call) => match call.parts() {
                 (verb, Some(key)) => format!("machines {verb} {key}"),
                 (verb, None) => format!("machines {verb}"),

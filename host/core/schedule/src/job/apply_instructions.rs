@@ -201,6 +201,9 @@ impl Job {
                 }
             }
         }
+        if let Transition::StageStarted { .. } = transition {
+            self.stage_topology = self.topology.clone();
+        }
         if matches!(
             transition,
             Transition::StageStarted { .. } | Transition::StageReassigned { .. }

@@ -193,6 +193,7 @@ fn other_records() -> Vec<Record> {
             | Record::Observed { .. }
             | Record::Answered { .. }
             | Record::Diverged { .. }
+            | Record::Repaired { .. }
             | Record::Log { .. }
             | Record::NodeLocated { .. }
             | Record::Addresses(_)

@@ -1,0 +1,44 @@
+//! The ranges of a dry run's ring, and the repairs that its runs have added.
+use quorate_journal::{CallError, NodeHost, RepairCall};
+use quorate_ring::{NodeId, Topology};
+use quorate_runner::{PrimaryRanges, RepairProgress, StageNodes};
+use serde_json::{Value, json};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// A ring that never changes.
+pub(super) struct SimulatedRing {
+    pub(super) ranges: PrimaryRanges,
+    repairs: Mutex<RepairProgress>,
+    nodes: StageNodes,
+}
+
+impl SimulatedRing {
+    pub(super) fn new(topology: &Arc<Topology>) -> Self {
+        Self {
+            ranges: PrimaryRanges::new(topology.clone()),
+            repairs: RepairProgress::new(topology.clone(), topology.nodes.len()).into(),
+            nodes: topology.ids().map(|id| (id, true)).collect(),
+        }
+    }
+
+    pub(super) fn answer(
+        &self,
+        node: NodeId,
+        call: &RepairCall,
+        hosts: &[NodeHost],
+        now_ms: u64,
+    ) -> Result<Value, CallError> {
+        let mut repairs = self.repairs.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(match call {
+            RepairCall::Add(repaired) => {
+                repairs.check(repaired, now_ms)?;
+                repairs.add(repaired.clone());
+                Value::Null
+            }
+            RepairCall::Remaining(query) => {
+                json!(repairs.remaining(node, query, &self.nodes, hosts)?)
+            }
+            RepairCall::Ring { .. } => json!(repairs.ring(node)),
+        })
+    }
+}
