@@ -1,12 +1,17 @@
 //! The stage `repair`. A removal copies each range from one replica, which may lack writes, and
 //! Cassandra completes it even if streams fail.
-use quorate_lifecycle::{Release, repair};
+use quorate_lifecycle::{Release, range_options, repair};
 use quorate_membership::repair::keyspaces;
-use quorate_sdk::{Claim, Failure, Host, Node, Nodetool, Outcome, Range, Replicas};
+use quorate_sdk::{
+    Claim, Failure, Host, Node, Nodetool, Outcome, Range, RepairedRanges, Repairs, Replicas,
+    TokenSpan,
+};
 
 /// Repairs the node's primary ranges, so that the stage repairs each range once. Nodes without a
 /// common replica work at the same time.
-pub(crate) fn run<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<Outcome, Failure> {
+pub(crate) fn run<H: Host + Nodetool + Repairs + Replicas>(
+    node: &Node<H>,
+) -> Result<Outcome, Failure> {
     let host = node.host();
     let names = keyspaces(host)?;
     let (total, mut repaired) = (names.len() as u64, 0);
@@ -26,7 +31,15 @@ pub(crate) fn run<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<Outco
             return Err(Failure::new("incomplete", message));
         }
         node.progress_of(&format!("repairing {name}"), done, total);
-        repair(node, &[options(node, &ranges), vec![name]].concat(), None)?;
+        let began_ms = host.now_ms();
+        repair(node, &[options(node, &ranges), vec![name.clone()]].concat(), None)?;
+        let ranges = ranges.iter().map(TokenSpan::from).collect();
+        host.add_repaired(&RepairedRanges {
+            keyspace: name,
+            began_ms,
+            ranges,
+            ..RepairedRanges::default()
+        })?;
         host.release(0)?;
         repaired += 1;
     }
@@ -37,13 +50,10 @@ pub(crate) fn run<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<Outco
     })
 }
 
-/// Before 4.0, `-pr` would mark the data as repaired, and a list of ranges does not. nodetool sends
-/// `START:END` to the server, so the value of `-et` can carry the rest of the list.
+/// Before 4.0, `-pr` would mark the data as repaired, and a list of ranges does not.
 fn options(node: &Node<impl Host>, ranges: &[Range]) -> Vec<String> {
     if Release::of(node.facts()).is_ok_and(|release| release.has_safe_incremental_repair()) {
         return vec!["-full".into(), "-pr".into()];
     }
-    let list = Vec::from_iter(ranges.iter().map(|it| format!("{}:{}", it.start, it.end))).join(",");
-    let (start, rest) = list.split_once(':').unwrap_or_default();
-    ["-full", "-st", start, "-et", rest].map(String::from).into()
+    [vec!["-full".into()], range_options(ranges)].concat()
 }

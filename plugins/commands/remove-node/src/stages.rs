@@ -4,7 +4,7 @@ use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, flags, nodes, seeds, text};
 use quorate_sdk::{
     AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
-    NodeFactsExt, Outcome, PlanContext, PlanDocument, RingChange, Stage,
+    NodeFactsExt, Outcome, PlanContext, PlanDocument, Repairs, RingChange, Stage,
 };
 
 #[derive(Arguments)]
@@ -101,7 +101,7 @@ fn dead_node<'a>(all: &'a [NodeFacts], name: &str) -> Result<&'a NodeFacts, Fail
 ///
 /// # Errors
 /// The step that failed, and what to do next.
-pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: MembershipHost + Repairs>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let (options, stage) = (RemoveOptions::read(args)?, node.context().stage.as_str());
     if stage == "repair" {
         return repair::run(node);

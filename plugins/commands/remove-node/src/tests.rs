@@ -104,9 +104,11 @@ fn repair_lists_ranges_before_4_0() {
         ("ranges shop", Reply::Json(json!(ranges))),
         ("claim n1 n2 n3", Reply::Json(json!({}))),
         ("nodetool repair -full -st 1 -et 2,5:6 shop", printed("Repair completed successfully")),
+        ("repairs add shop", Reply::Json(Value::Null)),
         ("release 0", Reply::Json(Value::Null)),
     ]);
     let facts = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
     let node = Node::new(host.clone(), facts, host.node("UN").context().clone());
     assert_eq!(repair::run(&node), Ok(Outcome::done("repaired 1 keyspace")));
+    assert_eq!(host.repaired()[0].ranges.len(), 2);
 }

@@ -7,16 +7,17 @@ use quorate_bootstrap::{BootstrapHost, Installation};
 use quorate_lifecycle::Paths;
 use quorate_membership::nodes;
 use quorate_sdk::{
-    Args, Cql, CqlChange, CqlOptions, Failure, Machines, Node, NodeFacts, Outcome, Tunables,
+    Args, Cql, CqlChange, CqlOptions, Failure, Machines, Node, NodeFacts, Outcome, Repairs,
+    Tunables,
 };
 
 /// The setting that opens the CQL port at a start.
 pub(crate) const START_CQL: &str = "start_native_transport";
 
 /// A host with the interfaces that all three commands use.
-pub trait DataCenterHost: BootstrapHost + Cql + CqlChange + Machines + Tunables {}
+pub trait DataCenterHost: BootstrapHost + Cql + CqlChange + Machines + Repairs + Tunables {}
 
-impl<H: BootstrapHost + Cql + CqlChange + Machines + Tunables> DataCenterHost for H {}
+impl<H: BootstrapHost + Cql + CqlChange + Machines + Repairs + Tunables> DataCenterHost for H {}
 
 /// A rule that returns a keyspace's next replication, or the reason to refuse it.
 pub(crate) type Rule<'a> = &'a dyn Fn(&Replication) -> Result<Replication, String>;

@@ -16,6 +16,8 @@ pub use names::{check_keyspace, check_table, check_tag};
 pub use paths::{Directories, DirectorySettings, Paths, free_bytes};
 pub use process::Process;
 pub use release::{Line, Release};
-pub use repairs::{check_repairable, full_repair_options, repair, repairs_by_itself};
+pub use repairs::{
+    check_repairable, full_repair_options, range_options, repair, repairs_by_itself,
+};
 pub use report::ScriptReport;
 pub use start::{Started, start_limit_ms, try_start};

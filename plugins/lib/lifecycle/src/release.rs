@@ -112,6 +112,11 @@ impl Release {
         self.line >= Line(4, 0)
     }
 
+    /// Whether `nodetool tablestats` shows the time window of a TWCS table.
+    pub fn shows_time_windows(&self) -> bool {
+        self.line >= Line(5, 0)
+    }
+
     /// Whether cassandra.yaml knows `storage_compatibility_mode`.
     pub fn has_storage_mode(&self) -> bool {
         self.line >= Line(5, 0)

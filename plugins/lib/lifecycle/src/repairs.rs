@@ -1,6 +1,6 @@
 //! What commands need to know of Cassandra's repairs.
 use crate::Release;
-use quorate_sdk::{Failure, Finished, Host, Node, NodeFacts, Nodetool, OnLost};
+use quorate_sdk::{Failure, Finished, Host, Node, NodeFacts, Nodetool, OnLost, Range};
 use std::collections::BTreeSet;
 
 /// Runs `nodetool repair` with these words, for at most so many milliseconds.
@@ -49,6 +49,16 @@ pub fn full_repair_options<H: Host>(
         None => options.extend(centers.into_iter().flat_map(|name| ["-dc".to_owned(), name])),
     }
     Ok(options)
+}
+
+/// Returns the options that limit a repair to these ranges, of which there must be at least one.
+///
+/// nodetool sends `START:END` to the server, which reads a list `A:B,C:D`. So the value of `-et`
+/// can carry further ranges. Unlike `-full -pr`, a list marks no data as repaired before 4.0.
+pub fn range_options(ranges: &[Range]) -> Vec<String> {
+    let list = Vec::from_iter(ranges.iter().map(|it| format!("{}:{}", it.start, it.end))).join(",");
+    let (start, rest) = list.split_once(':').unwrap_or_default();
+    ["-st", start, "-et", rest].map(String::from).into()
 }
 
 fn shortened(text: &str, max_chars: usize) -> String {

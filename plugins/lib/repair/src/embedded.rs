@@ -3,16 +3,31 @@ pub use crate::repairer::RunPart;
 
 use crate::{
     options::{RepairPace, RepairScope},
-    repairer, segments, stages,
+    rounds, segments, stages, survey,
 };
 use quorate_sdk::{
-    Args, Argument, Arguments, Failure, Host, Keyspace, Node, Nodetool, Replicas, Tunables,
+    Args, Argument, Arguments, Failure, Host, Keyspace, Node, Nodetool, Repairs, Replicas, Tunables,
 };
+
+/// The flags of `repair` that leave data out. The size of the data is no guide here either,
+/// because new nodes have none yet.
+const UNFIT_FLAGS: [&str; 8] = [
+    "keyspace-name",
+    "table",
+    "exclude-table",
+    "skip-twcs",
+    "include-twcs",
+    "in-dc",
+    "incremental",
+    "segment-size",
+];
 
 /// Returns the flags of `repair` that cannot leave any data out.
 pub fn arguments() -> Vec<Argument> {
     let mut all = [RepairScope::describe(), RepairPace::describe()].concat();
-    all.retain(|it| !["keyspace-name", "table", "incremental"].contains(&it.name.as_str()));
+    all.retain(|it| !UNFIT_FLAGS.contains(&it.name.as_str()));
+    let count = all.iter_mut().filter(|it| it.name == "segments");
+    count.for_each(|it| it.default = Some(segments::DEFAULT_SEGMENTS.to_string()));
     all.iter_mut().for_each(|it| it.help.insert_str(0, "Repair: "));
     all
 }
@@ -33,20 +48,23 @@ pub fn check_node<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<(), F
     stages::check_no_other_repair(node, &scope(node)?, &node.host().keyspaces()?).map(drop)
 }
 
-/// Repairs the primary ranges that the run's node has in one keyspace.
+/// Repairs the primary ranges that the run's node has in one keyspace, and journals them. No
+/// earlier repair counts, because the replication may have changed since.
 ///
 /// # Errors
 /// Some segments are not repaired.
-pub fn primary_ranges<H: Host + Nodetool + Replicas + Tunables>(
+pub fn primary_ranges<H: Host + Nodetool + Repairs + Replicas + Tunables>(
     node: &Node<H>,
     keyspace: &Keyspace,
     part: RunPart,
 ) -> Result<(), Failure> {
     let mut scope = scope(node)?;
     scope.whole |= segments::SMALL_KEYSPACES.contains(&keyspace.name.as_str());
-    let keyspaces = std::slice::from_ref(keyspace);
-    let segments = segments::for_node(node.host(), node.facts(), keyspaces, &scope)?;
-    repairer::repair_all(node, &scope, &segments, part).map(drop)
+    let (host, name) = (node.host(), &keyspace.name);
+    let ring = host.ring(false)?.id;
+    let mut work = survey::plain_work(name, &host.ranges(name)?, &scope);
+    work.query.since_ms = host.now_ms();
+    rounds::repair_remaining(node, &scope, vec![work], (ring, part), |_| {}).map(drop)
 }
 
 /// Reads the scope from the context, where the flags that the command lacks count as absent.

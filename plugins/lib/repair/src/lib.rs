@@ -6,10 +6,17 @@
 pub mod embedded;
 mod options;
 mod repairer;
+mod rounds;
 mod segments;
 mod stages;
+mod survey;
+#[cfg(test)]
+mod survey_tests;
+mod table_facts;
+#[cfg(test)]
+mod test_calls;
 #[cfg(test)]
 mod tests;
 mod tokens;
 
-pub use stages::{manifest, plan, run};
+pub use stages::{RepairHost, manifest, plan, run};

@@ -10,13 +10,22 @@ pub(crate) struct RepairScope {
     pub(crate) keyspace_name: Vec<String>,
     /// Only this table (needs exactly one --keyspace-name).
     pub(crate) table: Vec<String>,
-    /// Approximate number of segments (token ranges) per node and keyspace.
-    #[argument(default = "64")]
-    pub(crate) segments: u32,
-    /// Run one full repair per node and keyspace, without segments.
+    /// Leave out this table, given as TABLE or KEYSPACE.TABLE.
+    #[argument(conflicts = "table")]
+    pub(crate) exclude_table: Vec<String>,
+    /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).
+    skip_twcs: bool,
+    /// Repair those tables too; overrides --skip-twcs.
+    include_twcs: bool,
+    /// Repair only among the replicas in this data center.
+    pub(crate) in_dc: Option<String>,
+    /// Approximate amount of data in a segment, such as 500M (default: 1G).
+    segment_size: Option<String>,
+    /// Approximate number of segments per node and keyspace, whatever their size.
+    pub(crate) segments: Option<u32>,
+    /// Run one repair per node and keyspace, without a time limit.
     pub(crate) whole: bool,
     /// Run incremental repairs (needs Cassandra 4.0).
-    #[argument(conflicts = "whole")]
     pub(crate) incremental: bool,
     /// Continue even if Cassandra's auto repair is enabled.
     pub(crate) beside_auto_repair: bool,
@@ -35,10 +44,36 @@ impl RepairScope {
         if !scope.table.is_empty() && scope.keyspace_name.len() != 1 {
             return Err(Failure::usage("--table needs exactly one --keyspace-name"));
         }
-        if !(1..=10_000).contains(&scope.segments) {
+        for name in &scope.exclude_table {
+            let (keyspace, table) = name.split_once('.').unzip();
+            keyspace.map_or(Ok(()), check_keyspace).and(check_table(table.unwrap_or(name)))?;
+        }
+        if scope.incremental && scope.in_dc.is_some() {
+            let why = "Cassandra marks data as repaired only if all replicas take part";
+            return Err(Failure::usage(format!(
+                "--incremental cannot be used with --in-dc: {why}"
+            )));
+        }
+        scope.segment_bytes()?;
+        if scope.segments.is_some_and(|count| !(1..=10_000).contains(&count)) {
             return Err(Failure::usage("--segments must be a number from 1 to 10000"));
         }
         Ok(scope)
+    }
+
+    /// Returns `true` if TWCS tables are left out. A table that `--table` names never is.
+    pub(crate) fn skips_twcs(&self) -> bool {
+        self.skip_twcs && !self.include_twcs && self.table.is_empty()
+    }
+
+    pub(crate) fn segment_bytes(&self) -> Result<u64, Failure> {
+        let text = self.segment_size.as_deref().unwrap_or("1G");
+        let bytes = [('M', 1 << 20), ('G', 1 << 30)].into_iter().find_map(|(unit, factor)| {
+            text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(factor)
+        });
+        bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
+            Failure::usage("--segment-size must be a whole number with M or G, such as 500M")
+        })
     }
 }
 

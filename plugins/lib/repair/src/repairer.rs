@@ -1,10 +1,11 @@
 //! Repairs segments one at a time, each under a claim on its replicas.
 use crate::{
     options::{NO_REPAIR, RepairPace, RepairScope},
-    segments::{Segment, SegmentExtent},
+    segments::{Division, MAX_RANGES, Segment},
 };
 use quorate_sdk::{
-    Claim, Claimed, Condition, Failure, Host, Node, Nodetool, Outcome, Replicas, Tunables,
+    Claim, Claimed, Condition, Failure, Host, Node, Nodetool, Range, RepairQuery, Repairs,
+    Replicas, Tunables,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,6 +23,11 @@ const REST_AFTER_FAILURE_MS: u64 = 5000;
 /// With more segments, the wait for each claim is not reported: a run may log 10,000 lines, and a
 /// progress phrase counts whenever its text or its percentage changes.
 const MAX_SEGMENTS_WITH_WAIT_PROGRESS: u64 = 1000;
+/// After a claim that took this long, finished segments may be too old to count.
+const LONG_WAIT_MS: u64 = 86_400_000;
+
+/// The code of the failure that asks for new segments. It never ends a run.
+pub(crate) const OUTDATED: &str = "outdated";
 
 /// The place of one repair among those of a run, which share its percentage and its log.
 #[derive(Clone, Copy)]
@@ -39,8 +45,8 @@ impl RunPart {
 /// The outcome of a segment, with the reason if it was not repaired.
 enum SegmentOutcome {
     Repaired,
-    /// Nothing was started: a replica is down.
-    Skipped(String),
+    /// Nothing was started: these replicas are down.
+    Down(Vec<String>),
     /// Nothing was started: another repair may use a replica.
     Blocked(String),
     TooSlow(String),
@@ -64,7 +70,7 @@ impl<'a> KeyspaceProgress<'a> {
     }
 
     fn describe_unrepaired(&self) -> Option<String> {
-        let (all, name, reason) = (self.all.len(), &self.all[0].keyspace, self.reason.as_ref()?);
+        let (all, name, reason) = (self.all.len(), self.all[0].keyspace(), self.reason.as_ref()?);
         Some(format!(
             "{} of {all} segments of {name} aren't repaired: {reason}",
             all - self.repaired
@@ -72,9 +78,15 @@ impl<'a> KeyspaceProgress<'a> {
     }
 }
 
-struct SegmentRepairer<'a, H> {
+pub(crate) struct SegmentRepairer<'a, H> {
     node: &'a Node<H>,
     scope: &'a RepairScope,
+    /// The id of the ring from which the segments come.
+    ring: String,
+    /// The keyspace of each successful `nodetool repair`.
+    pub(crate) repaired: Vec<String>,
+    /// A claim has taken longer than [`LONG_WAIT_MS`].
+    pub(crate) has_waited_long: bool,
     /// Segments that have ended, and all. Each other part of the run counts like this one.
     done: u64,
     total: u64,
@@ -88,45 +100,6 @@ struct SegmentRepairer<'a, H> {
     has_given_up_waiting: bool,
 }
 
-/// Repairs as many segments as possible, and fails at the end if any is left.
-pub(crate) fn repair_all<H: Host + Nodetool + Replicas + Tunables>(
-    node: &Node<H>,
-    scope: &RepairScope,
-    segments: &[Segment],
-    part: RunPart,
-) -> Result<Outcome, Failure> {
-    if segments.is_empty() {
-        return Ok(Outcome::skipped("the node has no primary range with more than one replica"));
-    }
-    let total = segments.len();
-    let mut turns = SegmentRepairer {
-        node,
-        scope,
-        done: part.index * total as u64,
-        total: part.count * total as u64,
-        warned: BTreeSet::new(),
-        blocked: BTreeMap::new(),
-        has_been_blocked: false,
-        has_given_up_waiting: false,
-    };
-    let mut keyspaces: Vec<_> =
-        segments.chunk_by(|a, b| a.keyspace == b.keyspace).map(KeyspaceProgress::new).collect();
-    keyspaces.iter_mut().try_for_each(|progress| turns.run_pass(progress, false))?;
-    if keyspaces.iter().any(|progress| !progress.pending.is_empty()) {
-        // Skipping takes no time, so both passes could else fall into one short outage.
-        turns.progress("waiting to try the postponed segments again");
-        node.sleep_ms(turns.pace()?.retry_delay_ms());
-        turns.blocked.clear();
-        keyspaces.iter_mut().try_for_each(|progress| turns.run_pass(progress, true))?;
-    }
-    let left: Vec<_> = keyspaces.iter().filter_map(KeyspaceProgress::describe_unrepaired).collect();
-    if !left.is_empty() {
-        return Err(Failure::new("incomplete", left.join("; ")));
-    }
-    let (total, keyspaces) = (counted(total, "segment"), counted(keyspaces.len(), "keyspace"));
-    Ok(Outcome::done(format!("repaired {total} in {keyspaces}")))
-}
-
 /// Returns why another repair is in the claim's way, if one is.
 fn other_repair(claimed: &Claimed) -> Option<String> {
     let unmet = claimed.unmet.iter().find(|unmet| unmet.gate == NO_REPAIR)?;
@@ -136,11 +109,51 @@ fn other_repair(claimed: &Claimed) -> Option<String> {
     })
 }
 
-fn counted(count: usize, what: &str) -> String {
+pub(crate) fn counted(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
-impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
+impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a, H> {
+    pub(crate) fn new(node: &'a Node<H>, scope: &'a RepairScope, ring: String) -> Self {
+        Self {
+            node,
+            scope,
+            ring,
+            repaired: Vec::new(),
+            has_waited_long: false,
+            done: 0,
+            total: 0,
+            warned: BTreeSet::new(),
+            blocked: BTreeMap::new(),
+            has_been_blocked: false,
+            has_given_up_waiting: false,
+        }
+    }
+
+    /// Repairs as many segments as possible, and fails at the end if any is left.
+    pub(crate) fn repair_all(
+        &mut self,
+        segments: &[Segment],
+        part: RunPart,
+    ) -> Result<(), Failure> {
+        let count = segments.len() as u64;
+        (self.done, self.total) = (part.index * count, part.count * count);
+        self.blocked.clear();
+        let keyspaces = segments.chunk_by(|a, b| a.keyspace() == b.keyspace());
+        let mut keyspaces: Vec<_> = keyspaces.map(KeyspaceProgress::new).collect();
+        keyspaces.iter_mut().try_for_each(|progress| self.run_pass(progress, false))?;
+        if keyspaces.iter().any(|progress| !progress.pending.is_empty()) {
+            // Skipping takes no time, so both passes could else fall into one short outage.
+            self.progress("waiting to try the postponed segments again");
+            self.node.sleep_ms(self.pace()?.retry_delay_ms());
+            self.blocked.clear();
+            keyspaces.iter_mut().try_for_each(|progress| self.run_pass(progress, true))?;
+        }
+        let left: Vec<_> =
+            keyspaces.iter().filter_map(KeyspaceProgress::describe_unrepaired).collect();
+        if left.is_empty() { Ok(()) } else { Err(Failure::new("incomplete", left.join("; "))) }
+    }
+
     /// Tries the pending segments of one keyspace. Skipped ones stay pending for the last pass.
     fn run_pass(
         &mut self,
@@ -149,26 +162,28 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
     ) -> Result<(), Failure> {
         for segment in std::mem::take(&mut progress.pending) {
             if progress.failed_in_a_row < MAX_FAILURES_IN_A_ROW {
-                match self.repair_unless_blocked(segment, is_last)? {
+                let obstacle = match self.repair_unless_blocked(segment, is_last)? {
                     SegmentOutcome::Repaired => {
                         progress.repaired += 1;
                         progress.failed_in_a_row = 0;
+                        None
                     }
-                    SegmentOutcome::Skipped(reason) | SegmentOutcome::Blocked(reason)
-                        if is_last =>
-                    {
-                        progress.reason = Some(reason)
+                    SegmentOutcome::Down(nodes) => {
+                        Some(format!("a replica is down ({})", nodes.join(", ")))
                     }
-                    SegmentOutcome::Skipped(reason) | SegmentOutcome::Blocked(reason) => {
-                        self.warn_once(&reason, &format!("segments are postponed: {reason}"));
-                        progress.pending.push(segment);
-                        continue;
-                    }
+                    SegmentOutcome::Blocked(reason) => Some(reason),
                     SegmentOutcome::TooSlow(reason) | SegmentOutcome::Failed(reason) => {
                         progress.failed_in_a_row += 1;
                         progress.reason = Some(reason);
+                        None
                     }
+                };
+                if let Some(reason) = obstacle.as_ref().filter(|_| !is_last) {
+                    self.warn_once(reason, &format!("segments are postponed: {reason}"));
+                    progress.pending.push(segment);
+                    continue;
                 }
+                progress.reason = obstacle.or(progress.reason.take());
             }
             self.done += 1;
         }
@@ -229,10 +244,17 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
     ) -> Result<SegmentOutcome, Failure> {
         let (mut tries, mut is_doubled) = (1, halvings > 0);
         let too_slow = loop {
-            match self.try_once(segment, is_doubled)? {
+            match self.try_once(segment, tries > 1, is_doubled)? {
                 SegmentOutcome::Failed(_) if tries < MAX_TRIES => tries += 1,
                 SegmentOutcome::TooSlow(_) if !is_doubled => is_doubled = true,
                 outcome @ SegmentOutcome::TooSlow(_) => break outcome,
+                SegmentOutcome::Down(nodes) if segment.work.division != Division::Whole => {
+                    // A small segment may also have ranges whose replicas are all up.
+                    if let Some(rest) = segment.without_nodes(&nodes) {
+                        self.repair_segment(&rest, halvings)?;
+                    }
+                    return Ok(SegmentOutcome::Down(nodes));
+                }
                 outcome => return Ok(outcome),
             }
         };
@@ -248,20 +270,42 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
     }
 
     /// One try, from the claim to its release. An error ends the run, and the claim with it.
-    fn try_once(&mut self, segment: &Segment, is_doubled: bool) -> Result<SegmentOutcome, Failure> {
+    fn try_once(
+        &mut self,
+        segment: &Segment,
+        has_failed: bool,
+        is_doubled: bool,
+    ) -> Result<SegmentOutcome, Failure> {
         let host = self.node.host();
+        let requested_ms = host.now_ms();
         let (claimed, pace) = self.claim(segment)?;
+        let started_ms = host.now_ms();
+        // A failure, or a replica that seems to be down, may be the first sign of a new ring.
+        self.check_current(
+            has_failed || !claimed.down.is_empty(),
+            started_ms.saturating_sub(requested_ms),
+        )?;
         if let Some(outcome) = self.obstacle(&claimed)? {
             host.release(0)?;
             return Ok(outcome);
         }
-        self.progress(&format!("repairing {}", segment.keyspace));
-        let words = segment.nodetool_args(self.scope, pace.nodetool_options()?);
+        let shared = (segment.is_shared && !has_failed && !is_doubled).then(|| self.share(segment));
+        let shared = shared.transpose()?;
+        let segment = shared.as_ref().unwrap_or(segment);
+        if segment.ranges.is_empty() {
+            host.release(0)?;
+            return Ok(SegmentOutcome::Repaired);
+        }
+        self.progress(&format!("repairing {}", segment.keyspace()));
+        let words = segment.nodetool_args(pace.nodetool_options()?);
         let limit_ms =
-            matches!(segment.extent, SegmentExtent::Subrange(_)).then(|| pace.limit_ms(is_doubled));
-        let started_ms = host.now_ms();
+            (segment.work.division != Division::Whole).then(|| pace.limit_ms(is_doubled));
         let outcome = match quorate_lifecycle::repair(self.node, &words, limit_ms) {
-            Ok(()) => SegmentOutcome::Repaired,
+            Ok(()) => {
+                host.add_repaired(&segment.to_record(started_ms))?;
+                self.repaired.push(segment.keyspace().into());
+                SegmentOutcome::Repaired
+            }
             // The host knows of the timeout, and keeps other segments from these replicas while the
             // repair goes on. Without the claim, other nodes can postpone such segments.
             Err(failure) if failure.code == "timed-out" => {
@@ -274,6 +318,32 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
             if matches!(outcome, SegmentOutcome::Failed(_)) { REST_AFTER_FAILURE_MS } else { 0 };
         self.release(started_ms, min_rest_ms)?;
         Ok(outcome)
+    }
+
+    /// Releases the claim and fails with [`OUTDATED`] if the segments have to be made again.
+    fn check_current(&mut self, refresh: bool, waited_ms: u64) -> Result<(), Failure> {
+        let ring = self.node.host().ring(refresh)?.id;
+        let is_first_long_wait = waited_ms > LONG_WAIT_MS && !self.has_waited_long;
+        self.has_waited_long |= is_first_long_wait;
+        let why = match std::mem::replace(&mut self.ring, ring) != self.ring {
+            true => "the ring has changed",
+            false if is_first_long_wait => "the job has waited for over a day",
+            false => return Ok(()),
+        };
+        self.node.host().release(0)?;
+        Err(Failure::new(OUTDATED, format!("{why}: checking which ranges are left")))
+    }
+
+    /// Returns what is left of a claimed segment, together with other nodes' ranges on the same
+    /// replicas. That saves each of those nodes a start of nodetool.
+    fn share(&self, segment: &Segment) -> Result<Segment, Failure> {
+        let left = self
+            .node
+            .host()
+            .remaining(&RepairQuery { shared: true, ..segment.work.query.clone() })?;
+        let is_claimed = |it: &Range| it.replicas.iter().all(|key| segment.replicas.contains(key));
+        let ranges = left.ranges.into_iter().chain(left.shared).filter(is_claimed);
+        Ok(Segment::new(&segment.work, ranges.take(MAX_RANGES).collect()))
     }
 
     /// Releases the claim, with the rest that the intensity asks for.
@@ -303,8 +373,7 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
     /// Why the segment mustn't run, if there is a reason.
     fn obstacle(&mut self, claimed: &Claimed) -> Result<Option<SegmentOutcome>, Failure> {
         if !claimed.down.is_empty() {
-            let reason = format!("a replica is down ({})", claimed.down.join(", "));
-            return Ok(Some(SegmentOutcome::Skipped(reason)));
+            return Ok(Some(SegmentOutcome::Down(claimed.down.clone())));
         }
         if let Some(reason) = other_repair(claimed) {
             return Ok(Some(SegmentOutcome::Blocked(reason)));

@@ -1,13 +1,22 @@
 //! The manifest, the plan, and the checks before any node repairs.
 use crate::{
     options::{RepairPace, RepairScope},
-    repairer, segments,
+    repairer::RunPart,
+    rounds, segments,
+    survey::{Survey, plain_work},
 };
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_sdk::{
-    AfterFailure, Args, Arguments, Condition, Failure, Host, Impact, Keyspace, Manifest, Node,
-    NodeFacts, Nodetool, Outcome, PlanContext, PlanDocument, Replicas, Stage, Tunables,
+    AfterFailure, Args, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace, Manifest, Node,
+    NodeFacts, Nodetool, Outcome, PlanContext, PlanDocument, Repairs, Replicas, Script, Select,
+    Stage, Tunables,
 };
+use std::rc::Rc;
+
+/// A host with the interfaces that `repair` uses.
+pub trait RepairHost: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables {}
+
+impl<H: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables> RepairHost for H {}
 
 /// Returns the manifest of `repair`. Its runs are kept apart by claims, not by the guard.
 pub fn manifest() -> Manifest {
@@ -15,6 +24,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: [RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
+        optional_cql: true,
         ..quorate_sdk::manifest("repair", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
 }
@@ -30,17 +40,31 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     check_repairable(&context.nodes)?;
     let mut known = context.nodes.iter().filter(|node| node.version.is_some());
     known.try_for_each(|node| check_release(node, &scope))?;
-    let summary = match (context.targets.len(), context.nodes.len()) {
-        (some, all) if some < all => format!(
+    let is_inside =
+        |node: &&NodeFacts| scope.in_dc.as_ref().is_none_or(|it| *it == node.data_center);
+    let nodes: Vec<_> = context.nodes.iter().filter(is_inside).collect();
+    let targets = nodes.iter().filter(|node| context.targets.contains(&node.key)).count();
+    let summary = match (targets, nodes.len(), &scope.in_dc) {
+        (0, _, Some(center)) if !context.nodes.is_empty() => {
+            return Err(Failure::usage(format!(
+                "--in-dc {center}: no target is in this data center"
+            )));
+        }
+        (some, all, _) if some < all => format!(
             "Repair the primary ranges of only {some} of {all} nodes: the other ranges stay \
              unrepaired, on these nodes too"
         ),
+        (_, _, Some(center)) => {
+            format!("Repair all ranges, but only among the replicas in {center}")
+        }
         _ => "Repair each node's primary ranges, one segment at a time per replica".into(),
     };
+    let select = Select { data_center: scope.in_dc, ..Select::default() };
+    let check = Stage::at_once("check", "Check that no other repair is running");
     let repair = Stage::at_once("repair", &summary);
     let stages = vec![
-        Stage::at_once("check", "Check that no other repair is running"),
-        Stage { claims: true, after_failure: AfterFailure::GoOn, ..repair },
+        Stage { select: select.clone(), ..check },
+        Stage { select, claims: true, after_failure: AfterFailure::GoOn, ..repair },
     ];
     Ok(PlanDocument { stages })
 }
@@ -49,18 +73,49 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// Why the node can't begin, or which of its segments aren't repaired.
-pub fn run<H: Host + Nodetool + Replicas + Tunables>(
-    node: &Node<H>,
-    args: &Args,
-) -> Result<Outcome, Failure> {
+pub fn run(node: &Node<impl RepairHost>, args: &Args) -> Result<Outcome, Failure> {
     let scope = RepairScope::checked(args)?;
+    if node.context().stage == "check" { check(node, &scope) } else { repair(node, &scope) }
+}
+
+fn check(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, Failure> {
     let keyspaces = node.host().keyspaces()?;
-    let segments = segments::for_node(node.host(), node.facts(), &keyspaces, &scope)?;
-    if node.context().stage != "check" {
-        return repairer::repair_all(node, &scope, &segments, repairer::RunPart::WHOLE);
+    let selected = segments::select_keyspaces(&keyspaces, &scope.keyspace_name)?;
+    if scope.segments.is_some() {
+        let mut count = 0;
+        for keyspace in &selected {
+            let ranges = node.host().ranges(&keyspace.name)?;
+            let work = Rc::new(plain_work(&keyspace.name, &ranges, scope));
+            count += segments::divide(&work, ranges).len();
+        }
+        segments::check_count(count, scope)?;
     }
-    check_release(node.facts(), &scope)?;
-    check_no_other_repair(node, &scope, &keyspaces)
+    Survey::new(node, scope, selected).check_exclusions()?;
+    check_release(node.facts(), scope)?;
+    check_no_other_repair(node, scope, &keyspaces)
+}
+
+fn repair(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, Failure> {
+    let is_retry = node.context().attempt > 1;
+    let ring = node.host().ring(is_retry)?;
+    let keyspaces = node.host().keyspaces()?;
+    let selected = segments::select_keyspaces(&keyspaces, &scope.keyspace_name)?;
+    let start = (ring.id, RunPart::WHOLE);
+    if ring.has_left {
+        // The node cannot repair any more, but has to fail if nobody takes its ranges over.
+        let work = selected.iter().map(|it| plain_work(&it.name, &[], scope)).collect();
+        rounds::repair_remaining(node, scope, work, start, |_| {})?;
+        return Ok(Outcome::skipped("the node has left the ring, and others have its ranges"));
+    }
+    let survey = Survey::new(node, scope, selected);
+    let mut work = survey.work()?;
+    if work.is_empty() {
+        return Ok(Outcome::skipped("no table is left to repair"));
+    }
+    if is_retry {
+        survey.expire_segments(&mut work);
+    }
+    rounds::repair_remaining(node, scope, work, start, |work| survey.expire_segments(work))
 }
 
 pub(crate) fn check_no_other_repair<H: Host + Nodetool>(

@@ -2,36 +2,22 @@
 use crate::{
     options::{RepairPace, RepairScope},
     plan,
-    repairer::{RunPart, repair_all},
-    run,
-    segments::{Segment, SegmentExtent},
+    repairer::{RunPart, SegmentRepairer},
+    segments::Segment,
+    survey::plain_work,
+    test_calls::*,
 };
 use quorate_sdk::{
     Args, CallError, Failure, Node, NodeFacts, Outcome, PlanContext, RunContext,
-    testing::{Reply, Scripted, exit, facts, printed},
+    testing::{BEGIN_OF_2026, Reply, Scripted, exit, facts, printed},
 };
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-
-type Calls = Vec<(&'static str, Reply)>;
-const ALL: &str = "nodetool repair -full -st 0 -et 100 shop";
-const FIRST: &str = "nodetool repair -full -st 0 -et 50 shop";
-const SECOND: &str = "nodetool repair -full -st 50 -et 100 shop";
-
-fn arguments(given: Value) -> BTreeMap<String, Value> {
-    let usual = json!({
-        "segments": 1, "max-segments": 9000, "intensity": "0.5", "max-pending-compactions": 20,
-        "max-wait": 70, "segment-timeout": 1000, "hung-after": 9, "parallelism": "parallel",
-        "job-threads": 1,
-    });
-    [usual, given].iter().flat_map(|it| it.as_object().unwrap().clone()).collect()
-}
 
 fn run_stage(stage: &str, given: Value, calls: &[Calls]) -> (Result<Outcome, Failure>, Scripted) {
-    let ranges = json!([{"start": "0", "end": "100", "replicas": ["n1", "n2"]}]);
-    run_stage_on(facts("UN"), ranges, stage, given, calls)
+    run_stage_on(facts("UN"), one_range(), stage, given, calls)
 }
 
+/// Runs a stage whose node has nothing repaired yet. `calls` follow the calls that list its work.
 fn run_stage_on(
     node: NodeFacts,
     ranges: Value,
@@ -39,56 +25,11 @@ fn run_stage_on(
     given: Value,
     calls: &[Calls],
 ) -> (Result<Outcome, Failure>, Scripted) {
-    let keyspaces = [("shop", 2), ("reaper_db", 1), ("system_traces", 2)];
-    let keyspaces = keyspaces.map(|(name, replicas)| json!({"name": name, "replicas": replicas}));
-    let before = [json_reply("keyspaces", json!(keyspaces)), json_reply("ranges shop", ranges)];
-    let host = Scripted::new(before.into_iter().chain(calls.concat()));
-    let arguments = arguments(given);
-    let args = Args::new(arguments.clone());
-    let context = RunContext { arguments, ..host.node_in(stage, "UN").context().clone() };
-    let end = run(&Node::new(host.clone(), node, context), &args);
-    host.assert_finished();
-    (end, host)
-}
-
-fn json_reply(call: &'static str, value: Value) -> (&'static str, Reply) {
-    (call, Reply::Json(value))
-}
-
-fn untuned() -> (&'static str, Reply) {
-    json_reply("tunables", json!({}))
-}
-
-fn claimed(answer: Value) -> Calls {
-    vec![untuned(), json_reply("claim n1 n2", answer), untuned()]
-}
-
-fn released(call: &'static str) -> Calls {
-    vec![json_reply(call, Value::Null)]
-}
-
-fn repaired(call: &'static str) -> Calls {
-    [vec![(call, printed("Repair completed successfully")), untuned()], released("release 0")]
-        .concat()
-}
-
-fn good(call: &'static str) -> Calls {
-    [claimed(json!({})), repaired(call)].concat()
-}
-
-fn timeout_reply() -> Reply {
-    Reply::Error(CallError::timed_out(1000))
-}
-
-/// A try that ends badly, up to the wait for the server.
-fn waited(call: &'static str, reply: Reply, wait: Reply) -> Calls {
-    let calls =
-        vec![(call, reply), ("wait stopped", timeout_reply()), untuned(), ("wait no-repair", wait)];
-    [claimed(json!({})), calls].concat()
-}
-
-fn bad(call: &'static str, reply: Reply, release: &'static str) -> Calls {
-    [waited(call, reply, Reply::Node(facts("UN"))), vec![untuned()], released(release)].concat()
+    let before = match stage {
+        "check" => vec![keyspaces(), json_reply("ranges shop", ranges)],
+        _ => [started(false, ranges.clone()), left(ranges)].concat(),
+    };
+    run_calls((stage, 1), node, given, &[before, calls.concat()])
 }
 
 /// A try that times out. The claim is released before the wait for the server.
@@ -109,35 +50,36 @@ fn retry_delay() -> Calls {
     vec![untuned(), ("sleep 70", printed(""))]
 }
 
-fn two_ranges() -> Value {
-    json!([
-        {"start": "0", "end": "100", "replicas": ["n1", "n2"]},
-        {"start": "-9", "end": "-8", "replicas": ["n1", "n3"]},
-    ])
-}
-
 fn unmet(gate: &str) -> Calls {
     claimed(json!({"unmet": [{"node": "n2", "gate": gate, "value": 38, "text": ""}]}))
 }
 
 #[test]
 fn each_mode_builds_its_nodetool_arguments() {
-    let (end, host) = run_stage("repair", json!({"segments": 2}), &[good(FIRST), good(SECOND)]);
+    let (end, host) =
+        run_stage("repair", json!({"segments": 2}), &[good(FIRST), good(SECOND), nothing_left()]);
     assert_eq!(end, Ok(Outcome::done("repaired 2 segments in 1 keyspace")));
     assert_eq!(host.lines().last().unwrap(), "> repairing shop 1/2");
     let whole = json!({"whole": true, "keyspace-name": ["shop"], "table": ["a", "b"]});
-    let (_, host) = run_stage("repair", whole, &[good("nodetool repair -full -pr shop a b")]);
-    assert_eq!(host.limits(), [None]);
-    run_stage("repair", json!({"incremental": true}), &[good("nodetool repair -pr shop")])
-        .0
-        .unwrap();
+    let calls = [good("nodetool repair -full -st 0 -et 100 shop a b"), nothing_left()];
+    assert_eq!(run_stage("repair", whole, &calls).1.limits(), [None]);
+    let calls = [good("nodetool repair -st 0 -et 100 shop"), nothing_left()];
+    let record = run_stage("repair", json!({"incremental": true}), &calls).1.repaired().remove(0);
+    assert!(record.incremental && record.began_ms == BEGIN_OF_2026);
+    let calls = [good("nodetool repair -full -st 0 -et 100 -local shop"), nothing_left()];
+    let record = run_stage("repair", json!({"in-dc": "dc1"}), &calls).1.repaired().remove(0);
+    assert_eq!(record.data_center.unwrap(), "dc1");
 }
 
 /// Reaper issues 1271, 863 and 990: a segment hung for days, or timed out for ever.
 #[test]
 fn slow_segment_gets_double_time_then_is_halved() {
     let slow = || timed_out(ALL, Reply::Node(facts("UN")));
-    let (end, host) = run_stage("repair", json!({}), &[slow(), slow(), good(FIRST), good(SECOND)]);
+    let (end, host) = run_stage(
+        "repair",
+        json!({}),
+        &[slow(), slow(), good(FIRST), good(SECOND), nothing_left()],
+    );
     end.unwrap();
     assert_eq!(host.limits(), [1000, 0, 9, 2000, 0, 9, 2000, 2000].map(Some));
 }
@@ -145,7 +87,10 @@ fn slow_segment_gets_double_time_then_is_halved() {
 #[test]
 fn segment_is_abandoned_after_three_failures() {
     let replies = [Reply::Error(CallError::lost("gone")), printed(""), exit(2, "error: broken")];
-    let tries = replies.map(|reply| bad(FIRST, reply, "release 5000")).concat();
+    let tries = replies.into_iter().zip([false, true, true]).flat_map(|(reply, refresh)| {
+        [claim("claim n1 n2", json!({}), ring(refresh, "a")), bad(FIRST, reply)].concat()
+    });
+    let tries = tries.collect();
     let failure =
         run_stage("repair", json!({"segments": 2}), &[tries, good(SECOND)]).0.unwrap_err();
     let message = format!("1 of 2 segments of shop aren't repaired: {FIRST}: error: broken");
@@ -154,7 +99,8 @@ fn segment_is_abandoned_after_three_failures() {
 
 #[test]
 fn hung_repair_prevents_retries() {
-    for calls in [timed_out(ALL, timeout_reply()), waited(ALL, printed(""), timeout_reply())] {
+    let failed = [claimed(json!({})), waited(ALL, printed(""), timeout_reply())].concat();
+    for calls in [timed_out(ALL, timeout_reply()), failed] {
         let (end, _) = run_stage("repair", json!({}), &[calls]);
         assert!(end.unwrap_err().message.starts_with("a repair seems to hang"));
     }
@@ -164,7 +110,9 @@ fn hung_repair_prevents_retries() {
 fn segment_with_down_replica_is_retried_at_the_end() {
     let skipped = [claimed(json!({"down": ["n2"]})), released("release 0")].concat();
     let first = [skipped.clone(), good(SECOND), retry_delay()].concat();
-    let end = run_stage("repair", json!({"segments": 2}), &[first.clone(), good(FIRST)]).0;
+    let end =
+        run_stage("repair", json!({"segments": 2}), &[first.clone(), good(FIRST), nothing_left()])
+            .0;
     assert_eq!(end, Ok(Outcome::done("repaired 2 segments in 1 keyspace")));
     let message =
         run_stage("repair", json!({"segments": 2}), &[first, skipped]).0.unwrap_err().message;
@@ -174,7 +122,7 @@ fn segment_with_down_replica_is_retried_at_the_end() {
 /// Two of three segments are blocked. Only the first of them waits, in each pass.
 #[test]
 fn blocked_segments_wait_while_other_segments_run() {
-    let other = vec![untuned(), json_reply("claim n1 n3", json!({})), untuned()];
+    let other = claim("claim n1 n3", json!({}), ring(false, "a"));
     let first_pass = [
         unmet("no-repair"),
         released("release 0"),
@@ -187,7 +135,8 @@ fn blocked_segments_wait_while_other_segments_run() {
         let calls = [before.concat(), rest.concat()];
         run_stage_on(facts("UN"), two_ranges(), "repair", json!({"segments": 2}), &calls)
     };
-    let (end, host) = ran(&[probed("claim n1 n2", false), good(FIRST), good(SECOND)]);
+    let (end, host) =
+        ran(&[probed("claim n1 n2", false), good(FIRST), good(SECOND), nothing_left()]);
     assert_eq!(end, Ok(Outcome::done("repaired 3 segments in 1 keyspace")));
     let reason = "> waiting up to --hung-after: another repair runs on n2 1/3";
     assert!(host.lines().contains(&reason.into()), "{:?}", host.lines());
@@ -199,8 +148,9 @@ fn blocked_segments_wait_while_other_segments_run() {
 fn whole_repair_lists_its_ranges_before_4_0() {
     let old = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
     let calls = [
-        vec![untuned(), json_reply("claim n1 n2 n3", json!({})), untuned()],
+        claim("claim n1 n2 n3", json!({}), ring(false, "a")),
         repaired("nodetool repair -full -st 0 -et 100,-9:-8 shop"),
+        nothing_left(),
     ];
     let (end, host) = run_stage_on(old, two_ranges(), "repair", json!({"whole": true}), &calls);
     end.unwrap();
@@ -210,7 +160,7 @@ fn whole_repair_lists_its_ranges_before_4_0() {
 #[test]
 fn stuck_compactions_warn_once_or_fail() {
     let busy = || unmet("pending-compactions<21");
-    let calls = [busy(), repaired(FIRST), busy(), repaired(SECOND)];
+    let calls = [busy(), repaired(FIRST), busy(), repaired(SECOND), nothing_left()];
     let (end, host) = run_stage("repair", json!({"segments": 2}), &calls);
     end.unwrap();
     assert_eq!(host.lines().iter().filter(|it| it.contains("n2 has 38 pending")).count(), 1);
@@ -228,7 +178,9 @@ fn tunables_changed_during_claim_wait_apply() {
         changed(json!({"max-pending-compactions": 5})),
         released("release 0"),
         changed(json!({"job-threads": 2, "parallelism": "dc"})),
+        vec![ring(false, "a")],
         repaired("nodetool repair -full -st 0 -et 100 -dcpar -j 2 shop"),
+        nothing_left(),
     ];
     run_stage("repair", json!({}), &calls).0.unwrap();
 }
@@ -267,7 +219,13 @@ fn check_refuses_auto_repair() {
 #[test]
 fn plan_rejects_bad_input_and_reports_partial_repair() {
     let planned = |given, versions: [&str; 2]| {
-        let nodes = versions.map(|it| NodeFacts { version: Some(it.into()), ..facts("UN") }).into();
+        let nodes = ["n1", "n2"].into_iter().zip(versions);
+        let nodes = nodes.map(|(key, it)| NodeFacts {
+            key: key.into(),
+            version: Some(it.into()),
+            ..facts("UN")
+        });
+        let nodes = nodes.collect();
         let (cluster, targets) = ("test".into(), vec!["n1".into()]);
         plan(&PlanContext {
             cluster,
@@ -286,6 +244,12 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
         json!({"intensity": "NaN"}),
         json!({"segments": 0}),
         json!({"table": ["a"]}),
+        json!({"exclude-table": ["a.b.c"]}),
+        json!({"exclude-table": ["-pr"]}),
+        json!({"segment-size": "0M"}),
+        json!({"segment-size": "5"}),
+        json!({"in-dc": "dc2"}),
+        json!({"in-dc": "dc1", "incremental": true}),
         json!({"keyspace-name": ["-local"]}),
     ] {
         assert_eq!(planned(wrong, ["5.0.4"; 2]).unwrap_err().code, "usage");
@@ -293,14 +257,14 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
 }
 
 fn progress_lines(count: usize, part: RunPart) -> Vec<String> {
-    let host = Scripted::new(vec![good("nodetool repair -full -pr shop"); count].concat());
+    let host = Scripted::new(vec![good(ALL); count].concat());
     let arguments = arguments(json!({}));
     let scope = RepairScope::checked(&Args::new(arguments.clone())).unwrap();
     let context = RunContext { arguments, ..host.node("UN").context().clone() };
-    let replicas = ["n1", "n2"].map(String::from).into();
-    let segments =
-        vec![Segment { keyspace: "shop".into(), extent: SegmentExtent::Primary, replicas }; count];
-    repair_all(&Node::new(host.clone(), facts("UN"), context), &scope, &segments, part).unwrap();
+    let work = plain_work("shop", &[], &scope).into();
+    let segments = vec![Segment::new(&work, serde_json::from_value(one_range()).unwrap()); count];
+    let node = Node::new(host.clone(), facts("UN"), context);
+    SegmentRepairer::new(&node, &scope, "a".into()).repair_all(&segments, part).unwrap();
     host.lines()
 }
 

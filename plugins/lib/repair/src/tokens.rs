@@ -1,11 +1,5 @@
 //! Cuts token ranges into pieces of equal width.
-
-/// The tokens behind `start`, up to and including `end`, as nodetool takes them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TokenSpan {
-    pub(crate) start: String,
-    pub(crate) end: String,
-}
+use quorate_sdk::Range;
 
 /// The tokens of a partitioner.
 #[derive(Clone, Copy)]
@@ -29,34 +23,40 @@ impl TokenSpace {
     }
 }
 
-impl TokenSpan {
-    /// Returns the token space, the start's offset and the width. The space matters only for the
-    /// range that wraps. That range starts at the cluster's greatest token, whose size identifies
-    /// the space.
-    fn measure(&self) -> Option<(TokenSpace, u128, u128)> {
-        [MURMUR3, RANDOM].into_iter().find_map(|ring| {
-            let (start, end) = (ring.offset(&self.start)?, ring.offset(&self.end)?);
-            Some((ring, start, if end > start { end - start } else { ring.size - start + end }))
-        })
-    }
+/// Returns the token space, the start's offset and the width. The space matters only for the range
+/// that wraps. That range starts at the cluster's greatest token, whose size identifies the space.
+fn measure(range: &Range) -> Option<(TokenSpace, u128, u128)> {
+    [MURMUR3, RANDOM].into_iter().find_map(|ring| {
+        let (start, end) = (ring.offset(&range.start)?, ring.offset(&range.end)?);
+        Some((ring, start, if end > start { end - start } else { ring.size - start + end }))
+    })
+}
 
-    /// About how many tokens there are; 1 where the tokens aren't numbers.
-    pub(crate) fn width(&self) -> f64 {
-        self.measure().map_or(1.0, |(_, _, width)| width as f64)
-    }
+/// Returns about how many tokens a range has; 1 where the tokens aren't numbers.
+pub(crate) fn width(range: &Range) -> f64 {
+    measure(range).map_or(1.0, |(_, _, width)| width as f64)
+}
 
-    /// Splits the span into at least one and at most `pieces` pieces. No piece is empty, since
-    /// equal ends would mean the whole ring. A span whose tokens aren't numbers stays whole.
-    pub(crate) fn split(&self, pieces: u32) -> Vec<Self> {
-        let mut ends = vec![self.start.clone()];
-        if let Some((ring, start, width)) = self.measure() {
-            let pieces = u128::from(pieces).clamp(1, width);
-            let behind = |piece: u128| width / pieces * piece + piece.min(width % pieces);
-            ends.extend((1..pieces).map(|piece| ring.token(start + behind(piece))));
-        }
-        ends.push(self.end.clone());
-        ends.windows(2).map(|pair| Self { start: pair[0].clone(), end: pair[1].clone() }).collect()
+pub(crate) fn total_width(ranges: &[Range]) -> f64 {
+    ranges.iter().map(width).sum()
+}
+
+/// Splits a range into at least one and at most `pieces` pieces. No piece is empty, since equal
+/// ends would mean the whole ring. A range whose tokens aren't numbers stays whole.
+pub(crate) fn split(range: &Range, pieces: u32) -> Vec<Range> {
+    let mut ends = vec![range.start.clone()];
+    if let Some((ring, start, width)) = measure(range) {
+        let pieces = u128::from(pieces).clamp(1, width);
+        let behind = |piece: u128| width / pieces * piece + piece.min(width % pieces);
+        ends.extend((1..pieces).map(|piece| ring.token(start + behind(piece))));
     }
+    ends.push(range.end.clone());
+    let piece = |pair: &[String]| Range {
+        start: pair[0].clone(),
+        end: pair[1].clone(),
+        replicas: range.replicas.clone(),
+    };
+    ends.windows(2).map(piece).collect()
 }
 
 #[cfg(test)]
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     /// Cassandra's `Range.contains`, which knows no ring size.
-    fn holds(span: &TokenSpan, token: i128) -> bool {
+    fn holds(span: &Range, token: i128) -> bool {
         let (start, end): (i128, i128) = (span.start.parse().unwrap(), span.end.parse().unwrap());
         if start < end { start < token && token <= end } else { start < token || token <= end }
     }
@@ -79,9 +79,13 @@ mod tests {
         for ring in [MURMUR3, RANDOM].repeat(1000) {
             let start = [next() % ring.size, ring.size - 1 - next() % 9][next() as usize % 2];
             let width = [next() % ring.size, next() % 30][next() as usize % 2];
-            let span = TokenSpan { start: ring.token(start), end: ring.token(start + width) };
+            let span = Range {
+                start: ring.token(start),
+                end: ring.token(start + width),
+                replicas: vec![],
+            };
             let asked = 1 + next() % 12;
-            let pieces = span.split(asked as u32);
+            let pieces = split(&span, asked as u32);
             assert_eq!(pieces.len() as u128, if width == 0 { asked } else { asked.min(width) });
             // What holds a token changes only at the ends of pieces.
             let ends = pieces.iter().chain([&span]).flat_map(|it| [&it.start, &it.end]);
@@ -95,7 +99,7 @@ mod tests {
 
     #[test]
     fn non_numeric_tokens_are_not_split() {
-        let span = TokenSpan { start: "0a".into(), end: "ff".into() };
-        assert_eq!(span.split(4), [span]);
+        let span = Range { start: "0a".into(), end: "ff".into(), replicas: vec![] };
+        assert_eq!(split(&span, 4), [span]);
     }
 }

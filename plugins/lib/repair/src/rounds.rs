@@ -1,0 +1,69 @@
+//! Asks the job what a node has left and repairs that, until nothing is left. The answer changes
+//! when the ring does.
+use crate::{
+    options::RepairScope,
+    repairer::{OUTDATED, RunPart, SegmentRepairer, counted},
+    segments::{self, KeyspaceWork},
+};
+use quorate_sdk::{Failure, Host, Node, Nodetool, Outcome, Repairs, Replicas, Tunables};
+use std::{collections::BTreeSet, rc::Rc};
+
+/// Ends a run whose work never ends, for example because the ring keeps changing.
+const MAX_ROUNDS: u32 = 50;
+
+/// Repairs all that is left of `work`. `ring` is the id of the ring when the run began. `expire`
+/// is called after a wait so long that finished segments may be too old.
+pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunables>(
+    node: &Node<H>,
+    scope: &RepairScope,
+    mut work: Vec<KeyspaceWork>,
+    (ring, part): (String, RunPart),
+    expire: impl FnOnce(&mut [KeyspaceWork]),
+) -> Result<Outcome, Failure> {
+    let (mut repairer, mut expire) = (SegmentRepairer::new(node, scope, ring), Some(expire));
+    for round in 0..MAX_ROUNDS {
+        expire.take_if(|_| repairer.has_waited_long).into_iter().for_each(|it| it(&mut work));
+        let (mut all, mut stranded, mut retry) = (Vec::new(), Vec::new(), BTreeSet::new());
+        for work in &work {
+            let left = node.host().remaining(&work.query)?;
+            all.extend(segments::divide(&Rc::new(work.clone()), left.ranges));
+            stranded.extend((!left.stranded.is_empty()).then_some(work.query.keyspace.as_str()));
+            retry.extend(left.retry);
+        }
+        if all.is_empty() && !stranded.is_empty() {
+            return Err(stranded_failure(&node.context().job, &stranded, &retry));
+        }
+        if all.is_empty() {
+            return Ok(summary(&repairer.repaired, round > 0));
+        }
+        segments::check_count(all.len(), scope)?;
+        match repairer.repair_all(&all, part) {
+            Err(failure) if failure.code == OUTDATED => node.info(&failure.message),
+            end => end?,
+        }
+    }
+    Err(Failure::new("incomplete", format!("ranges are still left after {MAX_ROUNDS} rounds")))
+}
+
+fn summary(repaired: &[String], had_work: bool) -> Outcome {
+    let keyspaces = counted(BTreeSet::from_iter(repaired).len(), "keyspace");
+    match repaired.len() {
+        0 if had_work => Outcome::done("other replicas have repaired its ranges"),
+        0 => Outcome::skipped("the node has no range left with more than one replica"),
+        count => Outcome::done(format!("repaired {} in {keyspaces}", counted(count, "segment"))),
+    }
+}
+
+fn stranded_failure(job: &str, keyspaces: &[&str], retry: &BTreeSet<String>) -> Failure {
+    let flags: String = retry.iter().map(|key| format!(" --retry {key}")).collect();
+    let hint = match flags.is_empty() {
+        true => "start a new job".into(),
+        false => format!("run `quorate continue {job} --retry-failed{flags}`"),
+    };
+    let message = format!(
+        "unrepaired ranges of {} have moved to nodes that have finished or are not in the job: \
+         {hint}",
+        keyspaces.join(", ")
+    );
+    Failure::new("incomplete", message)
+}

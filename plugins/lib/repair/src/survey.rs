@@ -1,0 +1,173 @@
+//! Decides for each keyspace which tables a run repairs, in how many segments, and which earlier
+//! segments still count.
+use crate::{
+    options::RepairScope,
+    segments::{DEFAULT_SEGMENTS, Division, KeyspaceWork, SMALL_KEYSPACES},
+    table_facts::{Table, TableFacts},
+    tokens::total_width,
+};
+use quorate_sdk::{Cql, Failure, Host, Keyspace, Node, Range, RepairQuery, Replicas, Script};
+
+/// Cassandra's default, which is assumed without CQL.
+const DEFAULT_GC_GRACE_SECONDS: u64 = 864_000;
+
+/// Each incremental segment rewrites the SSTables that also hold other ranges, so few are better.
+const MAX_INCREMENTAL_SEGMENTS: f64 = 16.0;
+
+/// Returns the work on all tables that the flags name, as far as it follows from the flags alone.
+pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) -> KeyspaceWork {
+    let query = RepairQuery {
+        keyspace: keyspace.into(),
+        tables: scope.table.clone(),
+        data_center: scope.in_dc.clone(),
+        incremental: scope.incremental,
+        ..RepairQuery::default()
+    };
+    let division = match scope.segments {
+        _ if scope.whole => Division::Whole,
+        _ if SMALL_KEYSPACES.contains(&keyspace) => Division::Count(1),
+        count => Division::Count(count.unwrap_or(DEFAULT_SEGMENTS)),
+    };
+    let primary_width = total_width(ranges);
+    KeyspaceWork { query, excluded_tables: Vec::new(), division, primary_width, is_small: false }
+}
+
+fn is_named(table: &Table, name: &str) -> bool {
+    name == table.name
+        || name.split_once('.') == Some((table.keyspace.as_str(), table.name.as_str()))
+}
+
+fn includes(work: &KeyspaceWork, table: &Table) -> bool {
+    let RepairQuery { keyspace, tables, .. } = &work.query;
+    table.keyspace == *keyspace && (tables.is_empty() || tables.contains(&table.name))
+}
+
+/// The inputs of one run.
+pub(crate) struct Survey<'a, H> {
+    node: &'a Node<H>,
+    scope: &'a RepairScope,
+    keyspaces: Vec<&'a Keyspace>,
+    facts: TableFacts<'a, H>,
+}
+
+impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
+    pub(crate) fn new(
+        node: &'a Node<H>,
+        scope: &'a RepairScope,
+        keyspaces: Vec<&'a Keyspace>,
+    ) -> Self {
+        Self { node, scope, keyspaces, facts: TableFacts::new(node, scope.incremental) }
+    }
+
+    /// Fails if `--exclude-table` names no table of the selected keyspaces.
+    pub(crate) fn check_exclusions(&self) -> Result<(), Failure> {
+        let is_selected =
+            |table: &&Table| self.keyspaces.iter().any(|it| it.name == table.keyspace);
+        for name in &self.scope.exclude_table {
+            if !self.facts.all()?.iter().filter(is_selected).any(|table| is_named(table, name)) {
+                let what =
+                    format!("--exclude-table {name}: the selected keyspaces have no such table");
+                return Err(Failure::usage(what));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the work of each keyspace that has a table to repair.
+    pub(crate) fn work(&self) -> Result<Vec<KeyspaceWork>, Failure> {
+        let (mut all, mut peers) = (Vec::new(), Vec::new());
+        for keyspace in &self.keyspaces {
+            let ranges = self.node.host().ranges(&keyspace.name)?;
+            let others = ranges.first().into_iter().flat_map(|range| range.replicas.clone());
+            let others: Vec<_> = others.filter(|key| *key != self.node.facts().key).collect();
+            peers = std::cmp::max_by_key(others, peers, Vec::len);
+            all.push(plain_work(&keyspace.name, &ranges, self.scope));
+        }
+        self.exclude_tables(&mut all)?;
+        if self.scope.segments.is_none() && !self.scope.whole && !all.is_empty() {
+            // With several data centers, these two are in different ones.
+            let mut peers: Vec<_> = peers.first().into_iter().chain(peers.last()).collect();
+            peers.dedup();
+            self.divide_by_size(&mut all, &peers)?;
+        }
+        Ok(all)
+    }
+
+    fn exclude_tables(&self, all: &mut Vec<KeyspaceWork>) -> Result<(), Failure> {
+        let (names, skips_twcs) = (&self.scope.exclude_table, self.scope.skips_twcs());
+        if names.is_empty() && !skips_twcs {
+            return Ok(());
+        }
+        let tables = self.facts.all()?;
+        if skips_twcs && tables.iter().any(|table| table.is_twcs.is_none()) {
+            let why = self.facts.schema().err().map(|it| format!(" ({})", it.message));
+            self.node.warn(&format!(
+                "cannot tell which tables use TWCS without CQL{}, so they are repaired too; \
+                 name them with --exclude-table",
+                why.unwrap_or_default()
+            ));
+        }
+        let is_excluded = |table: &&Table| {
+            skips_twcs && table.is_twcs == Some(true) || names.iter().any(|it| is_named(table, it))
+        };
+        all.retain_mut(|work| {
+            let own = tables.iter().filter(|table| includes(work, table));
+            let (excluded, kept): (Vec<_>, Vec<_>) = own.partition(is_excluded);
+            if excluded.is_empty() {
+                return true;
+            }
+            let names = |tables: Vec<&Table>| tables.iter().map(|it| it.name.clone()).collect();
+            (work.excluded_tables, work.query.tables) = (names(excluded), names(kept));
+            let (keyspace, list) = (&work.query.keyspace, work.excluded_tables.join(", "));
+            self.node.info(&format!("leaving out tables of {keyspace}: {list}"));
+            !work.query.tables.is_empty()
+        });
+        Ok(())
+    }
+
+    fn divide_by_size(&self, all: &mut [KeyspaceWork], peers: &[&String]) -> Result<(), Failure> {
+        let size = self.scope.segment_bytes()? as f64;
+        let max = if self.scope.incremental { MAX_INCREMENTAL_SEGMENTS } else { 100_000.0 };
+        let tables = match self.facts.sizes(peers) {
+            Ok(tables) => tables,
+            Err(failure) => {
+                let count = DEFAULT_SEGMENTS.min(max as u32);
+                let why = failure.message;
+                self.node.warn(&format!("cannot read the size of the data, so each keyspace gets {count} segments: {why}"));
+                let is_large = |work: &&mut KeyspaceWork| work.division != Division::Count(1);
+                all.iter_mut()
+                    .filter(is_large)
+                    .for_each(|work| work.division = Division::Count(count));
+                return Ok(());
+            }
+        };
+        for work in all {
+            let own = tables.iter().filter(|table| includes(work, table));
+            let bytes: f64 = own.map(|table| table.bytes as f64).sum();
+            let keyspace = self.keyspaces.iter().find(|it| it.name == work.query.keyspace);
+            // Of the ranges that a node holds, one in so many is primary.
+            let replicas = f64::from(keyspace.map_or(1, |it| it.replicas));
+            work.division = Division::Size((bytes / replicas / size).min(max));
+            work.is_small = bytes <= size;
+        }
+        Ok(())
+    }
+
+    /// Stops counting segments that are older than half of the shortest `gc_grace_seconds`. That
+    /// leaves the other half for the rest of this job and for the next one.
+    pub(crate) fn expire_segments(&self, all: &mut [KeyspaceWork]) {
+        let tables = self.facts.schema().unwrap_or_else(|failure| {
+            let why = failure.message;
+            self.node.warn(&format!("cannot read gc_grace_seconds, and assumes 10 days: {why}"));
+            &[]
+        });
+        let now_ms = self.node.host().now_ms();
+        for work in all {
+            let own = tables.iter().filter(|table| includes(work, table));
+            // No repair can be in time for a table without any grace.
+            let grace = own.filter_map(|it| it.gc_grace_seconds).filter(|it| *it > 0).min();
+            let grace_ms = grace.unwrap_or(DEFAULT_GC_GRACE_SECONDS) * 1000;
+            work.query.since_ms = now_ms.saturating_sub(grace_ms / 2);
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Reads the names, settings and sizes of tables: over CQL if possible, which starts no JVM, and
+//! otherwise with `nodetool tablestats`.
+use quorate_lifecycle::Release;
+use quorate_sdk::{Cql, CqlOptions, CqlRows, Failure, Host, NODETOOL_CALL, Node, OnLost, Script};
+use std::{cell::OnceCell, collections::BTreeMap};
+
+const TABLESTATS: &str = include_str!("tablestats.sh");
+const SIZES: &str = "SELECT keyspace_name, table_name, mebibytes FROM system_views.disk_usage";
+const CQL_TIMEOUT_MS: u64 = 15_000;
+
+/// A table or a materialized view.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Table {
+    pub(crate) keyspace: String,
+    pub(crate) name: String,
+    /// Whether it uses TimeWindowCompactionStrategy; `None` if that is unknown.
+    pub(crate) is_twcs: Option<bool>,
+    pub(crate) gc_grace_seconds: Option<u64>,
+    /// The size on disk, or for an incremental repair its unrepaired part. 0 in the schema.
+    pub(crate) bytes: u64,
+}
+
+type Tables = Result<Vec<Table>, Failure>;
+
+/// The facts of one run's node. Each source is asked at most once.
+pub(crate) struct TableFacts<'a, H> {
+    node: &'a Node<H>,
+    is_incremental: bool,
+    schema: OnceCell<Tables>,
+    stats: OnceCell<Tables>,
+}
+
+/// Parses a line of `tablestats.sh`. Only 5.0 and later show the compaction strategy there.
+fn parse_stats(line: &str, shows_twcs: bool, only_unrepaired: bool) -> Option<Table> {
+    let [keyspace, name, bytes, percent, twcs] = Vec::from_iter(line.split(' '))[..] else {
+        return None;
+    };
+    let repaired =
+        percent.parse::<f64>().ok().filter(|it| only_unrepaired && (0.0..=100.0).contains(it));
+    Some(Table {
+        keyspace: keyspace.into(),
+        name: name.into(),
+        is_twcs: shows_twcs.then_some(twcs == "1"),
+        gc_grace_seconds: None,
+        bytes: (bytes.parse::<u64>().ok()? as f64 * (1.0 - repaired.unwrap_or(0.0) / 100.0)) as u64,
+    })
+}
+
+fn unreadable(source: &str) -> Failure {
+    Failure::new("nodetool", format!("cannot parse the answer of {source}"))
+}
+
+impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
+    pub(crate) fn new(node: &'a Node<H>, is_incremental: bool) -> Self {
+        Self { node, is_incremental, schema: OnceCell::new(), stats: OnceCell::new() }
+    }
+
+    fn query(&self, statement: &str, node: Option<&String>) -> Result<CqlRows, Failure> {
+        let options = CqlOptions {
+            node: node.cloned(),
+            consistency: Some("ONE".into()),
+            timeout_ms: Some(CQL_TIMEOUT_MS),
+            ..CqlOptions::default()
+        };
+        Ok(self.node.host().query(statement, &options)?)
+    }
+
+    /// Returns all tables and views, as CQL shows them.
+    pub(crate) fn schema(&self) -> Result<&[Table], Failure> {
+        let read = |column: &str, source: &str| -> Tables {
+            let columns = format!("keyspace_name, {column}, compaction, gc_grace_seconds");
+            let found = self.query(&format!("SELECT {columns} FROM {source}"), None)?;
+            let tables = found.rows.iter().map(|row| {
+                let [keyspace, name, compaction, grace] = &row[..] else { return None };
+                let class = compaction["class"].as_str();
+                Some(Table {
+                    keyspace: keyspace.as_str()?.into(),
+                    name: name.as_str()?.into(),
+                    is_twcs: class.map(|it| it.ends_with("TimeWindowCompactionStrategy")),
+                    gc_grace_seconds: grace.as_u64(),
+                    bytes: 0,
+                })
+            });
+            tables.collect::<Option<_>>().ok_or_else(|| unreadable(source))
+        };
+        let both = || {
+            let tables = read("table_name", "system_schema.tables")?;
+            Ok([tables, read("view_name", "system_schema.views")?].concat())
+        };
+        self.schema.get_or_init(both).as_deref().map_err(Failure::clone)
+    }
+
+    fn stats(&self) -> Result<&[Table], Failure> {
+        let read = || {
+            let call = self.node.script(TABLESTATS, [NODETOOL_CALL]).titled("nodetool tablestats");
+            let text = call.on_lost(OnLost::Again).internal().check()?.stdout.text()?;
+            let shows_twcs = Release::of(self.node.facts()).is_ok_and(|it| it.shows_time_windows());
+            let tables = text.lines().map(|it| parse_stats(it, shows_twcs, self.is_incremental));
+            let tables = tables.collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty());
+            tables.ok_or_else(|| unreadable("nodetool tablestats"))
+        };
+        self.stats.get_or_init(read).as_deref().map_err(Failure::clone)
+    }
+
+    /// Returns all tables and views.
+    pub(crate) fn all(&self) -> Result<&[Table], Failure> {
+        self.schema().or_else(|_| self.stats()).map_err(|it| it.because("cannot list the tables"))
+    }
+
+    /// Returns the size of each table that has data: the largest on this node and on `peers`. A
+    /// node that has lost its data would otherwise repair everything in one segment. Peers are
+    /// asked only over CQL, and may not answer.
+    pub(crate) fn sizes(&self, peers: &[&String]) -> Tables {
+        let read = |node| {
+            let rows = self.query(SIZES, node).ok()?.rows;
+            let sizes = rows.iter().map(|row| {
+                let [keyspace, name, mebibytes] = &row[..] else { return None };
+                let table = (keyspace.as_str()?.to_owned(), name.as_str()?.to_owned());
+                Some((table, mebibytes.as_u64()?.saturating_mul(1 << 20)))
+            });
+            sizes.collect::<Option<Vec<_>>>()
+        };
+        // No virtual table has the unrepaired size.
+        let Some(own) = (!self.is_incremental).then(|| read(None)).flatten() else {
+            return self.stats().map(Vec::from);
+        };
+        let mut largest = BTreeMap::<_, u64>::new();
+        for (table, bytes) in peers.iter().filter_map(|key| read(Some(key))).flatten().chain(own) {
+            largest.entry(table).and_modify(|it| *it = bytes.max(*it)).or_insert(bytes);
+        }
+        let table = |((keyspace, name), bytes)| Table { keyspace, name, bytes, ..Table::default() };
+        Ok(largest.into_iter().map(table).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::process::Command;
+
+    /// Runs the script with a nodetool that prints this text.
+    fn tables(text: &str, only_unrepaired: bool) -> Vec<Table> {
+        let nodetool = ["sh", "-c", r#"printf %s "$STATS""#, "nodetool"];
+        let mut script = Command::new("sh");
+        let output = script.args(["-c", TABLESTATS, "script"]).args(nodetool).env("STATS", text);
+        let text = String::from_utf8(output.output().unwrap().stdout).unwrap();
+        text.lines().map(|line| parse_stats(line, true, only_unrepaired).unwrap()).collect()
+    }
+
+    #[test]
+    fn script_finds_every_table_of_real_samples() {
+        for release in ["3.0.29", "3.11.17", "4.0.17", "4.1.9", "5.0.4"] {
+            let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/cassandra/samples");
+            let text =
+                std::fs::read_to_string(format!("{samples}/{release}/normal/tablestats.txt"));
+            let (text, is_system) = (text.unwrap(), |it: &Table| it.keyspace == "system");
+            let found = tables(&text, false);
+            assert_eq!(found.len(), text.matches("\t\tTable: ").count(), "{release}");
+            assert!(found.iter().any(is_system), "{release}");
+        }
+    }
+
+    #[test]
+    fn script_reads_twcs_and_unrepaired_size() {
+        let text = "Keyspace: k\n\t\tTable: a\n\t\tSSTables Time Window: 1 DAYS\n\t\tSpace used \
+                    (live): 400\n\t\tPercent repaired: 75.0\n\t\tTable (index): a.i\n\t\tSpace \
+                    used (live): 9\n\t\tTable: b\n\t\tSpace used (live): 7\n";
+        let facts = |it: Table| (it.bytes, it.is_twcs.unwrap());
+        let found =
+            |only_unrepaired| Vec::from_iter(tables(text, only_unrepaired).into_iter().map(facts));
+        assert_eq!(found(false), [(400, true), (7, false)]);
+        assert_eq!(found(true), [(100, true), (7, false)]);
+    }
+}
