@@ -33,6 +33,30 @@ export async function failuresMoveAClusterToTheTop() {
   await see(fleet, "#cluster-lab", "healthy");
 }
 
+export async function overdueRepairIsShownUntilItEnds() {
+  const [fleet, cluster] = [await logIn("/"), await logIn("/clusters/lab")];
+  await see(cluster, "#repairs tr", /^newshop.itemsnevernever10din \d+ days/);
+  await see(cluster, "#backup", /not scheduled.*No complete backup is known/);
+  const changeSchema = async (statements) => {
+    const headers = { authorization: `Bearer ${settings.token}` };
+    const answer = await fetch(`${settings.url}/api/v1/clusters/lab/cql`, { method: "POST", headers, body: JSON.stringify({ statements }) });
+    assert.match(await answer.text(), /event: end/);
+    // The server itself would read the tables only with the ring.
+    await api("GET", "clusters/lab/repairs");
+  };
+  try {
+    await changeSchema(`CREATE KEYSPACE brief WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};
+      CREATE TABLE brief.queue (id int PRIMARY KEY) WITH gc_grace_seconds = 1`);
+    await see(cluster, "#notices", /Repair is overdue.*brief/);
+    await see(cluster, "#repairs tbody tr:first-child", /^overduebrief.queuenevernever1s/);
+    await see(fleet, "#cluster-lab", /^overdue.*repair overdue/);
+    assert.deepEqual(await violations(cluster), []);
+  } finally {
+    await changeSchema("DROP KEYSPACE brief");
+  }
+  await see(fleet, "#cluster-lab", "healthy");
+}
+
 export async function fleetIsSearchedAndFiltered() {
   const page = await logIn("/");
   await see(page, "#connection", "live");

@@ -78,6 +78,7 @@ mod reboots;
 mod released;
 mod remove_node;
 mod repair;
+mod repair_status;
 mod replace;
 mod replace_all;
 mod returning_node;

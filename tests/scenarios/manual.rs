@@ -383,6 +383,14 @@ async fn windows_and_notifications() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_repairs_and_backups() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/check-repairs-and-backups.md").await;
+    reader.assert_printed("\"state\":\"ok\"");
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cron_and_ci() {
     let mut reader = prod().await;
     let hook = start_chat_hook(&reader).await;

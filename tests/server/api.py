@@ -25,6 +25,7 @@ import generated
 import health
 import limits
 import monitoring
+import overdue
 import refusals
 import roles
 import secrecy
@@ -34,7 +35,8 @@ from harness import ROOT, SimulatedCluster
 
 Test = Callable[[Ground], None]
 
-SUBJECTS = (generated, limits, roles, refusals, conventions, certificates, webhooks, health, secrecy, monitoring)
+SUBJECTS = (generated, limits, roles, refusals, conventions, certificates, webhooks)
+SUBJECTS += (health, overdue, secrecy, monitoring)
 TESTS: dict[str, Test] = {f"{it.__name__}.{test.__name__}": test for it in SUBJECTS for test in it.TESTS}
 
 

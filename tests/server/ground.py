@@ -24,7 +24,7 @@ CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 NO_NODE = "127.0.0.9"
 
 # Records that the server writes by itself, or because it refused a request.
-UNREQUESTED_EVENTS = {"refused", "health", "alarm", "blind", "ring-read"}
+UNREQUESTED_EVENTS = {"refused", "health", "alarm", "repair-alarm", "backup-alarm", "blind", "ring-read"}
 
 
 def enter_network_namespace() -> None:

@@ -58,7 +58,7 @@ def request_names_no_path_or_program(ground: Ground) -> None:
                     with failures.case():
                         assert PRIVATE not in str(admin.request(method, path, body).expect_problem(422))
             for host in (f"root@{NO_NODE}", f"{NO_NODE}:2222"):
-                for route in ("topology", "checkup", "doctor"):
+                for route in ("topology", "checkup", "doctor", "repairs"):
                     admin.request("GET", f"clusters/idle/{route}?host={host}").expect_problem(422)
         task = admin.submit("idle", "status")
         for node in ("..", "%2e%2e", "..%2f..%2f..%2fserver%2fadmin-token", "%2fprivate.sh", "a%00b"):

@@ -101,6 +101,8 @@ def expected_rules(admin: Client, finished: str, node: str) -> dict[str, Rule]:
         "PUT clusters/{cluster}": Rule(ADMINS, 201, lambda: Call((name(),), settings, "?check=false")),
         "DELETE clusters/{cluster}": Rule(ADMINS, 204, cluster),
         "GET clusters/{cluster}/health": read("prod"),
+        "GET clusters/{cluster}/coverage": read("prod"),
+        "GET clusters/{cluster}/repairs": read("prod", query="?keyspace_name=shop"),
         "GET clusters/{cluster}/topology": read("prod"),
         "GET clusters/{cluster}/checkup": read("prod", query="?quick=true"),
         "GET clusters/{cluster}/doctor": read("prod", query=f"?host={node}"),

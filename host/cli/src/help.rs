@@ -32,16 +32,13 @@ const TASKS: [(&str, &[&str]); 4] = [
         "Repair, back up and maintain data",
         &[
             "repair",
+            "repairs",
             "backup",
             "restore",
             "snapshot",
             "clear-snapshots",
             "scrub",
             "cleanup",
-            "compact",
-            "flush",
-            "upgradesstables",
-            "change-compaction",
         ],
     ),
     (
@@ -54,7 +51,8 @@ const TASKS: [(&str, &[&str]); 4] = [
 ];
 
 /// The rarer tasks. Their commands are only named, so that the top page fits one screen.
-const BRIEF_TASKS: [(&str, &[&str]); 2] = [
+const BRIEF_TASKS: [(&str, &[&str]); 3] = [
+    ("Maintain SSTables", &["compact", "flush", "upgradesstables", "change-compaction"]),
     (
         "Create, change and delete clusters",
         &[

@@ -134,6 +134,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Topology(args) => topology::topology(*args).await,
         Verb::Doctor(args) => doctor::doctor(*args).await,
         Verb::Health(args) => health::health(*args).await,
+        Verb::Repairs(args) => verbs::repairs::repairs(args.verb).await,
         Verb::Cql(args) => verbs::cql::cql(*args).await,
         Verb::Stress(args) => verbs::stress::stress(*args).await,
         Verb::Continue(args) => continue_::continue_(*args).await,

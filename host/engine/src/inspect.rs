@@ -1,6 +1,9 @@
-//! Read-only requests: `plan`, `topology`, `health` and `doctor`. No job is created.
+//! Read-only requests: `plan`, `topology`, `health`, `doctor` and `repairs status`. No job
+//! is created.
 
 pub(crate) mod cluster_survey;
 pub(crate) mod plan_preview;
 pub(crate) mod port_prober;
+mod repair_status;
 pub(crate) mod request_check;
+pub(crate) mod table_reader;

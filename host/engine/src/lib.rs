@@ -39,6 +39,7 @@ pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};
 pub use inspect::plan_preview::JobPreview;
 pub use inspect::port_prober::{PortProber, PortReading, ProbeTarget, ProbedRing};
 pub use inspect::request_check::CheckedRequest;
+pub use inspect::table_reader::TableList;
 pub use launch::LaunchOutcome;
 pub use machines::{
     inventory::{ListedMachine, MachineInventory},

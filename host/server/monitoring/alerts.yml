@@ -101,3 +101,35 @@ groups:
           summary: Schedule {{ $labels.schedule }} on {{ $labels.cluster }} missed a run.
           description: >-
             The server was not running in time. To catch up, run `quorate schedule run {{ $labels.schedule }}`.
+
+      - alert: QuorateRepairDue
+        expr: quorate_repair_tables{state="due"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Tables of {{ $labels.cluster }} are close to gc_grace_seconds without a repair.
+          description: Run `quorate repairs status -c {{ $labels.cluster }}`.
+
+      - alert: QuorateRepairOverdue
+        expr: quorate_repair_tables{state="overdue"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Tables of {{ $labels.cluster }} were not repaired within gc_grace_seconds.
+          description: Deleted rows may come back. Run `quorate repairs status -c {{ $labels.cluster }}`.
+
+      - alert: QuorateTablesUnreadable
+        expr: quorate_cluster_tables_unreadable == 1
+        for: 3h
+        labels: {severity: warning}
+        annotations:
+          summary: The tables of {{ $labels.cluster }} cannot be read.
+          description: A late repair may go unnoticed. Run `quorate repairs status -c {{ $labels.cluster }}`.
+
+      - alert: QuorateBackupOverdue
+        expr: quorate_backup_overdue == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The last complete backup of {{ $labels.cluster }} is too old.
+          description: Run `quorate schedule list -c {{ $labels.cluster }}`.

@@ -191,3 +191,67 @@ tests:
               summary: Schedule weekly on prod missed a run.
               description: The server was not running in time. To catch up, run `quorate schedule run weekly`.
       - {eval_time: 290m, alertname: QuorateScheduleMissed, exp_alerts: []}
+
+  - name: QuorateRepairDue
+    interval: 1m
+    input_series:
+      - series: quorate_repair_tables{cluster="prod",state="due"}
+        values: 0x10 2x60
+      - series: quorate_repair_tables{cluster="prod",state="ok"}
+        values: 9x70
+    alert_rule_test:
+      - {eval_time: 20m, alertname: QuorateRepairDue, exp_alerts: []}
+      - eval_time: 30m
+        alertname: QuorateRepairDue
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, state: due}
+            exp_annotations:
+              summary: Tables of prod are close to gc_grace_seconds without a repair.
+              description: Run `quorate repairs status -c prod`.
+
+  - name: QuorateRepairOverdue
+    interval: 1m
+    input_series:
+      - series: quorate_repair_tables{cluster="prod",state="overdue"}
+        values: 0x10 2x60
+      - series: quorate_repair_tables{cluster="prod",state="ok"}
+        values: 9x70
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateRepairOverdue, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateRepairOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, state: overdue}
+            exp_annotations:
+              summary: Tables of prod were not repaired within gc_grace_seconds.
+              description: Deleted rows may come back. Run `quorate repairs status -c prod`.
+
+  - name: QuorateTablesUnreadable
+    interval: 1m
+    input_series:
+      - series: quorate_cluster_tables_unreadable{cluster="prod"}
+        values: 0x10 1x200
+    alert_rule_test:
+      - {eval_time: 2h, alertname: QuorateTablesUnreadable, exp_alerts: []}
+      - eval_time: 200m
+        alertname: QuorateTablesUnreadable
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: The tables of prod cannot be read.
+              description: A late repair may go unnoticed. Run `quorate repairs status -c prod`.
+
+  - name: QuorateBackupOverdue
+    interval: 1m
+    input_series:
+      - series: quorate_backup_overdue{cluster="prod"}
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateBackupOverdue, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod}
+            exp_annotations:
+              summary: The last complete backup of prod is too old.
+              description: Run `quorate schedule list -c prod`.

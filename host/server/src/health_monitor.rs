@@ -4,12 +4,12 @@
 use crate::{
     clients::ServerClient,
     digest::sha256_hex,
-    live::{LatestProbe, lock},
+    live::{LatestProbe, TableRead, lock},
     problem::Problem,
     ring_snapshot::RingSnapshot,
     state::State,
 };
-use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget};
+use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget, ProbedRing};
 use quorate_fleet::{Cluster, NodeHealth, ProbeHistory, Record};
 use quorate_schedule::CqlPortState;
 use quorate_spec::{ClusterSelection, Spec, Targets};
@@ -62,6 +62,7 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                     lock(&state.live.probes).remove(name);
                     lock(&state.live.ring_errors).remove(name);
                     lock(&state.live.rings).remove(name);
+                    lock(&state.live.coverage).remove(name);
                     lock(&state.live.verdicts).remove(name);
                     lock(&state.live.ring_refreshes).remove(name);
                 }
@@ -105,10 +106,14 @@ async fn refresh_on(
     workers: &Handle,
     prober: Arc<PortProber>,
     now: u64,
-) -> Result<RingSnapshot, EngineError> {
+) -> Result<TableRead, EngineError> {
     // Dropping the set ends the read.
     let mut read = JoinSet::new();
-    read.spawn_on(async move { Ok(RingSnapshot::new(prober.refresh().await?, now)) }, workers);
+    let refresh = async move {
+        let ProbedRing { topology, policy, tables } = prober.refresh().await?;
+        Ok((Arc::new(RingSnapshot::new(topology, policy, now)), tables))
+    };
+    read.spawn_on(refresh, workers);
     let ended = read.join_next().await.and_then(Result::ok);
     ended.unwrap_or_else(|| Err(Problem::internal().into()))
 }
@@ -149,8 +154,9 @@ impl Monitor {
             drop(slot);
             self.set_ring_error(read.as_ref().err());
             let pause = match read {
-                Ok(ring) => {
-                    lock(&self.state.live.rings).insert(self.cluster.clone(), Arc::new(ring));
+                Ok((ring, tables)) => {
+                    lock(&self.state.live.rings).insert(self.cluster.clone(), ring.clone());
+                    self.state.live.reload_history(&self.cluster, Some((ring, tables)));
                     self.state.live.activity.send_replace(());
                     (_probes, retry) = (self.start_probes(&prober), MIN_INTERVALS_PER_REFRESH);
                     INTERVALS_PER_REFRESH

@@ -5,7 +5,7 @@ mod tasks;
 pub(crate) use events::{Audience, Event};
 pub(crate) use tasks::{task_json, task_with_reason};
 
-use crate::{live::lock, state::State};
+use crate::{coverage_snapshot::CoverageSnapshot, live::lock, state::State};
 use quorate_fleet::{Cluster, ClusterNode, Schedule, Suspension, Token};
 use quorate_views::timestamp;
 use serde_json::{Value, json};
@@ -69,6 +69,13 @@ pub(crate) fn health_json(state: &State, cluster: &Cluster, is_blind: bool) -> V
         "problem": lock(&state.live.ring_errors).get(&cluster.name),
         "nodes": cluster.nodes.iter().map(node).collect::<Vec<_>>(),
     })
+}
+
+pub(crate) fn coverage_json(cluster: &Cluster, coverage: &CoverageSnapshot) -> Value {
+    let mut json = coverage.status.json(&cluster.name);
+    json["backup_deadline"] = json!(coverage.backup_deadline.map(timestamp));
+    json["backup_overdue"] = json!(coverage.is_backup_overdue());
+    json
 }
 
 pub(crate) fn schedule_json(schedule: &Schedule) -> Value {

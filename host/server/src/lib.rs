@@ -8,12 +8,15 @@
 //! 2. `state` writes the records to the journal in `store`, and applies them to the fleet.
 //! 3. `runs` starts, parks and recovers the jobs that the fleet asks for.
 //!
-//! Meanwhile `health_monitor` probes the nodes, and `notifications` logs and posts events.
+//! Meanwhile `health_monitor` probes the nodes, `coverage_monitor` checks the age of repairs and
+//! backups, and `notifications` logs and posts events.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod api;
 mod blobs;
 mod clients;
+mod coverage_monitor;
+mod coverage_snapshot;
 mod cql_slots;
 mod dashboard;
 mod digest;

@@ -1,5 +1,6 @@
 //! What the server knows only while it runs: events for watchers, and the latest measurements.
-use crate::ring_snapshot::RingSnapshot;
+use crate::{coverage_snapshot::CoverageSnapshot, ring_snapshot::RingSnapshot};
+use quorate_engine::TableList;
 use quorate_ports::OutputStream;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -49,6 +50,9 @@ pub(crate) enum NodeVerdict {
     Failed,
 }
 
+/// A ring, and the tables that were read with it.
+pub(crate) type TableRead = (Arc<RingSnapshot>, TableList);
+
 /// The state that no record holds.
 #[derive(Default)]
 pub(crate) struct Live {
@@ -65,6 +69,12 @@ pub(crate) struct Live {
     pub(crate) rings: Mutex<HashMap<String, Arc<RingSnapshot>>>,
     /// The signal that makes a cluster's monitor read the ring again, by cluster.
     pub(crate) ring_refreshes: Mutex<HashMap<String, Arc<Notify>>>,
+    /// The repairs and the last backup as they were last judged, by cluster.
+    pub(crate) coverage: Mutex<HashMap<String, Arc<CoverageSnapshot>>>,
+    /// The clusters whose history the coverage monitor has to read again, with any new tables.
+    pub(crate) stale_histories: Mutex<BTreeMap<String, Option<TableRead>>>,
+    /// Wakes the coverage monitor.
+    pub(crate) history_changed: Notify,
     /// Changes when a job makes a step or a ring was read. No record of the server tells of that.
     pub(crate) activity: watch::Sender<()>,
 }
@@ -87,6 +97,19 @@ impl Live {
     /// Returns a cluster's ring as it was last read.
     pub(crate) fn ring(&self, cluster: &str) -> Option<Arc<RingSnapshot>> {
         lock(&self.rings).get(cluster).cloned()
+    }
+
+    /// Returns a cluster's repairs and last backup; `None` before they are first judged.
+    pub(crate) fn coverage(&self, cluster: &str) -> Option<Arc<CoverageSnapshot>> {
+        lock(&self.coverage).get(cluster).cloned()
+    }
+
+    /// Makes the coverage monitor read a cluster's history again, and add these tables to it.
+    pub(crate) fn reload_history(&self, cluster: &str, tables: Option<TableRead>) {
+        let mut stale = lock(&self.stale_histories);
+        let pending = stale.entry(cluster.into()).or_default();
+        *pending = tables.or(pending.take());
+        self.history_changed.notify_one();
     }
 
     /// Returns `true` if a running job has made the node unavailable.

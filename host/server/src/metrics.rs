@@ -1,10 +1,11 @@
 //! Prometheus metrics. They are read from the fleet at each scrape, so none outlives its node.
-use crate::{live::lock, state::State};
+use crate::{coverage_snapshot::CoverageSnapshot, live::lock, state::State};
 use quorate_fleet::{Cluster, Fleet, Schedule, Token, Verdict};
+use quorate_journal::coverage::RepairState;
 use std::{collections::BTreeMap, fmt::Write, sync::atomic::Ordering};
 
 /// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
-const METRICS: [(&str, &str); 20] = [
+const METRICS: [(&str, &str); 26] = [
     ("build_info", "The version of the server."),
     ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
     ("journal_records_total", "Records in the server's journal."),
@@ -16,6 +17,12 @@ const METRICS: [(&str, &str); 20] = [
     ("node_state", "1 for the state of the node's CQL port."),
     ("node_alarm", "1 if the node is unhealthy, and no job or topology change explains it."),
     ("node_latency_seconds", "Time of the last probe's connect and OPTIONS."),
+    ("cluster_tables_unreadable", "1 if the cluster's tables could not be read over CQL."),
+    ("repair_tables", "Replicated tables, by the urgency of their repair."),
+    ("repair_complete_timestamp_seconds", "Oldest complete repair of a keyspace's tables."),
+    ("repair_deadline_timestamp_seconds", "Time from which a table of the keyspace is overdue."),
+    ("backup_complete_timestamp_seconds", "Start of the cluster's last complete backup."),
+    ("backup_overdue", "1 if the cluster's schedule has made no complete backup in time."),
     ("tasks", "Unfinished tasks, by state."),
     ("task_oldest_wait_seconds", "Age of the oldest waiting task, by reason."),
     ("tasks_ended_total", "Tasks that have ended, by result."),
@@ -65,6 +72,34 @@ impl Samples {
                 self.add("node_latency_seconds", &[own, node], latency.as_secs_f64());
             }
         }
+    }
+
+    /// Adds no sample for a single table, since a fleet may have hundreds of thousands.
+    fn add_coverage(&mut self, cluster: &str, coverage: &CoverageSnapshot) {
+        let (own, status) = (("cluster", cluster), &coverage.status);
+        self.add("cluster_tables_unreadable", &[own], coverage.history.tables_problem.is_some());
+        for state in RepairState::ALL {
+            let count = status.in_state(state).count() as u32;
+            self.add("repair_tables", &[own, ("state", state.as_str())], count);
+        }
+        let mut keyspaces = BTreeMap::new();
+        for table in &status.tables {
+            let Some(deadline) = table.deadline else { continue };
+            let oldest = keyspaces.entry(&table.keyspace).or_insert((table.repaired_at, deadline));
+            // `None`, for a table without a repair, is the smallest.
+            *oldest = (oldest.0.min(table.repaired_at), oldest.1.min(deadline));
+        }
+        for (keyspace, (repaired_at, deadline)) in keyspaces {
+            let labels = [own, ("keyspace", keyspace)];
+            self.add("repair_deadline_timestamp_seconds", &labels, (deadline / 1000) as f64);
+            if let Some(at) = repaired_at {
+                self.add("repair_complete_timestamp_seconds", &labels, (at / 1000) as f64);
+            }
+        }
+        if let Some(backup) = &status.last_backup {
+            self.add("backup_complete_timestamp_seconds", &[own], (backup.began_at / 1000) as f64);
+        }
+        self.add("backup_overdue", &[own], coverage.is_backup_overdue());
     }
 
     fn add_schedule(&mut self, schedule: &Schedule) {
@@ -127,6 +162,9 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
     samples.add("journal_stalled", &[], state.is_stalled.load(Ordering::Relaxed));
     for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {
         samples.add_cluster(state, cluster);
+        if let Some(coverage) = state.live.coverage(&cluster.name) {
+            samples.add_coverage(&cluster.name, &coverage);
+        }
     }
     for schedule in fleet.schedules.values() {
         if fleet.cluster_for(caller, &schedule.spec.cluster).is_ok() {

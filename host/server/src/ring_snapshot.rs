@@ -1,5 +1,6 @@
 //! A cluster's ring as its monitor last read it. It is only shown; no job depends on it.
-use quorate_engine::ProbedRing;
+use quorate_engine::EngineError;
+use quorate_ring::Topology;
 use quorate_schedule::Policy;
 use quorate_views::{FailureTolerance, RingOutages, RingOverview};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,7 +16,11 @@ pub(crate) struct RingSnapshot {
 }
 
 impl RingSnapshot {
-    pub(crate) fn new(ProbedRing { topology, policy }: ProbedRing, read_at: u64) -> Self {
+    pub(crate) fn new(
+        topology: Topology,
+        policy: Result<Policy, EngineError>,
+        read_at: u64,
+    ) -> Self {
         let policy_error = policy.as_ref().err().map(|error| error.summary());
         let overview = RingOverview::new(topology, &policy.unwrap_or_else(|_| Policy::default()));
         Self { overview, read_at, policy_error, latest: Mutex::default() }

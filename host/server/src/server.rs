@@ -1,6 +1,7 @@
 //! Starts the server's parts, and shuts them down.
 use crate::{
     api::Api,
+    coverage_monitor,
     dashboard::Dashboard,
     directories::Directories,
     health_monitor,
@@ -81,6 +82,7 @@ impl Server {
         loops.spawn(notifications::run(state.clone(), logged));
         loops.spawn(runs.clone().dispatch());
         loops.spawn_on(health_monitor::run(state.clone(), Handle::current()), probes.handle());
+        loops.spawn(coverage_monitor::run(state.clone()));
         loops.spawn(retention::run(state.clone()));
         let dashboard = Dashboard::new(state.clone(), Api::new(state.clone()), tls.is_some());
         loops.spawn(listener::run(socket, tls.clone(), Arc::new(dashboard)));

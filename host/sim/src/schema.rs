@@ -2,6 +2,7 @@
 //! at once, and the quorum judge watches only the keyspaces of the spec.
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate_oracle::HeldRange;
 
@@ -18,11 +19,25 @@ pub(crate) enum UserType {
     Text,
 }
 
+/// What nodes report of a user table, whatever its rows are.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SimTable {
+    /// The size on each node's disk.
+    pub bytes: u64,
+    /// Whether the table uses `TimeWindowCompactionStrategy`.
+    pub is_twcs: bool,
+}
+
 /// A table with one copy of its rows, which never expire. The first column is the primary key.
 #[derive(Debug, Default)]
 pub(crate) struct UserTable {
     pub(crate) columns: Vec<(String, UserType)>,
     pub(crate) comment: String,
+    /// `None` stands for Cassandra's default.
+    pub(crate) gc_grace_seconds: Option<u32>,
+    /// The time of its `CREATE TABLE` since 1970; zero if it has always existed.
+    pub(crate) created_at: Duration,
+    pub(crate) facts: SimTable,
     /// By key and then by column: a write's timestamp and its value.
     pub(crate) rows: BTreeMap<String, BTreeMap<String, (i64, String)>>,
 }

@@ -78,6 +78,8 @@ INSERT INTO "record" VALUES(70,'{"seq":70,"at":1798309461274,"by":"admin","recor
 INSERT INTO "record" VALUES(71,'{"seq":71,"at":1798309461274,"by":"admin","record":{"stress-stopped":{"cluster":"shop"}}}','88327a4179033470ef16a9ab4ddce8f5a13da7317b1174d82654c23d8b335d2b',NULL);
 INSERT INTO "record" VALUES(72,'{"seq":72,"at":1798309461274,"by":"ops","record":{"logged-in":{"digest":"abababababababababababababababababababababababababababababababab","token":"ops","peer":"192.0.2.50","expires_at":1798352661274}}}','7b27703ec8bce3a107e59fb625417bbc0db35cdb83322d8d52160a6064394ed4',NULL);
 INSERT INTO "record" VALUES(73,'{"seq":73,"at":1798309461274,"by":"ops","record":{"logged-out":{"digest":"abababababababababababababababababababababababababababababababab"}}}','e31b0eef788467e254bc44661e8afe8f1add2e5759f420058fcaa980f3e87a95',NULL);
+INSERT INTO "record" VALUES(74,'{"seq":74,"at":1798309461274,"by":null,"record":{"repair-alarm":{"cluster":"shop","alarm":{"overdue":["shop"],"due":["system_auth"]}}}}','dee85175a98b40d52a350cff311d7e7ff8d623ff6010636035b8182491407707',NULL);
+INSERT INTO "record" VALUES(75,'{"seq":75,"at":1798309461274,"by":null,"record":{"backup-alarm":{"cluster":"shop","is_overdue":true}}}','d61b67b8131c6ea41d6b9414012d962fd59436b84c3ac6126e89aad3ed1069cd',NULL);
 CREATE TABLE reply (
         token   TEXT    NOT NULL,
         key     TEXT    NOT NULL,

@@ -2,6 +2,7 @@
 mod administration;
 mod blocked_commands;
 mod commands;
+mod coverage;
 mod cql_verbs;
 mod demo;
 mod ring_changes;

@@ -16,7 +16,7 @@ use crate::{
 };
 use quorate_ports::{
     BoxFuture, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode, EventSubscription, Gauge,
-    Heartbeats, OwnState, PushedEvent, SchemaReport, TopologyDifferences,
+    Heartbeats, OwnState, PushedEvent, SchemaReport, TableSchema, TopologyDifferences,
 };
 use quorate_ring::{HostId, NodeMatch, NodeMismatch, Topology};
 use scylla_cql::frame::{
@@ -245,6 +245,10 @@ impl CqlConnection for NodeConnection {
 
     fn smallest_gc_grace(&self) -> CqlFuture<'_, Option<(u64, String)>> {
         self.with_session(|it| async move { system_table_queries::smallest_gc_grace(&it).await })
+    }
+
+    fn tables(&self) -> CqlFuture<'_, Vec<TableSchema>> {
+        self.with_session(|it| async move { system_table_queries::tables(&it).await })
     }
 
     fn subscribe(&self) -> CqlFuture<'_, Box<dyn EventSubscription>> {

@@ -5,7 +5,7 @@ use crate::{
     query_session::CqlSession,
     row_decoder::{Cell, required},
 };
-use quorate_ports::{CqlError, CqlErrorKind, Heartbeats, OwnState, SchemaReport};
+use quorate_ports::{CqlError, CqlErrorKind, Heartbeats, OwnState, SchemaReport, TableSchema};
 use quorate_ring::{
     Address, ClusterName, HostId, Keyspace, KeyspaceName, METADATA_KEYSPACE, Replication,
     canonical_release, parse::replication_of_options,
@@ -112,6 +112,22 @@ pub(crate) async fn smallest_gc_grace(
         Some((seconds, format!("{keyspace}.{}", table.text()?)))
     };
     Ok(rows.iter().filter_map(grace).min())
+}
+
+pub(crate) async fn tables(session: &CqlSession) -> Result<Vec<TableSchema>, CqlError> {
+    let table = |[keyspace, name, id, gc_grace, compaction]: &[Cell; 5]| {
+        let options = required(compaction.map(), "compaction")?;
+        let (_, class) = required(options.into_iter().find(|(key, _)| key == "class"), "class")?;
+        Ok(TableSchema {
+            keyspace: required(keyspace.text(), "keyspace_name")?.into(),
+            name: required(name.text(), "table_name")?.into(),
+            id: required(id.uuid(), "id")?,
+            gc_grace_s: required(gc_grace.count(), "gc_grace_seconds")?,
+            compaction: class,
+        })
+    };
+    let columns = ["keyspace_name", "table_name", "id", "gc_grace_seconds", "compaction"];
+    session.select(columns, "system_schema.tables").await?.iter().map(table).collect()
 }
 
 pub(crate) async fn heartbeats(session: &CqlSession) -> Result<Heartbeats, CqlError> {

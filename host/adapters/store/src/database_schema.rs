@@ -12,7 +12,7 @@ use std::{
 };
 
 /// The version of the schema, as `user_version` has it.
-const SCHEMA_VERSION: i64 = 4;
+const SCHEMA_VERSION: i64 = 5;
 
 /// How long a statement waits for another process that writes.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,9 +50,12 @@ const CREATE_INSTRUCTIONS: &str = "
 /// The index of jobs, and their summaries.
 const CREATE_JOB_INDEX: &str = include_str!("job_index.sql");
 
+/// The histories of clusters, and the records that are not in them yet.
+const CREATE_HISTORIES: &str = include_str!("cluster_histories.sql");
+
 /// The statements that lead from each version of the schema to the next.
 const MIGRATIONS: [&str; SCHEMA_VERSION as usize] =
-    [CREATE_RECORDS, CREATE_OWNERS, CREATE_INSTRUCTIONS, CREATE_JOB_INDEX];
+    [CREATE_RECORDS, CREATE_OWNERS, CREATE_INSTRUCTIONS, CREATE_JOB_INDEX, CREATE_HISTORIES];
 
 /// Converts an SQLite error. Transient errors become [`StoreError::Unavailable`].
 pub(crate) fn sqlite_error(path: &Path, error: &rusqlite::Error) -> StoreError {

@@ -2,6 +2,7 @@
 use crate::{
     connection_pool::{CallError, ConnectionPool},
     database_schema::{BUSY_TIMEOUT, connect, make_private, sqlite_error},
+    history_queue,
     home::{Home, storage_error},
     instruction_queue, job_index,
     journal_owner::{current_epoch, is_removing, job_exists, mark_removing, raise_epoch},
@@ -30,7 +31,7 @@ use std::{
 /// The journals of all jobs. Its own methods block; those of [`Store`] do not.
 pub struct SqliteStore {
     pub(crate) path: PathBuf,
-    pool: Arc<ConnectionPool>,
+    pub(crate) pool: Arc<ConnectionPool>,
     thread: Arc<WriteThread>,
     waiters: Arc<Waiters>,
     records_read: AtomicU64,
@@ -211,8 +212,12 @@ impl Store for SqliteStore {
     }
 
     fn remove<'a>(&'a self, job: &'a JobId) -> StoreFuture<'a, ()> {
-        let job = job.clone();
-        self.pool.write(move |connection| journal_records::remove_job(connection, &job))
+        let (job, path) = (job.clone(), self.path.clone());
+        self.pool.write(move |connection| {
+            // Its repairs and its backup outlive the job. An unreadable journal has none to keep.
+            history_queue::add_queued(connection, &path)?;
+            Ok::<_, CallError>(journal_records::remove_job(connection, &job)?)
+        })
     }
 
     fn jobs_being_removed(&self) -> StoreFuture<'_, Vec<JobId>> {

@@ -146,7 +146,7 @@ async fn migrates_first_schema_version_without_loss() {
         }
     }
     let version: i64 = old.query_row("PRAGMA user_version", [], |row| row.get(0)).unwrap();
-    assert_eq!(version, 4);
+    assert_eq!(version, 5);
     let (store, job) = (SqliteStore::open(&home).unwrap(), id("aa"));
     let made = store.create(&job).await.unwrap().append(vec![created(9)]).await;
     assert_eq!(made, Err(StoreError::Exists(job.clone())));

@@ -1,7 +1,7 @@
 //! What quorate keeps on the operator's machine: journals in SQLite, outputs in files.
 //!
 //! ```text
-//! HOME/state.db                        journals of all jobs, their index, and instructions
+//! HOME/state.db                        journals, their index, instructions, clusters' histories
 //! HOME/jobs/JOB/lock                   held while a process runs the job; its pid and start time
 //! HOME/jobs/JOB/NODE/{out,err,status}  outputs of the node's actions, appended; last exit status
 //! HOME/jobs/JOB/background.log         messages of a process that runs the job without a terminal
@@ -19,10 +19,13 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod append_receipts;
+mod cluster_histories;
 mod connection_pool;
 mod database_schema;
 mod export;
 mod export_format;
+mod history_queue;
+mod history_rows;
 mod home;
 mod id;
 mod import;

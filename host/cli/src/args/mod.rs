@@ -18,6 +18,7 @@ mod notify;
 mod order;
 mod plugin;
 mod provider;
+mod repairs;
 mod schedule;
 mod secret_reference;
 mod serve;
@@ -55,6 +56,7 @@ pub(crate) use plugin::{
     UpdateArgs, UpdateSdkArgs, WrapArgs,
 };
 pub(crate) use provider::ProviderArgs;
+pub(crate) use repairs::{RepairStatusArgs, RepairsArgs, RepairsVerb};
 pub(crate) use schedule::{ScheduleAddArgs, ScheduleVerb};
 pub(crate) use serve::ServeArgs;
 pub(crate) use server_verbs::{
@@ -113,6 +115,8 @@ pub(crate) enum Verb {
     Doctor(Box<DoctorArgs>),
     /// Check the health of every node
     Health(Box<HealthArgs>),
+    /// Show when each table was last repaired
+    Repairs(RepairsArgs),
     /// Run CQL statements
     Cql(Box<StatementArgs>),
     /// Run a small load, and show latencies and failures

@@ -4,8 +4,8 @@ use super::{
 };
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
 use quorate_spec::{
-    BUNDLED_PROVIDERS, SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue,
-    find_setting,
+    BUNDLED_PROVIDERS, NO_REPAIR_ALARM, SECRET_FLAGS, SETTINGS, SecretReference, Setting,
+    SettingKind, SettingValue, find_setting,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -26,6 +26,9 @@ fn originals() -> Command {
         flag("conf-dir", "DIR", "Directory of cassandra.yaml on the nodes"),
         flag("store", "URL", "Where the nodes keep their backups, such as s3://BUCKET/PREFIX"),
     ]);
+    let help = "Never report the repair of this KEYSPACE or KEYSPACE.TABLE as due; * means all";
+    let no_alarm = flag(NO_REPAIR_ALARM, "NAME", help).help_heading("Repairs");
+    let command = command.arg(no_alarm.value_delimiter(',').action(clap::ArgAction::Append));
     let groups = [
         super::host_access::AddressingArgs::augment_args,
         super::host_access::VariablesArgs::augment_args,

@@ -73,6 +73,8 @@ pub(super) const EXAMPLES: &[&str] = &[
     "machines list -c prod",
     "machines list --job 2rwq --output json",
     "machines delete --job 2rwq",
+    "repairs status -c prod",
+    "repairs status -c prod --keyspace-name shop --output json",
     "repair -c prod",
     "repair -c prod --keyspace-name shop --intensity 0.5 --detach",
     "backup -c prod --upload 'rclone copy \"$LOCAL_DIR\" \"s3:b/$REMOTE_DIR\"'",

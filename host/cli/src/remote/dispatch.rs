@@ -58,6 +58,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         Verb::Topology(args) => inspection::topology(client, &args),
         Verb::Doctor(args) => inspection::doctor(client, &args),
         Verb::Health(args) => inspection::health(client, &args).await,
+        Verb::Repairs(args) => inspection::repairs(client, args.verb),
         Verb::Cql(args) => cql_requests::cql(client, &args).await,
         Verb::Stress(args) => cql_requests::stress(client, &args).await,
         Verb::Continue(args) => run_tasks::continue_task(client, *args).await,

@@ -1,4 +1,5 @@
-//! The verbs for which a server makes a report: `plan`, `topology`, `health`, `doctor`, `explain`.
+//! The verbs for which a server makes a report: `plan`, `topology`, `health`, `doctor`,
+//! `repairs status` and `explain`.
 use super::{
     api_client::{ApiClient, encoded, with_query},
     requests::{ClusterTarget, from_spec, refused_flags},
@@ -7,8 +8,8 @@ use super::{
 };
 use crate::{
     args::{
-        DisplayArgs, DoctorArgs, ExplainArgs, HealthArgs, OutputFormat, SurveyArgs, TopologyArgs,
-        TopologyFormat,
+        DisplayArgs, DoctorArgs, ExplainArgs, HealthArgs, OutputFormat, RepairsVerb, SurveyArgs,
+        TopologyArgs, TopologyFormat,
     },
     error_output::ExitStatus,
     flags_to_spec,
@@ -127,6 +128,17 @@ pub(super) async fn health(client: &ApiClient, args: &HealthArgs) -> Result<u8, 
         Ok(render(&reports, args.output == OutputFormat::Json))
     };
     verbs::health::print_reports(args, check().await?, check).await
+}
+
+pub(super) fn repairs(
+    client: &ApiClient,
+    RepairsVerb::Status(args): RepairsVerb,
+) -> Result<u8, EngineError> {
+    verbs::repairs::check_flags(&args)?;
+    let mut query = vec![("fail_when_due", args.fail_when_due.to_string())];
+    query.extend(args.keyspace_name.iter().map(|name| ("keyspace_name", name.clone())));
+    let paths = survey_paths(client, &args.look, "repairs", &query)?;
+    Ok(print_reports(&fetch(client, &paths)?, args.output == OutputFormat::Json))
 }
 
 pub(super) fn explain(client: &ApiClient, args: &ExplainArgs) -> Result<u8, EngineError> {

@@ -129,6 +129,7 @@ impl<'a> Call<'a> {
             | ["queue" | "audit" | "completions" | "man" | "demo"]
             | ["audit", "verify"]
             | ["machines", "list"]
+            | ["repairs", "status"]
             | ["cluster" | "schedule" | "token" | "plugin", "list" | "show" | "info" | "why"] => {
                 Effect::Read
             }

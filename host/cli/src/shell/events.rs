@@ -22,7 +22,7 @@ use std::{
 };
 
 /// The events that an operator should see without asking.
-const SHOWN_EVENTS: [&str; 11] = [
+const SHOWN_EVENTS: [&str; 13] = [
     "task-started",
     "task-ended",
     "task-interrupted",
@@ -30,6 +30,8 @@ const SHOWN_EVENTS: [&str; 11] = [
     "approval-needed",
     "task-approved",
     "alarm",
+    "repair-alarm",
+    "backup-alarm",
     "blind",
     "overdue",
     "suspended",

@@ -21,6 +21,7 @@ pub(crate) mod par;
 pub(crate) mod pause;
 pub(crate) mod plan;
 pub(crate) mod plugin;
+pub(crate) mod repairs;
 pub(crate) mod resume;
 pub(crate) mod serve;
 mod serve_demo;

@@ -51,6 +51,15 @@ pub struct Suspension {
     pub let_finish: bool,
 }
 
+/// The keyspaces of a cluster that need a repair. Each is in the set of its worst table.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RepairAlarm {
+    /// A table's `gc_grace_seconds` have passed.
+    pub overdue: BTreeSet<String>,
+    /// A table's `gc_grace_seconds` will soon have passed.
+    pub due: BTreeSet<String>,
+}
+
 /// A cluster that the server manages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cluster {
@@ -70,11 +79,22 @@ pub struct Cluster {
     pub health: BTreeMap<String, NodeHealth>,
     /// The nodes for which an alarm is raised.
     pub alarm: BTreeSet<String>,
+    /// The keyspaces that were last reported as needing a repair.
+    #[serde(default)]
+    pub repair_alarm: RepairAlarm,
+    /// Its backup was last reported as overdue.
+    #[serde(default)]
+    pub is_backup_overdue: bool,
     /// The number of its tasks that have ended, by result.
     pub ended_tasks: BTreeMap<String, u64>,
 }
 
 impl Cluster {
+    /// Returns the identity of its ring, as it was last seen.
+    pub fn identity(&self) -> RingIdentity {
+        ring_identity(self.cassandra_name.as_deref(), &self.nodes)
+    }
+
     /// Returns `true` if the cluster has all these labels.
     pub fn has_labels(&self, labels: &BTreeMap<String, String>) -> bool {
         labels.iter().all(|(key, value)| self.spec.labels.get(key) == Some(value))

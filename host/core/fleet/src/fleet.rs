@@ -104,10 +104,7 @@ impl Fleet {
         nodes: &[ClusterNode],
     ) -> Result<(), Refusal> {
         let ring = ring_identity(cassandra_name, nodes);
-        let shares = |other: &&Cluster| {
-            let other = ring_identity(other.cassandra_name.as_deref(), &other.nodes);
-            ring.compare(&other).shared_member().is_some()
-        };
+        let shares = |other: &&Cluster| ring.compare(&other.identity()).shared_member().is_some();
         let Some(other) = self.clusters.values().filter(|it| it.name != name).find(shares) else {
             return Ok(());
         };
@@ -207,6 +204,12 @@ impl Fleet {
             }
             Record::Alarm { cluster, nodes } => {
                 self.change_cluster(cluster, |it| it.alarm.clone_from(nodes));
+            }
+            Record::RepairAlarm { cluster, alarm } => {
+                self.change_cluster(cluster, |it| it.repair_alarm.clone_from(alarm));
+            }
+            Record::BackupAlarm { cluster, is_overdue } => {
+                self.change_cluster(cluster, |it| it.is_backup_overdue = *is_overdue);
             }
             Record::Blind { is_blind } => (self.is_blind, self.sighted_since) = (*is_blind, at),
             Record::TaskQueued(task) => {

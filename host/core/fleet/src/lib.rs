@@ -10,6 +10,7 @@
 mod alarms;
 mod argument_rules;
 mod cluster;
+mod coverage_alarms;
 mod fleet;
 mod health;
 mod login;
@@ -30,7 +31,9 @@ mod weakening;
 pub use argument_rules::{
     BlobReference, check_digest, check_runs_on_server, needs_shell, takes_file,
 };
-pub use cluster::{Cluster, ClusterNode, Suspension, check_remote_settings, resolve_paths};
+pub use cluster::{
+    Cluster, ClusterNode, RepairAlarm, Suspension, check_remote_settings, resolve_paths,
+};
 pub use fleet::{Fleet, Limits};
 pub use health::{NodeHealth, ProbeHistory};
 pub use login::Login;

@@ -1,6 +1,6 @@
 //! The records of the server's journal, which is also its event stream and its audit log.
 use crate::{
-    cluster::{ClusterNode, Suspension},
+    cluster::{ClusterNode, RepairAlarm, Suspension},
     health::NodeHealth,
     login::Login,
     schedule::Schedule,
@@ -83,6 +83,10 @@ pub enum Record {
     HealthChanged { cluster: String, node: String, health: NodeHealth },
     /// These nodes of a cluster are unhealthy without a known reason. None ends the alarm.
     Alarm { cluster: String, nodes: BTreeSet<String> },
+    /// These keyspaces of a cluster need a repair. None ends the alarm.
+    RepairAlarm { cluster: String, alarm: RepairAlarm },
+    /// A cluster's last complete backup has become too old, or no longer is.
+    BackupAlarm { cluster: String, is_overdue: bool },
     /// Most clusters have stopped answering, or answer again.
     Blind { is_blind: bool },
     /// A token was created.
@@ -127,6 +131,8 @@ impl Record {
             | Self::CqlRequested { cluster, .. }
             | Self::StressRequested { cluster, .. }
             | Self::StressStopped { cluster }
+            | Self::RepairAlarm { cluster, .. }
+            | Self::BackupAlarm { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),
             Self::TaskQueued(task) => Some(&task.cluster),
             Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),

@@ -146,7 +146,11 @@ impl Schedule {
 
     /// Returns the time from which the schedule is overdue, unless a task succeeds before.
     pub fn deadline_at(&self) -> Option<u64> {
-        Some(self.last_success.unwrap_or(self.created_at) + period_ms(&self.spec.deadline)?)
+        Some(self.last_success.unwrap_or(self.created_at) + self.deadline_ms()?)
+    }
+
+    pub(crate) fn deadline_ms(&self) -> Option<u64> {
+        period_ms(&self.spec.deadline)
     }
 
     /// Returns `true` for a task of this schedule, and not of a removed one with the same name.

@@ -2,6 +2,7 @@
 //! [`CqlStatements`] runs the statements of components.
 use crate::{BoxFuture, CallError, CqlCall, Gauge, NodeHost, OwnState, SchemaReport};
 use quorate_contract::CqlRows;
+use quorate_journal::coverage::TableSchema;
 use quorate_ring::{Address, ExpectedNode, HostId, NodeId, Topology};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -138,6 +139,9 @@ pub trait CqlConnection: Send + Sync {
 
     /// The smallest non-zero `gc_grace_seconds` of the replicated tables, and a table that has it.
     fn smallest_gc_grace(&self) -> CqlFuture<'_, Option<(u64, String)>>;
+
+    /// Returns all tables, without the materialized views.
+    fn tables(&self) -> CqlFuture<'_, Vec<TableSchema>>;
 
     /// Compares the node's system tables with a topology.
     fn differences<'a>(&'a self, topology: &'a Topology) -> CqlFuture<'a, TopologyDifferences>;

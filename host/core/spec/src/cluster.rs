@@ -2,7 +2,8 @@
 use crate::{
     Spec, Targets, check_job_id,
     cluster_settings::{
-        SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, find_setting,
+        NO_REPAIR_ALARM, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue,
+        find_setting,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -106,6 +107,12 @@ impl ClusterSpec {
     /// Returns the values of a setting; none if it is not saved.
     pub fn texts(&self, key: &str) -> Vec<String> {
         self.settings.get(key).map(SettingValue::texts).unwrap_or_default()
+    }
+
+    /// Returns the keyspaces and tables whose repair is never due.
+    pub fn no_repair_alarm(&self) -> Vec<String> {
+        let lists = self.texts(NO_REPAIR_ALARM);
+        lists.iter().flat_map(|list| list.split(',')).map(|it| it.trim().to_owned()).collect()
     }
 
     /// Checks every setting, and their combination.

@@ -86,6 +86,9 @@ pub const SHARED_ARGUMENTS: [&str; 3] = ["service", "conf-dir", "store"];
 /// The settings that limit when a job works.
 pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
 
+/// The setting that names the keyspaces and tables whose repair is never due.
+pub const NO_REPAIR_ALARM: &str = "no-repair-alarm";
+
 /// Flags whose values are secret and are never saved, each with the setting to use instead.
 pub const SECRET_FLAGS: [(&str, &str); 4] = [
     ("ssh-password", "ssh-password-from"),
@@ -159,6 +162,15 @@ fn choice<T: Copy>(all: &[T], name: fn(T) -> &'static str, text: &str) -> Result
 
 fn window(text: &str) -> Result<quorate_schedule::Window, String> {
     text.parse().map_err(|error| format!("{error}"))
+}
+
+fn check_table_pattern(text: &str) -> Result<(), String> {
+    let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let is_name = |name: &str| !name.is_empty() && name.chars().all(is_word);
+    match text == "*" || text.splitn(2, '.').all(is_name) {
+        true => Ok(()),
+        false => Err("expected KEYSPACE, KEYSPACE.TABLE or *".into()),
+    }
 }
 
 /// All settings, in the order in which they are applied. A user comes before its password.
@@ -298,6 +310,7 @@ pub const SETTINGS: &[Setting] = {
         setting("notify", List, |s, v| push(&mut s.notify.commands, v)),
         setting("notify-url-file", Paths, |s, v| push(&mut s.notify.url_files, v)),
         setting("notify-after", Text, |s, v| put(&mut s.notify.after_ms, parse_duration(v)?)),
+        setting(NO_REPAIR_ALARM, List, |_, v| each(v, check_table_pattern)),
     ]
 };
 

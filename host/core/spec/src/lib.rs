@@ -26,8 +26,8 @@ mod validation;
 
 pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name, is_production};
 pub use cluster_settings::{
-    SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS,
-    find_setting,
+    NO_REPAIR_ALARM, SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue,
+    WINDOW_SETTINGS, find_setting,
 };
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use cql_plugin_rules::{check_plugin_cql, split_at_secret_handle};

@@ -28,6 +28,7 @@ mod output_line_splitter;
 mod plan;
 mod plan_settings;
 mod plural;
+mod repair_status;
 mod ring_change_text;
 mod ring_overview;
 mod rolled_back_nodes;
@@ -69,6 +70,7 @@ pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
+pub use repair_status::{RepairStatus, gc_grace_text, repair_remarks};
 pub use ring_overview::{
     FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOutages, RingOverview,
 };

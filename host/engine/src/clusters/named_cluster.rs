@@ -5,7 +5,7 @@ use quorate_catalog::clusters::{ClusterFile, ClusterStore, KnownNode, KnownRing}
 use quorate_contract::Manifest;
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity, Topology};
 use quorate_schedule::pick_observers;
-use quorate_spec::{ClusterSpec, Setting, Spec, WINDOW_SETTINGS, find_setting};
+use quorate_spec::{ClusterSpec, NO_REPAIR_ALARM, Setting, Spec, WINDOW_SETTINGS, find_setting};
 use quorate_store::Home;
 use std::collections::BTreeSet;
 
@@ -214,6 +214,14 @@ impl NamedCluster {
     pub(crate) fn service(&self, spec: &Spec) -> Option<String> {
         let is_ignored = spec.cluster.as_ref().is_some_and(|it| it.without.contains("service"));
         self.saved.settings.get("service").filter(|_| !is_ignored)?.texts().pop()
+    }
+
+    /// Returns the saved `no-repair-alarm`, unless `spec` ignores it.
+    pub(crate) fn no_repair_alarm(&self, spec: &Spec) -> Vec<String> {
+        match spec.cluster.as_ref().is_some_and(|it| it.without.contains(NO_REPAIR_ALARM)) {
+            true => Vec::new(),
+            false => self.saved.no_repair_alarm(),
+        }
     }
 
     /// Returns `true` if nodes are reached by their DNS names.

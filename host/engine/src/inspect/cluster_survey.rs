@@ -40,13 +40,15 @@ const DEFAULT_SERVICE: &str = "service cassandra {verb}";
 pub struct ClusterSurvey {
     pub(crate) caller: Caller,
     pub(crate) logins: Arc<dyn LoginTransport>,
-    cluster: Arc<dyn Cluster>,
+    pub(super) cluster: Arc<dyn Cluster>,
     pub(crate) cql: Option<Arc<CqlFirstCluster>>,
     pub(crate) host_map: HostMap,
     guarantee: GuaranteeSettings,
     lease_dir: Option<String>,
     /// The `--service` of the named cluster.
     service: Option<String>,
+    /// The setting `no-repair-alarm` of the named cluster.
+    pub(super) no_repair_alarm: Vec<String>,
     /// The provider of the named cluster.
     provider: Option<Arc<dyn Provider>>,
     pub(crate) clusters: Vec<TargetCluster>,
@@ -138,6 +140,7 @@ impl ClusterSurvey {
             guarantee,
             lease_dir,
             service: expected.and_then(|cluster| cluster.service(spec)),
+            no_repair_alarm: expected.map(|it| it.no_repair_alarm(spec)).unwrap_or_default(),
             provider: None,
             clusters,
         })
@@ -167,7 +170,7 @@ impl ClusterSurvey {
         Ok(second_view(&*self.cluster, topology, seed, &hosts).await.findings())
     }
 
-    async fn hosts(&self, topology: &Topology) -> Result<Vec<NodeHost>, EngineError> {
+    pub(super) async fn hosts(&self, topology: &Topology) -> Result<Vec<NodeHost>, EngineError> {
         let mut hosts: Vec<NodeHost> = topology.nodes.iter().map(default_host).collect();
         self.host_map.apply(&self.logins, topology, &mut hosts).await?;
         Ok(hosts)

@@ -5,8 +5,9 @@ use super::{
 };
 use crate::{
     clients::{ServerClient, nodes_of, ring_of},
+    coverage_snapshot::CoverageSnapshot,
     http::reply::Reply,
-    json::{cluster_json, health_json},
+    json::{cluster_json, coverage_json, health_json},
     metrics,
     problem::Problem,
     specs::check_saved_arguments,
@@ -35,6 +36,16 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
 pub(super) async fn health(call: Call) -> Result<Reply, Problem> {
     let (cluster, is_blind) = (call.cluster()?, { call.state.fleet().is_blind });
     Ok(Reply::json(&health_json(&call.state, &cluster, is_blind)))
+}
+
+pub(super) async fn coverage(call: Call) -> Result<Reply, Problem> {
+    let (cluster, state) = (call.cluster()?, &call.state);
+    let history = match state.live.coverage(&cluster.name) {
+        Some(known) => known.history.clone(),
+        None => state.session.history(cluster.identity()).await?.unwrap_or_default().into(),
+    };
+    let coverage = CoverageSnapshot::new(&state.fleet(), &cluster, history, state.now());
+    Ok(Reply::json(&coverage_json(&cluster, &coverage)))
 }
 
 /// Refuses a name in the request's `key` that is not a command of this server.

@@ -1,4 +1,5 @@
-//! Routes that read a cluster now, and change nothing: `topology`, `health`, `doctor` and `plan`.
+//! Routes that read a cluster now, and change nothing: `topology`, `health`, `doctor`,
+//! `repairs status` and `plan`.
 //!
 //! Each answers with the JSON and the text of the command line's verb.
 use super::call::Call;
@@ -11,6 +12,7 @@ use crate::{
 };
 use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError};
 use quorate_fleet::{Refusal, TaskRequest};
+use quorate_journal::coverage::RepairState;
 use quorate_ports::LogLevel;
 use quorate_schedule::Guard;
 use quorate_views::{
@@ -107,6 +109,21 @@ pub(super) async fn doctor(call: Call) -> Result<Reply, Problem> {
     let topology = &inspection.discovery()?.topology;
     let view = DoctorView { topology, keys, preflight, issues, unsettled, notes };
     Ok(inspection.reply(view.json(), &view.text(), view.is_fine()))
+}
+
+pub(super) async fn repairs(call: Call) -> Result<Reply, Problem> {
+    let (inspection, session) = (Inspection::open(&call).await?, &call.state.session);
+    let name = inspection.discovery()?.topology.cluster.as_str();
+    // The messages may be about other clusters' jobs. The coverage monitor logs them.
+    session.update_histories().await?;
+    let keyspaces = call.query.texts("keyspace_name");
+    let status = session.repair_status(&inspection.survey, 0, &keyspaces).await?;
+    call.state.live.reload_history(&call.cluster()?.name, None);
+    let limit = match call.query.switch("fail_when_due") {
+        Some(true) => RepairState::Due,
+        Some(false) | None => RepairState::Overdue,
+    };
+    Ok(inspection.reply(status.json(name), &status.text(name), status.is_better_than(limit)))
 }
 
 pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {

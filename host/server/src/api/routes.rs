@@ -75,6 +75,8 @@ pub(super) const ROUTES: &[Route] = &[
     api!(DELETE "/clusters/{cluster}", Admin, clusters::delete, Nothing, "Forget a cluster"),
     api!(GET "/clusters/{cluster}/health", Viewer, clusters::health, Json("Health"),
         "Get the nodes' states from the latest probes"),
+    api!(GET "/clusters/{cluster}/coverage", Viewer, clusters::coverage, Json("Coverage"),
+        "Get the last repair of each table and the last backup, without reading the cluster"),
     api!(GET "/clusters/{cluster}/topology", Viewer, inspection::topology, Json("Report"),
         "Run `quorate topology`")
         .query(&[
@@ -92,6 +94,13 @@ pub(super) const ROUTES: &[Route] = &[
     api!(GET "/clusters/{cluster}/doctor", Viewer, inspection::doctor, Json("Report"),
         "Run `quorate doctor`")
         .query(&[HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE]),
+    api!(GET "/clusters/{cluster}/repairs", Viewer, inspection::repairs, Json("Report"),
+        "Run `quorate repairs status`")
+        .query(&[
+            HOST, KEEP, RF, ACCEPT_OUTAGE,
+            ("keyspace_name", Kind::Texts, "As --keyspace-name"),
+            ("fail_when_due", Kind::Switch, "As --fail-when-due"),
+        ]),
     api!(POST "/clusters/{cluster}/plan", Operator, inspection::plan, Json("Report"),
         "Run `quorate plan`")
         .input(Input::Json("Request"))

@@ -2,6 +2,7 @@
 mod audit;
 mod calendar;
 mod cluster;
+mod cluster_coverage;
 mod cluster_nodes;
 mod fleet;
 mod job;

@@ -1,8 +1,9 @@
 //! The journal's records as events: a name, a sentence and a few keys.
 use crate::store::EntryBody;
-use quorate_fleet::{Record, SlotOutcome, Task, TaskChange, TaskResult};
+use quorate_fleet::{Record, RepairAlarm, SlotOutcome, Task, TaskChange, TaskResult};
 use quorate_views::{counted, date_time, duration, timestamp};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// Who gets an event. Each audience also gets the events of those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -122,6 +123,19 @@ fn slots(schedule: &str, (first, last): (u64, u64), count: u32, outcome: &SlotOu
     event("slot", audience, format!("schedule {schedule} {what}"), details)
 }
 
+fn repair_alarm(RepairAlarm { overdue, due }: &RepairAlarm) -> Event {
+    let list = |names: &BTreeSet<String>| Vec::from_iter(names.iter().cloned()).join(", ");
+    let text = match (overdue.is_empty(), due.is_empty()) {
+        (true, true) => "no repair is due any more".into(),
+        (true, false) => format!("repair is due in {}", list(due)),
+        (false, true) => format!("repair is overdue in {}", list(overdue)),
+        (false, false) => {
+            format!("repair is overdue in {}, and due in {}", list(overdue), list(due))
+        }
+    };
+    event("repair-alarm", Audience::Webhook, text, json!({ "overdue": overdue, "due": due }))
+}
+
 /// Returns the beginning of some statements, on one line.
 fn one_line(statements: &[String]) -> String {
     const MAX_CHARS: usize = 200;
@@ -189,6 +203,14 @@ impl Event {
                     list => format!("unhealthy: {list}"),
                 };
                 event("alarm", Webhook, text, json!({ "nodes": nodes }))
+            }
+            Record::RepairAlarm { alarm, .. } => repair_alarm(alarm),
+            Record::BackupAlarm { is_overdue, .. } => {
+                let text = match is_overdue {
+                    true => "the backup is overdue",
+                    false => "the backup is no longer overdue",
+                };
+                event("backup-alarm", Webhook, text.into(), json!({ "overdue": is_overdue }))
             }
             Record::Blind { is_blind } => {
                 let text = match is_blind {

@@ -20,7 +20,7 @@ use quorate_fleet::{Cluster, RefusalCause, RunOutcome, Task};
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
-use quorate_spec::LeaseOptions;
+use quorate_spec::{ArgumentValue, LeaseOptions};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 
@@ -35,6 +35,7 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
     let outcome = tokio::spawn(attempt.run(stop)).await;
     let outcome =
         outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error, None));
+    state.live.reload_history(&task.cluster, None);
     while state.lifecycle() != Lifecycle::Exiting {
         let (id, outcome) = (task.id.clone(), outcome.clone());
         if state.record(move |fleet, now| fleet.finish_try(&id, outcome, now)).await.is_ok() {
@@ -145,6 +146,10 @@ impl Attempt {
         let (session, cluster) = self.open_session(stop)?;
         let mut spec = specs::build(state, None, &cluster, &task.request).await?;
         spec.job = Some(job.0.clone());
+        if task.schedule.is_some() && spec.command == "repair" {
+            // A routine repair would disturb the time windows of such tables.
+            spec.arguments.entry("skip-twcs".into()).or_insert(ArgumentValue::Flag(true));
+        }
         spec.lease = self.lease_options();
         spec.order.stop_after = task.options.stop_after;
         spec.order.allow_long_down |= task.options.allow_long_down;

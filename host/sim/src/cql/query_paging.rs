@@ -82,8 +82,8 @@ impl<'a> QueryRequest<'a> {
                 &values,
                 (timestamp, self.consistency),
             ),
-            DataStatement::CreateTable { table, columns, comment } => {
-                let new = UserTable { columns, comment, ..UserTable::default() };
+            DataStatement::CreateTable { table, columns, comment, gc_grace_seconds } => {
+                let new = UserTable { columns, comment, gc_grace_seconds, ..UserTable::default() };
                 user_statements::create_table(context, &full_name(table)?, new)
             }
             DataStatement::CreateKeyspace { name, replication } => {

@@ -66,6 +66,7 @@ pub(super) enum DataStatement {
         table: TableName,
         columns: Vec<(String, UserType)>,
         comment: String,
+        gc_grace_seconds: Option<u32>,
     },
 }
 
@@ -284,16 +285,19 @@ impl Parser<'_> {
             columns.push(self.column()?);
         }
         self.expect(")")?;
-        let mut comment = String::new();
+        let (mut comment, mut gc_grace_seconds) = (String::new(), None);
         if self.expect("with").is_some() {
             for (name, value) in self.list("and", Self::assignment)? {
                 match (name.as_str(), value) {
                     ("comment", Literal::Text(text)) => comment = text,
+                    ("gc_grace_seconds", Literal::Number(seconds)) => {
+                        gc_grace_seconds = Some(i32::try_from(seconds).ok()?.try_into().ok()?);
+                    }
                     ("default_time_to_live", Literal::Number(_)) => {}
                     _ => return None,
                 }
             }
         }
-        Some(DataStatement::CreateTable { table, columns, comment })
+        Some(DataStatement::CreateTable { table, columns, comment, gc_grace_seconds })
     }
 }

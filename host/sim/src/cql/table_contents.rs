@@ -8,6 +8,7 @@ use super::column_types::{CellValue, scalar};
 use super::port_faults::CqlPortFault;
 use crate::background_work::STREAM_ID;
 use crate::cluster_state::{ClusterState, PeerView};
+use crate::oracle_placement::token_of;
 use crate::seeded_rng::SeededRng;
 use crate::shared_state::World;
 use crate::sim_spec::{KeyspaceSpec, SimReplication};
@@ -127,15 +128,38 @@ pub(super) fn table(context: &QueryContext<'_>, row: usize, column: &str) -> Cel
     let schema = context.world.schema();
     let system =
         SYSTEM_TABLES.into_iter().map(|(keyspace, name, grace)| (keyspace, name, grace, ""));
-    let users = schema.tables.iter().map(|(name, it)| (&*name.0, &*name.1, 864_000, &*it.comment));
+    let users = schema.tables.iter().map(|(name, it)| {
+        (&*name.0, &*name.1, it.gc_grace_seconds.unwrap_or(864_000), &*it.comment)
+    });
     let (keyspace, name, gc_grace_seconds, comment) =
         system.chain(users).nth(row).unwrap_or_default();
+    let user_table = schema.tables.get(&(keyspace.into(), name.into()));
+    let facts = user_table.map(|it| it.facts).unwrap_or_default();
     match column {
         "keyspace_name" => scalar(keyspace),
         "table_name" => scalar(name),
         "comment" => scalar(comment),
+        "id" => table_id(user_table.map(|it| it.created_at), (keyspace, name)),
+        "compaction" => {
+            let kind = if facts.is_twcs { "TimeWindow" } else { "SizeTiered" };
+            let class = format!("org.apache.cassandra.db.compaction.{kind}CompactionStrategy");
+            CellValue::Many(vec!["class".into(), class])
+        }
+        "mebibytes" => scalar(facts.bytes.div_ceil(1 << 20)),
         _ => scalar(gc_grace_seconds),
     }
+}
+
+/// Returns a UUID of version 1 for a user table, and one of version 3 for a system table.
+fn table_id(created_at: Option<Duration>, (keyspace, name): (&str, &str)) -> CellValue {
+    const TICKS_BEFORE_1970: u128 = 122_192_928_000_000_000;
+    let hash = token_of(&format!("{keyspace}.{name}")).cast_unsigned();
+    let (version, ticks) = match created_at {
+        Some(time) => (1, (TICKS_BEFORE_1970 + time.as_nanos() / 100) as u64),
+        None => (3, hash >> 4),
+    };
+    let (low, middle, high) = (ticks as u32, (ticks >> 32) as u16, ticks >> 48);
+    scalar(format!("{low:08x}-{middle:04x}-{version}{high:03x}-8000-{:012x}", hash >> 16))
 }
 
 fn replication(replication: &SimReplication) -> CellValue {

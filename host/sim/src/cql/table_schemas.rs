@@ -64,8 +64,25 @@ const PEERS_V2: &[Column] = &[
 const KEYSPACES: &[Column] =
     &[("keyspace_name", Text), ("durable_writes", Boolean), ("replication", Map)];
 
-const TABLES: &[Column] =
-    &[("keyspace_name", Text), ("table_name", Text), ("comment", Text), ("gc_grace_seconds", Int)];
+const TABLES: &[Column] = &[
+    ("keyspace_name", Text),
+    ("table_name", Text),
+    ("comment", Text),
+    ("compaction", Map),
+    ("gc_grace_seconds", Int),
+    ("id", Uuid),
+];
+
+const VIEWS: &[Column] = &[
+    ("keyspace_name", Text),
+    ("view_name", Text),
+    ("base_table_name", Text),
+    ("compaction", Map),
+    ("gc_grace_seconds", Int),
+];
+
+const DISK_USAGE: &[Column] =
+    &[("keyspace_name", Text), ("table_name", Text), ("mebibytes", Bigint)];
 
 const THREAD_POOLS: &[Column] = &[
     ("name", Text),
@@ -155,6 +172,7 @@ impl SystemTable {
             ("system_schema", "tables") => {
                 Some(Self::new(TABLES, table_contents::table_rows(context), table_contents::table))
             }
+            ("system_schema", "views") => Some(Self::new(VIEWS, [], table_contents::table)),
             ("system_views", _) if four => Self::view(context, name),
             _ if spec.keyspaces.iter().any(|known| known.name == keyspace) => None,
             _ => return Err(ErrorResponse::Invalid(format!("keyspace {keyspace} does not exist"))),
@@ -185,6 +203,9 @@ impl SystemTable {
                 0..context.cluster.pools(context.node).len(),
                 table_contents::pool,
             ),
+            "disk_usage" => {
+                Self::new(DISK_USAGE, table_contents::table_rows(context), table_contents::table)
+            }
             "settings" => {
                 Self::new(SETTINGS, 0..table_contents::SETTINGS.len(), table_contents::setting)
             }

@@ -239,6 +239,7 @@ pub(super) fn create_table(
     if schema.tables.contains_key(name) {
         return Err(already_exists(&name.0, &name.1));
     }
-    schema.tables.insert(name.clone(), table);
+    let created_at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    schema.tables.insert(name.clone(), UserTable { created_at, ..table });
     Ok(changed(context.world, schema, "CREATED", &[&name.0, &name.1]))
 }

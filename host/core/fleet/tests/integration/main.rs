@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod arguments;
+mod coverage;
 mod cron;
 mod fixtures;
 mod health;

@@ -12,6 +12,7 @@ use crate::{
         host_map::{HostMap, NodeIdentifiers},
         reverse_dns::use_dns_names,
     },
+    inspect::table_reader::{TableList, read_tables},
     machines::use_pinned_keys,
     prepare::{
         cluster_discovery::ClusterReader,
@@ -37,6 +38,8 @@ pub struct ProbedRing {
     pub topology: Topology,
     /// A default policy with the cluster's saved guarantee, or the reason why that does not fit.
     pub policy: Result<Policy, EngineError>,
+    /// Its tables.
+    pub tables: TableList,
 }
 
 pub(super) struct RingSource {
@@ -158,7 +161,8 @@ impl RingSource {
         }
         let policy = build_guarantee(&spec.guarantee, topology)
             .map(|guarantee| Policy { guarantee, ..Policy::default() });
-        Ok((ProbedRing { topology: found.discovered.topology, policy }, targets))
+        let tables = read_tables(cluster, topology, &hosts).await;
+        Ok((ProbedRing { topology: found.discovered.topology, policy, tables }, targets))
     }
 
     /// Builds the route to the node that has this gossip address and this SSH destination.

@@ -1,6 +1,7 @@
 //! The page of one cluster.
 use super::{
-    cluster_nodes, queues::suspension_notice, schedules::schedule_table, task_table::task_table,
+    cluster_coverage, cluster_nodes, queues::suspension_notice, schedules::schedule_table,
+    task_table::task_table,
 };
 use crate::{
     dashboard::{
@@ -85,6 +86,9 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 schedule_table(&status.schedules, now),
             ))
         }
+        @if let Some(coverage) = state.live.coverage(name) {
+            (cluster_coverage::render(cluster, &coverage, now))
+        }
         @if let Some(ring) = &status.ring { (findings(ring)) (keyspaces(ring)) }
     };
     Ok(Page::live(format!("{name}: {}", status.condition.badge().1), "/", body))
@@ -103,6 +107,7 @@ fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
         @if let Some(error) = status.ring.as_ref().and_then(|ring| ring.policy_error.as_ref()) {
             (notice(Tone::Warn, html! { b { "A saved setting is wrong: " } (sentence(error)) }))
         }
+        (cluster_coverage::notices(status.cluster))
         (suspension_notice(context, status.cluster))
     }
 }

@@ -224,6 +224,7 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
     let (waiting, others): (Vec<&Task>, Vec<&Task>) =
         status.tasks.iter().partition(|task| task.phase == Phase::Waiting);
     let overdue = status.schedules.iter().filter(|schedule| schedule.is_overdue).count();
+    let repairs = &status.cluster.repair_alarm;
     let failed = Vec::from_iter(status.nodes.iter().filter(|it| it.1.badge().0 == Tone::Bad));
     html! {
         @if let Some((address, node)) = failed.first() {
@@ -247,6 +248,9 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
         }
         @if !waiting.is_empty() { div { (waiting.len()) " queued" } }
         @if overdue > 0 { div { (counted(overdue, "schedule")) " overdue" } }
+        @if !repairs.overdue.is_empty() { div { "repair overdue" } }
+        @else if !repairs.due.is_empty() { div { "repair due" } }
+        @if status.cluster.is_backup_overdue { div { "backup overdue" } }
         @if status.cluster.suspension.is_some() { div { "suspended" } }
     }
 }

@@ -1,0 +1,140 @@
+//! Tests of the clusters' histories in a real database.
+use crate::{Home, SqliteStore};
+use quorate_fixtures::{ClusterFixture, created_record};
+use quorate_journal::{JournalEntry, Record, coverage::ClusterHistory};
+use quorate_ports::{JobId, Store};
+use quorate_ring::{HostId, NodeId, Topology};
+use quorate_schedule::{JobEnd, Outcome, Policy, Transition};
+use serde_json::json;
+
+fn open() -> (tempfile::TempDir, SqliteStore) {
+    let directory = tempfile::tempdir().unwrap();
+    let store = SqliteStore::open(&Home::open(&directory.path().join("home")).unwrap()).unwrap();
+    (directory, store)
+}
+
+/// Returns a ring of two nodes. All have the same name, addresses and tokens.
+fn ring(host_ids: [&str; 2]) -> Topology {
+    let mut topology = ClusterFixture::new("dc1 r1 2").keyspace("shop", "dc1=2").topology();
+    for (node, id) in topology.nodes.iter_mut().zip(host_ids) {
+        node.host_id = Some(HostId::new(id));
+    }
+    topology
+}
+
+fn repaired(began_ms: u64, start: i64, end: i64) -> Record {
+    let ranges = json!([{"start": start.to_string(), "end": end.to_string()}]);
+    let repaired = json!({"keyspace": "shop", "began-ms": began_ms, "ranges": ranges});
+    Record::Repaired { node: NodeId(0), repaired: serde_json::from_value(repaired).unwrap() }
+}
+
+async fn add_job(
+    store: &SqliteStore,
+    (id, command): (&str, &str),
+    ring: &Topology,
+    rest: Vec<Record>,
+) {
+    let mut created = created_record(ring.clone(), Policy::default());
+    (created.job, created.command.name) = (JobId(id.into()), command.into());
+    let writer = store.create(&created.job).await.unwrap();
+    let records = [Record::Created(Box::new(created))].into_iter().chain(rest);
+    writer.append(records.map(|record| JournalEntry { at: 99, record }).collect()).await.unwrap();
+}
+
+async fn history(store: &SqliteStore, ring: &Topology) -> ClusterHistory {
+    let mut history = store.history(ring.identity()).await.unwrap().unwrap_or_default();
+    history.set_schema(ring, Err("no CQL"), 100);
+    history
+}
+
+async fn repaired_at(store: &SqliteStore, ring: &Topology) -> Option<u64> {
+    history(store, ring).await.table_statuses(&[], 100)[0].repaired_at
+}
+
+fn completed_steps() -> Vec<Record> {
+    let run = |node| {
+        let outcome = Outcome::Done(String::new());
+        let started = Transition::Started { node, attempt: 1, generation: None };
+        [started, Transition::Ended { node, outcome }, Transition::Confirmed { node }]
+    };
+    let steps = [NodeId(0), NodeId(1)].into_iter().flat_map(run);
+    steps.chain([Transition::Finished { end: JobEnd::Completed }]).map(Record::Step).collect()
+}
+
+#[tokio::test]
+async fn repairs_and_backups_outlive_their_jobs() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    add_job(&store, ("first", "repair"), &ring, vec![repaired(10, 0, 100)]).await;
+    store.update_histories().await.unwrap();
+    assert_eq!(repaired_at(&store, &ring).await, None);
+    add_job(&store, ("second", "repair"), &ring, vec![repaired(20, 50, 0)]).await;
+    add_job(&store, ("third", "backup"), &ring, completed_steps()).await;
+    for job in store.jobs().await.unwrap() {
+        store.remove(&job).await.unwrap();
+    }
+    assert_eq!(repaired_at(&store, &ring).await, Some(10));
+    assert_eq!(history(&store, &ring).await.last_backup.unwrap().job.0, "third");
+}
+
+#[tokio::test]
+async fn history_follows_its_ring_and_no_namesake() {
+    let (_directory, store) = open();
+    let [old, half, new, other] = [["a", "b"], ["b", "c"], ["c", "d"], ["x", "y"]].map(ring);
+    add_job(&store, ("first", "repair"), &old, vec![repaired(10, 0, 100)]).await;
+    add_job(&store, ("second", "repair"), &half, vec![repaired(20, 100, 0)]).await;
+    add_job(&store, ("third", "repair"), &other, vec![repaired(30, 0, 100)]).await;
+    store.update_histories().await.unwrap();
+    assert_eq!(repaired_at(&store, &new).await, Some(10));
+    assert_eq!(repaired_at(&store, &other).await, None);
+}
+
+/// A record that is damaged after its update shows that nothing reads it again.
+#[tokio::test]
+async fn records_are_read_once_and_damage_is_reported() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    let damage = |job: &str| {
+        let update = "UPDATE record SET body = '{' WHERE job = ?1 AND seq = 1";
+        assert_eq!(store.connect().unwrap().execute(update, [job]).unwrap(), 1);
+    };
+    add_job(&store, ("damaged", "repair"), &ring, vec![repaired(50, 0, 100)]).await;
+    damage("damaged");
+    add_job(&store, ("running", "repair"), &ring, vec![repaired(10, 0, 100)]).await;
+    store.update_histories().await.unwrap();
+    damage("running");
+    let writer = store.take_over(&JobId("running".into())).await.unwrap();
+    writer.append(vec![JournalEntry { at: 99, record: repaired(20, 100, 0) }]).await.unwrap();
+    let messages = store.update_histories().await.unwrap();
+    assert!(matches!(&messages[..], [only] if only.contains("job damaged")), "{messages:?}");
+    assert_eq!(repaired_at(&store, &ring).await, Some(10));
+    store.remove(&JobId("damaged".into())).await.unwrap();
+    assert_eq!(store.update_histories().await.unwrap(), [""; 0]);
+}
+
+#[tokio::test]
+async fn change_begins_again_after_a_concurrent_one() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    add_job(&store, ("j", "repair"), &ring, vec![repaired(10, 0, 9), repaired(10, 9, 0)]).await;
+    let path = store.path.clone();
+    let edit = move |history: &mut ClusterHistory| {
+        history.watched_since = Some(7);
+        let mut other = rusqlite::Connection::open(&path).unwrap();
+        assert!(crate::history_queue::add_queued(&mut other, &path).is_ok());
+    };
+    store.edit_history(ring.identity(), edit).await.unwrap();
+    assert_eq!(history(&store, &ring).await.watched_since, Some(7));
+    assert_eq!(repaired_at(&store, &ring).await, Some(10));
+}
+
+#[tokio::test]
+async fn migration_finds_earlier_backups() {
+    let ((directory, store), ring) = (open(), ring(["a", "b"]));
+    let back_to_4 = "DROP TRIGGER history_record_added; DROP TRIGGER history_job_removed;
+        DROP TABLE history; DROP TABLE history_key; DROP TABLE history_repairs;
+        DROP TABLE history_queue; PRAGMA user_version = 4";
+    add_job(&store, ("old", "backup"), &ring, completed_steps()).await;
+    store.connect().unwrap().execute_batch(back_to_4).unwrap();
+    let store = SqliteStore::open(&Home::open(&directory.path().join("home")).unwrap()).unwrap();
+    store.update_histories().await.unwrap();
+    let history = history(&store, &ring).await;
+    assert_eq!((history.last_backup.unwrap().began_at, history.watched_since), (99, None));
+}

@@ -1,0 +1,53 @@
+//! Raises and ends the alarms for late repairs and backups.
+use crate::{
+    cluster::{Cluster, RepairAlarm},
+    fleet::Fleet,
+    record::Record,
+    schedule::Schedule,
+};
+
+/// Returns `true` if the schedule backs up all keyspaces on all nodes of the cluster.
+fn makes_complete_backups(schedule: &Schedule, cluster: &Cluster) -> bool {
+    let request = &schedule.spec.request;
+    let is_given = |name: &&str| {
+        let saved = cluster.spec.arguments.get(&request.command);
+        request.arguments.contains_key(*name) || saved.is_some_and(|it| it.contains_key(*name))
+    };
+    schedule.spec.cluster == cluster.name
+        && request.command == "backup"
+        && request.host.is_empty()
+        && request.dc_filter.is_empty()
+        && !["keyspace-name", "table", "list"].iter().any(is_given)
+}
+
+/// Returns the schedule's second slot after the last backup, which leaves the first one a whole
+/// interval to succeed. A deadline of the schedule can only postpone that.
+fn deadline_of(schedule: &Schedule, last_backup: Option<u64>) -> Option<u64> {
+    let (timing, since) = (schedule.timing()?, last_backup.unwrap_or(0).max(schedule.created_at));
+    let second_slot = timing.next_after(timing.next_after(since)?)?;
+    Some(second_slot.max(since + schedule.deadline_ms().unwrap_or(0)))
+}
+
+impl Fleet {
+    /// Returns the time from which a cluster's backup is overdue, if its last complete one began at
+    /// `last_backup`. Returns `None` if no schedule makes complete backups. A paused one counts.
+    pub fn backup_deadline(&self, cluster: &Cluster, last_backup: Option<u64>) -> Option<u64> {
+        let own = self.schedules.values().filter(|it| makes_complete_backups(it, cluster));
+        own.filter_map(|schedule| deadline_of(schedule, last_backup)).min()
+    }
+
+    /// Returns the records for those alarms of a cluster that differ from the recorded ones.
+    pub fn coverage_records(
+        &self,
+        name: &str,
+        repairs: &RepairAlarm,
+        is_backup_overdue: bool,
+    ) -> Vec<Record> {
+        let Some(cluster) = self.clusters.get(name) else { return Vec::new() };
+        let repair = (cluster.repair_alarm != *repairs)
+            .then(|| Record::RepairAlarm { cluster: name.into(), alarm: repairs.clone() });
+        let backup = (cluster.is_backup_overdue != is_backup_overdue)
+            .then(|| Record::BackupAlarm { cluster: name.into(), is_overdue: is_backup_overdue });
+        repair.into_iter().chain(backup).collect()
+    }
+}

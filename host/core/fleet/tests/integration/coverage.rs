@@ -1,0 +1,69 @@
+//! The alarms for late repairs and backups.
+use crate::fixtures::*;
+use quorate_fleet::{Fleet, RepairAlarm, ScheduleSpec, TaskRequest};
+use serde_json::json;
+
+fn deadline(schedules: &[ScheduleSpec], last_backup: Option<u64>) -> Option<u64> {
+    let mut fleet = fleet_of(&["a", "b"]);
+    for (index, spec) in schedules.iter().enumerate() {
+        let record =
+            fleet.save_schedule(&admin(), &format!("s{index}"), (spec.clone(), LIGHT), START);
+        fleet.apply(&record.unwrap(), START);
+    }
+    fleet.backup_deadline(&fleet.clusters["a"], last_backup).map(|at| (at - START) / HOUR)
+}
+
+#[test]
+fn backup_is_overdue_at_the_second_slot_after_it() {
+    let nightly = || backup_schedule("0 2 * * *");
+    let began = Some(START + 2 * DAY + 2 * HOUR + MINUTE);
+    assert_eq!(deadline(&[nightly()], began), Some(4 * 24 + 2));
+    // That backup was on a Friday.
+    assert_eq!(deadline(&[backup_schedule("0 2 * * MON-FRI")], began), Some(6 * 24 + 2));
+    assert_eq!(deadline(&[nightly(), backup_schedule("@every 6h")], began), Some(2 * 24 + 14));
+    assert_eq!(deadline(&[ScheduleSpec { paused: true, ..nightly() }], began), Some(4 * 24 + 2));
+    let patient = ScheduleSpec { deadline: Some("5d".into()), ..nightly() };
+    assert_eq!(deadline(&[patient], began), Some(7 * 24 + 2));
+}
+
+#[test]
+fn new_backup_schedule_gets_time_for_its_first_run() {
+    for last_backup in [None, Some(START - 30 * DAY)] {
+        assert_eq!(deadline(&[backup_schedule("0 2 * * *")], last_backup), Some(26));
+    }
+}
+
+#[test]
+fn only_schedules_of_complete_backups_set_a_deadline() {
+    let nightly = || backup_schedule("0 2 * * *");
+    let with = |request: TaskRequest| ScheduleSpec { request, ..nightly() };
+    let others = [
+        ScheduleSpec { cluster: "b".into(), ..nightly() },
+        with(request("repair")),
+        with(from_json(json!({"command": "backup", "host": ["n1"]}))),
+        with(from_json(json!({"command": "backup", "arguments": {"keyspace-name": "shop"}}))),
+    ];
+    assert_eq!(deadline(&others, None), None);
+}
+
+#[test]
+fn each_change_of_an_alarm_is_recorded_once() {
+    let mut fleet = fleet_of(&["a"]);
+    let due = RepairAlarm { due: ["shop".into()].into(), ..RepairAlarm::default() };
+    let overdue = RepairAlarm { overdue: ["shop".into()].into(), ..RepairAlarm::default() };
+    let none = RepairAlarm::default();
+    for (repairs, is_backup_overdue, expected) in [
+        (&none, false, 0),
+        (&due, false, 1),
+        (&overdue, true, 2),
+        (&none, true, 1),
+        (&none, false, 1),
+    ] {
+        let decide = |it: &Fleet| it.coverage_records("a", repairs, is_backup_overdue);
+        assert_eq!(commit(&mut fleet, START, decide).len(), expected);
+        // As after a restart.
+        fleet = from_json(json!(fleet));
+        assert_eq!(decide(&fleet), []);
+    }
+    assert_eq!(fleet.coverage_records("removed", &overdue, true), []);
+}

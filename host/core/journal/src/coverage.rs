@@ -1,0 +1,19 @@
+//! When a cluster's tables were last repaired, and when it was last backed up: a fold over the
+//! records of all its jobs.
+//!
+//! 1. [`KeyspaceRepairs`] holds the time of each token range's newest repair. It is as large as the
+//!    ring, and is needed only to add records.
+//! 2. [`ClusterHistory`] holds a summary of that, the cluster's tables, and its last backup.
+//! 3. [`ClusterHistory::table_statuses`] compares each table with its `gc_grace_seconds`.
+//!
+//! Records may be added in any order, and more than once. Times are milliseconds since 1970.
+mod backup;
+mod cluster_history;
+mod keyspace_repairs;
+mod repair_times;
+mod table_status;
+
+pub use backup::{BACKUP_COMMAND, CompleteBackup};
+pub use cluster_history::{ClusterHistory, TableSchema, identity_keys};
+pub use keyspace_repairs::KeyspaceRepairs;
+pub use table_status::{IgnoreReason, RepairState, TableStatus};

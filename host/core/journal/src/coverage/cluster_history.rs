@@ -1,0 +1,185 @@
+//! The facts about one cluster that outlive its jobs: its nodes, tables, repairs and last backup.
+use super::{
+    backup::CompleteBackup,
+    keyspace_repairs::{KeyspaceRepairs, KeyspaceSummary},
+};
+use quorate_ring::{ClusterName, HostId, MemberIdentity, Replication, RingIdentity, Topology};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The milliseconds from 1582, where the time of a UUID begins, to 1970.
+const UUID_EPOCH_MS: u64 = 12_219_292_800_000;
+
+/// A row of `system_schema.tables`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TableSchema {
+    /// Its keyspace.
+    pub keyspace: String,
+    /// Its name.
+    pub name: String,
+    /// Its UUID.
+    pub id: String,
+    /// Its `gc_grace_seconds`.
+    pub gc_grace_s: u64,
+    /// The class of its compaction strategy.
+    pub compaction: String,
+}
+
+/// A table as it was last read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct KnownTable {
+    id: String,
+    pub(super) gc_grace_s: u64,
+    pub(super) compaction: String,
+    /// The time of its creation, or a later one; 0 if it may always have existed.
+    pub(super) created_at: u64,
+}
+
+/// A replicated keyspace as it was last read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct KnownKeyspace {
+    /// The number of nodes that hold each row.
+    pub(super) replicas: usize,
+    /// The data centers that have such nodes.
+    pub(super) data_centers: BTreeSet<String>,
+}
+
+impl KnownKeyspace {
+    /// `nodes` is the size of each data center. Returns `None` if no repair applies.
+    fn new(replication: &Replication, nodes: &BTreeMap<String, usize>) -> Option<Self> {
+        let everywhere = |limit: usize| Self {
+            replicas: limit.min(nodes.values().sum()),
+            data_centers: nodes.keys().cloned().collect(),
+        };
+        match replication {
+            Replication::Local | Replication::Meta(_) => None,
+            Replication::Everywhere => Some(everywhere(usize::MAX)),
+            Replication::Simple(factor) => Some(everywhere(factor.total as usize)),
+            Replication::NetworkTopology(factors) => {
+                let mut keyspace = Self::default();
+                for (name, factor) in factors.iter().filter(|(_, factor)| factor.total > 0) {
+                    let Some(size) = nodes.get(name.as_str()) else { continue };
+                    keyspace.replicas += (factor.total as usize).min(*size);
+                    keyspace.data_centers.insert(name.to_string());
+                }
+                Some(keyspace)
+            }
+        }
+    }
+}
+
+/// Returns the time in a UUID of version 1, which most tables have as their id.
+fn uuid_time(id: &str) -> Option<u64> {
+    let [low, middle, high, _, _] = id.split('-').collect::<Vec<_>>()[..] else { return None };
+    let ticks = u64::from_str_radix(&[high.strip_prefix('1')?, middle, low].concat(), 16).ok()?;
+    (ticks / 10_000).checked_sub(UUID_EPOCH_MS)
+}
+
+/// Returns texts of which two rings of one cluster share at least one.
+pub fn identity_keys(ring: &RingIdentity) -> impl Iterator<Item = &str> {
+    ring.members.iter().flat_map(|member| {
+        let host_id = (!member.host_id.is_counter()).then(|| member.host_id.as_str());
+        host_id.into_iter().chain(member.first_token.as_deref())
+    })
+}
+
+/// The history of one cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ClusterHistory {
+    cassandra_name: String,
+    /// The address and the first token of every node that the cluster has or had.
+    members: BTreeMap<HostId, (String, Option<String>)>,
+    /// The first time that its tables were read. A table without a repair ages from then on.
+    pub watched_since: Option<u64>,
+    /// The last time that its tables were read.
+    pub tables_read_at: Option<u64>,
+    /// The reason why the latest try to read its tables failed.
+    pub tables_problem: Option<String>,
+    /// Its newest complete backup.
+    pub last_backup: Option<CompleteBackup>,
+    pub(super) keyspaces: BTreeMap<String, KnownKeyspace>,
+    /// By keyspace, and then by name.
+    pub(super) tables: BTreeMap<String, BTreeMap<String, KnownTable>>,
+    /// By keyspace.
+    pub(super) repairs: BTreeMap<String, KeyspaceSummary>,
+}
+
+impl ClusterHistory {
+    /// Returns `true` if the ring is this cluster's, now or at an earlier time.
+    pub fn is_of(&self, ring: &RingIdentity) -> bool {
+        let members = self.members.iter().map(|(host_id, (address, first_token))| MemberIdentity {
+            host_id: host_id.clone(),
+            address: address.clone(),
+            first_token: first_token.clone(),
+        });
+        let cluster = ClusterName::new(&self.cassandra_name);
+        RingIdentity { cluster, members: members.collect() }.compare(ring).shared_member().is_some()
+    }
+
+    /// Adds the nodes of a ring, so that the cluster is recognised after all others are replaced.
+    pub fn add_ring(&mut self, ring: &RingIdentity) {
+        self.cassandra_name = ring.cluster.to_string();
+        for MemberIdentity { host_id, address, first_token } in ring.members.iter().cloned() {
+            let known = self.members.entry(host_id).or_default();
+            *known = (address, first_token.or(known.1.take()));
+        }
+    }
+
+    /// Adds a backup, unless a newer one is known.
+    pub fn add_backup(&mut self, backup: CompleteBackup) {
+        self.last_backup = self.last_backup.take().max(Some(backup));
+    }
+
+    /// Replaces the summary of a keyspace's repairs, and drops those that no longer matter.
+    pub fn set_repairs(&mut self, keyspace: &str, repairs: &mut KeyspaceRepairs) {
+        repairs.prune();
+        self.repairs.insert(keyspace.into(), repairs.summary());
+    }
+
+    /// Replaces the keyspaces and the tables with those read at `now`. If the tables could not be
+    /// read, the known ones stay.
+    pub fn set_schema(
+        &mut self,
+        topology: &Topology,
+        tables: Result<&[TableSchema], &str>,
+        now: u64,
+    ) {
+        let mut nodes = BTreeMap::new();
+        for id in topology.ids() {
+            *nodes.entry(topology.node(id).data_center.to_string()).or_default() += 1;
+        }
+        let keyspaces = topology.keyspaces.iter().filter_map(|keyspace| {
+            Some((keyspace.name.to_string(), KnownKeyspace::new(&keyspace.replication, &nodes)?))
+        });
+        self.keyspaces = keyspaces.collect();
+        self.tables_problem = tables.err().map(str::to_owned);
+        let Ok(tables) = tables else { return };
+        let mut known = BTreeMap::<String, BTreeMap<_, _>>::new();
+        for table in tables {
+            let TableSchema { keyspace, name, id, gc_grace_s, compaction } = table.clone();
+            let created_at = self.creation_time(table, now);
+            let table = KnownTable { id, gc_grace_s, compaction, created_at };
+            known.entry(keyspace).or_default().insert(name, table);
+        }
+        self.tables = known;
+        self.tables_read_at = Some(now);
+        self.watched_since.get_or_insert(now);
+    }
+
+    /// Returns the time before which no repair was of this table.
+    fn creation_time(&self, table: &TableSchema, now: u64) -> u64 {
+        let known = self.tables.get(&table.keyspace).and_then(|tables| tables.get(&table.name));
+        if let Some(known) = known.filter(|known| known.id == table.id) {
+            return known.created_at;
+        }
+        let in_id = uuid_time(&table.id).map(|time| time.min(now));
+        match self.tables_read_at {
+            None => in_id.unwrap_or(0),
+            // It was not there at the last read, so an older time is that of `WITH ID`.
+            Some(read_at) => in_id.filter(|time| *time >= read_at).unwrap_or(now),
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! All repairs of one keyspace, and their summary for each table.
+use super::repair_times::{Extent, Position, RepairTimes};
+use quorate_contract::RepairedRanges;
+use quorate_ring::Partitioner;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The tables of a repair.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Tables {
+    Only(BTreeSet<String>),
+    AllExcept(BTreeSet<String>),
+}
+
+impl Tables {
+    fn of(repair: &RepairedRanges) -> Self {
+        let excluded = BTreeSet::from_iter(repair.excluded_tables.iter().cloned());
+        match repair.tables.is_empty() {
+            true => Self::AllExcept(excluded),
+            false => Self::Only(&BTreeSet::from_iter(repair.tables.iter().cloned()) - &excluded),
+        }
+    }
+
+    fn names(&self) -> &BTreeSet<String> {
+        let (Self::Only(names) | Self::AllExcept(names)) = self;
+        names
+    }
+
+    /// `None` stands for a table that no repair names.
+    fn contains(&self, table: Option<&str>) -> bool {
+        table.is_some_and(|it| self.names().contains(it)) == matches!(self, Self::Only(_))
+    }
+
+    fn includes(&self, other: &Self) -> bool {
+        match (self, other) {
+            (_, Self::Only(names)) => names.iter().all(|name| self.contains(Some(name))),
+            (Self::AllExcept(own), Self::AllExcept(others)) => own.is_subset(others),
+            (Self::Only(_), Self::AllExcept(_)) => false,
+        }
+    }
+}
+
+/// The properties of a repair other than its ranges and its time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Scope {
+    tables: Tables,
+    data_center: Option<String>,
+    incremental: bool,
+}
+
+impl Scope {
+    /// Returns `true` if a repair of this scope counts in a data center, or with `None` in all.
+    fn counts(&self, data_center: Option<&str>, needs_full: bool) -> bool {
+        !(needs_full && self.incremental)
+            && self.data_center.as_deref().is_none_or(|own| Some(own) == data_center)
+    }
+
+    fn includes(&self, other: &Self) -> bool {
+        self.counts(other.data_center.as_deref(), !other.incremental)
+            && self.tables.includes(&other.tables)
+    }
+}
+
+/// The repaired part of the ring, by repairs of any kind and by full ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Extents {
+    pub(super) any: Extent,
+    pub(super) full: Extent,
+}
+
+/// The summary of one table's repairs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct TableSummary {
+    /// From the repairs in which all data centers took part.
+    pub(super) everywhere: Extents,
+    /// From those and a data center's own repairs, if it had any.
+    by_data_center: BTreeMap<String, Extents>,
+}
+
+impl TableSummary {
+    pub(super) fn within(&self, data_center: &str) -> Extents {
+        *self.by_data_center.get(data_center).unwrap_or(&self.everywhere)
+    }
+}
+
+/// The summary of one keyspace's repairs. Its size does not depend on the ring.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct KeyspaceSummary {
+    /// The tables that some repair named or excluded.
+    pub(super) named: BTreeMap<String, TableSummary>,
+    pub(super) others: TableSummary,
+}
+
+/// The newest repair of every token range of a keyspace, for each kind of repair.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyspaceRepairs {
+    scopes: Vec<(Scope, RepairTimes)>,
+}
+
+impl KeyspaceRepairs {
+    /// Adds a repair that was journalled at a time. A range whose ends are no tokens of the
+    /// partitioner counts as not repaired.
+    pub fn add(&mut self, partitioner: Partitioner, repair: &RepairedRanges, journalled_at: u64) {
+        let (data_center, incremental) = (repair.data_center.clone(), repair.incremental);
+        let scope = Scope { tables: Tables::of(repair), data_center, incremental };
+        let index =
+            self.scopes.iter().position(|(known, _)| *known == scope).unwrap_or_else(|| {
+                self.scopes.push((scope, RepairTimes::default()));
+                self.scopes.len() - 1
+            });
+        // A time in the future would hide every later gap.
+        let time = repair.began_ms.min(journalled_at);
+        for range in &repair.ranges {
+            let ends = [&range.start, &range.end].map(|end| Position::parse(partitioner, end));
+            if let [Some(start), Some(end)] = ends {
+                self.scopes[index].1.raise(&start, &end, time);
+            }
+        }
+    }
+
+    /// Drops the scopes that a wider one has since repaired completely. No summary changes.
+    pub(super) fn prune(&mut self) {
+        let complete = |(scope, times): &(Scope, RepairTimes)| {
+            Some((scope.clone(), times.extent().complete_as_of()?))
+        };
+        let complete: Vec<_> = self.scopes.iter().filter_map(complete).collect();
+        self.scopes.retain(|(scope, times)| {
+            let newest = times.newest();
+            let replaces = |(wider, as_of): &(Scope, u64)| *as_of > newest && wider.includes(scope);
+            !complete.iter().any(replaces)
+        });
+    }
+
+    pub(super) fn summary(&self) -> KeyspaceSummary {
+        // Most tables share their scopes, and merging them takes as long as the ring is large.
+        let mut known: BTreeMap<Vec<usize>, Extent> = BTreeMap::new();
+        let mut summarize = |table: Option<&str>| {
+            let own = || self.scopes.iter().enumerate().filter(|it| it.1.0.tables.contains(table));
+            let mut extents = |data_center: Option<&str>| {
+                let [any, full] = [false, true].map(|needs_full| {
+                    let counted = own().filter(|it| it.1.0.counts(data_center, needs_full));
+                    let entry = known.entry(counted.map(|(index, _)| index).collect());
+                    *entry.or_insert_with_key(|indexes| self.merged_extent(indexes))
+                });
+                Extents { any, full }
+            };
+            let local = BTreeSet::from_iter(own().filter_map(|it| it.1.0.data_center.as_deref()));
+            TableSummary {
+                everywhere: extents(None),
+                by_data_center: local
+                    .into_iter()
+                    .map(|it| (it.into(), extents(Some(it))))
+                    .collect(),
+            }
+        };
+        let names = BTreeSet::from_iter(self.scopes.iter().flat_map(|it| it.0.tables.names()));
+        KeyspaceSummary {
+            others: summarize(None),
+            named: names.into_iter().map(|name| (name.clone(), summarize(Some(name)))).collect(),
+        }
+    }
+
+    fn merged_extent(&self, indexes: &[usize]) -> Extent {
+        let mut all = indexes.iter().map(|index| &self.scopes[*index].1);
+        let mut merged = all.next().cloned().unwrap_or_default();
+        all.for_each(|times| merged.merge(times));
+        merged.extent()
+    }
+}

@@ -1,0 +1,197 @@
+//! Renders `repairs status`: one row for each table, the worst first.
+use crate::{column_layout::table, counted, date_time, duration, timestamp};
+use quorate_journal::coverage::{
+    ClusterHistory, CompleteBackup, IgnoreReason, RepairState, TableStatus,
+};
+use serde_json::{Map, Value, json};
+
+/// The repair status of a cluster's tables at one time. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RepairStatus {
+    /// The tables, worst first.
+    pub tables: Vec<TableStatus>,
+    /// The reason why the tables are unknown, or may be out of date.
+    pub problem: Option<String>,
+    /// The time at which the tables were last read.
+    pub tables_read_at: Option<u64>,
+    /// The time at which they were first read.
+    pub watched_since: Option<u64>,
+    /// The newest complete backup.
+    pub last_backup: Option<CompleteBackup>,
+    /// The time of the status.
+    pub at: u64,
+}
+
+/// Returns a reason's name in JSON, and its text.
+fn describe(reason: IgnoreReason) -> (&'static str, &'static str) {
+    match reason {
+        IgnoreReason::OneReplica => ("one-replica", "one replica"),
+        IgnoreReason::SystemLog => ("system-log", "a log of Cassandra"),
+        IgnoreReason::NoGcGrace => ("no-gc-grace", "gc_grace_seconds is 0"),
+        IgnoreReason::TimeWindows => ("twcs", "TWCS"),
+        IgnoreReason::Setting => ("setting", "in no-repair-alarm"),
+    }
+}
+
+/// Formats `gc_grace_seconds`: `10d`, `3h`, `1m30s`.
+pub fn gc_grace_text(seconds: u64) -> String {
+    let units = [(86_400, 'd'), (3_600, 'h'), (60, 'm')];
+    match units.into_iter().find(|(size, _)| seconds >= *size) {
+        None => format!("{seconds}s"),
+        Some((size, unit)) if seconds.is_multiple_of(size) => format!("{}{unit}", seconds / size),
+        Some(_) => duration(seconds * 1000),
+    }
+}
+
+/// Says why a table is ignored, and which parts of it are repaired. `time_text` formats the time
+/// of a repair.
+pub fn repair_remarks(status: &TableStatus, time_text: impl Fn(Option<u64>) -> String) -> String {
+    let mut remarks = Vec::from_iter(status.ignored.map(|reason| describe(reason).1.to_owned()));
+    if let percent @ 1..100 = status.percent {
+        remarks.push(format!("{percent}% of the ring is repaired"));
+    }
+    let within = |(name, time): (&String, &Option<u64>)| format!("{name} {}", time_text(*time));
+    let within = Vec::from_iter(status.data_centers.iter().map(within));
+    if !within.is_empty() {
+        remarks.push(format!("within {}", within.join(", ")));
+    }
+    remarks.join("; ")
+}
+
+impl RepairStatus {
+    /// Judges a cluster at a time. `no_alarm` is its setting `no-repair-alarm`.
+    pub fn new(history: &ClusterHistory, no_alarm: &[String], at: u64) -> Self {
+        let problem = match (&history.tables_problem, history.tables_read_at) {
+            (None, Some(_)) => None,
+            (None, None) => Some("the tables have not been read yet".into()),
+            (Some(why), None) => Some(format!("the tables and their gc_grace are unknown: {why}")),
+            (Some(why), Some(read_at)) => Some(format!(
+                "the tables and their gc_grace are those of {} UTC: {why}",
+                date_time(read_at)
+            )),
+        };
+        Self {
+            tables: history.table_statuses(no_alarm, at),
+            problem,
+            tables_read_at: history.tables_read_at,
+            watched_since: history.watched_since,
+            last_backup: history.last_backup.clone(),
+            at,
+        }
+    }
+
+    /// Returns the tables in a state.
+    pub fn in_state(&self, state: RepairState) -> impl Iterator<Item = &TableStatus> {
+        self.tables.iter().filter(move |table| table.state == state)
+    }
+
+    /// Returns `true` if the tables are current, and none is in `limit` or a worse state.
+    pub fn is_better_than(&self, limit: RepairState) -> bool {
+        self.problem.is_none() && self.tables.iter().all(|table| table.state > limit)
+    }
+
+    /// Counts the tables by state: `1 overdue, 3 ok`.
+    pub fn counts_text(&self) -> String {
+        let counts = RepairState::ALL.map(|state| (self.in_state(state).count(), state.as_str()));
+        let counts = counts.iter().filter(|it| it.0 > 0).map(|(n, word)| format!("{n} {word}"));
+        match Vec::from_iter(counts).join(", ") {
+            text if text.is_empty() => "no replicated table".into(),
+            text => text,
+        }
+    }
+
+    /// Explains the deadline of tables without a repair, if there are any.
+    pub fn unrepaired_note(&self) -> Option<String> {
+        let is_unrepaired = |it: &&TableStatus| it.deadline.is_some() && it.repaired_at.is_none();
+        let count = Some(self.tables.iter().filter(is_unrepaired).count()).filter(|n| *n > 0)?;
+        Some(format!(
+            "quorate knows no complete repair of {}. The time counts from {} UTC, when it first \
+             read the tables, or from a table's later creation",
+            counted(count, "table"),
+            date_time(self.watched_since?)
+        ))
+    }
+
+    fn age(&self, time: Option<u64>) -> String {
+        time.map_or("never".into(), |at| format!("{} ago", duration(self.at.saturating_sub(at))))
+    }
+
+    fn cells(&self, status: &TableStatus) -> [String; 7] {
+        let deadline = match status.deadline {
+            Some(at) if at > self.at => format!("in {}", duration(at - self.at)),
+            Some(_) => self.age(status.deadline),
+            None => "-".into(),
+        };
+        [
+            format!("{}.{}", status.keyspace, status.table),
+            status.state.as_str().into(),
+            self.age(status.repaired_at),
+            self.age(status.fully_repaired_at),
+            status.gc_grace_s.map_or("?".into(), gc_grace_text),
+            deadline,
+            repair_remarks(status, |time| self.age(time)),
+        ]
+    }
+
+    /// Renders the status as text. `cluster` is Cassandra's name of the cluster.
+    pub fn text(&self, cluster: &str) -> String {
+        let head = ["TABLE", "STATE", "LAST REPAIR", "LAST FULL", "GC_GRACE", "DEADLINE", "NOTE"];
+        let mut rows = vec![head.map(str::to_owned)];
+        rows.extend(self.tables.iter().map(|status| self.cells(status)));
+        let title = format!("{cluster}: {} ({})", self.counts_text(), timestamp(self.at));
+        let mut lines = vec![title, String::new(), table(&rows)];
+        lines.extend(self.problem.iter().map(|why| format!("problem: {why}")));
+        for (state, level, risk) in [
+            (RepairState::Overdue, "problem", "past gc_grace, so deleted rows may come back"),
+            (RepairState::Due, "warning", "close to gc_grace"),
+        ] {
+            let mut keyspaces = Vec::from_iter(self.in_state(state).map(|it| it.keyspace.as_str()));
+            let tables = counted(keyspaces.len(), "table");
+            keyspaces.dedup();
+            if !keyspaces.is_empty() {
+                lines.push(format!("{level}: {tables} {risk}; repair {}", keyspaces.join(", ")));
+            }
+        }
+        lines.extend(self.unrepaired_note().map(|note| format!("note: {note}")));
+        lines.push(match &self.last_backup {
+            Some(CompleteBackup { began_at, job }) => {
+                format!("last complete backup: {} (job {job})", self.age(Some(*began_at)))
+            }
+            None => "last complete backup: none known".into(),
+        });
+        lines.join("\n")
+    }
+
+    /// Renders the status as JSON. Every key is always present, and null if its value is unknown.
+    pub fn json(&self, cluster: &str) -> Value {
+        let table = |status: &TableStatus| {
+            let within = status.data_centers.iter();
+            let within = within.map(|(name, time)| (name.clone(), json!(time.map(timestamp))));
+            json!({
+                "keyspace": status.keyspace,
+                "table": status.table,
+                "state": status.state.as_str(),
+                "ignored": status.ignored.map(|reason| describe(reason).0),
+                "gc_grace_seconds": status.gc_grace_s,
+                "repaired": status.repaired_at.map(timestamp),
+                "fully_repaired": status.fully_repaired_at.map(timestamp),
+                "repaired_percent": status.percent,
+                "deadline": status.deadline.map(timestamp),
+                "data_centers": within.collect::<Map<_, _>>(),
+            })
+        };
+        let backup =
+            |it: &CompleteBackup| json!({"job": it.job.0, "began": timestamp(it.began_at)});
+        json!({
+            "format": 1,
+            "cluster": cluster,
+            "at": timestamp(self.at),
+            "fine": self.is_better_than(RepairState::Overdue),
+            "problem": self.problem,
+            "tables_read": self.tables_read_at.map(timestamp),
+            "watched_since": self.watched_since.map(timestamp),
+            "tables": self.tables.iter().map(table).collect::<Vec<_>>(),
+            "last_backup": self.last_backup.as_ref().map(backup),
+        })
+    }
+}

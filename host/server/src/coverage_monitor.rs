@@ -1,0 +1,104 @@
+//! Watches the age of each cluster's repairs and backups, and records when one is late.
+//!
+//! It connects to no node: the health monitor reads the tables together with the ring. So a cluster
+//! that cannot be reached still becomes overdue.
+use crate::{
+    coverage_snapshot::CoverageSnapshot,
+    live::{TableRead, lock},
+    state::State,
+};
+use quorate_engine::EngineError;
+use quorate_fleet::{Cluster, Fleet};
+use quorate_journal::coverage::ClusterHistory;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::time::{MissedTickBehavior, sleep};
+
+/// All histories are read again after this many probe intervals, which is five minutes. That finds
+/// the progress of running repairs, and jobs that were run outside the server.
+const INTERVALS_PER_RELOAD: u32 = 20;
+
+/// The time for which changes are collected into one round.
+const BATCH_DELAY: Duration = Duration::from_millis(200);
+
+/// Runs until it is dropped.
+pub(crate) async fn run(state: Arc<State>) {
+    let mut ticks = tokio::time::interval(state.options.probe_interval);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut until_reload, mut logged) = (0, BTreeSet::new());
+    loop {
+        let is_tick = tokio::select! {
+            _ = ticks.tick() => true,
+            () = state.live.history_changed.notified() => false,
+        };
+        let mut stale = std::mem::take(&mut *lock(&state.live.stale_histories));
+        if is_tick {
+            let (fleet, mut known) = (state.fleet(), lock(&state.live.coverage));
+            known.retain(|name, _| fleet.clusters.contains_key(name));
+            let is_due = |name: &&String| until_reload == 0 || !known.contains_key(*name);
+            for name in fleet.clusters.keys().filter(is_due) {
+                stale.entry(name.clone()).or_default();
+            }
+            until_reload = (until_reload + 1) % INTERVALS_PER_RELOAD;
+        }
+        let (mut histories, problems) = load(&state, stale).await;
+        for problem in problems.into_iter().filter(|problem| logged.insert(problem.clone())) {
+            state.log(&problem);
+        }
+        for (name, known) in lock(&state.live.coverage).iter().filter(|_| is_tick) {
+            histories.entry(name.clone()).or_insert_with(|| known.history.clone());
+        }
+        judge(&state, histories).await;
+        sleep(BATCH_DELAY).await;
+    }
+}
+
+/// Returns the current histories of these clusters, and the reasons why some are incomplete.
+async fn load(
+    state: &State,
+    stale: BTreeMap<String, Option<TableRead>>,
+) -> (BTreeMap<String, Arc<ClusterHistory>>, Vec<String>) {
+    let describe = |it: EngineError| format!("cannot check repairs and backups: {}", it.summary());
+    let (session, mut histories) = (&state.session, BTreeMap::new());
+    if stale.is_empty() {
+        return (histories, Vec::new());
+    }
+    let mut problems = match session.update_histories().await {
+        Ok(problems) => problems,
+        Err(error) => return (histories, vec![describe(error)]),
+    };
+    for (name, read) in stale {
+        let Some(ring) = state.fleet().clusters.get(&name).map(Cluster::identity) else { continue };
+        let history = match read {
+            Some((ring, tables)) => session.save_tables(&ring.overview.topology, tables).await,
+            None => session.history(ring).await.map(Option::unwrap_or_default),
+        };
+        match history {
+            Ok(history) => drop(histories.insert(name, Arc::new(history))),
+            Err(error) => problems.push(describe(error)),
+        }
+    }
+    (histories, problems)
+}
+
+/// Publishes the status of these clusters, and records the alarms that begin or end.
+async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistory>>) {
+    let mut alarms = Vec::new();
+    for (name, history) in histories {
+        let fleet = state.fleet();
+        let Some(cluster) = fleet.clusters.get(&name) else { continue };
+        let snapshot = CoverageSnapshot::new(&fleet, cluster, history, state.now());
+        let repairs = snapshot.repair_alarm().unwrap_or_else(|| cluster.repair_alarm.clone());
+        alarms.push((name.clone(), repairs, snapshot.is_backup_overdue()));
+        lock(&state.live.coverage).insert(name, Arc::new(snapshot));
+    }
+    let decide = move |fleet: &Fleet, _| {
+        let changes = alarms.iter().map(|(name, it, late)| fleet.coverage_records(name, it, *late));
+        changes.flatten().collect()
+    };
+    // After a failed write, the fleet still has the old alarms, so the next round tries again.
+    let _ = state.record(decide).await;
+}

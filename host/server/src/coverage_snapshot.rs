@@ -1,0 +1,39 @@
+//! A cluster's repairs and last backup, as the coverage monitor last judged them.
+use quorate_fleet::{Cluster, Fleet, RepairAlarm};
+use quorate_journal::coverage::{ClusterHistory, RepairState};
+use quorate_views::RepairStatus;
+use std::{collections::BTreeSet, sync::Arc};
+
+pub(crate) struct CoverageSnapshot {
+    pub(crate) history: Arc<ClusterHistory>,
+    pub(crate) status: RepairStatus,
+    /// The time from which the backup is overdue; `None` without a schedule for complete backups.
+    pub(crate) backup_deadline: Option<u64>,
+}
+
+impl CoverageSnapshot {
+    pub(crate) fn new(
+        fleet: &Fleet,
+        cluster: &Cluster,
+        history: Arc<ClusterHistory>,
+        now: u64,
+    ) -> Self {
+        let status = RepairStatus::new(&history, &cluster.spec.no_repair_alarm(), now);
+        let last_backup = history.last_backup.as_ref().map(|backup| backup.began_at);
+        Self { backup_deadline: fleet.backup_deadline(cluster, last_backup), status, history }
+    }
+
+    pub(crate) fn is_backup_overdue(&self) -> bool {
+        self.backup_deadline.is_some_and(|deadline| deadline <= self.status.at)
+    }
+
+    /// Returns the keyspaces that need a repair; `None` if the tables were never read.
+    pub(crate) fn repair_alarm(&self) -> Option<RepairAlarm> {
+        self.status.tables_read_at?;
+        let keyspaces = |state| -> BTreeSet<String> {
+            self.status.in_state(state).map(|it| it.keyspace.clone()).collect()
+        };
+        let overdue = keyspaces(RepairState::Overdue);
+        Some(RepairAlarm { due: &keyspaces(RepairState::Due) - &overdue, overdue })
+    }
+}

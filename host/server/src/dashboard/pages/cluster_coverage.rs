@@ -1,0 +1,139 @@
+//! The part of a cluster's page about its repairs and its last backup.
+use crate::{
+    coverage_snapshot::CoverageSnapshot,
+    dashboard::{
+        fields::query_string,
+        widgets::{Badge, Tone, card, job_link, notice, relative, sentence, table},
+    },
+};
+use maud::{Markup, html};
+use quorate_fleet::Cluster;
+use quorate_journal::coverage::{RepairState, TableStatus};
+use quorate_views::{date_time, gc_grace_text, repair_remarks};
+use std::collections::BTreeSet;
+
+/// The number of tables on the page.
+const MAX_ROWS: usize = 50;
+
+/// The number of keyspaces that a notice names.
+const MAX_NAMES: usize = 5;
+
+fn badge(state: RepairState) -> Badge {
+    let tone = match state {
+        RepairState::Overdue => Tone::Bad,
+        RepairState::Due | RepairState::Unknown => Tone::Warn,
+        RepairState::New => Tone::Idle,
+        RepairState::Ok => Tone::Ok,
+        RepairState::Ignored => Tone::Skip,
+    };
+    Badge(tone, state.as_str())
+}
+
+fn names(keyspaces: &BTreeSet<String>) -> Markup {
+    let shown = Vec::from_iter(keyspaces.iter().take(MAX_NAMES).map(String::as_str));
+    html! {
+        a href="#repairs" { (shown.join(", ")) }
+        @if keyspaces.len() > MAX_NAMES { " and " (keyspaces.len() - MAX_NAMES) " more" }
+    }
+}
+
+/// Renders the cluster's alarms, for the top of its page.
+pub(super) fn notices(cluster: &Cluster) -> Markup {
+    let alarm = &cluster.repair_alarm;
+    html! {
+        @if !alarm.overdue.is_empty() {
+            (notice(Tone::Warn, html! {
+                b { "Repair is overdue: " } "deleted rows may come back in "
+                (names(&alarm.overdue)) "."
+            }))
+        }
+        @if !alarm.due.is_empty() {
+            (notice(Tone::Warn, html! {
+                b { "Repair is due: " } "gc_grace_seconds will soon have passed in "
+                (names(&alarm.due)) "."
+            }))
+        }
+        @if cluster.is_backup_overdue {
+            (notice(Tone::Warn, html! {
+                b { "Backup is overdue: " } "the schedule has made no "
+                a href="#backup" { "complete backup" } " in time."
+            }))
+        }
+    }
+}
+
+pub(super) fn render(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
+    html! { (backup(cluster, coverage, now)) (repairs(coverage, now)) }
+}
+
+fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
+    let last = &coverage.status.last_backup;
+    let badge = match (last, coverage.backup_deadline) {
+        _ if coverage.is_backup_overdue() => Badge(Tone::Bad, "overdue"),
+        (_, None) => Badge(Tone::Idle, "not scheduled"),
+        (None, Some(_)) => Badge(Tone::Idle, "new"),
+        (Some(_), Some(_)) => Badge(Tone::Ok, "ok"),
+    };
+    let body = html! {
+        .body { p {
+            (badge) " "
+            @match last {
+                Some(it) => {
+                    "The last complete backup began " (relative(it.began_at, now)) ", in job "
+                    (job_link(&it.job.0)) ". "
+                },
+                None => "No complete backup is known. ",
+            }
+            @match coverage.backup_deadline {
+                Some(at) if at > now => { "It is overdue " (relative(at, now)) "." },
+                Some(at) => { "It became overdue " (relative(at, now)) "." },
+                None => "No schedule backs up the whole cluster, so it is never overdue.",
+            }
+        } }
+    };
+    let own = query_string([("cluster", cluster.name.as_str())]);
+    card("backup", "Backup", html! { a href={ "/schedules" (own) } { "Schedules" } }, body)
+}
+
+fn row(status: &TableStatus, now: u64) -> Markup {
+    let age = |time: Option<u64>| {
+        time.map_or_else(|| html! { span.muted { "never" } }, |at| relative(at, now))
+    };
+    let date = |time: Option<u64>| time.map_or("never".into(), |at| date_time(at) + " UTC");
+    html! {
+        tr {
+            td { (badge(status.state)) }
+            td.mono { (status.keyspace) "." (status.table) }
+            td data-label="last repair" { (age(status.repaired_at)) }
+            td data-label="last full" { (age(status.fully_repaired_at)) }
+            td data-label="gc_grace" { (status.gc_grace_s.map_or("?".into(), gc_grace_text)) }
+            td data-label=[status.deadline.map(|_| "deadline")] {
+                @if let Some(at) = status.deadline { (relative(at, now)) }
+            }
+            td.wide.muted { (repair_remarks(status, date)) }
+        }
+    }
+}
+
+fn repairs(coverage: &CoverageSnapshot, now: u64) -> Markup {
+    let (status, all) = (&coverage.status, &coverage.status.tables);
+    let note = status.unrepaired_note();
+    let head = ["State", "Table", "Last repair", "Last full", "gc_grace", "Deadline", "Note"];
+    let rows = html! { @for status in all.iter().take(MAX_ROWS) { (row(status, now)) } };
+    let body = html! {
+        @if status.problem.is_some() || note.is_some() {
+            .body {
+                @if let Some(problem) = &status.problem { (notice(Tone::Warn, sentence(problem))) }
+                @if let Some(note) = note { p.muted { (note) "." } }
+            }
+        }
+        @if !all.is_empty() { (table(&head, rows)) }
+    };
+    let counts = html! {
+        span.muted {
+            @if !all.is_empty() { (status.counts_text()) }
+            @if all.len() > MAX_ROWS { "; the first " (MAX_ROWS) " are shown" }
+        }
+    };
+    card("repairs", "Repairs", counts, body)
+}
