@@ -1,5 +1,5 @@
 PRAGMA journal_mode=WAL;
-PRAGMA user_version=4;
+PRAGMA user_version=5;
 BEGIN TRANSACTION;
 CREATE TABLE instruction (
         job  TEXT    NOT NULL,
@@ -77,4 +77,48 @@ END;
 CREATE TRIGGER record_changed AFTER UPDATE ON record BEGIN
     DELETE FROM summary WHERE job = old.job;
 END;
+CREATE TABLE history (
+    id      INTEGER PRIMARY KEY,
+    version INTEGER NOT NULL,
+    body    TEXT    NOT NULL
+) STRICT;
+CREATE TABLE history_key (
+    key     TEXT    NOT NULL,
+    history INTEGER NOT NULL,
+    PRIMARY KEY (key, history)
+) WITHOUT ROWID, STRICT;
+CREATE TABLE history_repairs (
+    history  INTEGER NOT NULL,
+    keyspace TEXT    NOT NULL,
+    body     TEXT    NOT NULL,
+    PRIMARY KEY (history, keyspace)
+) STRICT;
+CREATE TABLE history_queue (
+    job TEXT    NOT NULL,
+    seq INTEGER NOT NULL,
+    PRIMARY KEY (job, seq)
+) WITHOUT ROWID, STRICT;
+CREATE TRIGGER history_record_added AFTER INSERT ON record
+WHEN instr(substr(new.body, 1, 80), '"record":{"repaired":')
+    OR instr(substr(new.body, 1, 80), '"record":{"step":{"finished":')
+BEGIN
+    INSERT OR IGNORE INTO history_queue (job, seq) VALUES (new.job, new.seq);
+END;
+CREATE TRIGGER history_job_removed AFTER DELETE ON record WHEN old.seq = 0 BEGIN
+    DELETE FROM history_queue WHERE job = old.job;
+END;
+INSERT INTO "history" VALUES(1,4,'{"cassandra-name":"shop","members":{"1ad3cd0f-e3f3-4e1c-b5c9-db02b371edcf":["192.0.2.5","-2595565948391069835"],"2f0438a0-0c3a-4a42-a111-20121521c178":["192.0.2.6","-2117064136203865813"],"6c7adbca-8948-4a0c-8cbb-6dd12d8c9be8":["192.0.2.2","-5195707632463463621"],"9d734926-c40c-476c-b3e4-69435a653fd8":["192.0.2.1","-5462582640226496762"],"babe8eb0-e4e2-4d10-bb1d-8f51651cd3ef":["192.0.2.4","-5272791996423069104"],"d43c954b-40c4-4ec0-9912-46ce83f3146f":["192.0.2.3","-4881827954926744141"]},"watched-since":1798646887253,"tables-read-at":1798646887253,"tables-problem":null,"last-backup":{"began-at":1798646875964,"job":"2tfsm8zl"},"keyspaces":{"shop":{"replicas":6,"data-centers":["dc1","dc2"]},"system_auth":{"replicas":1,"data-centers":["dc1","dc2"]},"system_distributed":{"replicas":3,"data-centers":["dc1","dc2"]},"system_traces":{"replicas":2,"data-centers":["dc1","dc2"]}},"tables":{"shop":{"items":{"id":"13814000-1dd2-11b2-8000-c3e0e15e9037","gc-grace-s":864000,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":0},"later":{"id":"22846b4c-046b-11f2-8000-ec61958334ba","gc-grace-s":864000,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":1798646858902}},"system":{"local":{"id":"ba531d97-bc1b-321c-8000-21cbc1bba531","gc-grace-s":0,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":0}},"system_auth":{"roles":{"id":"375bba65-5f1e-3515-8000-5155f1e375bb","gc-grace-s":7776000,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":0}},"system_distributed":{"repair_history":{"id":"03d0c513-d66c-3c21-8000-c21d66c03d0c","gc-grace-s":864000,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":0}},"system_schema":{"tables":{"id":"f194ec10-c3d2-3bb7-8000-bb7c3d2f194e","gc-grace-s":604800,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":0}},"system_traces":{"events":{"id":"29802d1b-8ba5-3e25-8000-e258ba529802","gc-grace-s":0,"compaction":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","created-at":0}}},"repairs":{"shop":{"named":{"items":{"everywhere":{"any":{"percent":100,"oldest":1798646866624},"full":{"percent":100,"oldest":1798646866624}},"by-data-center":{"dc1":{"any":{"percent":100,"oldest":1798646869212},"full":{"percent":100,"oldest":1798646869212}}}}},"others":{"everywhere":{"any":{"percent":0,"oldest":0},"full":{"percent":0,"oldest":0}},"by-data-center":{"dc1":{"any":{"percent":100,"oldest":1798646869212},"full":{"percent":100,"oldest":1798646869212}}}}}}}');
+INSERT INTO "history_key" VALUES('-2117064136203865813',1);
+INSERT INTO "history_key" VALUES('-2595565948391069835',1);
+INSERT INTO "history_key" VALUES('-4881827954926744141',1);
+INSERT INTO "history_key" VALUES('-5195707632463463621',1);
+INSERT INTO "history_key" VALUES('-5272791996423069104',1);
+INSERT INTO "history_key" VALUES('-5462582640226496762',1);
+INSERT INTO "history_key" VALUES('1ad3cd0f-e3f3-4e1c-b5c9-db02b371edcf',1);
+INSERT INTO "history_key" VALUES('2f0438a0-0c3a-4a42-a111-20121521c178',1);
+INSERT INTO "history_key" VALUES('6c7adbca-8948-4a0c-8cbb-6dd12d8c9be8',1);
+INSERT INTO "history_key" VALUES('9d734926-c40c-476c-b3e4-69435a653fd8',1);
+INSERT INTO "history_key" VALUES('babe8eb0-e4e2-4d10-bb1d-8f51651cd3ef',1);
+INSERT INTO "history_key" VALUES('d43c954b-40c4-4ec0-9912-46ce83f3146f',1);
+INSERT INTO "history_repairs" VALUES(1,'shop','{"scopes":[[{"tables":{"only":["items"]},"data-center":null,"incremental":false},{"first":1798646867440,"steps":{"-5462582640226496762":1798646867708,"-5272791996423069104":1798646866883,"-5195707632463463621":1798646867991,"-4881827954926744141":1798646867708,"-3876100969436498294":1798646866883,"-3742162489652735213":1798646867156,"-2595565948391069835":1798646866624,"-2117064136203865813":1798646867156,"-1232749474251216518":1798646867440,"-401640761872953512":1798646867991,"3485527476418632456":1798646866624,"5138765210407652574":1798646867440}}],[{"tables":{"all-except":[]},"data-center":"dc1","incremental":false},{"first":1798646869781,"steps":{"-5462582640226496762":1798646869212,"-5195707632463463621":1798646869490,"-4881827954926744141":1798646869212,"-3742162489652735213":1798646869781,"-401640761872953512":1798646869490,"3485527476418632456":1798646869781}}]]}');
 COMMIT;

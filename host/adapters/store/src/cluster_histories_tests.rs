@@ -1,11 +1,17 @@
 //! Tests of the clusters' histories in a real database.
+#[path = "../../../../tests/golden/samples.rs"]
+mod samples;
+
 use crate::{Home, SqliteStore};
 use quorate_fixtures::{ClusterFixture, created_record};
-use quorate_journal::{JournalEntry, Record, coverage::ClusterHistory};
+use quorate_journal::{
+    JournalEntry, Record,
+    coverage::{ClusterHistory, KeyspaceRepairs},
+};
 use quorate_ports::{JobId, Store};
 use quorate_ring::{HostId, NodeId, Topology};
 use quorate_schedule::{JobEnd, Outcome, Policy, Transition};
-use serde_json::json;
+use serde_json::{Value, json};
 
 fn open() -> (tempfile::TempDir, SqliteStore) {
     let directory = tempfile::tempdir().unwrap();
@@ -137,4 +143,31 @@ async fn migration_finds_earlier_backups() {
     store.update_histories().await.unwrap();
     let history = history(&store, &ring).await;
     assert_eq!((history.last_backup.unwrap().began_at, history.watched_since), (99, None));
+}
+
+#[test]
+fn stored_histories_open_whole() {
+    let mut count = 0;
+    for sample in samples::of_all_releases("state.sql") {
+        let directory = tempfile::tempdir().unwrap();
+        let home = Home::open(&directory.path().join("home")).unwrap();
+        let old = rusqlite::Connection::open(home.database()).unwrap();
+        old.execute_batch(&samples::text(&sample)).unwrap();
+        let connection = SqliteStore::open(&home).unwrap().connect().unwrap();
+        let join = "SELECT history.body, history_repairs.body FROM history, history_repairs
+                    WHERE history.id = history_repairs.history";
+        let mut query = connection.prepare(join).unwrap();
+        for row in query.query_map([], |row| Ok([row.get(0)?, row.get(1)?])).unwrap() {
+            let bodies: [String; 2] = row.unwrap();
+            let history: ClusterHistory = serde_json::from_str(&bodies[0]).unwrap();
+            let repairs: KeyspaceRepairs = serde_json::from_str(&bodies[1]).unwrap();
+            for (body, new) in bodies.iter().zip([json!(history), json!(repairs)]) {
+                let old: Value = serde_json::from_str(body).unwrap();
+                assert_eq!(samples::differences(&old, &new, &[]), [""; 0]);
+            }
+            assert!(history.table_statuses(&[], 0).iter().any(|it| it.repaired_at.is_some()));
+            count += 1;
+        }
+    }
+    assert!(count > 0);
 }
