@@ -21,6 +21,7 @@ import lookout
 import membership
 import named_cluster
 import procedures
+import repairs
 import safety
 import scenarios
 import scripts
@@ -37,6 +38,7 @@ from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
+NIGHTLY += repairs.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

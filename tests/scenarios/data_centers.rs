@@ -140,7 +140,12 @@ async fn nodes_join_in_turn_before_the_alter() {
     assert_factors(&env, "local", &[("dc1", 2)]);
     for node in 0..4 {
         let calls = env.sim.nodetool_arguments(node).into_iter().map(|words| words.join(" "));
-        assert_eq!(calls.filter(|call| call.ends_with("repair -full -pr shop")).count(), 1);
+        assert_eq!(
+            calls
+                .filter(|call| call.contains("repair -full -st") && call.ends_with(" shop"))
+                .count(),
+            1
+        );
     }
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
 }

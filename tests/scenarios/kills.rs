@@ -208,7 +208,7 @@ async fn canary_is_rolled_back_once() {
 #[tokio::test]
 async fn repair_runs_each_segment_once() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
-    run_with_kills(&env, "repair", &split_args("--keyspace-name shop --segments 1")).await;
+    run_with_kills(&env, "repair", &split_args("--keyspace-name shop --segments 2")).await;
     assert_eq!((env.nodetool_counts("repair"), env.sim.unrepaired("shop")), ([2; 3], vec![]));
     env.shutdown_unharmed().await;
 }

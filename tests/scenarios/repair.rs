@@ -9,8 +9,9 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-/// One segment for each range of `shop`, without pauses.
-const SHOP: &str = "--plain --keyspace-name shop --segments 1 --intensity 1";
+/// Two segments of `shop` on each node, without pauses.
+const SHOP: &str = "--plain --keyspace-name shop --segments 2 --intensity 1";
+const ONE_SEGMENT: &str = "--plain --keyspace-name shop --segments 1 --intensity 1";
 
 /// Begins a job, and holds its first segment.
 async fn start_held_repair(env: &TestEnv) -> RunningCli {
@@ -115,7 +116,7 @@ fn finished(sim: &Sim) -> usize {
 async fn hung_repair_blocks_only_segments_on_its_replicas() {
     let env = nine_nodes().await;
     env.sim.hold("repair");
-    let flags = format!("{SHOP} --segment-timeout 3s --max-wait 300ms");
+    let flags = format!("{ONE_SEGMENT} --segment-timeout 3s --max-wait 300ms");
     let mut job = RunningCli::new(env.spawn_job("repair", &split_args(&flags)));
     job.wait_for_line(" job ").await;
     env.wait_until(|sim| sim.held_calls() > 0).await;
@@ -139,7 +140,7 @@ async fn unmeasurable_node_blocks_only_segments_on_its_neighbours() {
     let nodes = env.sim.nodes();
     let hosts: String =
         nodes[1..8].iter().map(|node| format!(" --host {}", node.address)).collect();
-    let flags = format!("{SHOP} --via nodetool --max-wait 300ms{hosts}");
+    let flags = format!("{ONE_SEGMENT} --via nodetool --max-wait 300ms{hosts}");
     let mut job = RunningCli::new(env.spawn_on_seed("repair", &split_args(&flags)));
     job.wait_for_line_with_all(&["waiting up to --hung-after", "which is not responding"]).await;
     env.wait_until(|sim| finished(sim) == 2).await;
@@ -166,7 +167,8 @@ async fn two_jobs(seed: u64) {
         hasher.finish() % 3
     };
     let data_centers = SimSpec::uniform(1, 1, 7).data_centers;
-    let spec = SimSpec { seed, data_centers, ..TestEnv::installed_spec(SimRelease::V4_0_17) };
+    let spec =
+        SimSpec { seed, data_centers, vnodes: 1, ..TestEnv::installed_spec(SimRelease::V4_0_17) };
     let (env, home) = (TestEnv::from_spec(spec).await, home_with_shared_cache());
     let anna = |words: &[&str]| {
         env.command(words).env("HOME", home.path()).env("USER", "anna").spawn().unwrap()

@@ -64,6 +64,7 @@ pub use proc_and_mounts::{DataMount, RebootBehavior};
 pub use repair_history::RepairRecord;
 pub use ring::node_membership::RingState;
 pub use roles::SimRole;
+pub use schema::SimTable;
 pub use sim::{Sim, SimNode};
 pub use sim_spec::{
     CqlSpec, CqlTls, DcSpec, FreshView, KeyspaceSpec, RackSpec, SimRelease, SimReplication,

@@ -5,6 +5,7 @@ use crate::disk::NodeDisk;
 use crate::error::SimError;
 use crate::held_calls::HeldCalls;
 use crate::repair_history::{self, RepairRecord};
+use crate::schema::SimTable;
 use crate::sim::Sim;
 use crate::sim_spec::SimRelease;
 
@@ -34,6 +35,11 @@ impl Sim {
         fs::write(&path, INSTALL_SCRIPT)
             .map_err(SimError::io("cannot write the install script"))?;
         Ok(path)
+    }
+
+    /// Sets what nodes report of a table in the schema, and adds the table if it is missing.
+    pub fn set_table(&self, keyspace: &str, name: &str, facts: SimTable) {
+        self.world.schema().tables.entry((keyspace.into(), name.into())).or_default().facts = facts;
     }
 
     /// A node's installation.

@@ -12,6 +12,8 @@ pub struct RepairRecord {
     pub coordinator: usize,
     /// The keyspace.
     pub keyspace: String,
+    /// The tables that nodetool named; none for all.
+    pub tables: Vec<String>,
     /// The token ranges, each without its start and with its end.
     pub ranges: Vec<(i64, i64)>,
     /// The nodes that hold any of the ranges.
@@ -67,6 +69,7 @@ mod tests {
         RepairRecord {
             coordinator: replicas[0],
             keyspace: "shop".to_owned(),
+            tables: Vec::new(),
             ranges: vec![range],
             replicas: replicas.into(),
             started: Duration::from_secs(began),

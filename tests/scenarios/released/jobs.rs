@@ -129,9 +129,10 @@ async fn stopped_format_4_jobs_continue_to_their_end() {
     recorded.continue_job("restart-stopped", &[]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
 
-    // It was stopped in its second stage. Each node has two primary ranges.
+    // It was stopped in its second stage. Each node's two primary ranges are one segment.
     recorded.continue_job("repair-stopped", &[]).await.code(0);
-    assert_eq!(env.nodetool_counts("repair"), [0, 2, 2]);
+    assert_eq!(env.nodetool_counts("repair"), [0, 1, 1]);
+    assert!(env.sim.repairs().iter().all(|repair| repair.ranges.len() == 2));
     recorded.0.shutdown_unharmed().await;
 }
 

@@ -1,6 +1,7 @@
 //! Schedules, tokens, approvals, the audit log and TLS, through the command line.
 use super::ServerEnv;
 use crate::test_env::{RunningCli, TestEnv};
+use quorate_sim::SimTable;
 use std::fs;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -94,5 +95,22 @@ async fn only_admin_takes_job_out_of_clusters_window() {
     server.run_with("QUORATE_SERVER", "", &line).await.code(0).assert_stdout(&hint);
     server.release();
     running.finish().await.code(0);
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scheduled_repair_leaves_twcs_out_by_default() {
+    let server = ServerEnv::start(3).await;
+    let sim = &server.env.sim;
+    sim.set_table("shop", "events", SimTable { bytes: 0, is_twcs: true });
+    let repair = "repair -c prod --keyspace-name shop --intensity 1";
+    for (name, flag, tables) in [("a", "", &["items"][..]), ("b", " --include-twcs", &[])] {
+        let add = format!("schedule add {name} --cron '0 3 29 2 *' --zone UTC -- {repair}{flag}");
+        server.run(&add).await.code(0);
+        let before = sim.repairs().len();
+        server.run(&format!("schedule run {name}")).await.code(0);
+        server.env.wait_until(|sim| sim.repairs().len() > before).await;
+        assert_eq!(sim.repairs().pop().unwrap().tables, tables);
+    }
     server.shutdown().await;
 }

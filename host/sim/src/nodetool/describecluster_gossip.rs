@@ -151,19 +151,34 @@ impl CallContext<'_> {
         out
     }
 
-    /// `tablestats`: every keyspace with one table.
+    /// `tablestats`: the user tables of the schema, and one table in each other keyspace.
     pub(super) fn tablestats(&self) -> String {
-        let keyspaces = &self.world.spec.keyspaces;
-        let colon = if self.version() < SimRelease::V5_0_4 { " :" } else { ":" };
-        let mut out = format!("Total number of tables: {}\n----------------\n", keyspaces.len());
-        for keyspace in keyspaces {
+        let is_5 = self.version() >= SimRelease::V5_0_4;
+        let (colon, schema) = (if is_5 { ":" } else { " :" }, self.world.schema());
+        let (mut out, mut total) = (String::new(), 0);
+        for keyspace in schema.keyspaces.iter().map(|it| &it.0.name) {
             let _ = writeln!(
                 out,
-                "Keyspace{colon} {}\n\tRead Count: 0\n\tRead Latency: NaN ms\n\tWrite Count: 0\n\tWrite Latency: NaN ms\n\tPending Flushes: 0\n\t\tTable: t\n\t\tSSTable count: 0\n\t\tSpace used (live): 0\n\t\tDropped Mutations: 0\n\n----------------",
-                keyspace.name
+                "Keyspace{colon} {keyspace}\n\tRead Count: 0\n\tRead Latency: NaN ms\n\tWrite Count: 0\n\tWrite Latency: NaN ms\n\tPending Flushes: 0"
             );
+            let own = schema.tables.iter().filter(|(name, _)| name.0 == *keyspace);
+            let mut tables: Vec<_> = own.map(|(name, it)| (name.1.as_str(), it.facts)).collect();
+            tables.extend(tables.is_empty().then(|| ("t", Default::default())));
+            total += tables.len();
+            for (name, facts) in tables {
+                let _ = writeln!(out, "\t\tTable: {name}\n\t\tSSTable count: 0");
+                if is_5 && facts.is_twcs {
+                    out.push_str("\t\tSSTables Time Window: 1 DAYS, max duration: 0 seconds\n");
+                }
+                let _ = writeln!(
+                    out,
+                    "\t\tSpace used (live): {}\n\t\tDropped Mutations: 0\n",
+                    facts.bytes
+                );
+            }
+            out.push_str("----------------\n");
         }
-        out
+        format!("Total number of tables: {total}\n----------------\n{out}")
     }
 
     pub(super) fn failuredetector(&self) -> String {

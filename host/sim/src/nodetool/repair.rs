@@ -8,13 +8,14 @@ use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 use crate::tool_reply::ToolReply;
 
-const OPTIONS: [&str; 9] = [
+const OPTIONS: [&str; 10] = [
     "-full|--full",
     "-pr|--partitioner-range",
     "-st|--start-token=",
     "-et|--end-token=",
     "-j|--job-threads=",
     "-dc|--in-dc=",
+    "-local|--in-local-dc",
     "-hosts|--in-hosts=",
     "-seq|--sequential",
     "-dcpar|--dc-parallel",
@@ -79,9 +80,13 @@ fn requested_repair(
     let unknown = || usage_error(&format!("Keyspace [{keyspace}] does not exist."));
     let placed = world.schema().keyspace(keyspace).ok_or_else(unknown)?;
     let all = &placed.1;
-    if let Some(disk) = world.disks.get(node) {
+    let tables: Vec<_> = options.words.iter().skip(1).map(|name| (*name).to_owned()).collect();
+    let is_in_schema =
+        |name: &String| world.schema().tables.contains_key(&(keyspace.into(), name.clone()));
+    if let Some(disk) = world.disks.get(node).filter(|_| !tables.iter().all(is_in_schema)) {
         sstable_commands::tables(disk, &options.words)?;
     }
+    let is_global = !["-dc", "-local", "-hosts"].iter().any(|name| options.has(name));
     let mut own: Vec<_> = all.iter().filter(|range| range.replicas.contains(&node)).collect();
     if options.has("-pr") {
         if options.has("-dc") {
@@ -106,9 +111,9 @@ fn requested_repair(
         }
     };
     let marks_repaired = match world.version_of(node) {
-        SimRelease::V3_11_17 => !options.has("-st") && !options.has("-dc"),
+        SimRelease::V3_11_17 => is_global && !options.has("-st"),
         SimRelease::V4_0_17 | SimRelease::V4_1_9 | SimRelease::V5_0_4 | SimRelease::V6_0_ALPHA2 => {
-            !options.has("-full")
+            is_global && !options.has("-full")
         }
     };
     let mut replicas: BTreeSet<_> = own.iter().flat_map(|range| range.replicas.clone()).collect();
@@ -120,6 +125,10 @@ fn requested_repair(
             return Err(usage_error("the local data center must be part of the repair"));
         }
         replicas.retain(is_named);
+    }
+    if options.has("-local") {
+        let center = |node: usize| world.with_cluster(|it, _| it.members[node].dc.clone());
+        replicas.retain(|other| center(*other) == center(node));
     }
     if options.has("-hosts") {
         let hosts: Vec<_> = options.values("-hosts").flat_map(|list| list.split(',')).collect();
@@ -136,6 +145,7 @@ fn requested_repair(
     Ok(RepairRecord {
         coordinator: node,
         keyspace,
+        tables,
         ranges,
         replicas,
         marks_repaired,

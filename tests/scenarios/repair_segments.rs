@@ -1,0 +1,98 @@
+//! What `repair` puts into its segments, and what it keeps over retries and changes of the ring.
+use crate::test_env::{CliOutput, TestEnv};
+use quorate_sim::{CqlSpec, NodetoolFault, RepairRecord, SimRelease, SimSpec, SimTable};
+
+const SHOP: &str = "repair --keyspace-name shop --intensity 1";
+
+async fn with_cql(spec: SimSpec) -> TestEnv {
+    TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), ..spec }).await
+}
+
+/// Runs a repair of `shop` that succeeds, and returns the segments that it added.
+async fn segments(env: &TestEnv, flags: &str, text: &str) -> Vec<RepairRecord> {
+    let before = env.sim.repairs().len();
+    env.expect_line(&format!("{SHOP} {flags}"), 0, text).await;
+    env.sim.repairs().split_off(before)
+}
+
+/// Fails unless the successful repairs hold each token exactly once.
+fn assert_repaired_once(env: &TestEnv) {
+    assert_eq!(env.sim.unrepaired("shop"), []);
+    let good = env.sim.repairs().into_iter().filter(|repair| repair.succeeded);
+    let widths = good.flat_map(|it| it.ranges).map(|(start, end)| end.wrapping_sub(start) as u64);
+    assert_eq!(widths.map(u128::from).sum::<u128>(), 1 << 64);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn segments_follow_the_data_and_not_the_tokens() {
+    let env =
+        with_cql(SimSpec { vnodes: 256, ..TestEnv::installed_spec(SimRelease::V5_0_4) }).await;
+    assert_eq!(segments(&env, "--segment-size 1G", "other replicas have repaired").await.len(), 1);
+    assert_repaired_once(&env);
+    assert_eq!(env.nodetool_counts("tablestats"), [0; 3]);
+
+    env.sim.set_table("shop", "events", SimTable { bytes: 6 << 30, is_twcs: true });
+    let incremental = segments(&env, "--incremental", "repaired 2 segments").await;
+    assert!(incremental.len() == 6 && incremental.iter().all(|it| it.marks_repaired));
+    for flags in ["--skip-twcs", "--skip-twcs --via nodetool", "--exclude-table events"] {
+        let found = segments(&env, flags, "leaving out tables of shop: events").await;
+        assert!(found.len() == 1 && found[0].tables == ["items"], "{flags}: {found:?}");
+    }
+    env.expect_line(&format!("{SHOP} --exclude-table evnets"), 1, "no such table").await;
+    env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repair_in_one_data_center_ignores_the_other() {
+    let SimSpec { data_centers, keyspaces, .. } = SimSpec::uniform(2, 3, 1);
+    let spec = SimSpec { data_centers, keyspaces, ..TestEnv::installed_spec(SimRelease::V4_1_9) };
+    let env = TestEnv::from_spec(spec).await;
+    let found = segments(&env, "--in-dc dc2 --segments 1 --skip-twcs", "cannot tell which").await;
+    assert!(found.len() == 3 && found.iter().all(|it| it.replicas == [3, 4, 5].into()));
+    assert_repaired_once(&env);
+    env.shutdown_unharmed().await;
+}
+
+/// Runs a job in which node 0 repairs one of its two segments and then fails.
+async fn fail_halfway(env: &TestEnv) -> CliOutput {
+    env.sim.hold_only_repairs_of(0);
+    let job = env.spawn_line(&format!("{SHOP} --segments 2"));
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    let (command, stderr) = ("repair".into(), "error: broken".into());
+    env.sim.break_nodetool(0, Some(NodetoolFault::Refuses { command, code: 2, stderr })).unwrap();
+    env.sim.release_all();
+    let failed = job.finish().await.code(1).assert_stdout("1 of 2 segments of shop");
+    env.sim.break_nodetool(0, None).unwrap();
+    failed
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn retry_keeps_segments_after_a_node_has_joined() {
+    let spec = SimSpec { spares: 1, vnodes: 16, ..TestEnv::one_rack_spec(SimRelease::V5_0_4, 3) };
+    let env = TestEnv::from_spec(spec).await;
+    let failed = fail_halfway(&env).await;
+    env.sim.start_join(3, "dc1", "rack1");
+    env.wait_until(|sim| sim.ring().len() == 4 && sim.is_live(3)).await;
+    env.retry_failed(&failed).await.code(0).assert_stdout("is new and is a normal node");
+    assert!(env.sim.repairs().iter().any(|repair| repair.replicas.contains(&3)));
+    assert_repaired_once(&env);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_job_covers_the_ranges_of_a_node_that_has_left() {
+    let env = TestEnv::one_rack(SimRelease::V4_1_9, 4).await;
+    env.sim.hold("repair");
+    let mut job = env.spawn_line(&format!("{SHOP} --segments 4"));
+    job.wait_for_line(" job ").await;
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    env.expect_cli("stop last", 0, "").await;
+    job.wait_for_line("stop").await;
+    env.sim.release_all();
+    job.finish().await.code(4);
+    env.sim.start_decommission(3);
+    env.wait_until(|sim| sim.ring().len() == 3).await;
+    env.expect_cli("continue last", 0, "the ring has changed").await;
+    assert_repaired_once(&env);
+    env.shutdown().await;
+}
