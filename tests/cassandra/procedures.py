@@ -67,7 +67,7 @@ def killed_repair_brings_missed_writes(cluster: Cluster, quorate: Quorate) -> No
     oracle = write_past_the_last_node(cluster)
     jobs, earlier = quorate.jobs(), repairs_begun(cluster)
     with harmless("repair", oracle):
-        with quorate.start("repair", "--seed-host", cluster.nodes[0].address, *TABLE, "--segments", "1") as run:
+        with quorate.start("repair", "--seed-host", cluster.nodes[0].address, *TABLE, "--segments", "2") as run:
             while repairs_begun(cluster) < earlier + 2:
                 assert run.process.poll() is None and time.monotonic() < run.began + RUN_TIMEOUT, run.tail()
                 time.sleep(0.02)
