@@ -15,14 +15,14 @@ export QUORATE_ALL_SHELLS=1
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 trap 'stop_started_tiers; rm -rf "$log" "$log".* "$faults" "$QUORATE_HOME"' EXIT
 
-# A real sshd and sudo for their tier, a registry for its own, and a BusyBox: one of the shells that
-# the scripts for nodes are tried under.
+# A real sshd and sudo for their tier, a registry and rclone for theirs, and a BusyBox: one of the
+# shells that the scripts for nodes are tried under.
 missing=
-for program in /usr/sbin/sshd busybox sudo docker-registry shellcheck; do
+for program in /usr/sbin/sshd busybox sudo docker-registry shellcheck rclone; do
     command -v "$program" >/dev/null || missing+=" $program"
 done
 if [[ -n $missing ]]; then
-    apt-get update -qq && apt-get install -y -qq openssh-server busybox-static sudo docker-registry shellcheck ||
+    apt-get update -qq && apt-get install -y -qq openssh-server busybox-static sudo docker-registry shellcheck rclone ||
         echo "not there, and can't be installed:$missing"
 fi
 

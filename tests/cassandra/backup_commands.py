@@ -63,8 +63,9 @@ class BackupCommands:
         with_roles = ("--roles",) if roles else ()
         self.job("restore", *self.access(), "--tag", tag, "--stream", *with_roles, "--yes-through", "load")
 
-    def restore_node(self, tag: str, node: Node) -> None:
-        target = ("--host", node.address, "--yes-through", "install")
+    def restore_node(self, tag: str, node: Node, repairs: bool = False) -> None:
+        """Like Medusa's, the restore has no repair unless it is asked for."""
+        target = ("--host", node.address, "--yes-through", "install", *(() if repairs else ("--no-repair",)))
         self.job("restore-node", *self.access(), *UNTHROTTLED, "--tag", tag, *target)
 
     def restore_cluster(self, tag: str, hosts: list[Node]) -> None:

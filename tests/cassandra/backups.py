@@ -142,7 +142,7 @@ def wiped_node_is_restored(cluster: Cluster, quorate: Quorate) -> None:
         tag = commands.backup("node")
         node.service("stop")
         node.wipe()
-        commands.restore_node(tag, node)
+        commands.restore_node(tag, node, repairs=True)
     assert node.serves(), f"restore-node has ended, and {node} serves no clients"
     cluster.wait_up()
     assert node.identity() == before, f"{node} was {before}, and is {node.identity()}"

@@ -71,9 +71,11 @@ class Medusa:
             (node.directory / "home" / "medusa.ini").write_text(text)
 
     def call(self, node: Node, *args: str) -> None:
-        # boto asks no metadata service, whatever happens to the keys. Each node needs its own marker in TMPDIR.
+        # boto asks no metadata service, whatever happens to the keys. Each node needs its own
+        # marker in TMPDIR.
         variables = ["AWS_EC2_METADATA_DISABLED=true", f"TMPDIR={node.directory}/tmp"]
-        words = ["env", *variables, str(self.program), "--config-file", f"{node.directory}/home/medusa.ini", *args]
+        settings = node.directory / "home" / "medusa.ini"
+        words = ["env", *variables, str(self.program), "--config-file", str(settings), *args]
         ssh = ["ssh", "-F", self.cluster.ssh_config, node.address, shlex.join(words)]
         log = node.directory / "log" / "medusa.log"
         with open(log, "a") as out:

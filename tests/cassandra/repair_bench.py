@@ -30,7 +30,8 @@ def ring(nodes: int, tokens: int) -> Shape:
     return Shape(racks=nodes, tokens=tokens, own_reads=True)
 
 
-# Cases of one shape share a cluster. Of six nodes with one token each, two groups of three can repair at once.
+# Cases of one shape share a cluster. Of six nodes with one token each, two groups of three can
+# repair at once.
 CASES = {
     "16-small": Case(ring(3, 16), False, 1.2),
     "16-large": Case(ring(3, 16), True, 1.2),

@@ -60,7 +60,8 @@ def retry_keeps_finished_segments(cluster: Cluster, quorate: Quorate) -> None:
     (job,), earlier = quorate.jobs() - jobs, repairs_begun(cluster)
     quorate.call("continue", job.name, "--retry-failed")
     oracle.check()
-    # Each node divides what it has left like the whole, so two finished segments of six stay finished.
+    # Each node divides what it has left like the whole, so two finished segments of six stay
+    # finished.
     assert 0 < repairs_begun(cluster) - earlier <= 4
 
 

@@ -101,7 +101,8 @@ class Store:
             "s3.iam": "false",
             "s3.port.iceberg": 0,
         }
-        # The kernel ends the server if the harness is killed. An empty environment keeps the user's settings out.
+        # The kernel ends the server if the harness is killed. An empty environment keeps the user's
+        # settings out.
         words = [program("setpriv", "util-linux"), "--pdeathsig", "KILL", self.programs / "weed", "-logtostderr"]
         words += ["server", *(f"-{name}={value}" for name, value in flags.items())]
         with open(self.log, "w") as log:
@@ -142,7 +143,8 @@ class Store:
 
     def make_bucket(self) -> None:
         self.rclone("mkdir", f"s3:{BUCKET}")
-        # The first object makes the server allocate volumes, which no measured upload should wait for.
+        # The first object makes the server allocate volumes, which no measured upload should wait
+        # for.
         self.write("first", b"object")
         self.delete("first")
 

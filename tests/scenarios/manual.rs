@@ -3,6 +3,7 @@
 //!
 //! A page announces an exit code other than 0 with a comment, `# exits 4`. Programs and files of
 //! the reader's own get stand-ins here. `RUN_BY_TIERS` lists the only lines that are left out.
+mod backups;
 mod lifecycle;
 mod page;
 mod reader;
@@ -74,7 +75,12 @@ async fn wrap_disk_usage(reader: &Reader) {
 
 #[test]
 fn every_page_is_followed() {
-    let tests = [include_str!("manual.rs"), include_str!("manual/lifecycle.rs")].concat();
+    let tests = [
+        include_str!("manual.rs"),
+        include_str!("manual/backups.rs"),
+        include_str!("manual/lifecycle.rs"),
+    ]
+    .concat();
     for page in pages().iter().filter(|page| !tests.contains(&format!("follow(\"{page}\")"))) {
         let call = format!("follow_blocks(\"{page}\", &[");
         let lists = tests.split(&call).skip(1).map(|rest| rest.split_once(']').unwrap().0);
@@ -226,16 +232,6 @@ async fn repair() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backup() {
-    let mut reader = prod().await;
-    install_aws(&reader);
-    reader.follow("docs/how-to/backup.md").await;
-    let tag = fs::read_dir(reader.path("store/backups")).unwrap().next().unwrap().unwrap();
-    reader.assert_printed(&format!("backed up as {}", tag.file_name().to_str().unwrap()));
-    reader.env.shutdown_unharmed().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn server() {
     let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
     install_aws(&reader);
@@ -268,22 +264,6 @@ async fn shell() {
     reader.follow("docs/how-to/shell.md").await;
     assert!(fs::read_to_string(reader.path("jobs.json")).unwrap().contains("status"));
     assert_eq!(reader.env.nodetool_counts("flush"), [1; 3]);
-    reader.env.shutdown_unharmed().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn restore() {
-    let mut reader = prod().await;
-    install_aws(&reader);
-    let rows = reader.env.order_rows();
-    let backup = &page::command_lines(&page::read("docs/how-to/backup.md"))[0];
-    reader.prepare(&format!("{} --enforced-job-id 2rwq63lq", backup.without_comment())).await;
-    reader.env.delete_order_sstables();
-    reader.script("bin/cqlsh", "printf %s \"$3\" >~/statement");
-    reader.follow("docs/how-to/restore.md").await;
-    reader.assert_printed(&fs::read_to_string(reader.path("statement")).unwrap());
-    let restored = reader.env.order_rows();
-    assert!((0..3).all(|node| rows[node].iter().all(|row| restored[node].contains(row))));
     reader.env.shutdown_unharmed().await;
 }
 

@@ -13,7 +13,7 @@ use std::{
 use tokio::process::Child;
 
 /// The lines that cannot run beside a simulated cluster, and the tier of `.ci` that runs each.
-pub const RUN_BY_TIERS: [(&str, &str); 5] = [
+pub const RUN_BY_TIERS: [(&str, &str); 8] = [
     ("sudo apt install ./quorate_0.1.0_amd64.deb", "packages"),
     (
         "rustup target add wasm32-wasip2 && cargo install --locked --git URL quorate-cli",
@@ -22,6 +22,21 @@ pub const RUN_BY_TIERS: [(&str, &str); 5] = [
     ("cargo xtask demo", "demo"),
     ("cargo xtask test", "test"),
     ("quorate plugin build", "languages"),
+    (
+        "quorate restore -c staging --store s3://backups/cassandra --from-cluster shop \
+         --tag nightly-2rwq63lq --stream --yes-through load",
+        "backups",
+    ),
+    (
+        "quorate restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq \
+         --yes-through install",
+        "backups",
+    ),
+    (
+        "quorate restore-cluster --name shop --store s3://backups/cassandra \
+         --tag nightly-2rwq63lq --new-hosts hosts --sudo",
+        "backups",
+    ),
 ];
 
 /// A shell on the operator's machine, beside a cluster of three nodes.

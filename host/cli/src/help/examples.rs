@@ -77,12 +77,19 @@ pub(super) const EXAMPLES: &[&str] = &[
     "repairs status -c prod --keyspace-name shop --output json",
     "repair -c prod",
     "repair -c prod --keyspace-name shop --intensity 0.5 --detach",
-    "backup -c prod --upload 'rclone copy \"$LOCAL_DIR\" \"s3:b/$REMOTE_DIR\"'",
-    "backup -c prod --list",
-    "restore -c prod --tag backup-2rwq63lq --keyspace-name shop \\\n    \
-     --download 'rclone copy \"s3:b/$REMOTE_DIR\" \"$LOCAL_DIR\"'",
-    "restore -c prod --tag backup-2rwq63lq --keyspace-name shop --dry-run \\\n    \
-     --download 'cp -R \"/nfs/$REMOTE_DIR/.\" \"$LOCAL_DIR\"'",
+    "backup -c prod --store s3://backups/cassandra --label nightly",
+    "backup -c prod --store file:///mnt/backups --keyspace-name shop --bandwidth off",
+    "backups list -c prod --store s3://backups/cassandra",
+    "backups verify -c prod --tag nightly-2rwq63lq",
+    "backups purge -c prod --keep-last 7 --keep-days 30",
+    "restore -c prod --tag nightly-2rwq63lq --keyspace-name shop",
+    "restore -c staging --from-cluster shop --tag nightly-2rwq63lq --stream",
+    "restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq --dry-run",
+    "restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq",
+    "restore-cluster --name shop --store s3://backups/cassandra \\\n    \
+     --tag nightly-2rwq63lq --new-hosts hosts --dry-run",
+    "restore-cluster --name shop --store s3://backups/cassandra \\\n    \
+     --tag nightly-2rwq63lq --new-hosts hosts",
     "snapshot -c prod --tag before-change",
     "snapshot -c prod --tag daily --keyspace-name shop --ttl 7d",
     "clear-snapshots -c prod --days 30 --dry-run",

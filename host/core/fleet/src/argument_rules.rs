@@ -4,13 +4,15 @@ use crate::refusal::Refusal;
 use quorate_contract::{Argument, ArgumentKind, ClusterChange, Manifest};
 
 /// Text arguments that name a thing or choose a mode, and never a program or a path.
-const NAME_ARGUMENTS: [&str; 26] = [
+const NAME_ARGUMENTS: [&str; 30] = [
     "accept-data-loss",
     "accept-fewer-replicas",
     "accept-loss",
+    "action",
     "allow-clients",
     "also-dead",
     "apply",
+    "bandwidth",
     "except",
     "finish",
     "from",
@@ -19,12 +21,14 @@ const NAME_ARGUMENTS: [&str; 26] = [
     "keep-tags",
     "keyspace-name",
     "label",
+    "loader",
     "mode",
     "node",
     "only-dc",
     "only-rack",
     "parallelism",
     "seed",
+    "source-dc",
     "sstable",
     "storage-mode",
     "table",

@@ -40,7 +40,10 @@ fn run_stage<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, F
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("the backup has this node's host id and tokens"))
         }
-        "download" => restore.files.download(true).map(|()| Outcome::done("all checksums match")),
+        "download" => {
+            restored::create_directories(node, &restore.own)?;
+            restore.files.download(true).map(|()| Outcome::done("all checksums match"))
+        }
         "install" => restore.install(),
         _ => {
             restore.files.clean_up()?;

@@ -29,6 +29,7 @@ share_out() {
 # LEFT_OUT is a pattern of the tables that are not restored.
 download_node() {
     open_store
+    mkdir -p "$@"
     for data; do make_aside "$data" "$RESTORE"; done
     download_part "$work/part"
     [ "$(sha256_of "$work/part/objects.txt")" = "$LIST_SHA256" ] || fail "the file list of $PART is damaged"

@@ -24,7 +24,7 @@ use quorate_service::Service;
 
 const AUTHENTICATOR: &str = "PasswordAuthenticator";
 /// The account that the packages create.
-const ACCOUNT: &str = "cassandra";
+pub(crate) const ACCOUNT: &str = "cassandra";
 /// Nothing is shared but a few probes of the first hosts.
 const MAX_CONCURRENCY: u32 = 8;
 

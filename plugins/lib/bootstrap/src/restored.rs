@@ -2,10 +2,11 @@
 use crate::{
     config_edits::{is_true, setting},
     installation::{Installation, edit_yaml, old_data_problems, refuse_problems},
+    new_cluster::ACCOUNT,
     new_dc,
     preflight::installed_releases,
     prepare::find_paths,
-    scripts::BootstrapHost,
+    scripts::{BootstrapHost, storage},
     watch::{LogEvents, await_join},
 };
 use quorate_lifecycle::Release;
@@ -26,6 +27,14 @@ pub fn check_stopped(
     let unknown =
         || Failure::new("not-ready", "cannot find the version of the installed Cassandra");
     installed_releases(node, &own.paths)?.pop().ok_or_else(unknown)
+}
+
+/// Gives Cassandra's account the directories that are missing or belong to root, as on a new disk.
+pub fn create_directories(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+) -> Result<(), Failure> {
+    storage(node, "creating the directories", &["create", ACCOUNT], &own.directories()?).map(drop)
 }
 
 /// Checks that Cassandra is stopped and has no data.

@@ -10,7 +10,7 @@ pub(crate) struct RepairScope {
     pub(crate) keyspace_name: Vec<String>,
     /// Only this table (needs exactly one --keyspace-name).
     pub(crate) table: Vec<String>,
-    /// Leave out this table, given as TABLE or KEYSPACE.TABLE.
+    /// Leave out this TABLE or KEYSPACE.TABLE.
     #[argument(conflicts = "table")]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).

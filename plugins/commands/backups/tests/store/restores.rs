@@ -45,7 +45,7 @@ fn new_node_gets_all_but_the_identity_once() {
     let (node, args) = site.node("job", "download", &json!({}));
     let store = StoreOptions::require(&args).unwrap().open(&node, "test");
     let parts = store.parts(&store.find("backup-1").unwrap()).unwrap();
-    site.sh("rm -r d1/* d2/*");
+    site.sh("rm -r d1 d2/*");
     let directories = ["d1", "d 2"].map(|name| format!("{}/{name}", site.machine.root));
     let files = NodeFiles::new(&store, "backup-1", &parts[0], directories.into());
     files.download(false).unwrap();

@@ -1,0 +1,99 @@
+//! `backup --store` and `backups` on three nodes, with a real rclone and a directory as the store.
+use crate::procedure_helpers::per_node;
+use crate::test_env::{CliOutput, TestEnv, files_containing};
+use quorate_sim::SimRelease;
+use serde_json::Value;
+use std::fs;
+
+async fn with_store() -> (TestEnv, String) {
+    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let store = env.home.path().join("store");
+    fs::create_dir(&store).unwrap();
+    (env, format!("file://{}", store.display()))
+}
+
+async fn backups(env: &TestEnv, store: &str, words: &[&str]) -> CliOutput {
+    env.run_job("backups", &[words, &["--store", store]].concat()).await
+}
+
+/// Returns the state of each backup. Standard output must be nothing but the JSON.
+async fn states(env: &TestEnv, store: &str) -> Vec<String> {
+    let output = backups(env, store, &["list", "--output", "json"]).await.code(0);
+    let listed: Value = serde_json::from_str(&output.out).unwrap();
+    let state = |backup: &Value| backup["state"].as_str().unwrap().to_owned();
+    listed["backups"].as_array().unwrap().iter().map(state).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn backup_is_complete_only_with_every_node() {
+    let (env, store) = with_store().await;
+    let (outage, home) = (env.home.path().join("outage"), env.sim.home(1));
+    let gate = format!(
+        r#"case "$HOME $*" in '{} '*--no-check-dest*) [ ! -f '{}' ] || exit 7 ;; esac
+        PATH=${{PATH#*/bin:}} exec rclone "$@""#,
+        home.display(),
+        outage.display()
+    );
+    env.install_program("rclone", &gate);
+    fs::write(&outage, "").unwrap();
+    let job = env.run_job("backup", &["--store", &store, "--via", "nodetool"]).await;
+    let job = job.code(1).assert_stdout("its snapshot is kept").job_id();
+    env.run_job_on_seed("backup", &["--store", &store]).await.code(0).assert_stdout("1 of 3 nodes");
+    assert_eq!(states(&env, &store).await, ["incomplete", "partial"]);
+    backups(&env, &store, &["purge", "--keep-last", "1"]).await.code(0).assert_stdout("removed 0");
+
+    fs::remove_file(outage).unwrap();
+    let retry = env.run_cli(&["continue", &job, "--retry-failed"]).await;
+    retry.code(0).assert_stdout("the backup is complete");
+    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    let tag = format!("backup-{job}");
+    let verified = backups(&env, &store, &["verify", "--tag", &tag]).await.code(0);
+    assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 3);
+
+    let row = &env.order_rows()[2][0];
+    for object in files_containing(&env.home.path().join("store"), row) {
+        fs::write(&object, fs::read(&object).unwrap().to_ascii_uppercase()).unwrap();
+    }
+    let verified = backups(&env, &store, &["verify", "--tag", &tag]).await;
+    verified.code(1).assert_stdout("damaged: shop/orders-");
+    env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn backups_of_a_dead_cluster_can_be_listed() {
+    let (env, store) = with_store().await;
+    let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();
+    (0..3).for_each(|node| env.sim.kill(node));
+    let (host, config) = (env.sim.nodes()[0].address.to_string(), env.sim.ssh_config());
+    let list = async |cluster: &str| {
+        let access = ["--on-host", &host, "-F", config.to_str().unwrap(), "--store", &store];
+        env.run_cli(&[&["backups", "list", "--cluster-name", cluster], &access[..]].concat()).await
+    };
+    let cluster = fs::read_dir(env.home.path().join("store")).unwrap().next().unwrap().unwrap();
+    let cluster = cluster.file_name().into_string().unwrap();
+    list("other").await.code(0).assert_stdout(&format!("it has the directories {cluster}"));
+    list(&cluster.replace(".20", " "))
+        .await
+        .code(0)
+        .assert_stdout(&format!("backup-{job}  complete"));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bad_flags_are_refused_before_any_job() {
+    let (env, store) = with_store().await;
+    for (words, message) in [
+        (&["purge"][..], "purge needs --keep-last"),
+        (&["purge", "--keep-last", "0"], "must be at least 1"),
+        (&["lsit"], "unknown action"),
+        (&["verify", "--dry-run"], "only for `backups purge`"),
+    ] {
+        backups(&env, &store, words).await.code(2).assert_stderr(message);
+    }
+    let output = env.run_job("backup", &["--store", "s3://key:hunter2@bucket"]).await.code(2);
+    assert!(!output.assert_stderr("takes no login").err.contains("hunter2"));
+    assert_eq!(files_containing(env.home.path(), "hunter2").len(), 0);
+    env.shutdown().await;
+}

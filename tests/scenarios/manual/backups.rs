@@ -1,0 +1,51 @@
+//! The pages on backups and restores.
+use super::{install_aws, page, prod, reader::Reader};
+use std::fs;
+
+/// Runs a line of the page on backups, as the job whose tag the page on restores uses.
+async fn back_up_for_restore(reader: &Reader, containing: &str) {
+    let lines = page::command_lines(&page::read("docs/how-to/backup.md"));
+    let line = lines.iter().find(|it| it.without_comment().contains(containing)).unwrap();
+    reader.prepare(&format!("{} --enforced-job-id 2rwq63lq", line.without_comment())).await;
+    reader.env.delete_order_sstables();
+}
+
+fn assert_has_rows(reader: &Reader, rows: &[Vec<String>; 3]) {
+    let restored = reader.env.order_rows();
+    assert!((0..3).all(|node| rows[node].iter().all(|row| restored[node].contains(row))));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn with_store() {
+    let mut reader = prod().await;
+    let (store, rows) = (reader.path("store"), reader.env.order_rows());
+    fs::create_dir(&store).unwrap();
+    reader.replace("s3://backups/cassandra", &format!("file://{}", store.display()));
+    reader.follow_blocks("docs/how-to/backup.md", &[0, 1]).await;
+    reader.assert_printed("the backup is complete");
+    reader.assert_printed("removed 0 of 1 backups");
+
+    back_up_for_restore(&reader, "--label nightly").await;
+    reader.script("bin/cqlsh", "printf %s \"$3\" >~/statement");
+    reader.follow_blocks("docs/how-to/restore.md", &[0, 1, 2, 3]).await;
+    reader.assert_printed(&fs::read_to_string(reader.path("statement")).unwrap());
+    assert_has_rows(&reader, &rows);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn with_upload_command() {
+    let mut reader = prod().await;
+    install_aws(&reader);
+    let rows = reader.env.order_rows();
+    reader.follow_blocks("docs/how-to/backup.md", &[2]).await;
+    let tag = fs::read_dir(reader.path("store/backups")).unwrap().next().unwrap().unwrap();
+    let tag = tag.file_name().into_string().unwrap();
+    reader.assert_printed(&format!("backed up as {tag}"));
+    reader.env.delete_order_sstables();
+    reader.replace("nightly-2rwq63lq", &tag);
+    reader.follow_blocks("docs/how-to/restore.md", &[4]).await;
+    assert_has_rows(&reader, &rows);
+    reader.env.shutdown_unharmed().await;
+}
