@@ -25,6 +25,7 @@ open_store() {
 
 # Runs a function that reads whole SSTables, with a low priority for the processor and the disk.
 # Short requests keep the usual priority, so that a busy node does not delay them.
+# shellcheck disable=SC2030 # The priority is meant to end with the subshell.
 gently() (
     priority='nice -n 10'
     if command -v ionice >/dev/null; then priority="$priority ionice -t -c 2 -n 7"; fi
@@ -32,7 +33,7 @@ gently() (
 )
 
 try_rclone() {
-    # shellcheck disable=SC2086 # A command with its options.
+    # shellcheck disable=SC2086,SC2031 # A command with its options, if gently has set one.
     $priority rclone --ask-password=false --use-server-modtime "$@" </dev/null 2>"$scratch/log"
 }
 
