@@ -39,7 +39,7 @@ async fn bash_completes_commands_and_their_flags() {
         );
         text(&Command::new("bash").args(["--norc", "-c", &line]).output().unwrap())
     };
-    assert_eq!(complete("quorate rest").trim(), "restart\nrestore");
+    assert_eq!(complete("quorate rest").trim(), "restart\nrestore\nrestore-cluster\nrestore-node");
     assert_eq!(complete("quorate restart --output-d").trim(), "--output-directory");
     assert_eq!(complete("quorate plan run --comm").trim(), "--command");
     assert!(complete("quorate jobs --output j").contains("json"));

@@ -28,7 +28,7 @@ def request_names_no_path_or_program(ground: Ground) -> None:
         requests: list[dict[str, Any]] = [{"command": "par", "words": [str(private)]}]
         requests.append({"command": "delete", "arguments": {"confirm": "idle"}})
         # Compiling these takes long.
-        large = () if ground.is_long else ("upgrade", "create", "add-dc", "move-dc")
+        large = () if ground.is_long else ("upgrade", "create", "add-dc", "move-dc", "restore-cluster")
         for command in (it for it in admin.get("commands")["commands"] if it["name"] not in large):
             files = [it for it in command["arguments"] if it["kind"] in ("file", "upload")]
             for argument in files:

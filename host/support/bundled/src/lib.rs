@@ -84,8 +84,9 @@ mod tests {
     fn what_is_bundled_are_components() {
         assert_eq!(
             names(commands()).join(" "),
-            "add-dc assassinate backup configure create delete flatten grow move-dc reboot \
-             remove-dc remove-node repair replace restart restore run scrub seeds shrink upgrade"
+            "add-dc assassinate backup backups configure create delete flatten grow move-dc \
+             reboot remove-dc remove-node repair replace restart restore restore-cluster \
+             restore-node run scrub seeds shrink upgrade"
         );
         assert_eq!(
             names(scripts()).join(" "),
