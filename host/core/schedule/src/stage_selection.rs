@@ -92,6 +92,8 @@ impl Policy {
                 && matches_topology(select, topology, *id)
                 && self.matches_earlier_stages(select, before, *id)
         };
+        // Such a job runs on its listed hosts, which never join.
+        let is_ringless = topology.ids().next().is_none() && self.cluster_change().is_none();
         // A stage without an impact must not reach another node that has the address by now, or a
         // node that has joined and was removed again.
         let may_be_outside = |id: &NodeId| {
@@ -100,7 +102,7 @@ impl Policy {
             let is_harmless =
                 stage.impact == Impact::None && !has_joined && topology.successor_of(*id).is_none();
             stage.named_nodes.is_some()
-                && self.changes_membership_of(*id)
+                && (is_ringless || self.changes_membership_of(*id))
                 && (is_harmless || stage.change.is_some())
         };
         let outside = topology.gone.iter().copied().filter(fits).filter(may_be_outside);
