@@ -22,6 +22,9 @@ type Argument struct {
 	Program   bool     `json:"program,omitempty"`   // a command line, whose first word Shell may run
 	Tunable   bool     `json:"tunable,omitempty"`   // `quorate set` can change it while the job runs: see Tuned
 	NewHosts  bool     `json:"new-hosts,omitempty"` // lists hosts that are to join; they become targets
+
+	// A single text that is typed without `--NAME`. A command has at most one.
+	Positional bool `json:"positional,omitempty"`
 }
 
 // Manifest is what a command says of itself.
@@ -44,6 +47,12 @@ type Manifest struct {
 	Variables []string `json:"variables,omitempty"`
 	// `create` or `delete`, if the command creates or deletes a whole cluster.
 	ClusterChange string `json:"cluster-change,omitempty"`
+	// The command imports CQL, but can work without it.
+	OptionalCQL bool `json:"optional-cql,omitempty"`
+	// If new hosts are listed, the job runs on them alone and reads no ring.
+	OptionalRing bool `json:"optional-ring,omitempty"`
+	// The runs' standard output is the command's answer, and is printed unchanged.
+	Report bool `json:"report,omitempty"`
 	// Plan gives the stages; nil is one stage over all targets.
 	Plan func(Args, PlanContext) ([]Stage, error) `json:"-"`
 }

@@ -96,6 +96,11 @@ type Context struct {
 
 	// The keys of the new hosts that were not in the ring when the job was created.
 	NewHosts []string `json:"new-hosts"`
+	// The node's position among the job's targets, from 0, and their number.
+	TargetIndex int `json:"target-index"`
+	TargetCount int `json:"target-count"`
+	// When the job was created, in milliseconds since 1970.
+	CreatedMS int64 `json:"created-ms"`
 }
 
 // Options are what belongs to an action beside its program.

@@ -245,6 +245,21 @@ func TestManifestNamesVariablesAndProgramArguments(t *testing.T) {
 	}
 }
 
+func TestReportKeysAreTheContracts(t *testing.T) {
+	arguments := []Argument{{Name: "a", Positional: true}}
+	described, _ := json.Marshal(Manifest{Arguments: arguments, OptionalCQL: true, OptionalRing: true, Report: true})
+	for _, key := range []string{"positional", "optional-cql", "optional-ring", "report"} {
+		if !strings.Contains(string(described), `"`+key+`":true`) {
+			t.Error(key, string(described))
+		}
+	}
+	var context Context
+	err := json.Unmarshal([]byte(`{"target-index":1,"target-count":2,"created-ms":3}`), &context)
+	if err != nil || context.TargetIndex != 1 || context.TargetCount != 2 || context.CreatedMS != 3 {
+		t.Error(err, context)
+	}
+}
+
 func TestAPlanGivesStages(t *testing.T) {
 	defer func() { exported.manifest, exported.plan, exported.run = nil, nil, nil }()
 	plan := func(_ Args, given PlanContext) ([]Stage, error) { return []Stage{{"name": given.Cluster}}, nil }

@@ -62,6 +62,8 @@ export interface Argument {
   repeated?: boolean;
   /** Taken without `--NAME`, with all that follows `--`. */
   trailing?: boolean;
+  /** A single text that is typed without `--NAME`. A command has at most one. */
+  positional?: boolean;
   /**
    * One text, given as `file:PATH`, `env:NAME` or `exec:COMMAND`. Its value is a handle, which
    * stands for a password in `Node.cql`.
@@ -109,6 +111,12 @@ export interface Manifest extends Omit<StrategyManifest, 'dynamic'> {
   variables?: string[];
   /** The command creates or deletes a whole cluster. */
   clusterChange?: ClusterChange;
+  /** The command imports CQL, but can work without it. */
+  optionalCql?: boolean;
+  /** If new hosts are listed, the job runs on them alone and reads no ring. */
+  optionalRing?: boolean;
+  /** The runs' standard output is the command's answer, and is printed unchanged. */
+  report?: boolean;
 }
 
 /** One pass over nodes, with the members of the contract's `Stage` in camel case: `noWayBack`. */
@@ -289,6 +297,11 @@ export class Node {
     /** The number of the job's targets that take no part in this stage; absent if 0. */
     leftOut?: number;
     newHosts?: string[];
+    /** The node's position among the job's targets; absent if 0. */
+    targetIndex?: number;
+    targetCount?: number;
+    /** When the job was created, in milliseconds since 1970. */
+    createdMs?: number;
   };
   /** The keys of the new hosts that were not in the ring when the job was created. */
   get newHosts(): string[];

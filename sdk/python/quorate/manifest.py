@@ -103,12 +103,14 @@ def argument(
     program: bool = False,
     tunable: bool = False,
     new_hosts: bool = False,
+    positional: bool = False,
 ) -> dict[str, Any]:
     """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
     `program` is a command line, whose first word `shell` may run. `quorate set` can change a
     `tunable` while the job runs: see `Node.tuned`. The value of `new_hosts` lists hosts that are to
     join the cluster; they become targets. A `secret` is one text, given as `file:PATH`, `env:NAME`
-    or `exec:COMMAND`; its value is a handle, which stands for a password in `Node.cql`."""
+    or `exec:COMMAND`; its value is a handle, which stands for a password in `Node.cql`. A
+    `positional` is a single text that is typed without `--NAME`; a command has at most one."""
     _check_name("argument", name)
     _check_word(f"the kind of the argument {name}", kind, ArgumentKind)
     return as_document(
@@ -124,6 +126,7 @@ def argument(
         program=program or None,
         tunable=tunable or None,
         new_hosts=new_hosts or None,
+        positional=positional or None,
     )
 
 
@@ -162,6 +165,9 @@ def command(
     lighter_stages: Sequence[str] = (),
     variables: Sequence[str] = (),
     cluster_change: ClusterChange | None = None,
+    optional_cql: bool = False,
+    optional_ring: bool = False,
+    report: bool = False,
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -173,7 +179,9 @@ def command(
     nothing is touched yet. `plan` gets the arguments and the contract's `PlanContext`, and gives
     stages as the contract writes them; `lighter_stages` names those with less than the impact.
     `variables` names the environment variables that it sets for its programs. `cluster_change` says
-    that the command creates or deletes a whole cluster.
+    that the command creates or deletes a whole cluster. With `optional_cql`, it imports CQL but can
+    work without it. With `optional_ring`, a job that lists new hosts runs on them alone and reads
+    no ring. With `report`, the runs' standard output is the answer, and is printed unchanged.
     """
     _check_name("command", name)
     _check_word("impact", impact, Impact)
@@ -193,6 +201,9 @@ def command(
         programs=_list(programs),
         variables=_list(variables) or None,
         cluster_change=cluster_change,
+        optional_cql=optional_cql or None,
+        optional_ring=optional_ring or None,
+        report=report or None,
         minimum_host=minimum_host,
     )
     return lambda run: _export(Exported(manifest, run, check, plan))

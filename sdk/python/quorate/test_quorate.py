@@ -298,6 +298,17 @@ class Answers(unittest.TestCase):
         self.assertIs(described["arguments"][0]["program"], True)
         self.assertNotIn("program", manifest.argument("mode", "text", "h"))
 
+    def test_report_keys_are_the_contracts(self) -> None:
+        flags = {"optional_cql": True, "optional_ring": True, "report": True}
+        action = manifest.argument("action", "text", "h", positional=True)
+        with mock.patch.object(manifest, "exported", None):
+            command(name="a", version="1", summary="s", impact="none", arguments=[action], **flags)(
+                lambda node, args: Done("")
+            )
+            described = json.loads(self.component.CommandPlugin().describe())
+        self.assertTrue(all(described[key] for key in ("optional-cql", "optional-ring", "report")))
+        self.assertIs(described["arguments"][0]["positional"], True)
+
     def test_a_plan_gives_stages(self) -> None:
         plan = lambda _, context: [{"name": context["cluster"], "once": not context["nodes"]}]
         with mock.patch.object(manifest, "exported", None):
