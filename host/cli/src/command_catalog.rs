@@ -12,6 +12,9 @@ use quorate_engine::{
 use quorate_ports::ComponentKind;
 use std::{collections::BTreeSet, ffi::OsString};
 
+/// Ends the summary of a user's command that has the name of a bundled one.
+pub(crate) const OVERRIDE_NOTE: &str = " (yours; overrides quorate's)";
+
 /// Verbs that are added to the command line together with the commands.
 const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
 
@@ -128,7 +131,7 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
         }
     }
     for own in all.iter_mut().filter(|own| hidden.iter().any(|it| it.name == own.name)) {
-        own.summary.push_str(" (yours; overrides quorate's)");
+        own.summary.push_str(OVERRIDE_NOTE);
     }
     for own in all.iter_mut().filter(|own| ["serve", "shell"].contains(&own.name.as_str())) {
         own.summary.push_str(&format!(" (yours; quorate's is `quorate-{}`)", own.name));

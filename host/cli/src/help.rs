@@ -10,6 +10,7 @@ pub(crate) use examples::examples;
 
 use crate::{
     args::ProviderArgs,
+    command_catalog::OVERRIDE_NOTE,
     manifest_flags::{self, OWN_HEADING},
 };
 use borrowed_flags::take_borrowed_flags;
@@ -265,7 +266,8 @@ fn task_sections(program: &str, tree: &Command, width: usize) -> String {
         page.push_str(&section(task, &taken, width)[usize::from(!page.is_empty())..]);
     }
     for (task, names) in BRIEF_TASKS {
-        rows.retain(|(name, _)| !names.contains(&name.as_str()));
+        // A command that overrides one of these is listed with the operator's own.
+        rows.retain(|(name, text)| !names.contains(&&**name) || text.ends_with(OVERRIDE_NOTE));
         page.push_str(&name_list(task, names, width));
     }
     rows.retain(|(name, _)| !tree.find_subcommand(name).is_some_and(|it| is_server_verb(name, it)));
