@@ -4,7 +4,7 @@ use crate::refusal::Refusal;
 use quorate_contract::{Argument, ArgumentKind, ClusterChange, Manifest};
 
 /// Text arguments that name a thing or choose a mode, and never a program or a path.
-const NAME_ARGUMENTS: [&str; 30] = [
+const NAME_ARGUMENTS: [&str; 33] = [
     "accept-data-loss",
     "accept-fewer-replicas",
     "accept-loss",
@@ -14,9 +14,11 @@ const NAME_ARGUMENTS: [&str; 30] = [
     "apply",
     "bandwidth",
     "except",
+    "exclude-table",
     "finish",
     "from",
     "heap",
+    "in-dc",
     "intensity",
     "keep-tags",
     "keyspace-name",
@@ -28,6 +30,7 @@ const NAME_ARGUMENTS: [&str; 30] = [
     "only-rack",
     "parallelism",
     "seed",
+    "segment-size",
     "source-dc",
     "sstable",
     "storage-mode",

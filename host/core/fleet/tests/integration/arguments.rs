@@ -41,9 +41,10 @@ fn open_to(value: &str) -> String {
 /// Before a name is added here, read how its command uses the value.
 #[test]
 fn only_reviewed_arguments_take_a_word() {
-    let names = "accept-data-loss accept-fewer-replicas accept-loss allow-clients also-dead apply \
-                 except finish from heap intensity keep-tags keyspace-name label mode node \
-                 only-dc only-rack parallelism seed sstable storage-mode table tag to ttl";
+    let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
+                 apply bandwidth except exclude-table finish from heap in-dc intensity keep-tags \
+                 keyspace-name label loader mode node only-dc only-rack parallelism seed \
+                 segment-size source-dc sstable storage-mode table tag to ttl";
     assert_eq!(open_to("reboot"), names);
     assert_eq!(open_to("2001:db8::1"), names);
     let added_by = |value| {
