@@ -117,6 +117,20 @@ async fn records_are_read_once_and_damage_is_reported() {
 }
 
 #[tokio::test]
+async fn damaged_history_does_not_stop_other_clusters() {
+    let ((_directory, store), broken, sound) = (open(), ring(["a", "b"]), ring(["x", "y"]));
+    add_job(&store, ("first", "repair"), &broken, vec![repaired(10, 0, 9)]).await;
+    store.update_histories().await.unwrap();
+    store.connect().unwrap().execute("UPDATE history_repairs SET body = '{'", []).unwrap();
+    add_job(&store, ("second", "repair"), &broken, vec![repaired(10, 9, 0)]).await;
+    add_job(&store, ("third", "repair"), &sound, vec![repaired(10, 0, 9), repaired(10, 9, 0)])
+        .await;
+    let messages = store.update_histories().await.unwrap();
+    assert!(matches!(&messages[..], [only] if only.contains("job second")), "{messages:?}");
+    assert_eq!(repaired_at(&store, &sound).await, Some(10));
+}
+
+#[tokio::test]
 async fn change_begins_again_after_a_concurrent_one() {
     let ((_directory, store), ring) = (open(), ring(["a", "b"]));
     add_job(&store, ("j", "repair"), &ring, vec![repaired(10, 0, 9), repaired(10, 9, 0)]).await;

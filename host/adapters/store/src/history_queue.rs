@@ -6,7 +6,7 @@ use quorate_journal::{
 };
 use quorate_ports::{JobId, StoreError};
 use rusqlite::{Connection, params};
-use std::path::Path;
+use std::{fmt::Display, path::Path};
 
 /// The maximum number of records that are in memory at a time.
 const PAGE_SIZE: usize = 1_000;
@@ -39,13 +39,19 @@ pub(crate) fn add_queued(
     for job in jobs {
         match (QueuedJob { path, job: &job }).add(connection) {
             Ok(()) => {}
-            Err(AddError::Journal(why)) => {
-                unreadable.push(format!("repairs and backups of job {job} are not counted: {why}"));
+            Err(AddError::Journal(why)) => unreadable.push(not_counted(&job, &why)),
+            // The history of this job's cluster is unreadable. Other clusters have their own.
+            Err(AddError::Database(CallError::Store(why))) => {
+                unreadable.push(not_counted(&job, &why));
             }
             Err(AddError::Database(error)) => return Err(error),
         }
     }
     Ok(unreadable)
+}
+
+fn not_counted(job: &JobId, why: &impl Display) -> String {
+    format!("repairs and backups of job {job} are not counted: {why}")
 }
 
 struct QueuedJob<'a> {

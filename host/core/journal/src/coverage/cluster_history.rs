@@ -135,7 +135,9 @@ impl ClusterHistory {
 
     /// Replaces the summary of a keyspace's repairs, and drops those that no longer matter.
     pub fn set_repairs(&mut self, keyspace: &str, repairs: &mut KeyspaceRepairs) {
-        repairs.prune();
+        let is_listed =
+            |name: &str| self.tables.get(keyspace).is_some_and(|it| it.contains_key(name));
+        repairs.prune(|name, since| self.tables_read_at > Some(since) && !is_listed(name));
         self.repairs.insert(keyspace.into(), repairs.summary());
     }
 

@@ -121,15 +121,19 @@ impl KeyspaceRepairs {
         }
     }
 
-    /// Drops the scopes that a wider one has since repaired completely. No summary changes.
-    pub(super) fn prune(&mut self) {
+    /// Drops the scopes that a wider one has since repaired completely. `is_gone` tells whether a
+    /// table has been dropped since a time. No summary of another table changes.
+    pub(super) fn prune(&mut self, is_gone: impl Fn(&str, u64) -> bool) {
         let complete = |(scope, times): &(Scope, RepairTimes)| {
             Some((scope.clone(), times.extent().complete_as_of()?))
         };
         let complete: Vec<_> = self.scopes.iter().filter_map(complete).collect();
         self.scopes.retain(|(scope, times)| {
-            let newest = times.newest();
-            let replaces = |(wider, as_of): &(Scope, u64)| *as_of > newest && wider.includes(scope);
+            let (newest, mut left) = (times.newest(), scope.clone());
+            if let Tables::Only(names) = &mut left.tables {
+                names.retain(|name| !is_gone(name, newest));
+            }
+            let replaces = |(wider, as_of): &(Scope, u64)| *as_of > newest && wider.includes(&left);
             !complete.iter().any(replaces)
         });
     }

@@ -183,6 +183,23 @@ fn stored_size_does_not_grow_with_the_repairs() {
 }
 
 #[test]
+fn repairs_of_dropped_tables_are_forgotten() {
+    let (mut history, mut repairs) = (watched("dc1=3"), KeyspaceRepairs::default());
+    let mut sizes = Vec::new();
+    for day in 1..6 {
+        let (now, tables) = (START + day * DAY, vec!["a".to_owned(), format!("day{day}")]);
+        let schema = Vec::from_iter(tables.iter().map(|name| table(name)));
+        history.set_schema(&topology("dc1=3"), Ok(&schema), now);
+        let ranges = RepairedRanges { tables, ..repair(now, &[(0, 5), (5, 0)]) };
+        repairs.add(Partitioner::Murmur3, &ranges, now);
+        history.set_repairs("shop", &mut repairs);
+        assert_eq!(first_status(&history, now).repaired_at, Some(now));
+        sizes.push(serde_json::to_string(&repairs).unwrap().len());
+    }
+    assert_eq!(sizes[4], sizes[0]);
+}
+
+#[test]
 fn repair_counts_no_later_than_its_record() {
     let (mut history, mut repairs) = (watched("dc1=3"), KeyspaceRepairs::default());
     repairs.add(Partitioner::Murmur3, &repair(u64::MAX, &[(0, 5), (5, 0)]), START);
