@@ -144,13 +144,12 @@ impl RepairPace {
         Ok(words)
     }
 
-    pub(crate) fn claim(&self, replicas: &[String]) -> Claim {
+    /// A light claim does not wait for compactions.
+    pub(crate) fn claim(&self, replicas: &[String], is_light: bool) -> Claim {
         let below = u64::from(self.max_pending_compactions) + 1;
-        Claim {
-            nodes: replicas.to_vec(),
-            gates: vec![NO_REPAIR.into(), format!("pending-compactions<{below}")],
-            patience_ms: self.max_wait.as_millis() as u64,
-        }
+        let mut gates = vec![NO_REPAIR.into()];
+        gates.extend((!is_light).then(|| format!("pending-compactions<{below}")));
+        Claim { nodes: replicas.to_vec(), gates, patience_ms: self.max_wait.as_millis() as u64 }
     }
 
     pub(crate) fn limit_ms(&self, is_doubled: bool) -> u64 {

@@ -280,11 +280,8 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
         let requested_ms = host.now_ms();
         let (claimed, pace) = self.claim(segment)?;
         let started_ms = host.now_ms();
-        // A failure, or a replica that seems to be down, may be the first sign of a new ring.
-        self.check_current(
-            has_failed || !claimed.down.is_empty(),
-            started_ms.saturating_sub(requested_ms),
-        )?;
+        // The claim has checked the ring's members. A failure may be the sign of another change.
+        self.check_current(has_failed, started_ms.saturating_sub(requested_ms))?;
         if let Some(outcome) = self.obstacle(&claimed)? {
             host.release(0)?;
             return Ok(outcome);
@@ -359,11 +356,12 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
         if self.total <= MAX_SEGMENTS_WITH_WAIT_PROGRESS || self.done == 0 {
             self.progress("waiting for its replicas");
         }
+        let is_light = segment.work.is_tiny && !self.scope.fail_when_busy;
         loop {
-            let claim = self.pace()?.claim(&segment.replicas);
+            let claim = self.pace()?.claim(&segment.replicas, is_light);
             let claimed = self.node.host().claim(&claim)?;
             let pace = self.pace()?;
-            if pace.claim(&segment.replicas) == claim {
+            if pace.claim(&segment.replicas, is_light) == claim {
                 return Ok((claimed, pace));
             }
             self.node.host().release(0)?;

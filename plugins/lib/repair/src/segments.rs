@@ -22,6 +22,11 @@ pub(crate) const MAX_RANGES: usize = 1000;
 /// of those replicas, which is worthwhile only where starting nodetool takes much of the time.
 const MIXED_PART: f64 = 0.25;
 
+/// Where a node's ranges have more replicas than this, the cluster is so large that many segments
+/// should run side by side. A segment then locks at most [`MAX_MIXED_REPLICAS`] nodes.
+const LARGE_NEIGHBOURHOOD: usize = 128;
+const MAX_MIXED_REPLICAS: usize = 16;
+
 /// How the ranges of a keyspace become segments.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Division {
@@ -44,6 +49,15 @@ pub(crate) struct KeyspaceWork {
     pub(crate) primary_width: f64,
     /// All data of the node fits in one segment, so that may include the work of other nodes.
     pub(crate) is_small: bool,
+    /// The data is so little that pending compactions are no reason to wait.
+    pub(crate) is_tiny: bool,
+}
+
+impl KeyspaceWork {
+    pub(crate) fn new(query: RepairQuery, division: Division, primary_width: f64) -> Self {
+        let (is_small, is_tiny) = (false, false);
+        Self { query, excluded_tables: Vec::new(), division, primary_width, is_small, is_tiny }
+    }
 }
 
 /// The work of one `nodetool repair`.
@@ -126,10 +140,19 @@ pub(crate) fn divide(work: &Rc<KeyspaceWork>, ranges: Vec<Range>) -> Vec<Segment
     let all = work.primary_width.max(total_width(&ranges));
     let parts = match work.division {
         Division::Whole => vec![ranges],
-        Division::Count(count) => by_replicas(ranges, all / f64::from(count), 0.0),
+        Division::Count(count) => by_replicas(ranges, all / f64::from(count), 0.0, 0),
         Division::Size(count) => {
             let primary = if work.primary_width > 0.0 { work.primary_width } else { all };
-            by_replicas(ranges, primary / count, primary / count * MIXED_PART)
+            let (target, is_large) =
+                (primary / count, replicas_of(&ranges).len() > LARGE_NEIGHBOURHOOD);
+            match work.query.incremental {
+                // Each segment rewrites SSTables, which costs more than any lock.
+                true => by_replicas(ranges, target, target, usize::MAX),
+                false if is_large => {
+                    by_replicas(ranges, target, target * MIXED_PART, MAX_MIXED_REPLICAS)
+                }
+                false => by_replicas(ranges, target, target * MIXED_PART, usize::MAX),
+            }
         }
     };
     let parts = parts.iter().flat_map(|part| part.chunks(MAX_RANGES));
@@ -141,22 +164,24 @@ pub(crate) fn divide(work: &Rc<KeyspaceWork>, ranges: Vec<Range>) -> Vec<Segment
 }
 
 /// Groups ranges by their replicas, and cuts each group into parts of about the width `target`.
-/// Narrow groups are joined up to the width `mixed`.
-fn by_replicas(ranges: Vec<Range>, target: f64, mixed: f64) -> Vec<Vec<Range>> {
+/// Narrow groups are joined up to the width `mixed`, and up to `max_nodes` replicas.
+fn by_replicas(ranges: Vec<Range>, target: f64, mixed: f64, max_nodes: usize) -> Vec<Vec<Range>> {
     let mut groups: BTreeMap<_, Vec<Range>> = BTreeMap::new();
     ranges
         .into_iter()
         .for_each(|range| groups.entry(replicas_of([&range])).or_default().push(range));
     let (mut parts, mut narrow, mut narrow_width) = (Vec::new(), Vec::new(), 0.0);
-    for group in groups.into_values() {
+    let mut nodes = BTreeSet::new();
+    for (replicas, group) in groups {
         let group_width = total_width(&group);
         if group_width > mixed {
             parts.extend(equal_parts(&group, (group_width / target).round().max(1.0)));
             continue;
         }
-        if narrow_width + group_width > mixed {
+        nodes.extend(replicas.iter().cloned());
+        if narrow_width + group_width > mixed || nodes.len() > max_nodes {
             parts.push(std::mem::take(&mut narrow));
-            narrow_width = 0.0;
+            (narrow_width, nodes) = (0.0, BTreeSet::from_iter(replicas));
         }
         narrow.extend(group);
         narrow_width += group_width;
@@ -219,9 +244,7 @@ mod tests {
     use serde_json::json;
 
     fn work(division: Division, ranges: &[Range]) -> Rc<KeyspaceWork> {
-        let (query, primary_width) = (RepairQuery::default(), total_width(ranges));
-        KeyspaceWork { query, excluded_tables: vec![], division, primary_width, is_small: false }
-            .into()
+        KeyspaceWork::new(RepairQuery::default(), division, total_width(ranges)).into()
     }
 
     fn range(start: u64, end: u64, replicas: &str) -> Range {
@@ -249,6 +272,32 @@ mod tests {
         let sizes = [0.0, 0.2, 0.6, 2.0, 40.0];
         let counts = sizes.map(|it| count(Division::Size(it), 256, &["ab", "ac", "ad", "ae"]));
         assert_eq!(counts, [1, 1, 4, 4, 40]);
+    }
+
+    /// Returns 256 ranges of equal width, with replicas from so many other nodes.
+    fn scattered(nodes: u64) -> Vec<Range> {
+        let range = |n: u64| Range {
+            replicas: vec!["own".into(), (n % nodes).to_string(), ((n + 1) % nodes).to_string()],
+            ..range(n * 9000, n * 9000 + 6400, "")
+        };
+        (0..256).map(range).collect()
+    }
+
+    #[test]
+    fn small_keyspace_locks_few_nodes_of_a_large_cluster() {
+        let locked = |nodes| {
+            let segments = divide(&work(Division::Size(0.01), &scattered(nodes)), scattered(nodes));
+            Vec::from_iter(segments.iter().map(|it| it.replicas.len()))
+        };
+        assert_eq!(locked(29), [30]);
+        assert!(locked(3000).iter().all(|count| *count <= 16) && locked(3000).len() < 40);
+    }
+
+    #[test]
+    fn incremental_repair_keeps_its_count_with_many_tokens() {
+        let query = RepairQuery { incremental: true, ..RepairQuery::default() };
+        let work = KeyspaceWork::new(query, Division::Size(16.0), total_width(&scattered(3000)));
+        assert_eq!(divide(&work.into(), scattered(3000)).len(), 16);
     }
 
     #[test]

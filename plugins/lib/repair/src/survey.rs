@@ -14,6 +14,9 @@ const DEFAULT_GC_GRACE_SECONDS: u64 = 864_000;
 /// Each incremental segment rewrites the SSTables that also hold other ranges, so few are better.
 const MAX_INCREMENTAL_SEGMENTS: f64 = 16.0;
 
+/// To repair so little data costs a node less than the JVM that would read its compactions.
+const TINY_BYTES: f64 = (16 << 20) as f64;
+
 /// Returns the work on all tables that the flags name, as far as it follows from the flags alone.
 pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) -> KeyspaceWork {
     let query = RepairQuery {
@@ -28,8 +31,7 @@ pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) 
         _ if SMALL_KEYSPACES.contains(&keyspace) => Division::Count(1),
         count => Division::Count(count.unwrap_or(DEFAULT_SEGMENTS)),
     };
-    let primary_width = total_width(ranges);
-    KeyspaceWork { query, excluded_tables: Vec::new(), division, primary_width, is_small: false }
+    KeyspaceWork::new(query, division, total_width(ranges))
 }
 
 fn is_named(table: &Table, name: &str) -> bool {
@@ -149,6 +151,8 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
             let replicas = f64::from(keyspace.map_or(1, |it| it.replicas));
             work.division = Division::Size((bytes / replicas / size).min(max));
             work.is_small = bytes <= size;
+            // The size of unrepaired data says nothing about the SSTables that are rewritten.
+            work.is_tiny = bytes <= TINY_BYTES && !self.scope.incremental;
         }
         Ok(())
     }

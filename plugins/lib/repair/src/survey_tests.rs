@@ -115,7 +115,7 @@ fn small_keyspace_is_repaired_for_all_claimed_replicas() {
 #[test]
 fn down_replica_spares_the_rest_of_a_small_segment() {
     let down =
-        [claim("claim n1 n2 n3", json!({"down": ["n3"]}), ring(true, "a")), released("release 0")];
+        [claim("claim n1 n2 n3", json!({"down": ["n3"]}), ring(false, "a")), released("release 0")];
     let pass = [down.concat(), good(ALL)].concat();
     let delay = vec![untuned(), ("sleep 70", printed(""))];
     let calls = [sizes(1, 1), left(two_ranges()), pass.clone(), delay, pass];

@@ -87,8 +87,7 @@ pub(crate) fn claim(call: &'static str, answer: Value, ring: (&'static str, Repl
 }
 
 pub(crate) fn claimed(answer: Value) -> Calls {
-    let refresh = answer.get("down").is_some();
-    claim("claim n1 n2", answer, ring(refresh, "a"))
+    claim("claim n1 n2", answer, ring(false, "a"))
 }
 
 pub(crate) fn released(call: &'static str) -> Calls {

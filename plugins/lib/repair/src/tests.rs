@@ -190,7 +190,8 @@ fn pace_determines_rest_and_gates() {
     let pace =
         |share| RepairPace::checked(&Args::new(arguments(json!({"intensity": share})))).unwrap();
     assert_eq!(["1", "0.9", "0.3"].map(|it| pace(it).rest_ms(900).unwrap()), [0, 100, 2100]);
-    assert_eq!(pace("1").claim(&[]).gates, ["no-repair", "pending-compactions<21"]);
+    assert_eq!(pace("1").claim(&[], false).gates, ["no-repair", "pending-compactions<21"]);
+    assert_eq!(pace("1").claim(&[], true).gates, ["no-repair"]);
 }
 
 #[test]
