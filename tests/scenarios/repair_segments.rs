@@ -29,7 +29,8 @@ async fn segments_follow_the_data_and_not_the_tokens() {
         with_cql(SimSpec { vnodes: 256, ..TestEnv::installed_spec(SimRelease::V5_0_4) }).await;
     assert_eq!(segments(&env, "--segment-size 1G", "other replicas have repaired").await.len(), 1);
     assert_repaired_once(&env);
-    assert_eq!(env.nodetool_counts("tablestats"), [0; 3]);
+    let started = |command| env.nodetool_counts(command).into_iter().sum::<usize>();
+    assert_eq!(["tablestats", "compactionstats", "status"].map(started), [0, 0, 1]);
 
     env.sim.set_table("shop", "events", SimTable { bytes: 6 << 30, is_twcs: true });
     let incremental = segments(&env, "--incremental", "repaired 2 segments").await;
@@ -75,6 +76,30 @@ async fn retry_keeps_segments_after_a_node_has_joined() {
     env.wait_until(|sim| sim.ring().len() == 4 && sim.is_live(3)).await;
     env.retry_failed(&failed).await.code(0).assert_stdout("is new and is a normal node");
     assert!(env.sim.repairs().iter().any(|repair| repair.replicas.contains(&3)));
+    assert_repaired_once(&env);
+    env.shutdown().await;
+}
+
+/// Cassandra repairs without the joining node, which may already have streamed the range.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "nightly"]
+async fn join_during_the_job_fails_the_nodes_whose_ranges_move() {
+    let spec = SimSpec { spares: 1, vnodes: 16, ..TestEnv::one_rack_spec(SimRelease::V5_0_4, 3) };
+    let env = TestEnv::from_spec(spec).await;
+    env.sim.hold("repair");
+    let job = env.spawn_line(&format!("{SHOP} --segments 2"));
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    let first_view = std::time::Instant::now();
+    env.sim.stall_streams(3);
+    env.sim.start_join(3, "dc1", "rack1");
+    // The job uses a view of the ring for 15 s.
+    env.wait_until(|sim| sim.is_stalled(3) && first_view.elapsed().as_secs() > 15).await;
+    env.sim.release_all();
+    let failed = job.finish().await.code(1).assert_stdout("ranges of shop are moving to");
+    assert_eq!(env.sim.repairs().len(), 1);
+    env.sim.resume_streams(3);
+    env.wait_until(|sim| sim.ring().len() == 4 && sim.is_live(3)).await;
+    env.retry_failed(&failed).await.code(0);
     assert_repaired_once(&env);
     env.shutdown().await;
 }

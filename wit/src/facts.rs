@@ -82,10 +82,10 @@ pub struct RunContext {
     /// The keys of the new hosts that were not in the ring when the job was created.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub new_hosts: Vec<String>,
-    /// The node's position among the job's targets, from 0. Runs can divide work by it.
+    /// The node's position among the targets in this stage, from 0. Runs can divide work by it.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub target_index: u32,
-    /// The number of the job's targets.
+    /// The number of the targets in this stage.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub target_count: u32,
     /// When the job was created, in milliseconds since 1970.

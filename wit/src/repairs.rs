@@ -57,7 +57,7 @@ impl RepairedRanges {
 pub struct RepairQuery {
     /// The keyspace.
     pub keyspace: String,
-    /// A repair counts only if it included all of these tables.
+    /// A repair counts only if it included all of these tables; without any, every table.
     #[serde(default, skip_serializing_if = "is_default")]
     pub tables: Vec<String>,
     /// Only the replicas in this data center matter, and they divide the ring among themselves.

@@ -96,7 +96,7 @@ type Context struct {
 
 	// The keys of the new hosts that were not in the ring when the job was created.
 	NewHosts []string `json:"new-hosts"`
-	// The node's position among the job's targets, from 0, and their number.
+	// The node's position among the stage's targets, from 0, and their number.
 	TargetIndex int `json:"target-index"`
 	TargetCount int `json:"target-count"`
 	// When the job was created, in milliseconds since 1970.

@@ -297,7 +297,7 @@ export class Node {
     /** The number of the job's targets that take no part in this stage; absent if 0. */
     leftOut?: number;
     newHosts?: string[];
-    /** The node's position among the job's targets; absent if 0. */
+    /** The node's position among the stage's targets; absent if 0. */
     targetIndex?: number;
     targetCount?: number;
     /** When the job was created, in milliseconds since 1970. */

@@ -19,7 +19,7 @@ use quorate_contract::{NodeFacts, NodeState, RunContext};
 use quorate_journal::{ExecutionSite, Record, RunHistory, RunSettings, RunStart};
 use quorate_ports::{HostCalls as _, Outcome, RunInput, STUBS_VERSION};
 use quorate_ring::NodeId;
-use quorate_schedule::{JobEvent, NodePhase, Policy, Transition};
+use quorate_schedule::{Impact, JobEvent, NodePhase, Policy, Transition};
 use sha2::{Digest, Sha256};
 use std::sync::{Arc, atomic::Ordering};
 use tokio::task::AbortHandle;
@@ -111,6 +111,7 @@ impl Driver {
         let timeout_ms =
             settings.map_or(self.job.policy().timeout_ms, |settings| settings.timeout_ms);
         let outputs = calls.outputs();
+        let (target_index, target_count) = self.job.place_in_stage(node);
         let input = RunInput {
             seed,
             now_ms,
@@ -125,8 +126,8 @@ impl Driver {
                 timeout_ms,
                 left_out: self.job.left_out_of_stage(),
                 new_hosts: new_host_keys(&self.definition.topology, &self.definition.hosts),
-                target_index: self.definition.targets.range(..node).count() as u32,
-                target_count: self.definition.targets.len() as u32,
+                target_index,
+                target_count,
                 created_ms: self.created_at,
             },
         };
@@ -213,9 +214,11 @@ impl Driver {
         let unsettled = self.unsettled.entry(node).or_default().clone();
         if self.readings.is_none() && self.job.stage().is_some_and(|stage| stage.planned.claims) {
             let (cluster, clock) = (self.deps.cluster.clone(), self.deps.clock.clone());
-            let readings = ClaimReadings::new(cluster, self.locator.clone(), clock);
+            let is_outdated = self.repairs.is_ring_outdated.clone();
+            let readings = ClaimReadings::new(cluster, self.locator.clone(), clock, is_outdated);
             // An earlier stage with an impact may have changed the states.
-            let is_current = |_: &u64| !self.job.policy().affects_clients();
+            let stages = &self.job.policy().stages;
+            let is_current = |_: &u64| stages.iter().all(|stage| stage.impact == Impact::None);
             self.topology_read_at.filter(is_current).inspect(|at| readings.use_topology(*at));
             self.readings = Some(Arc::new(readings));
         }

@@ -19,7 +19,10 @@ use quorate_ports::{CallError, ReplicationOverrides};
 use quorate_ring::NodeId;
 use quorate_schedule::JobEvent;
 use serde_json::Value;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{
+    Arc, Mutex, MutexGuard, PoisonError,
+    atomic::{AtomicBool, Ordering},
+};
 use tokio::sync::oneshot;
 
 /// How long one read of the ring serves all runs that ask for a new one.
@@ -28,22 +31,13 @@ const RING_READ_TTL_MS: u64 = 3_000;
 /// How many nodes are tried for a read of the ring.
 const MAX_READERS: usize = 3;
 
-/// The age of the job's ring.
-#[derive(Clone, Copy)]
-enum RingAge {
-    /// An earlier process has read it.
-    Outdated,
-    /// It was read when the job began.
-    Initial,
-    /// A run has asked for a read, which ended at this time.
-    ReadAt(u64),
-}
-
 /// The state that the `repairs` calls of all runs share.
 pub(crate) struct JobRepairs {
     progress: Mutex<RepairProgress>,
-    /// Locked by the run that reads the ring.
-    ring_age: tokio::sync::Mutex<RingAge>,
+    /// An earlier process has read the ring, or a node has shown other members since.
+    pub(crate) is_ring_outdated: Arc<AtomicBool>,
+    /// When the ring was last read again. Locked by the run that reads it.
+    ring_read_at: tokio::sync::Mutex<Option<u64>>,
     given: ReplicationOverrides,
 }
 
@@ -55,9 +49,12 @@ impl JobRepairs {
             RepairProgress::new(job.topology().clone(), view.definition.topology.nodes.len());
         progress.begin_stage(job.stage_topology().clone());
         std::mem::take(&mut recovery.repaired).into_iter().for_each(|it| progress.add(it));
-        let age = if job.has_ever_run() { RingAge::Outdated } else { RingAge::Initial };
-        let given = job.policy().guarantee.replications.clone();
-        Self { progress: Mutex::new(progress), ring_age: age.into(), given }
+        Self {
+            progress: Mutex::new(progress),
+            is_ring_outdated: Arc::new(job.has_ever_run().into()),
+            ring_read_at: None.into(),
+            given: job.policy().guarantee.replications.clone(),
+        }
     }
 
     pub(crate) fn progress(&self) -> MutexGuard<'_, RepairProgress> {
@@ -127,13 +124,14 @@ impl RepairCalls {
 
     /// Reads the ring if that is due, and passes it to the job if it has changed.
     async fn read_ring(&self, refresh: bool) {
-        let (access, mut age) = (&*self.access, self.job.ring_age.lock().await);
-        let is_due = match *age {
-            RingAge::Outdated => true,
-            RingAge::Initial => refresh,
-            RingAge::ReadAt(at) => refresh && access.clock.now() > at + RING_READ_TTL_MS,
-        };
-        if !is_due {
+        let is_outdated = || self.job.is_ring_outdated.load(Ordering::Relaxed);
+        // Another run's read delays no run that has no reason to doubt the ring.
+        if !refresh && !is_outdated() {
+            return;
+        }
+        let (access, mut read_at) = (&*self.access, self.job.ring_read_at.lock().await);
+        let is_recent = read_at.is_some_and(|at| access.clock.now() <= at + RING_READ_TTL_MS);
+        if !is_outdated() && (is_recent || !refresh) {
             return;
         }
         let known = access.locator.topology();
@@ -151,6 +149,7 @@ impl RepairCalls {
                 format!("cannot read the ring again, so the job uses the last one: {why}"),
             ),
         }
-        *age = RingAge::ReadAt(access.clock.now());
+        *read_at = Some(access.clock.now());
+        self.job.is_ring_outdated.store(false, Ordering::Relaxed);
     }
 }

@@ -9,7 +9,10 @@ use quorate_ring::NodeId;
 use quorate_schedule::GaugeExcess;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 use tokio::task::JoinSet;
 
@@ -27,6 +30,8 @@ pub(crate) struct ClaimReadings {
     /// Held by the run that asks for a new view of the ring.
     view_lock: tokio::sync::Mutex<()>,
     neighbours: OnceLock<Neighbours>,
+    /// Set when a view has other members than the job's topology.
+    is_ring_outdated: Arc<AtomicBool>,
 }
 
 /// The nodes that a possible repair on one node may use, besides that node.
@@ -48,6 +53,8 @@ struct ReadingCache {
     last_serial: u64,
     /// When a node last showed the ring, and which nodes it didn't show as `UN`.
     view: Option<(u64, BTreeSet<NodeId>)>,
+    /// When a view last marked the job's ring as outdated.
+    outdated_at: Option<u64>,
     /// Nodes whose last view failed. No other run waits for their next one.
     failed_observers: BTreeSet<NodeId>,
     /// The values of gauges when a claim timed out waiting for them.
@@ -68,6 +75,7 @@ impl ClaimReadings {
         cluster: Arc<dyn Cluster>,
         locator: Arc<NodeLocator>,
         clock: Arc<dyn Clock>,
+        is_ring_outdated: Arc<AtomicBool>,
     ) -> Self {
         let unknown =
             |id| (id, RepairScope { includes_neighbours: true, ..RepairScope::default() });
@@ -80,6 +88,7 @@ impl ClaimReadings {
             cache: Mutex::new(cache),
             view_lock: Default::default(),
             neighbours: OnceLock::new(),
+            is_ring_outdated,
         }
     }
 
@@ -126,9 +135,18 @@ impl ClaimReadings {
         let observed = statuses_by_node(&topology, &view);
         let is_up = |id: &NodeId| observed.get(id).is_some_and(|status| status.is_up_normal());
         let not_up: BTreeSet<NodeId> = topology.ids().filter(|id| !is_up(id)).collect();
-        let mut cache = self.cache();
+        let is_known = |id: NodeId| {
+            observed.get(&id).is_some_and(|status| status.mode == topology.node(id).status.mode)
+        };
+        let has_changed = view.len() != topology.ids().count() || !topology.ids().all(is_known);
+        let (mut cache, now) = (self.cache(), self.clock.now());
+        // A difference that no read of the ring removes must not cause one for each claim.
+        if has_changed && cache.outdated_at.is_none_or(|at| now > at + CACHE_TTL_MS) {
+            cache.outdated_at = Some(now);
+            self.is_ring_outdated.store(true, Ordering::Relaxed);
+        }
         cache.failed_observers.remove(&observer);
-        cache.view = Some((self.clock.now(), not_up.clone()));
+        cache.view = Some((now, not_up.clone()));
         Ok(not_up)
     }
 

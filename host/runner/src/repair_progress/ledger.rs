@@ -32,7 +32,10 @@ fn satisfies(kind: &RepairedRanges, query: &RepairQuery) -> bool {
     kind.keyspace == query.keyspace
         && (kind.data_center.is_none() || kind.data_center == query.data_center)
         && (query.incremental || !kind.incremental)
-        && query.tables.iter().all(|table| kind.covers_table(table))
+        && match query.tables.is_empty() {
+            true => kind.tables.is_empty() && kind.excluded_tables.is_empty(),
+            false => query.tables.iter().all(|table| kind.covers_table(table)),
+        }
 }
 
 impl RepairLedger {

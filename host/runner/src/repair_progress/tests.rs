@@ -174,6 +174,8 @@ fn only_a_repair_that_did_as_much_counts() {
     assert!(counts(RepairedRanges { tables: a(), ..full() }, only_a()));
     assert!(!counts(RepairedRanges { tables: vec!["b".into()], ..full() }, only_a()));
     assert!(!counts(RepairedRanges { excluded_tables: a(), ..full() }, only_a()));
+    assert!(!counts(RepairedRanges { tables: a(), ..full() }, shop()));
+    assert!(!counts(RepairedRanges { excluded_tables: a(), ..full() }, shop()));
 }
 
 #[test]

@@ -55,6 +55,16 @@ impl Job {
         self.targets.len().saturating_sub(run.nodes.len()) as u32
     }
 
+    /// Returns the node's position among the targets in the present stage, and their number. As
+    /// for [`Self::left_out_of_stage`], a skip changes neither.
+    pub fn place_in_stage(&self, node: NodeId) -> (u32, u32) {
+        let (index, count) = match self.state.stages.last() {
+            Some(run) => (run.nodes.range(..node).count(), run.nodes.len()),
+            None => (self.targets.range(..node).count(), self.targets.len()),
+        };
+        (index as u32, count as u32)
+    }
+
     /// Returns `true` if no later stage selects the node, because it was skipped by the operator or
     /// for being down.
     pub fn is_dropped(&self, node: NodeId) -> bool {
