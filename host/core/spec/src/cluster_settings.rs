@@ -173,6 +173,17 @@ fn check_table_pattern(text: &str) -> Result<(), String> {
     }
 }
 
+/// Refuses each form in which rclone takes a login or options, which may be secrets.
+fn check_store(url: &str) -> Result<(), String> {
+    let (remote, path) = url.split_once(':').unwrap_or((url, ""));
+    match remote.is_empty() || remote.contains([',', '=', '@']) || path.contains(['@', '?', ':']) {
+        true => {
+            Err("takes no login, port or options: put them into rclone.conf on the nodes".into())
+        }
+        false => Ok(()),
+    }
+}
+
 /// All settings, in the order in which they are applied. A user comes before its password.
 pub const SETTINGS: &[Setting] = {
     use SettingKind::{List, Number, Path, Paths, Provider, Secret, Switch, SwitchOrText, Text};
@@ -216,10 +227,7 @@ pub const SETTINGS: &[Setting] = {
         },
         setting("service", Text, |_, _| Ok(())),
         setting("conf-dir", Text, |_, _| Ok(())),
-        setting("store", Text, |_, url| match url.contains(['@', '?']) || url.starts_with(':') {
-            true => Err("takes no login or options: put them into rclone.conf on the nodes".into()),
-            false => Ok(()),
-        }),
+        setting("store", Text, |_, url| check_store(url)),
         setting("nodetool", Text, |s, v| some(&mut s.nodetool.command, v)),
         setting("nodetool-timeout", Text, |s, v| {
             put(&mut s.nodetool.timeout_ms, parse_duration(v)?)
