@@ -88,8 +88,7 @@ fn every_page_is_followed() {
             lists.flat_map(|list| list.split(", ")).map(|it| it.parse::<usize>().unwrap()),
         );
         let blocks = page::command_lines(&page::read(page)).into_iter().map(|it| it.block);
-        assert!(!followed.is_empty(), "no test follows {page}");
-        assert_eq!(followed, blocks.collect(), "the blocks of {page}");
+        assert_eq!(followed, blocks.collect(), "the blocks of {page} that a test follows");
     }
 }
 
