@@ -9,12 +9,13 @@ use crate::{
     scripts::{BootstrapHost, storage},
     watch::{LogEvents, await_join},
 };
-use quorate_lifecycle::Release;
+use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{Args, Condition, Failure, Node};
 use quorate_service::Service;
 
 /// Cassandra exits on a key that it does not know, and names that key in its log.
 const BLOCK_KEY: &str = "being_restored_by_quorate_job";
+const DATA_KEY: &str = "data_file_directories";
 
 /// Checks that Cassandra is stopped, and returns the installed release.
 pub fn check_stopped(
@@ -67,10 +68,16 @@ pub fn check_settings(
 }
 
 /// Keeps Cassandra from starting until [`start`], so that a reboot cannot start it with a part of
-/// its files.
+/// its files. Also names the data directory: its default depends on an option of the JVM, which a
+/// stopped node does not show, and Cassandra would start empty in another one.
 pub fn block_start(node: &Node<impl BootstrapHost>, own: &Installation) -> Result<(), Failure> {
-    let job = format!("'{}'", node.context().job);
-    edit_yaml(node, &own.paths.yaml, &|yaml| yaml.set(BLOCK_KEY, &job))
+    let (job, directories) = (format!("'{}'", node.context().job), own.data_directories()?);
+    edit_yaml(node, &own.paths.yaml, &|yaml| {
+        if yaml.list(DATA_KEY)?.is_none_or(|list| list.is_empty()) {
+            yaml.set_list(DATA_KEY, &directories)?;
+        }
+        yaml.set(BLOCK_KEY, &job)
+    })
 }
 
 /// Makes a new host take these tokens without a bootstrap. Returns the changed installation.
@@ -122,7 +129,26 @@ pub fn start(
         node.shell(service.argv("stop")).internal().finish()?;
         service.bring_up(node)?;
     }
-    await_join(node, own, log.position(), goal)
+    await_join(node, own, log.position(), goal)?;
+    warn_of_other_default(node, own)
+}
+
+/// Warns if the files are in the usual default directory, and this Cassandra has another one.
+fn warn_of_other_default(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+) -> Result<(), Failure> {
+    let default = |paths: &Paths| paths.storage_dir.as_ref().map(|base| format!("{base}/data"));
+    let directories = own.data_directories()?;
+    let Some(used) = default(&own.paths).filter(|it| directories.contains(it)) else {
+        return Ok(());
+    };
+    let running = Paths::find_stopped(node, Some(&own.paths.conf_dir))?;
+    if let Some(other) = default(&running).filter(|it| *it != used) {
+        let yaml = &own.paths.yaml;
+        node.warn(&format!("the data is in {used}, not in {other}: keep {DATA_KEY} in {yaml}"));
+    }
+    Ok(())
 }
 
 /// Lets a node of a restored cluster serve clients. Left in the file, `auto_bootstrap: false` would
