@@ -30,7 +30,7 @@ async fn backup_is_complete_only_with_every_node() {
     let (env, store) = with_store().await;
     let (outage, home) = (env.home.path().join("outage"), env.sim.home(1));
     let gate = format!(
-        r#"case "$HOME $*" in '{} '*--no-check-dest*) [ ! -f '{}' ] || exit 7 ;; esac
+        r#"case "$HOME $*" in '{} '*--size-only*) [ ! -f '{}' ] || exit 7 ;; esac
         PATH=${{PATH#*/bin:}} exec rclone "$@""#,
         home.display(),
         outage.display()
@@ -58,6 +58,20 @@ async fn backup_is_complete_only_with_every_node() {
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await;
     verified.code(1).assert_stdout("damaged: shop/orders-");
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn live_nodes_do_the_work_of_a_dead_one() {
+    let (env, store) = with_store().await;
+    env.run_job("backup", &["--store", &store]).await.code(0);
+    env.sim.kill(1);
+    let verified = backups(&env, &store, &["verify", "--ignore-down-nodes"]).await.code(0);
+    assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 3);
+    let partial = env.run_job("backup", &["--store", &store, "--ignore-down-nodes"]).await;
+    partial.code(0).assert_stdout("2 of 3 nodes");
+    assert_eq!(states(&env, &store).await, ["complete", "partial"]);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -94,6 +108,11 @@ async fn bad_flags_are_refused_before_any_job() {
     }
     let output = env.run_job("backup", &["--store", "s3://key:hunter2@bucket"]).await.code(2);
     assert!(!output.assert_stderr("takes no login").err.contains("hunter2"));
+    for url in ["s3,secret_access_key=hunter2:bucket", "s3://key:hunter2@bucket"] {
+        let line = format!("cluster add prod --seed-host @0 {} --store {url}", env.access_flags());
+        let output = env.expect_cli(&line, 2, "").await;
+        assert!(!output.assert_stderr("takes no login").err.contains("hunter2"));
+    }
     assert_eq!(files_containing(env.home.path(), "hunter2").len(), 0);
     env.shutdown().await;
 }

@@ -120,6 +120,11 @@ upload_manifest() {
 
 is_uploaded() { [ ! -f "$work/uploaded" ] || echo yes; }
 
+remove_snapshot() {
+    for data; do rm -rf "$data"/*/*/snapshots/"$TAG"; done
+    clean_up "$@"
+}
+
 clean_up() {
     for data; do rm -rf "$data/.quorate-$TAG"; done
 }

@@ -10,12 +10,15 @@ use quorate_node_data::{
     BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
 };
 use quorate_sdk::{
-    Call, Cql, Failure, Files, Host, Node, NodeFacts, Nodetool, Outcome, Replicas, Script,
+    Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, NodeFacts, Nodetool, Outcome, Replicas,
+    Script,
 };
 
 const RECORDS: &str = include_str!("records.sh");
 /// The keyspaces with the schema and the roles, which every backup has.
 const ALWAYS: [&str; 2] = ["system_auth", "system_schema"];
+/// An older ring is compared with Cassandra's before the backup begins.
+const MAX_RING_AGE_MS: u64 = 60_000;
 
 /// Returns `false` for a node that is still joining, and so owns no data.
 pub(crate) fn owns_data(node: &NodeFacts) -> bool {
@@ -31,6 +34,9 @@ pub(crate) fn begin<H: Host + Script + Files + Cql>(
     let node = store.node();
     let mut members = node.host().topology()?.nodes;
     members.retain(owns_data);
+    if node.host().now_ms() > node.context().created_ms + MAX_RING_AGE_MS {
+        check_ring(store, members.len())?;
+    }
     let schema = read_schema(node).inspect_err(|why| {
         node.warn(&format!(
             "the backup has the schema only as SSTables, so `restore --stream` cannot create its \
@@ -57,6 +63,17 @@ pub(crate) fn begin<H: Host + Script + Files + Cql>(
     Ok(Outcome::done(format!("began the backup {tag}")))
 }
 
+/// The job knows the ring of its creation, and may have waited for a window since.
+fn check_ring<H: Host + Script + Files>(store: &Store<'_, H>, known: usize) -> Result<(), Failure> {
+    let output = answer(store.step(RECORDS, "count_members", &[NODETOOL_CALL.into()]))?;
+    let count = output.lines().last().unwrap_or_default();
+    if count == known.to_string() {
+        return Ok(());
+    }
+    let why = format!("the ring has {count} nodes, but had {known} when the job was created");
+    Err(Failure::new("ring", format!("{why}: start a new backup")))
+}
+
 fn read_schema<H: Host + Cql>(node: &Node<H>) -> Result<Vec<SchemaObject>, Failure> {
     match Release::of(node.facts()) {
         Ok(release) if release.line() < Line(4, 0) => {
@@ -75,7 +92,7 @@ pub(crate) struct NodeUpload<'a, H> {
 impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         let NodeSnapshot { tag, directories, .. } = &self.snapshot;
-        let script = [SCRIPT, include_str!("differential.sh")].concat();
+        let script = [RECORDS, SCRIPT, include_str!("differential.sh")].concat();
         self.store.step(&script, name, directories).env("TAG", tag)
     }
 
@@ -90,6 +107,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
         let mut manifest = self.snapshot.draft(origin, settings)?.for_store();
         manifest.partitioner = settings.partitioner()?.map(Into::into);
         manifest.authenticator = Some(settings.authenticator()?.into());
+        manifest.authorizer = Some(settings.authorizer()?.into());
         self.step("claim_tag_in_store").stdin(manifest.to_json()?).check()?;
         self.snapshot.take(scope, &ALWAYS)
     }
@@ -134,8 +152,8 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
     }
 }
 
-/// Writes the node's record. The last node to do so also finishes the backup, so that a retry of
-/// a failed upload can. Returns the words that end the run's summary.
+/// Writes the node's record. The last node of the stage also finishes the backup, so that a retry
+/// of a failed upload can. Returns the words that end the run's summary.
 pub(crate) fn finish_node<H: Host + Script + Files>(
     store: &Store<'_, H>,
     tag: &str,

@@ -1,5 +1,5 @@
-# The steps of `backup --store`, after backup.sh and store.sh. Each takes the node's data
-# directories. docs/reference/backup-store.md explains why they are safe beside a purge.
+# The steps of `backup --store`, after store.sh, records.sh and backup.sh. Each takes the node's
+# data directories. docs/reference/backup-store.md explains why they are safe beside a purge.
 # shellcheck disable=SC2154 # $work, $root and $scratch are set by the other scripts.
 entries=$work/$TAG.txt
 # The digests of the last backup, by the identities of the files.
@@ -7,10 +7,7 @@ cache=$HOME/.quorate-backups/digests-${PART-}
 
 claim_tag_in_store() {
     open_store
-    case $root in
-    /*) [ -f "$root/index/$TAG.started.json" ] ||
-        fail "$STORE is not the same directory on all nodes: it must be on a shared file system" ;;
-    esac
+    list_backup
     claim_tag "$@"
 }
 
@@ -28,7 +25,7 @@ describe_snapshot() {
             while (at < count) path = path "/" name[++at]
             if (path == table "/manifest.json") { tables[table] = 1; next }
             used[table] = 1
-            if (!seen[path]++) print $1 "," path, $2, path, source
+            print $1 "," path, $2, path, source
         }
         END {
             for (table in tables)
@@ -124,9 +121,9 @@ claim_objects() {
         match_objects
         [ ! -s "$scratch/unknown" ] || fail "cannot read $(sed 1q "$scratch/unknown" | source_column)"
     fi
-    sort -k 3 "$scratch/entries" >"$entries"
+    sort -u "$scratch/entries" | sort -k 3 >"$entries"
     check_object_list "$entries"
-    put_file "$entries" "lists/$PART"
+    put_records "$entries" "lists/$PART"
     : >"$scratch/lost"
     [ -s "$scratch/reused" ] || return 0
     get_directory "retired/$PART" "$scratch/notices"
@@ -156,7 +153,10 @@ upload_objects() {
     done
     if [ -s "$scratch/new" ]; then
         cut -d ' ' -f 2- "$scratch/new" | link_sources "$scratch/to-upload"
-        gently put_directory "$scratch/to-upload" "data/$PART" --copy-links --no-check-dest \
+        # Together these halve rclone's processor time for S3. Each request still carries its own MD5.
+        export RCLONE_S3_DISABLE_CHECKSUM=true
+        is_in_rclone_conf '^upload_cutoff' || export RCLONE_S3_UPLOAD_CUTOFF="${RCLONE_S3_UPLOAD_CUTOFF:-1G}"
+        gently put_directory "$scratch/to-upload" "data/$PART" --copy-links --size-only \
             --transfers 8 --bwlimit "$BANDWIDTH"
     fi
     {

@@ -57,7 +57,9 @@ fn run_with_command<H: Host + Nodetool + Replicas + Script + Files>(
     let ((snapshot, settings), scope) = (find_snapshot(node, args, tag)?, Transfer::read(args)?);
     match node.context().stage.as_str() {
         "snapshot" => by_command::take_snapshot(&snapshot, &scope, &settings),
-        "upload" => snapshot.upload_and_clear(|| by_command::upload(&snapshot, command, &scope)),
+        "upload" => snapshot.upload_and_clear(NodeSnapshot::clear, || {
+            by_command::upload(&snapshot, command, &scope)
+        }),
         // Jobs that were planned before `upload` cleared the snapshot have this stage.
         "clear" => {
             snapshot.clear().map(|()| Outcome::done(format!("backed up as {}", snapshot.tag)))
@@ -74,7 +76,6 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql>(
     let (node, scope) = (store.node(), Transfer::read(args)?);
     match node.context().stage.as_str() {
         "begin" => differential::begin(store, &tag, &scope),
-        // The ring is not read again during the job, so both stages see the same state.
         stage if !differential::owns_data(node.facts()) => {
             let end =
                 if stage == "upload" { differential::finish_node(store, &tag, None)? } else { "" };
@@ -85,7 +86,7 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql>(
             let (part, is_full) = (NodeUpload { store, snapshot }, args.flag("full")?);
             match stage {
                 "snapshot" => part.take_snapshot(&scope, &settings),
-                _ => part.snapshot.upload_and_clear(|| part.upload(is_full)),
+                _ => part.snapshot.upload_and_clear(NodeSnapshot::remove, || part.upload(is_full)),
             }
         }
     }

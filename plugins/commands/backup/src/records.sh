@@ -11,7 +11,7 @@ begin_backup() {
     [ ! -s "$start" ] || grep -qF "\"job-ms\":$JOB_MS," "$start" || ! grep -q '}$' "$start" ||
         fail "the store already has a backup $TAG: use another --label or job id"
     sed -n 1p "$scratch/input" >"$start"
-    put_file "$start" index
+    put_records "$start" index
     mkdir "$scratch/backup"
     sed -n 2p "$scratch/input" >"$scratch/backup/ring.json"
     if [ -n "$(sed -n '3{p;q}' "$scratch/input")" ]; then
@@ -20,7 +20,7 @@ begin_backup() {
     fi
     (cd "$scratch/backup" && sha256sum -- *) >"$scratch/SHA256SUMS"
     mv "$scratch/SHA256SUMS" "$scratch/backup"
-    put_directory "$scratch/backup" "backups/$TAG" --checksum
+    put_records "$scratch/backup" "backups/$TAG"
 }
 
 # put_pair FILE DIRECTORY RECORD RECORD_DIRECTORY: reads a record on one line, and then a file.
@@ -30,16 +30,27 @@ put_pair() {
     mkdir "$scratch/first" "$scratch/second"
     sed 1d "$scratch/input" >"$scratch/first/$1"
     sed -n "1s/\"@SHA256@\"/\"$(sha256_of "$scratch/first/$1")\"/;1p" "$scratch/input" >"$scratch/second/$3"
-    [ ! -s "$scratch/first/$1" ] || put_file "$scratch/first/$1" "$2"
-    put_file "$scratch/second/$3" "$4"
+    [ ! -s "$scratch/first/$1" ] || put_records "$scratch/first/$1" "$2"
+    put_records "$scratch/second/$3" "$4"
 }
+
+# Writes the names of the backup's records to $scratch/records, and fails if it has not begun here.
+list_backup() {
+    run_rclone_if_found lsf --files-only --recursive "$root/backups/$TAG" >"$scratch/records"
+    grep -qx ring.json "$scratch/records" ||
+        fail "this node does not see the backup $TAG in $STORE: all nodes need the same store," \
+            "and the backup must not be purged while it runs"
+}
+
+# Prints the number of nodes that own data now. Takes the nodetool command.
+count_members() { "$@" status | grep -c '^[UD][NLM] '; }
 
 # Reads the node's record and its manifest. Prints how many nodes have a record now.
 finish_node() {
     open_store
     put_pair "$TAG.json" "lists/$PART" "$RECORD" "backups/$TAG/nodes"
-    list_files "backups/$TAG/nodes" >"$scratch/records"
-    grep -c '\.json$' "$scratch/records"
+    list_backup
+    grep -c '^nodes/.*\.json$' "$scratch/records"
 }
 
 # Reads the finish record and nodes.json.

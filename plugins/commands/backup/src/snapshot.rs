@@ -1,5 +1,5 @@
 //! Takes and clears the snapshot of one node.
-use quorate_lifecycle::{DirectorySettings, Release};
+use quorate_lifecycle::{DirectorySettings, Line, Release};
 use quorate_node_data::{BackupManifest, Origin, Transfer, answer, step};
 use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, Script};
 
@@ -65,16 +65,17 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
         self.step("note_snapshot").env("WANTED", wanted).check().map(drop)
     }
 
-    /// Runs an upload, which returns its summary, and then clears the snapshot.
+    /// Runs an upload, which returns its summary, and then `clear`.
     pub(crate) fn upload_and_clear(
         &self,
+        clear: fn(&Self) -> Result<(), Failure>,
         upload: impl FnOnce() -> Result<String, Failure>,
     ) -> Result<Outcome, Failure> {
         let tag = &self.tag;
         let summary = upload().map_err(|failure| {
             failure.because(format!("{tag} is incomplete; its snapshot is kept for a retry"))
         })?;
-        self.clear().map_err(|failure| {
+        clear(self).map_err(|failure| {
             failure.because(format!("{tag} was uploaded, but its snapshot was not cleared"))
         })?;
         Ok(Outcome::done(format!("backed up as {tag}: {summary}")))
@@ -88,6 +89,16 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
         self.node.progress("clearing the snapshot");
         self.clear_snapshot()?;
         self.step("clean_up").check().map(drop)
+    }
+
+    /// Like [`Self::clear`], for a snapshot that is known to be in the data directories. Up to 5.0,
+    /// Cassandra keeps no record of it, so no JVM has to start.
+    pub(crate) fn remove(&self) -> Result<(), Failure> {
+        if !Release::of(self.node.facts()).is_ok_and(|it| it.line() <= Line(5, 0)) {
+            return self.clear();
+        }
+        self.node.progress("clearing the snapshot");
+        self.step("remove_snapshot").check().map(drop)
     }
 }
 

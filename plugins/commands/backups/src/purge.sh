@@ -10,8 +10,8 @@ valid_names() { sed -nE '/^[A-Za-z0-9_][A-Za-z0-9_.-]*$/p'; }
 # Writes the tags of the backups that exist to $scratch/tags. A backup writes its start record
 # first, so a file that was listed before this call and has no such tag is left from a purge.
 read_tags() {
-    list_files index >"$scratch/index"
-    sed -nE 's/^[0-9]+ (.*)\.started\.json$/\1/p' "$scratch/index" | sort >"$scratch/tags"
+    run_rclone lsf --files-only "$root/index" >"$scratch/index"
+    sed -n 's/\.started\.json$//p' "$scratch/index" | sort >"$scratch/tags"
     [ -s "$scratch/tags" ] || [ -n "$MAY_BE_EMPTY" ] ||
         fail "the store's index has no backup, so nothing is removed"
 }
@@ -48,7 +48,11 @@ remove_lists() {
 # unclaimed PART OBJECTS: prints the lines of the objects that no list of the part names now. An
 # unfinished upload has a further ending, and belongs to the object before that.
 unclaimed() {
-    get_directory "lists/$1" "$scratch/claims" --include '/*.txt'
+    [ -s "$2" ] || return 0
+    rm -rf "$scratch/claims"
+    mkdir "$scratch/claims"
+    # A list is written before its objects, so its directory must be there.
+    run_rclone copy --transfers 16 --include '/*.txt' "$root/lists/$1" "$scratch/claims"
     find "$scratch/claims" -type f -exec awk '{ print $1 "." $4 }' {} + >"$scratch/claimed"
     awk 'FILENAME == ARGV[1] { claimed[$0] = 1; next }
         split($2, name, ".") >= 2 && length(name[1]) == 64 && !((name[1] "." name[2]) in claimed)' \

@@ -4,9 +4,10 @@ use crate::{
     purge, report, verify,
 };
 use quorate_sdk::{
-    AfterFailure, Args, Failure, Files, Host, Impact, Manifest, Node, Outcome, PlanContext,
-    PlanDocument, Script, Select, Stage,
+    AfterFailure, Args, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt, Outcome,
+    PlanContext, PlanDocument, Script, Select, Stage,
 };
+use std::collections::BTreeSet;
 
 /// The most nodes that read from or delete in the store at one time.
 const MAX_CONCURRENCY: u32 = 8;
@@ -23,15 +24,30 @@ pub fn manifest() -> Manifest {
     }
 }
 
+/// Returns the keys of the nodes that divide the work, or `None` for all targets. Any node reaches
+/// the whole store, so those that are down get no share.
+fn working_nodes(context: &PlanContext) -> Result<Option<Vec<String>>, Failure> {
+    // The host of `--on-host` is not in a ring, so only its key selects it.
+    if !context.new_hosts.is_empty() {
+        return Ok(Some(context.new_hosts.clone()));
+    }
+    let targets = BTreeSet::from_iter(&context.targets);
+    let up = context.nodes.iter().filter(|node| node.is_up() && targets.contains(&node.key));
+    let up = Vec::from_iter(up.map(|node| node.key.clone()));
+    match up.len() {
+        count if count == targets.len() => Ok(None),
+        0 => Err(Failure::new("refused", "no target is up: name a machine with --on-host")),
+        _ => Ok(Some(up)),
+    }
+}
+
 /// Plans the stages of the action.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
-    // The host of `--on-host` is not in a ring, so only its key selects it.
-    let keys = Some(context.new_hosts.clone()).filter(|keys| !keys.is_empty());
-    let select = Select { keys, ..Select::default() };
+    let select = Select { keys: working_nodes(context)?, ..Select::default() };
     let on_one = |name, summary| Stage {
         select: select.clone(),
         once: true,

@@ -24,7 +24,7 @@ pub(crate) fn run<H: Host + Script + Files>(
         node.progress_of(&format!("verifying {}", part.address), done, share.len() as u64);
         let address = part.address.replace(|c: char| !c.is_ascii_hexdigit() && c != '.', ":");
         let call = store.part_step(include_str!("verify.sh"), "verify_part", &[], tag, part);
-        let call = call.env("LIST_SHA256", &part.files.sha256).env("NODE", &address);
+        let call = call.env("NODE", &address);
         let call = call.env("QUICK", switch(is_quick)).env("JSON", switch(options.is_json));
         let (files, size) = (part.files.count, part.files.bytes);
         match call.titled(format!("the part of {address}")).check() {

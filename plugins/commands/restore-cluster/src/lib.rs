@@ -3,6 +3,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod logins;
 mod pairing;
 mod run;
 mod stages;

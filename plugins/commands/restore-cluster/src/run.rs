@@ -1,10 +1,10 @@
 //! Each stage's run.
-use crate::{pairing::part_of, stages::tag};
-use quorate_backup_store::{Backup, BackupState, NodeFiles, Part, Store, StoreOptions};
+use crate::{logins::login_problem, pairing::part_of, stages::tag};
+use quorate_backup_store::{Backup, BackupState, NodeFiles, NodeSource, Part, Store, StoreOptions};
 use quorate_bootstrap::{BootstrapHost, join_order, new_cluster, prepare, restored};
 use quorate_lifecycle::Release;
 use quorate_membership::{machines, seeds};
-use quorate_node_data::{BackupManifest, Identity};
+use quorate_node_data::Identity;
 use quorate_sdk::{
     Args, Condition, Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Healthy, Machines, Node,
     NodeFacts, Outcome,
@@ -37,14 +37,29 @@ pub fn run<H: BootstrapHost + Cql + Machines>(
             "a host was skipped, so other nodes own its tokens without its rows: start over",
         )),
         "open" => restored::open(node, args).map(|()| Outcome::done("serves clients")),
+        "first" | "join" => start(node, args),
         _ => {
-            let source = args.text("from-cluster")?.unwrap_or(&context.cluster);
-            let store = StoreOptions::require(args)?.open(node, source);
+            let cluster = args.text("from-cluster")?.unwrap_or(&context.cluster);
+            let store = StoreOptions::require(args)?.open(node, cluster);
             let backup = store.find(tag(args)?)?;
-            let part = choose_part(&store, &backup, &hosts)?;
-            HostRestore { node, args, store: &store, backup: &backup, part: &part }.run()
+            let source = NodeSource::read(&store, &backup, choose_part(&store, &backup, &hosts)?)?;
+            HostRestore { node, args, store: &store, backup: &backup, source }.run()
         }
     }
+}
+
+fn start<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    let own = prepare::find_installation(node, args)?;
+    new_cluster::require_authenticator(node, args)?;
+    let files = NodeFiles::new(node, own.data_directories()?);
+    let source = files.place(|_| restored::check_empty(node, &own))?;
+    restored::check_closed(&own, &source.manifest.origin.identity.tokens)?;
+    let goal = match node.context().stage.as_str() {
+        "first" => Condition::Mode { is: "NORMAL".into() },
+        _ => Condition::Healthy {},
+    };
+    restored::start(node, args, &own, &goal)?;
+    Ok(Outcome::done("started, closed to clients"))
 }
 
 fn choose_part<H: BootstrapHost>(
@@ -67,63 +82,55 @@ struct HostRestore<'a, H> {
     args: &'a Args,
     store: &'a Store<'a, H>,
     backup: &'a Backup,
-    part: &'a Part,
+    source: NodeSource,
 }
 
 impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
     fn run(&self) -> Result<Outcome, Failure> {
-        let (node, tag) = (self.node, &self.backup.start.tag);
-        let manifest = self.store.manifest(tag, self.part)?;
-        let stage = node.context().stage.as_str();
-        if stage == "match" {
-            return self.check(&manifest);
+        let (node, NodeSource { part, manifest, .. }) = (self.node, &self.source);
+        if node.context().stage == "match" {
+            return self.check();
         }
         let own = prepare::find_installation(node, self.args)?;
-        let files = NodeFiles::new(self.store, tag, self.part, own.data_directories()?);
+        let files = NodeFiles::new(node, own.data_directories()?);
         let tokens = &manifest.origin.identity.tokens;
-        match stage {
-            "download" => {
-                self.backup.check_whole_node(self.part, &restored::check_stopped(node, &own)?)?;
-                restored::block_start(node, &own)?;
-                let mode = manifest.storage_mode.as_deref();
-                let own = restored::configure(node, own, tokens, mode)?;
-                restored::check_settings(node, &own, manifest.partitioner.as_deref(), mode)?;
-                files.download(false)?;
-                Ok(Outcome::done(format!("has the files of {}", self.part.address)))
-            }
-            "first" | "join" => {
-                new_cluster::require_authenticator(node, self.args)?;
-                restored::check_closed(&own, tokens)?;
-                files.place(|| restored::check_empty(node, &own))?;
-                let alone = Condition::Mode { is: "NORMAL".into() };
-                let goal = if stage == "first" { alone } else { Condition::Healthy {} };
-                restored::start(node, self.args, &own, &goal)?;
-                Ok(Outcome::done("started, closed to clients"))
-            }
-            _ => {
-                self.verify(tokens)?;
-                files.clean_up()?;
-                Ok(Outcome::done(format!("restored from {tag}, in place of {}", self.part.address)))
-            }
+        if node.context().stage == "verify" {
+            self.verify(tokens)?;
+            files.clean_up()?;
+            let (tag, old) = (&manifest.tag, &part.address);
+            return Ok(Outcome::done(format!("restored from {tag}, in place of {old}")));
         }
+        self.source.check_release(&restored::check_stopped(node, &own)?)?;
+        restored::block_start(node, &own)?;
+        let mode = manifest.storage_mode.as_deref();
+        let own = restored::configure(node, own, tokens, mode)?;
+        restored::check_settings(node, &own, manifest.partitioner.as_deref(), mode)?;
+        files.download(self.store, &self.source, false)?;
+        Ok(Outcome::done(format!("has the files of {}", part.address)))
     }
 
     /// Makes the checks that need no installation.
-    fn check(&self, manifest: &BackupManifest) -> Result<Outcome, Failure> {
-        let wanted = self.args.text("cassandra-version")?.unwrap_or(&self.part.release);
-        self.backup.check_whole_node(self.part, &Release::parse(wanted)?)?;
-        let class = manifest.authenticator.as_deref().unwrap_or_default();
-        let why = match class {
-            _ if self.args.flag("no-auth")? => None,
-            "PasswordAuthenticator" => None,
-            // With logins switched on, the default password would give a superuser.
-            "AllowAllAuthenticator" => Some("had no logins: add --no-auth".into()),
-            _ => Some(format!("used {class}: add --no-auth, and set it with --config-script")),
-        };
-        match why {
+    fn check(&self) -> Result<Outcome, Failure> {
+        let NodeSource { part, manifest, .. } = &self.source;
+        let wanted = self.args.text("cassandra-version")?.unwrap_or(&part.release);
+        self.source.check_release(&Release::parse(wanted)?)?;
+        match login_problem(manifest, self.args)? {
             Some(why) => Err(Failure::new("refused", format!("the backup's cluster {why}"))),
-            None => Ok(Outcome::done(format!("takes the place of {}", self.part.address))),
+            None => Ok(Outcome::done(format!("takes the place of {}", part.address))),
         }
+    }
+
+    /// One keyspace is enough, since others may have been dropped while the backup began.
+    fn check_keyspaces(&self) -> Result<(), Failure> {
+        let schema = self.store.schema(self.backup)?.unwrap_or_default();
+        let live = self.node.host().keyspaces()?;
+        let exists = |name: &String| live.iter().any(|keyspace| keyspace.name == *name);
+        if schema.is_empty() || schema.iter().any(|object| exists(&object.keyspace)) {
+            return Ok(());
+        }
+        let why = "the cluster has no keyspace of the backup, so Cassandra has not read the files: \
+                   check data_file_directories";
+        Err(Failure::new("absent", why))
     }
 
     fn verify(&self, tokens: &[String]) -> Result<(), Failure> {
@@ -133,7 +140,11 @@ impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
             let why = "the node has other tokens than its data: its configuration was changed";
             return Err(Failure::new("ring", why));
         }
-        if node.context().target_index != 0 || self.args.flag("no-auth")? {
+        if node.context().target_index != 0 {
+            return Ok(());
+        }
+        self.check_keyspaces()?;
+        if self.args.flag("no-auth")? {
             return Ok(());
         }
         // A first node that holds no role of the backup creates the default one (CASSANDRA-12525).

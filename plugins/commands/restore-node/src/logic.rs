@@ -1,15 +1,12 @@
 //! Runs the stages of `restore-node`.
 use crate::stages::tag;
-use quorate_backup_store::{Backup, NodeFiles, Part, Store, StoreOptions};
+use quorate_backup_store::{NodeFiles, NodeSource, Store, StoreOptions};
 use quorate_bootstrap::{BootstrapHost, Installation, keep_out_on_retry, restored, stays_out};
 use quorate_lifecycle::Paths;
 use quorate_membership::{repair, text::utc};
-use quorate_node_data::{BackupManifest, predecessors};
+use quorate_node_data::predecessors;
 use quorate_sdk::{Args, Condition, Failure, Node, Outcome, STAYS_OUT};
 use quorate_service::Service;
-
-/// Cassandra's default of `gc_grace_seconds`.
-const DEFAULT_GC_GRACE_SECONDS: u64 = 864_000;
 
 /// Runs one stage.
 ///
@@ -27,67 +24,64 @@ pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
 }
 
 fn run_stage<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
-    let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
-    let backup = store.find(tag(args)?)?;
-    let part = own_part(&store, &backup)?;
     let own = Installation::read(node, Paths::find_stopped(node, args.text("conf-dir")?)?)?;
-    let files = NodeFiles::new(&store, &backup.start.tag, &part, own.data_directories()?);
-    let restore =
-        NodeRestore { node, args, store: &store, backup: &backup, part: &part, own, files };
+    let files = NodeFiles::new(node, own.data_directories()?);
+    let restore = NodeRestore { node, args, own, files };
+    let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
     match node.context().stage.as_str() {
         "check" => {
-            restore.check()?;
+            restore.check(&own_source(&store, args)?)?;
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("the backup has this node's host id and tokens"))
         }
         "download" => {
             restored::create_directories(node, &restore.own)?;
-            restore.files.download(true).map(|()| Outcome::done("all checksums match"))
+            restore.files.download(&store, &own_source(&store, args)?, true)?;
+            Ok(Outcome::done("all checksums match"))
         }
         "install" => restore.install(),
         _ => {
             restore.files.clean_up()?;
-            Ok(Outcome::done(format!("restored from {}", backup.start.tag)))
+            Ok(Outcome::done(format!("restored from {}", tag(args)?)))
         }
     }
 }
 
 /// The part has the node's `system.local`, so it must have the node's host id.
-fn own_part<H: BootstrapHost>(store: &Store<'_, H>, backup: &Backup) -> Result<Part, Failure> {
+fn own_source<H: BootstrapHost>(store: &Store<'_, H>, args: &Args) -> Result<NodeSource, Failure> {
+    let tag = tag(args)?;
+    let backup = store.find(tag)?;
     let host_id = store.node().facts().host_id.as_deref().unwrap_or_default();
-    store.parts(backup)?.into_iter().find(|part| part.host_id == host_id).ok_or_else(|| {
-        let tag = &backup.start.tag;
+    let Some(part) = store.parts(&backup)?.into_iter().find(|part| part.host_id == host_id) else {
         let why = format!(
             "the backup {tag} has no node with the host id {host_id}: choose another backup, or \
              use `quorate replace`"
         );
-        Failure::new("refused", why)
-    })
+        return Err(Failure::new("refused", why));
+    };
+    NodeSource::read(store, &backup, part)
 }
 
 struct NodeRestore<'a, H> {
     node: &'a Node<H>,
     args: &'a Args,
-    store: &'a Store<'a, H>,
-    backup: &'a Backup,
-    part: &'a Part,
     own: Installation,
     files: NodeFiles<'a, H>,
 }
 
 impl<H: BootstrapHost> NodeRestore<'_, H> {
-    fn check(&self) -> Result<(), Failure> {
-        let manifest = self.store.manifest(&self.backup.start.tag, self.part)?;
-        self.backup.check_whole_node(self.part, &restored::check_stopped(self.node, &self.own)?)?;
+    fn check(&self, source: &NodeSource) -> Result<(), Failure> {
+        source.check_release(&restored::check_stopped(self.node, &self.own)?)?;
+        let manifest = &source.manifest;
         let (partitioner, mode) =
             (manifest.partitioner.as_deref(), manifest.storage_mode.as_deref());
         restored::check_settings(self.node, &self.own, partitioner, mode)?;
-        self.check_ring(&manifest)?;
-        self.check_age(&manifest)
+        self.check_ring(source)?;
+        self.check_age(source)
     }
 
-    fn check_ring(&self, manifest: &BackupManifest) -> Result<(), Failure> {
-        let recorded = &manifest.origin;
+    fn check_ring(&self, source: &NodeSource) -> Result<(), Failure> {
+        let recorded = &source.manifest.origin;
         let now = predecessors(self.node.host(), &recorded.identity).map_err(|failure| {
             failure.because("cannot compare the backup's tokens with the ring")
         })?;
@@ -99,7 +93,7 @@ impl<H: BootstrapHost> NodeRestore<'_, H> {
             return Err(Failure::new("ring", why));
         }
         let count = self.node.host().topology()?.nodes.len();
-        let is_same = now == recorded.predecessors && count == self.backup.start.members as usize;
+        let is_same = now == recorded.predecessors && count == source.members as usize;
         if !is_same && !self.args.flag("other-ring")? {
             let why = "nodes have joined or left since the backup, so it may lack rows that the \
                        node owns now: use `quorate replace`, or add --other-ring";
@@ -109,20 +103,15 @@ impl<H: BootstrapHost> NodeRestore<'_, H> {
     }
 
     /// The other replicas have forgotten deletes that are older than `gc_grace_seconds`.
-    fn check_age(&self, manifest: &BackupManifest) -> Result<(), Failure> {
-        let schema = self.store.schema(self.backup)?.unwrap_or_default();
-        let graces = schema.iter().filter_map(|it| Some((it.gc_grace_seconds()?, it)));
-        let (seconds, source) = match graces.filter(|it| it.0 > 0).min_by_key(|it| it.0) {
-            Some((seconds, table)) => (seconds, format!("of {}.{}", table.keyspace, table.name)),
-            None => (DEFAULT_GC_GRACE_SECONDS, "assumed".into()),
-        };
+    fn check_age(&self, source: &NodeSource) -> Result<(), Failure> {
+        let NodeSource { manifest, shortest_grace: (seconds, table), .. } = source;
         let age_ms = self.node.host().now_ms().saturating_sub(manifest.origin.time_ms);
-        if age_ms / 1000 < seconds || self.args.flag("allow-old-backup")? {
+        if age_ms / 1000 < *seconds || self.args.flag("allow-old-backup")? {
             return Ok(());
         }
         let why = format!(
-            "the backup is from {}, which is longer ago than gc_grace_seconds ({seconds}, \
-             {source}), so deleted rows could come back: use `quorate replace`, or add \
+            "the backup is from {}, which is longer ago than gc_grace_seconds ({seconds} in \
+             {table}), so deleted rows could come back: use `quorate replace`, or add \
              --allow-old-backup",
             utc(manifest.origin.time_ms)
         );
@@ -131,9 +120,9 @@ impl<H: BootstrapHost> NodeRestore<'_, H> {
 
     fn install(&self) -> Result<Outcome, Failure> {
         let (node, own) = (self.node, &self.own);
-        self.files.place(|| {
+        self.files.place(|source| {
             // The job may have stood before this stage for days.
-            self.check()?;
+            self.check(source)?;
             restored::block_start(node, own)?;
             let places = own.move_data_aside(node)?;
             if !places.is_empty() {

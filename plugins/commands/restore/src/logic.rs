@@ -118,7 +118,11 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
             self.node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
         }
         self.transfer("download_manifest", now).map_err(|failure| {
-            failure.because("no part has this node's tokens (for another ring, add --stream)")
+            match failure.message.contains("has no finished part") {
+                true => failure
+                    .because("no part has this node's tokens (for another ring, add --stream)"),
+                false => failure,
+            }
         })
     }
 

@@ -59,11 +59,13 @@ impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H>
         let context = self.store.node().context();
         if context.stage == "clear" {
             self.step("clean_up", None)?.check()?;
-            if context.left_out > 0 {
-                let why = "a node was skipped, so its share of the backup is not loaded: run the \
-                           restore again without that node";
-                return Err(Failure::new("incomplete", why));
-            }
+        }
+        if context.left_out > 0 && context.stage != "schema" {
+            let why = "a node was skipped, so its share of the backup is not loaded: run the \
+                       restore again without that node";
+            return Err(Failure::new("incomplete", why));
+        }
+        if context.stage == "clear" {
             return Ok(Outcome::done(format!("streamed {} into the ring", self.options.tag)));
         }
         let backup = self.store.find(self.options.tag)?;
@@ -163,12 +165,25 @@ impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H>
                 let why = format!("Cassandra {} is too new for {release}", part.release);
                 return Err(Failure::new("format", format!("the backup's {why}")));
             }
+            self.check_partitioner(part)?;
             let call = self.step("choose_sstables", Some(part))?.env("NAMED", names.join(" "));
             let call = call.env("WANTED", &wanted).env("UNWANTED", &unwanted);
-            let versions = answer(call.env("LIST_SHA256", &part.files.sha256))?;
-            reader.check(&versions, &part.release, None)?;
+            reader.check(&answer(call)?, &part.release, None)?;
         }
         Ok(Outcome::done(format!("will load the data of {}", addresses(parts))))
+    }
+
+    /// Both loaders exit at such an SSTable, and one of them runs inside Cassandra.
+    fn check_partitioner(&self, part: &Part) -> Result<(), Failure> {
+        let old = self.store.manifest(self.options.tag, part)?.partitioner;
+        let [old, own] = [old.as_deref(), self.settings.partitioner()?]
+            .map(|class| class.and_then(|it| it.rsplit('.').next()));
+        match old.zip(own).filter(|(old, own)| old != own) {
+            Some((old, own)) => {
+                Err(Failure::new("format", format!("the backup has {old}, but this ring {own}")))
+            }
+            None => Ok(()),
+        }
     }
 
     fn check_tables(&self) -> Result<(), Failure> {

@@ -8,7 +8,6 @@ choose_sstables() {
     open_store
     make_aside "$1" "$RESTORE"
     download_part "$scratch/part"
-    [ "$(sha256_of "$scratch/part/objects.txt")" = "$LIST_SHA256" ] || fail "the file list of $PART is damaged"
     without_table_ids <"$scratch/part/objects.txt" >"$scratch/entries"
     for name in $NAMED; do
         grep -qF " $name/" "$scratch/entries" || fail "the backup does not contain $name"

@@ -3,7 +3,7 @@ use crate::{
     Coverage, DOWNLOAD_SCRIPT, FinishRecord, NodeRecord, Part, SchemaObject, StartRecord, Store,
 };
 use quorate_lifecycle::check_tag;
-use quorate_node_data::{BackupManifest, FileList, STORE_FORMAT, answer};
+use quorate_node_data::{BackupManifest, STORE_FORMAT, answer};
 use quorate_sdk::{Failure, Files, Host, NodeFacts, Script};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 pub struct Backup {
     /// Has only the tag if the record is unreadable.
     pub start: StartRecord,
-    /// `None` until every target has uploaded its part.
+    /// `None` until the uploads have ended.
     pub finish: Option<FinishRecord>,
 }
 
@@ -22,7 +22,7 @@ pub struct Backup {
 pub enum BackupState {
     /// Every node of the ring has its part.
     Complete,
-    /// Every target has its part, but the job left nodes out.
+    /// The job has ended its uploads, but left nodes out.
     Partial,
     /// The job still runs, or has failed.
     Incomplete,
@@ -157,14 +157,8 @@ impl<H: Host + Script + Files> Store<'_, H> {
     /// # Errors
     /// The manifest or the list is missing or damaged.
     pub fn manifest(&self, tag: &str, part: &Part) -> Result<BackupManifest, Failure> {
-        let text = self.document(self.part_step(DOWNLOAD_SCRIPT, "read_part", &[], tag, part))?;
-        let (list, manifest) = text.split_once('\n').unwrap_or_default();
-        let manifest = BackupManifest::parse_stored(manifest)?;
-        if manifest.files != Some(FileList::parse(list)?) {
-            let why = format!("the file list of {} is damaged", part.name);
-            return Err(Failure::new("manifest", why));
-        }
-        Ok(manifest)
+        let call = self.part_step(DOWNLOAD_SCRIPT, "hand_over_manifest", &[], tag, part);
+        BackupManifest::parse_stored(&self.document(call)?)
     }
 
     /// Returns the nodes that owned data when the backup began.

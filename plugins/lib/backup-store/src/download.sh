@@ -1,8 +1,8 @@
 # Downloads of a node's files. Needs store.sh, and TAG and PART in the environment.
 # shellcheck disable=SC2154 # $root and $scratch are set by open_store.
 
-# download_part DIRECTORY: makes manifest.json and objects.txt there. If MANIFEST_SHA256 is set,
-# the manifest must have that digest.
+# download_part DIRECTORY: makes manifest.json and objects.txt there. If MANIFEST_SHA256 and
+# LIST_SHA256 are set, the files must have these digests.
 download_part() {
     get_part "$PART" "$1"
     if [ ! -f "$1/$TAG.json" ] || [ ! -f "$1/$TAG.txt" ]; then
@@ -12,6 +12,8 @@ download_part() {
     mv "$1/$TAG.txt" "$1/objects.txt"
     [ -z "${MANIFEST_SHA256-}" ] || [ "$(sha256_of "$1/manifest.json")" = "$MANIFEST_SHA256" ] ||
         fail "the manifest of $PART is damaged"
+    [ -z "${LIST_SHA256-}" ] || [ "$(sha256_of "$1/objects.txt")" = "$LIST_SHA256" ] ||
+        fail "the file list of $PART is damaged"
     check_object_list "$1/objects.txt"
 }
 
@@ -59,11 +61,8 @@ download_files() {
     done <"$scratch/links"
 }
 
-# Prints the summary of the node's list, and then its manifest.
-read_part() {
+hand_over_manifest() {
     open_store
     download_part "$scratch/part"
-    { sum_up_list "$scratch/part/objects.txt" | tr '\n' ' ' && echo; } >"$scratch/answer"
-    cat "$scratch/part/manifest.json" >>"$scratch/answer"
-    hand_over "$scratch/answer"
+    hand_over "$scratch/part/manifest.json"
 }

@@ -7,6 +7,7 @@
 
 mod catalog;
 mod node_files;
+mod node_source;
 mod records;
 mod schema;
 mod store;
@@ -14,6 +15,7 @@ mod url;
 
 pub use catalog::{Backup, BackupState};
 pub use node_files::NodeFiles;
+pub use node_source::NodeSource;
 pub use records::{Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, StartRecord};
 pub use schema::SchemaObject;
 pub use store::{DOWNLOAD_SCRIPT, Store, StoreOptions, to_json_line};

@@ -1,12 +1,11 @@
 # Restores all files of one node. Each step takes the node's data directories, and RESTORE, the
-# name of the job's directory, in its environment. Needs store.sh and download.sh.
+# name of the job's directory, in its environment. The download needs store.sh and download.sh.
 # shellcheck disable=SC2154 # $scratch is set by open_store.
 aside=.quorate-${RESTORE:?}/backups
 work=$2/$aside
 
 # Reads a list, and writes the entries to $work/shares, each with the number of its data directory.
-# Each SSTable goes
-# to the directory that has the most room left, and Cassandra's own tables to the first.
+# Each SSTable goes to the one that has the most room left, and Cassandra's own tables to the first.
 share_out() {
     free=$(for data; do free_kibibytes "$data"; done | tr '\n' ' ')
     awk -v free="$free" '
@@ -26,13 +25,14 @@ share_out() {
     mv "$work/shares.new" "$work/shares"
 }
 
-# LEFT_OUT is a pattern of the tables that are not restored.
+# Reads the record of the source. LEFT_OUT is a pattern of the tables that are not restored.
 download_node() {
     open_store
     mkdir -p "$@"
     for data; do make_aside "$data" "$RESTORE"; done
+    rm -f "$work/source.json"
+    cat >"$work/source.new"
     download_part "$work/part"
-    [ "$(sha256_of "$work/part/objects.txt")" = "$LIST_SHA256" ] || fail "the file list of $PART is damaged"
     [ -f "$work/shares" ] ||
         awk '$3 !~ /\/(schema\.cql|manifest\.json)$/ && $3 !~ ENVIRON["LEFT_OUT"]' "$work/part/objects.txt" |
         share_out "$@"
@@ -44,35 +44,30 @@ download_node() {
         give "$data" -R "$data/$aside/files"
         chmod -R u+rwX,go-w "$data/$aside/files"
     done
-    : >"$work/downloaded"
+    mv "$work/source.new" "$work/source.json"
 }
 
-# Prints how far earlier attempts have come.
+# Prints whether an earlier attempt has cleared the node, and then the source of a whole download.
 read_state() {
-    for state in placed cleared downloaded; do
-        [ ! -f "$work/$state" ] || { echo $state && return; }
-    done
-}
-
-# Records that the data directories are empty, so that whatever they hold later is this job's.
-note_cleared() {
-    : >"$work/cleared"
-    sync "$work"
+    if [ -f "$work/cleared" ]; then echo cleared; else echo downloaded; fi
+    [ ! -f "$work/source.json" ] || cat "$work/source.json"
 }
 
 place_files() {
-    for data; do
-        for keyspace in "$data/$aside/files"/*; do
-            [ ! -d "$keyspace" ] || cp -alf "$keyspace" "$data/"
+    if [ ! -f "$work/placed" ]; then
+        # The data directories are empty now, so whatever they hold later is this job's.
+        : >"$work/cleared"
+        sync "$work"
+        for data; do
+            for keyspace in "$data/$aside/files"/*; do
+                [ ! -d "$keyspace" ] || cp -alf "$keyspace" "$data/"
+            done
+            sync -f "$data"
         done
-        sync -f "$data"
-    done
-    : >"$work/placed"
-    sync "$work"
-}
-
-# The links would keep the space of compacted SSTables in use.
-remove_download() {
+        : >"$work/placed"
+        sync "$work"
+    fi
+    # The links would keep the space of compacted SSTables in use.
     for data; do rm -rf "$data/$aside/files" "$data/$aside/files.objects"; done
 }
 

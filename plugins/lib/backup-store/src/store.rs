@@ -91,7 +91,7 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
         format!("{}.json", path_component(&self.node.facts().key))
     }
 
-    /// Returns the run's share of a list that all targets of the job divide among themselves.
+    /// Returns the run's share of a list that the nodes of the stage divide among themselves.
     pub fn share_of<T>(&self, all: Vec<T>) -> Vec<T> {
         let context = self.node.context();
         let (index, count) = (context.target_index as usize, context.target_count.max(1) as usize);
@@ -119,7 +119,7 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
         part: &Part,
     ) -> Call<'a> {
         let call = self.step(script, name, arguments).env("TAG", tag).env("PART", &part.name);
-        call.env("MANIFEST_SHA256", &part.manifest_sha256)
+        call.env("MANIFEST_SHA256", &part.manifest_sha256).env("LIST_SHA256", &part.files.sha256)
     }
 
     /// Runs a step that ends with `hand_over`, and returns the text of that file.

@@ -16,11 +16,16 @@ open_store() {
     case $STORE in
     /*) [ -d "$STORE" ] || fail "the directory $STORE does not exist on this node: is it mounted?" ;;
     esac
-    if [ -n "$BACKEND" ]; then
+    # The file usually answers the question, which saves a start of rclone.
+    if [ -n "$BACKEND" ] && ! is_in_rclone_conf "^\[${STORE%%:*}\]"; then
         run_rclone listremotes >"$scratch/remotes"
         grep -qxF "${STORE%%:*}:" "$scratch/remotes" || base=$BACKEND:${STORE#*:}
     fi
     root=$base/$CLUSTER
+}
+
+is_in_rclone_conf() {
+    grep -qs "$1" "${RCLONE_CONFIG:-${XDG_CONFIG_HOME:-$HOME/.config}/rclone/rclone.conf}"
 }
 
 # Runs a function that reads whole SSTables, with a low priority for the processor and the disk.
@@ -43,7 +48,8 @@ fail_rclone() {
 
 run_rclone() { try_rclone "$@" || fail_rclone "$1"; }
 
-# Like run_rclone, but a directory that does not exist counts as empty.
+# Like run_rclone, but a directory that does not exist counts as empty. So may one that cannot be
+# read: never decide from the answer that a file is unused.
 run_rclone_if_found() { try_rclone "$@" || [ $? = 3 ] || fail_rclone "$1"; }
 
 # list_files DIRECTORY: prints `BYTES NAME` for each file.
@@ -68,9 +74,15 @@ put_directory() {
     esac
 }
 
-# put_file LOCAL_FILE DIRECTORY: an equal file is not written again, since some stores would show
-# half of it meanwhile.
-put_file() { put_directory "$1" "$2" --checksum; }
+# put_records LOCAL_FILE_OR_DIRECTORY DIRECTORY: replaces files. In a directory, an equal file is
+# not written again, since it would show half of it meanwhile. Other stores may have no checksums,
+# and rclone would then compare only the sizes.
+put_records() {
+    case $root in
+    /*) put_directory "$1" "$2" --checksum ;;
+    *) put_directory "$1" "$2" --ignore-times ;;
+    esac
+}
 
 # delete_files DIRECTORY FILE_OF_NAMES
 delete_files() { [ ! -s "$2" ] || run_rclone_if_found delete --checkers 16 --files-from-raw "$2" "$root/$1"; }
@@ -84,7 +96,7 @@ sha256_of() { sha256sum <"$1" | cut -c -64; }
 retire_objects() {
     notice=$(random_suffix).txt
     { cat "$2" && echo end; } >"$scratch/$notice"
-    put_file "$scratch/$notice" "retired/$1"
+    put_records "$scratch/$notice" "retired/$1"
 }
 
 # Refuses a node's list unless each line is `SHA256 BYTES KEYSPACE/TABLE-ID/[.INDEX/]FILE SUFFIX`,

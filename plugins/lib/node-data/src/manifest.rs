@@ -31,6 +31,9 @@ pub struct BackupManifest {
     /// The class of the `authenticator`, without its package. Only in a store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authenticator: Option<String>,
+    /// The class of the `authorizer`, without its package. Only in a store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authorizer: Option<String>,
     /// Absent until every file is uploaded.
     pub files: Option<FileList>,
 }
@@ -81,6 +84,7 @@ impl BackupManifest {
             storage_mode: None,
             partitioner: None,
             authenticator: None,
+            authorizer: None,
             files: None,
         }
     }

@@ -1,5 +1,6 @@
 //! `backup --store` and `backups`, one after the other.
 use crate::site::{DATA, Site};
+use quorate_sdk::{Node, RunContext};
 use serde_json::json;
 
 #[test]
@@ -104,4 +105,75 @@ fn long_index_is_read_whole() {
         sed "s/backup-0/backup-$n/" backup-0.$kind.json >backup-$n.$kind.json; done; done"#);
     assert_eq!(site.complete_tags().len(), 151);
     assert_eq!(site.sh("find . -maxdepth 1 -name 'tmp.*'"), "");
+}
+
+/// On such a store, rclone takes files of equal size for equal.
+#[test]
+#[ignore = "needs rclone"]
+fn retry_replaces_its_list_in_a_store_without_checksums() {
+    let site = Site::new();
+    site.sh(r#"mkdir -p .config/rclone
+        printf '[safe]\ntype = crypt\nremote = %s/store\npassword = %s\n' \
+            "$PWD" "$(rclone obscure word)" >.config/rclone/rclone.conf
+        printf '#!/bin/sh\ncase "$*" in *--size-only*) exit 7 ;; esac\nexec %s "$@"\n' \
+            "$(command -v rclone)" >gate; cp gate bin/rclone; chmod +x bin/rclone"#);
+    let given = json!({"store": "safe:backups"});
+    site.backup("1", given.clone()).unwrap_err();
+    site.sh("rm bin/rclone");
+    let (node, args) = site.node("1", "upload", &given);
+    command_backup::run(&node, &args).unwrap();
+    site.backups("verify", given).unwrap();
+}
+
+/// rclone reports such a directory as one that does not exist.
+#[test]
+#[ignore = "needs rclone"]
+fn unreadable_directory_stops_a_purge() {
+    let site = Site::new();
+    site.backup("1", json!({})).unwrap();
+    let before = site.sh("find store | sort");
+    for path in ["store/test/index", "store/test/lists/token_-5"] {
+        site.sh(&format!("mv {path} sound; ln -s $PWD/{path} {path}"));
+        let (node, args) = site.node("job", "sweep", &json!({"action": "purge", "tag": "other"}));
+        command_backups::run(&node, &args).unwrap_err();
+        assert_eq!(site.sh(&format!("rm {path}; mv sound {path}; find store | sort")), before);
+    }
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn two_files_of_one_name_are_refused() {
+    let site = Site::new();
+    site.sh("echo other >d2/shop/carts-01/nb-1-big-Data.db");
+    assert!(site.backup("1", json!({})).unwrap_err().message.contains("nb-1-big-Data.db twice"));
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn node_fails_if_it_does_not_see_the_backup() {
+    let site = Site::new();
+    let run = |stage| {
+        let (node, args) = site.node("1", stage, &json!({}));
+        command_backup::run(&node, &args)
+    };
+    assert!(run("snapshot").unwrap_err().message.contains("all nodes need the same store"));
+    run("begin").and_then(|_| run("snapshot")).unwrap();
+    site.backups("purge", json!({"tag": "backup-1"})).unwrap();
+    assert!(run("upload").unwrap_err().message.contains("does not see the backup"));
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn job_that_has_waited_checks_the_ring() {
+    let site = Site::new();
+    let begin = |rows: &str| {
+        site.sh(&format!(
+            r"printf '#!/bin/sh\nprintf {rows:?}' >'bin/{{quorate:nodetool}}'; chmod +x bin/*"
+        ));
+        let (node, args) = site.node("1", "begin", &json!({}));
+        let context = RunContext { created_ms: 1, ..node.context().clone() };
+        command_backup::run(&Node::new(&site.machine, node.facts().clone(), context), &args)
+    };
+    assert!(begin("UN  a\nDN  b\n").unwrap_err().message.starts_with("the ring has 2 nodes"));
+    begin("UN  a\nUJ  b\n").unwrap();
 }

@@ -1,6 +1,6 @@
 //! The restores that only a store allows: by streaming, and of all files of a node.
 use crate::site::Site;
-use quorate_backup_store::{NodeFiles, StoreOptions};
+use quorate_backup_store::{NodeFiles, NodeSource, StoreOptions};
 use serde_json::json;
 use std::cell::Cell;
 
@@ -40,17 +40,31 @@ fn stream_needs_tables_and_a_good_answer() {
 
 #[test]
 #[ignore = "needs rclone"]
+fn stream_refuses_another_partitioner() {
+    let site = Site::new();
+    site.sh("echo 'partitioner: org.apache.cassandra.dht.RandomPartitioner' >>cassandra.yaml");
+    site.backup("1", json!({})).unwrap();
+    site.sh("sed -i s/Random/Murmur3/ cassandra.yaml");
+    let failure = site.restore(json!({"tag": "backup-1", "stream": true})).unwrap_err();
+    assert!(failure.message.starts_with("the backup has RandomPartitioner"), "{failure}");
+}
+
+#[test]
+#[ignore = "needs rclone"]
 fn new_node_gets_all_but_the_identity_once() {
     let site = site_with_backup();
     let (node, args) = site.node("job", "download", &json!({}));
     let store = StoreOptions::require(&args).unwrap().open(&node, "test");
-    let parts = store.parts(&store.find("backup-1").unwrap()).unwrap();
+    let backup = store.find("backup-1").unwrap();
+    let source = NodeSource::read(&store, &backup, store.parts(&backup).unwrap().remove(0));
     site.sh("rm -r d1 d2/*");
     let directories = ["d1", "d 2"].map(|name| format!("{}/{name}", site.machine.root));
-    let files = NodeFiles::new(&store, "backup-1", &parts[0], directories.into());
-    files.download(false).unwrap();
+    let files = NodeFiles::new(&node, directories.into());
+    assert!(files.place(|_| Ok(())).unwrap_err().message.starts_with("the download is gone"));
+    files.download(&store, &source.unwrap(), false).unwrap();
+    site.sh("rm -r store");
     let clears = Cell::new(0);
-    let clear = || {
+    let clear = |_: &NodeSource| {
         clears.set(clears.get() + 1);
         Ok(())
     };

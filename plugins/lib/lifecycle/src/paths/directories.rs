@@ -128,9 +128,21 @@ impl DirectorySettings {
     /// # Errors
     /// Code `yaml`: the setting has an unknown form.
     pub fn authenticator(&self) -> Result<&str, Failure> {
-        let nested = "authenticator.class_name";
-        let class = self.scalar(if self.yaml.has(nested) { nested } else { "authenticator" })?;
-        Ok(class.and_then(|it| it.rsplit('.').next()).unwrap_or(NO_AUTHENTICATOR))
+        Ok(self.class("authenticator")?.unwrap_or(NO_AUTHENTICATOR))
+    }
+
+    /// Returns the class of `authorizer`, without its package.
+    ///
+    /// # Errors
+    /// As for [`Self::authenticator`].
+    pub fn authorizer(&self) -> Result<&str, Failure> {
+        Ok(self.class("authorizer")?.unwrap_or("AllowAllAuthorizer"))
+    }
+
+    fn class(&self, key: &str) -> Result<Option<&str>, Failure> {
+        let nested = format!("{key}.class_name");
+        let class = self.scalar(if self.yaml.has(&nested) { &nested } else { key })?;
+        Ok(class.and_then(|it| it.rsplit('.').next()))
     }
 
     /// Returns `true` if a CQL client needs neither a login nor TLS.
