@@ -45,7 +45,8 @@ class BackupCommands:
     def backup(self, label: str) -> str:
         """Backs up all nodes at the same time, and returns the tag."""
         earlier = self.quorate.jobs()
-        self.job("backup", *self.access(), *UNTHROTTLED, "--label", label, "--transfers", str(len(self.cluster.nodes)))
+        at_once = ("--strategy", "all", "--transfers", str(len(self.cluster.nodes)))
+        self.job("backup", *self.access(), *UNTHROTTLED, *at_once, "--label", label)
         (job,) = self.quorate.jobs() - earlier
         return f"{label}-{job.name}"
 

@@ -10,6 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+import varied_schema
 from backup_commands import PREFIX, BackupCommands
 from cluster import Cluster, Shape
 from install import HERE
@@ -152,6 +153,7 @@ def wiped_node_is_restored(cluster: Cluster, quorate: Quorate) -> None:
 def three_nodes_stream_into_two(cql_login: bool, cluster: Cluster, quorate: Quorate) -> None:
     oracles = write_rows(cluster)
     make_reader(cluster)
+    varied_schema.create(cluster)
     with with_store(cluster, quorate) as commands:
         tag = commands.backup("streamed")
         with Cluster(cluster.installation, SHAPE._replace(racks=2, cql_login=cql_login)) as smaller:
@@ -159,6 +161,7 @@ def three_nodes_stream_into_two(cql_login: bool, cluster: Cluster, quorate: Quor
                 commands.store.equip(node)
             BackupCommands(quorate, smaller, commands.store).restore_by_streaming(tag, roles=cql_login)
             check_rows(oracles, smaller)
+            varied_schema.check(smaller)
             if cql_login:
                 check_reader(smaller)
     smaller.remove()
@@ -171,6 +174,7 @@ def destroyed_cluster_is_restored(cluster: Cluster, quorate: Quorate) -> None:
         commands.backup("older")
         oracles = write_rows(cluster)
         make_reader(cluster)
+        varied_schema.create(cluster)
         tag = commands.backup("newer")
         tokens = {node.rack: node.identity().tokens for node in cluster.nodes}
         # Neither by address nor by position do the new hosts match the old nodes.
@@ -190,6 +194,7 @@ def destroyed_cluster_is_restored(cluster: Cluster, quorate: Quorate) -> None:
     restored = {host.rack: host.identity().tokens for host in hosts}
     assert restored == tokens, f"the racks had the tokens {tokens}, and have {restored}"
     check_rows(oracles, cluster)
+    varied_schema.check(cluster)
     check_reader(cluster)
 
 
