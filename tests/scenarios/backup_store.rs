@@ -108,7 +108,7 @@ async fn bad_flags_are_refused_before_any_job() {
     }
     let output = env.run_job("backup", &["--store", "s3://key:hunter2@bucket"]).await.code(2);
     assert!(!output.assert_stderr("takes no login").err.contains("hunter2"));
-    for url in ["s3,secret_access_key=hunter2:bucket", "s3://key:hunter2@bucket"] {
+    for url in ["s3,secret_access_key=hunter2:bucket", "s3://key:hunter2"] {
         let line = format!("cluster add prod --seed-host @0 {} --store {url}", env.access_flags());
         let output = env.expect_cli(&line, 2, "").await;
         assert!(!output.assert_stderr("takes no login").err.contains("hunter2"));

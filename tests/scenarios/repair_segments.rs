@@ -89,11 +89,12 @@ async fn join_during_the_job_fails_the_nodes_whose_ranges_move() {
     env.sim.hold("repair");
     let job = env.spawn_line(&format!("{SHOP} --segments 2"));
     env.wait_until(|sim| sim.held_calls() > 0).await;
-    let first_view = std::time::Instant::now();
+    // The job uses a view of the ring for 15 s.
+    let view_expires = tokio::time::Instant::now() + std::time::Duration::from_secs(16);
     env.sim.stall_streams(3);
     env.sim.start_join(3, "dc1", "rack1");
-    // The job uses a view of the ring for 15 s.
-    env.wait_until(|sim| sim.is_stalled(3) && first_view.elapsed().as_secs() > 15).await;
+    env.wait_until(|sim| sim.is_stalled(3)).await;
+    tokio::time::sleep_until(view_expires).await;
     env.sim.release_all();
     let failed = job.finish().await.code(1).assert_stdout("ranges of shop are moving to");
     assert_eq!(env.sim.repairs().len(), 1);

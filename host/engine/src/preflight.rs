@@ -146,7 +146,7 @@ impl PreflightContext<'_> {
         let down = self.down();
         let is_left_to_command = |node: &NodeId| {
             let is_outside = self.topology.gone.contains(node) || down.contains(node);
-            match created.policy.changes_membership_of(*node) {
+            match created.policy.expects_outside(&created.topology, *node) {
                 true => is_outside,
                 false => created.policy.changes().any(|change| change.is_named_dead(*node)),
             }

@@ -77,6 +77,13 @@ impl Policy {
         started.into_iter().map(|run| run.nodes.into_keys().collect()).collect()
     }
 
+    /// Returns `true` if the job may find the node outside the ring: it changes the node's
+    /// membership, or it has no ring and runs on listed hosts.
+    pub fn expects_outside(&self, topology: &Topology, node: NodeId) -> bool {
+        self.changes_membership_of(node)
+            || self.cluster_change().is_none() && topology.ids().next().is_none()
+    }
+
     /// Returns the targets that the stage after `before` selects.
     pub fn select_stage_nodes(
         &self,
@@ -92,8 +99,6 @@ impl Policy {
                 && matches_topology(select, topology, *id)
                 && self.matches_earlier_stages(select, before, *id)
         };
-        // Such a job runs on its listed hosts, which never join.
-        let is_ringless = topology.ids().next().is_none() && self.cluster_change().is_none();
         // A stage without an impact must not reach another node that has the address by now, or a
         // node that has joined and was removed again.
         let may_be_outside = |id: &NodeId| {
@@ -102,7 +107,7 @@ impl Policy {
             let is_harmless =
                 stage.impact == Impact::None && !has_joined && topology.successor_of(*id).is_none();
             stage.named_nodes.is_some()
-                && (is_ringless || self.changes_membership_of(*id))
+                && self.expects_outside(topology, *id)
                 && (is_harmless || stage.change.is_some())
         };
         let outside = topology.gone.iter().copied().filter(fits).filter(may_be_outside);

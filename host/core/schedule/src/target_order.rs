@@ -43,7 +43,7 @@ fn best_plan(
     let conflicts = ConflictGraph::new(topology, guard, policy, targets);
     let bound = lower_bound(topology, guard, policy, targets, &conflicts);
     let can_run = |id: &NodeId| {
-        !topology.gone.contains(id) || !policy.observes() && policy.changes_membership_of(*id)
+        !topology.gone.contains(id) || !policy.observes() && policy.expects_outside(topology, *id)
     };
     let racks = by_rack(topology, &targets.iter().copied().filter(can_run).collect());
     let mut best: Option<WavePlan> = None;

@@ -103,7 +103,8 @@ impl NodeSearch<'_> {
         let mut runs = self.nodes_to_run(view);
         // A node that joins or leaves has no host id to show, so its SSH host key alone proves it.
         let is_listed = |id: &NodeId| addresses_now.is_some_and(|listed| listed.contains_key(id));
-        runs.retain(|id| is_listed(id) || !view.job.policy().changes_membership_of(*id));
+        let (policy, topology) = (view.job.policy(), view.job.topology());
+        runs.retain(|id| is_listed(id) || !policy.expects_outside(topology, *id));
         match addresses_now {
             // A node that has left the ring may have passed its address on to another.
             Some(observed) => sought.extend(runs.iter().filter(|id| !observed.contains_key(id))),

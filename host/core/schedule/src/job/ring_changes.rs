@@ -20,7 +20,7 @@ impl Job {
 
     /// Returns `true` if the ring does not list the node, and the job's plan does not expect that.
     pub(super) fn has_left_unplanned(&self, node: NodeId) -> bool {
-        self.topology.gone.contains(&node) && !self.policy.changes_membership_of(node)
+        self.topology.gone.contains(&node) && !self.policy.expects_outside(&self.topology, node)
     }
 
     /// Returns the present stage's change if it takes a node out of the ring. The observers alone
