@@ -90,7 +90,7 @@ fn check(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, F
         }
         segments::check_count(count, scope)?;
     }
-    Survey::new(node, scope, selected).check_exclusions()?;
+    Survey::new(node, scope, selected).check_table_names()?;
     check_release(node.facts(), scope)?;
     check_no_other_repair(node, scope, &keyspaces)
 }

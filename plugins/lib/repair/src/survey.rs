@@ -61,14 +61,16 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
         Self { node, scope, keyspaces, facts: TableFacts::new(node, scope.incremental) }
     }
 
-    /// Fails if `--exclude-table` names no table of the selected keyspaces.
-    pub(crate) fn check_exclusions(&self) -> Result<(), Failure> {
+    /// Fails if `--table` or `--exclude-table` names no table of the selected keyspaces. One node
+    /// checks `--table`, since without CQL that starts a JVM.
+    pub(crate) fn check_table_names(&self) -> Result<(), Failure> {
         let is_selected =
             |table: &&Table| self.keyspaces.iter().any(|it| it.name == table.keyspace);
-        for name in &self.scope.exclude_table {
+        let tables = self.scope.table.iter().filter(|_| self.node.context().target_index == 0);
+        let excluded = self.scope.exclude_table.iter().map(|name| ("--exclude-table", name));
+        for (flag, name) in excluded.chain(tables.map(|name| ("--table", name))) {
             if !self.facts.all()?.iter().filter(is_selected).any(|table| is_named(table, name)) {
-                let what =
-                    format!("--exclude-table {name}: the selected keyspaces have no such table");
+                let what = format!("{flag} {name}: the selected keyspaces have no such table");
                 return Err(Failure::usage(what));
             }
         }

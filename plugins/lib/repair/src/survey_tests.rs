@@ -70,10 +70,14 @@ fn twcs_without_cql_needs_5_0_or_warns() {
 }
 
 #[test]
-fn check_rejects_unknown_excluded_table() {
-    let given = json!({"segments": null, "exclude-table": ["other.log"]});
-    let (end, _) = run_calls(("check", 1), facts("UN"), given, &[vec![keyspaces()], schema()]);
-    assert!(end.unwrap_err().message.ends_with("have no such table"));
+fn check_rejects_unknown_tables() {
+    for given in [
+        json!({"segments": null, "exclude-table": ["other.log"]}),
+        json!({"segments": null, "keyspace-name": ["shop"], "table": ["by_day", "order"]}),
+    ] {
+        let (end, _) = run_calls(("check", 1), facts("UN"), given, &[vec![keyspaces()], schema()]);
+        assert!(end.unwrap_err().message.ends_with("have no such table"));
+    }
 }
 
 /// With two replicas, half of a node's data is in its primary ranges.
