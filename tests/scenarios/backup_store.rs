@@ -106,6 +106,8 @@ async fn bad_flags_are_refused_before_any_job() {
     ] {
         backups(&env, &store, words).await.code(2).assert_stderr(message);
     }
+    env.run_cli(&["backup", "list"]).await.code(2).assert_stderr("`quorate backups list`");
+    env.run_cli(&["repair", "status"]).await.code(2).assert_stderr("`quorate repairs status`");
     let output = env.run_job("backup", &["--store", "s3://key:hunter2@bucket"]).await.code(2);
     assert!(!output.assert_stderr("takes no login").err.contains("hunter2"));
     for url in ["s3,secret_access_key=hunter2:bucket", "s3://key:hunter2"] {

@@ -108,6 +108,10 @@ fn stray_word_hint(word: &str, command: &Command, words: &[Cow<'_, str>]) -> Opt
         (_, "create") if command.get_arguments().any(|arg| arg.get_long() == Some("name")) => {
             return Some(format!("to name the new cluster, write --name {word}"));
         }
+        (_, "backup") if ["list", "show", "verify", "purge"].contains(&word) => {
+            return Some(format!("did you mean `quorate backups {word}`?"));
+        }
+        (_, "repair") if word == "status" => "did you mean `quorate repairs status`?",
         (_, verb) if verb == command.get_name() && has("cluster") && !has("command argv") => {
             "to select a saved cluster, write -c NAME"
         }
