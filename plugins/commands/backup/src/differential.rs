@@ -43,6 +43,9 @@ pub(crate) fn begin<H: Host + Script + Files + Cql>(
              tables: {why}"
         ));
     });
+    if let Some(name) = schema.as_ref().ok().and_then(|schema| unknown_name(scope, schema)) {
+        return Err(Failure::usage(format!("the cluster has no keyspace or table {name}")));
+    }
     let start = StartRecord {
         format: STORE_FORMAT,
         tag: tag.into(),
@@ -72,6 +75,16 @@ fn check_ring<H: Host + Script + Files>(store: &Store<'_, H>, known: usize) -> R
     }
     let why = format!("the ring has {count} nodes, but had {known} when the job was created");
     Err(Failure::new("ring", format!("{why}: start a new backup")))
+}
+
+/// Returns a keyspace or table of the scope that the schema lacks. It has none of Cassandra's own.
+fn unknown_name<'a>(scope: &'a Transfer, schema: &[SchemaObject]) -> Option<&'a String> {
+    let exists = |name: &str| {
+        let (keyspace, table) = name.split_once('.').unwrap_or((name, name));
+        schema.iter().any(|object| object.keyspace == keyspace && object.name == table)
+    };
+    let mut names = scope.keyspaces.iter().chain(&scope.tables);
+    names.find(|name| !name.starts_with("system") && !exists(name))
 }
 
 fn read_schema<H: Host + Cql>(node: &Node<H>) -> Result<Vec<SchemaObject>, Failure> {
@@ -184,4 +197,27 @@ pub(crate) fn finish_node<H: Host + Script + Files>(
     let (some, all) = (finish.nodes, backup.start.members);
     node.warn(&format!("the backup {tag} is partial: it has {some} of {all} nodes"));
     Ok("; the backup is partial")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn misspelled_names_are_found_in_the_schema() {
+        let schema = [("keyspace", "shop"), ("table", "orders")].map(|(kind, name)| SchemaObject {
+            keyspace: "shop".into(),
+            kind: kind.into(),
+            name: name.into(),
+            statements: String::new(),
+        });
+        let unknown = |keyspace: &str, table: &str| {
+            let tables = vec![format!("{keyspace}.{table}")];
+            let scope = Transfer { keyspaces: vec![keyspace.into()], tables, nodes: 1 };
+            unknown_name(&scope, &schema).cloned()
+        };
+        assert_eq!([unknown("shop", "orders"), unknown("system_auth", "roles")], [None, None]);
+        assert_eq!(unknown("shopp", "orders").as_deref(), Some("shopp"));
+        assert_eq!(unknown("shop", "order").as_deref(), Some("shop.order"));
+    }
 }

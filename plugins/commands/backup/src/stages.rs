@@ -75,7 +75,10 @@ impl<'a> Method<'a> {
             }
             (None, Some(command)) => Ok(Self::Command(command)),
             (None, None) => StoreOptions::read(args)?.map(Self::Store).ok_or_else(|| {
-                Failure::usage("backup needs --store URL, --upload COMMAND or --tool medusa")
+                Failure::usage(
+                    "backup needs --store URL, --upload COMMAND or --tool medusa; `quorate cluster \
+                     set NAME --store URL` saves a store",
+                )
             }),
         }
     }

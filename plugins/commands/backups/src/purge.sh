@@ -22,11 +22,13 @@ remove_backups() {
     sed 's/$/.started.json/' >"$scratch/starts"
     delete_files index "$scratch/starts"
     list_directories backups >"$scratch/directories"
-    list_files index >"$scratch/index"
-    sed -nE 's/^[0-9]+ (.*)\.finished\.json$/\1/p' "$scratch/index" | sort >"$scratch/finished"
+    list_files index >"$scratch/records"
     read_tags
-    comm -23 "$scratch/finished" "$scratch/tags" | sed 's/$/.finished.json/' >"$scratch/finishes"
-    delete_files index "$scratch/finishes"
+    awk 'FILENAME == ARGV[1] { exists[$0] = 1; next }
+        { tag = $2 }
+        sub(/\.(finished|damaged\.token_[^.]*)\.json$/, "", tag) && !(tag in exists) { print $2 }' \
+        "$scratch/tags" "$scratch/records" >"$scratch/names"
+    delete_files index "$scratch/names"
     valid_names <"$scratch/directories" | sort | comm -23 - "$scratch/tags" >"$scratch/removed"
     while read -r tag; do
         run_rclone_if_found delete --rmdirs "$root/backups/$tag"

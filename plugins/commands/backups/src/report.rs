@@ -84,11 +84,11 @@ pub(crate) fn json_line(value: &Value) -> String {
 }
 
 pub(crate) fn to_json(backup: &Backup) -> Value {
-    let Backup { start, finish } = backup;
+    let Backup { start, finish, .. } = backup;
     let finish = finish.as_ref();
     json!({
         "tag": start.tag,
-        "state": backup.state().word(),
+        "state": backup.state_word(),
         "started_ms": start.started_ms,
         "finished_ms": finish.map(|it| it.finished_ms),
         "keyspaces": start.keyspaces,
@@ -136,8 +136,8 @@ fn node_row((member, part): (&NodeFacts, Option<&Part>)) -> Vec<String> {
 
 pub(crate) fn backup_table<'a>(backups: impl IntoIterator<Item = &'a Backup>) -> String {
     let row = |backup: &Backup| {
-        let Backup { start, finish } = backup;
-        let mut row = vec![start.tag.clone(), backup.state().word().into()];
+        let Backup { start, finish, .. } = backup;
+        let mut row = vec![start.tag.clone(), backup.state_word().into()];
         if backup.state() != BackupState::Unreadable {
             row.push(utc(start.started_ms));
             row.extend(finish.as_ref().map_or(["-"; 3].map(Into::into), |it| {

@@ -10,11 +10,12 @@ pub(crate) struct Retention {
     pub(crate) incomplete_ms: u64,
 }
 
-/// Returns `true` if `newer` is finished, and has all nodes and tables of `older`. The nodes of an
-/// unfinished backup are not known, so only the whole ring includes them.
+/// Returns `true` if `newer` is finished and undamaged, and has all nodes and tables of `older`.
+/// The nodes of an unfinished backup are not known, so only the whole ring includes them.
 fn supersedes(newer: &Backup, older: &Backup) -> bool {
     let needed = older.finish.as_ref().map_or(&Coverage::Ring, |finish| &finish.coverage);
     newer.state() != BackupState::Unreadable
+        && !newer.is_damaged
         && newer.start.has_tables_of(&older.start)
         && newer.finish.as_ref().is_some_and(|finish| finish.coverage.includes(needed))
 }
@@ -42,7 +43,8 @@ mod tests {
     use quorate_backup_store::{FinishRecord, StartRecord};
 
     /// Takes one backup a day, one for each letter: `c` complete, `k` of one keyspace, `p` partial,
-    /// `i` incomplete, `u` unreadable. Returns the letters, with `-` for each expired backup.
+    /// `i` incomplete, `u` unreadable, `d` damaged. Returns the letters, with `-` for each expired
+    /// backup.
     fn purge(kinds: &str, last: usize, within_days: u64) -> String {
         let backup = |(day, kind): (usize, char)| {
             let start = StartRecord {
@@ -53,7 +55,7 @@ mod tests {
             };
             let coverage = if kind == 'p' { Coverage::Nodes("a".into()) } else { Coverage::Ring };
             let finish = FinishRecord { coverage, ..FinishRecord::new(0, &[], &[]) };
-            Backup { start, finish: (kind != 'i').then_some(finish) }
+            Backup { start, finish: (kind != 'i').then_some(finish), is_damaged: kind == 'd' }
         };
         let backups = Vec::from_iter(kinds.chars().enumerate().map(backup));
         let retention = Retention { last, within_ms: within_days, incomplete_ms: 4 };
@@ -73,6 +75,7 @@ mod tests {
     fn smaller_backups_never_displace_a_complete_one() {
         assert_eq!(purge("ckkppiu", 1, 0), "c-k-piu");
         assert_eq!(purge("kpcc", 2, 0), "--cc");
+        assert_eq!(purge("dcd", 1, 0), "-cd");
     }
 
     #[test]

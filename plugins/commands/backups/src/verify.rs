@@ -3,7 +3,7 @@ use crate::{
     options::Options,
     report::{choose, json_line, print},
 };
-use quorate_backup_store::Store;
+use quorate_backup_store::{BackupState, Store};
 use quorate_membership::text::bytes;
 use quorate_sdk::{Failure, Files, Host, Outcome, Script};
 use serde_json::json;
@@ -26,6 +26,7 @@ pub(crate) fn run<H: Host + Script + Files>(
         let call = store.part_step(include_str!("verify.sh"), "verify_part", &[], tag, part);
         let call = call.env("NODE", &address);
         let call = call.env("QUICK", switch(is_quick)).env("JSON", switch(options.is_json));
+        let call = call.env("WAS_DAMAGED", switch(backup.is_damaged));
         let (files, size) = (part.files.count, part.files.bytes);
         match call.titled(format!("the part of {address}")).check() {
             Ok(_) if options.is_json => {
@@ -44,6 +45,8 @@ pub(crate) fn run<H: Host + Script + Files>(
         problems.extend(errors.map(|failure| failure.message));
         if !is_whole {
             problems.push("it is incomplete; `backups show` names the missing nodes".into());
+        } else if backup.state() == BackupState::Partial {
+            node.warn(&format!("{tag} is partial; `backups show` names the missing nodes"));
         }
     }
     if !passed.is_empty() {

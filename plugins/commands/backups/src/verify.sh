@@ -50,12 +50,19 @@ verify_part() {
         find_bad_objects "$scratch/part/$TAG.txt" >"$scratch/problems"
     fi
     check_record "$TAG.json" "$MANIFEST_SHA256" manifest >>"$scratch/problems"
-    [ -s "$scratch/problems" ] || return 0
+    mark=$TAG.damaged.$PART.json
+    if [ ! -s "$scratch/problems" ]; then
+        [ -z "$WAS_DAMAGED" ] || [ -n "$QUICK" ] || echo "$mark" >"$scratch/marks"
+        delete_files index "$scratch/marks"
+        return
+    fi
     print_problems <"$scratch/problems"
     summary="bad files: $(wc -l <"$scratch/problems")"
-    # Otherwise later backups would reuse the damaged objects.
+    # Otherwise a purge would count this backup, and later backups would reuse the damaged objects.
+    echo '{}' >"$scratch/$mark"
     sed -n 's|^damaged .* data/.*/||p' "$scratch/problems" >"$scratch/damaged"
-    [ ! -s "$scratch/damaged" ] || (retire_objects "$PART" "$scratch/damaged") ||
-        summary="$summary; they cannot be marked in the store, so run the next backup with --full"
-    fail "$summary"
+    (put_records "$scratch/$mark" index &&
+        { [ ! -s "$scratch/damaged" ] || retire_objects "$PART" "$scratch/damaged"; }) ||
+        fail "$summary; they cannot be marked in the store, so make a new backup now, with --full"
+    fail "$summary; make a new backup now"
 }

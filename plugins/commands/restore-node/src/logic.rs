@@ -42,6 +42,9 @@ fn run_stage<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, F
         "install" => restore.install(),
         _ => {
             restore.files.clean_up()?;
+            if args.flag("no-repair")? {
+                node.warn("the node lacks newer writes: run `quorate repair` on all nodes");
+            }
             Ok(Outcome::done(format!("restored from {}", tag(args)?)))
         }
     }

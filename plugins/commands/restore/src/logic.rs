@@ -54,7 +54,8 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         "load" => restore.load(),
         "clear" => {
             restore.step("clean_up").check()?;
-            Ok(Outcome::done(format!("merged {} with the live data", restore.options.tag)))
+            let tag = restore.options.tag;
+            Ok(Outcome::done(format!("merged {tag} with the live data; repair these tables next")))
         }
         other => Err(Failure::usage(format!("restore has no stage '{other}'"))),
     }

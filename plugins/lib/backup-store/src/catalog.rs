@@ -15,6 +15,8 @@ pub struct Backup {
     pub start: StartRecord,
     /// `None` until the uploads have ended.
     pub finish: Option<FinishRecord>,
+    /// `verify` has found a missing or damaged file.
+    pub is_damaged: bool,
 }
 
 /// How much of a backup is in the store.
@@ -31,7 +33,7 @@ pub enum BackupState {
 }
 
 impl BackupState {
-    /// Returns the word for tables and JSON.
+    /// Returns the state's name.
     pub fn word(self) -> &'static str {
         match self {
             Self::Complete => "complete",
@@ -53,6 +55,11 @@ impl Backup {
         }
     }
 
+    /// Returns the word for tables and JSON.
+    pub fn state_word(&self) -> &'static str {
+        if self.is_damaged { "damaged" } else { self.state().word() }
+    }
+
     /// Names the keyspaces or tables that the backup has.
     pub fn content(&self) -> String {
         let StartRecord { keyspaces, tables, .. } = &self.start;
@@ -70,7 +77,10 @@ fn parse_index(text: &str) -> Vec<Backup> {
         let start = start.unwrap_or(StartRecord { tag: tag.into(), ..Default::default() });
         let finish = files.get(format!("{tag}.finished.json").as_str());
         let finish = finish.and_then(|content| serde_json::from_str(content).ok());
-        Some(Backup { finish: finish.filter(|it: &FinishRecord| it.job_ms == start.job_ms), start })
+        let finish = finish.filter(|it: &FinishRecord| it.job_ms == start.job_ms);
+        let mark = format!("{tag}.damaged.token_");
+        let next = files.range(mark.as_str()..).next();
+        Some(Backup { start, finish, is_damaged: next.is_some_and(|it| it.0.starts_with(&mark)) })
     };
     let mut backups = Vec::from_iter(files.iter().filter_map(backup));
     backups.sort_by_key(|it| it.start.started_ms);

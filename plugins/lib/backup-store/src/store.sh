@@ -5,7 +5,7 @@
 open_store() {
     # sudo's PATH lacks this directory on some systems.
     PATH=$PATH:/usr/local/bin
-    command -v rclone >/dev/null || fail "rclone is not installed on this node"
+    command -v rclone >/dev/null || fail "rclone is not on the PATH of $(id -un): install it on this node"
     scratch=$(mktemp -d)
     trap 'rm -rf "$scratch"' EXIT
     trap 'exit 1' HUP INT TERM

@@ -36,11 +36,14 @@ fn damage_is_found_and_not_inherited() {
     site.sh(&format!("rm {}", site.object("two")));
     let failure = site.backups("verify", json!({"quick": true})).unwrap_err();
     assert!(failure.message.contains("bad files: 1"), "{failure}");
+    assert_eq!(site.complete_tags(), [""; 0]);
     assert!(site.backup("2", json!({})).unwrap().contains("of which 8 B were uploaded"));
     site.backups("verify", json!({})).unwrap();
     site.backups("purge", json!({"keep-last": 1})).unwrap();
     assert_eq!(
-        site.sh(&format!("cat {DATA}/* | sort; find store -path '*/retired/*' -type f")),
+        site.sh(&format!(
+            "cat {DATA}/* | sort; find store -type f | grep 'retired/\\|backup-1' || :"
+        )),
         "idx\none\ntoc\ntwo"
     );
 }
@@ -56,6 +59,9 @@ fn damaged_record_fails_verification() {
         assert!(failure.message.contains("bad files") || failure.message.contains("is damaged"));
         site.sh(&format!("cd store/test; mv ../sound {path}"));
     }
+    assert_eq!(site.complete_tags(), [""; 0]);
+    site.backups("verify", json!({})).unwrap();
+    assert_eq!(site.complete_tags(), ["backup-1"]);
 }
 
 #[test]

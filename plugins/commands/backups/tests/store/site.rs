@@ -93,7 +93,7 @@ impl Site {
         let (node, args) = self.node("job", "list", &json!({}));
         let store = quorate_backup_store::StoreOptions::require(&args).unwrap().open(&node, "test");
         let backups = store.backups().unwrap().into_iter();
-        backups.filter(|it| it.state().word() == "complete").map(|it| it.start.tag).collect()
+        backups.filter(|it| it.state_word() == "complete").map(|it| it.start.tag).collect()
     }
 
     /// Returns the path of the object with this content.
