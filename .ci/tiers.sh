@@ -104,6 +104,11 @@ cargo_tests() {
     return $status
 }
 
+# store_tests [FILTER]: backups, purges and restores with a real rclone.
+store_tests() (
+    cd plugins && cargo_tests --workspace --test store -- --ignored "$@"
+)
+
 # The last lines: each tier's time and what failed in it, which is all that some keep of a long
 # output, and the sum.
 conclude() {
