@@ -28,7 +28,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
         argument("quick", Flag, "verify: check only that each file exists with its size"),
         bandwidth,
         keep("keep-last", "purge: keep the newest N backups"),
-        keep("keep-days", "purge: also keep the backups of the last N days"),
+        keep("keep-days", "purge: keep the backups of the last N days"),
         keep("keep-incomplete-days", "purge: keep unfinished backups for N days [default: 7]"),
         argument("dry-run", Flag, "purge: only print what would be removed"),
         argument(
