@@ -153,7 +153,7 @@ upload_objects() {
     done
     if [ -s "$scratch/new" ]; then
         cut -d ' ' -f 2- "$scratch/new" | link_sources "$scratch/to-upload"
-        # Together these halve rclone's processor time for S3. Each request still carries its own MD5.
+        # These halve rclone's processor time for S3. Each request still carries its own MD5.
         export RCLONE_S3_DISABLE_CHECKSUM=true
         is_in_rclone_conf '^upload_cutoff' || export RCLONE_S3_UPLOAD_CUTOFF="${RCLONE_S3_UPLOAD_CUTOFF:-1G}"
         gently put_directory "$scratch/to-upload" "data/$PART" --copy-links --size-only \

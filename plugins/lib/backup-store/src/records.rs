@@ -122,7 +122,7 @@ impl Coverage {
     }
 }
 
-/// `index/TAG.finished.json`. It is written once every node of the stage `upload` has a [`NodeRecord`].
+/// `index/TAG.finished.json`. It is written once each node of `upload` has a [`NodeRecord`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct FinishRecord {
