@@ -38,6 +38,7 @@ mod specs;
 mod state;
 mod store;
 mod tokens;
+mod watchers;
 mod webhook;
 
 pub use digest::{chain_hash, sha256_hex};

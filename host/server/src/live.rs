@@ -1,33 +1,16 @@
 //! What the server knows only while it runs: events for watchers, and the latest measurements.
-use crate::{coverage_snapshot::CoverageSnapshot, ring_snapshot::RingSnapshot};
+use crate::{coverage_snapshot::CoverageSnapshot, ring_snapshot::RingSnapshot, watchers::Watchers};
 use quorate_engine::TableList;
-use quorate_ports::OutputStream;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use tokio::sync::{Notify, broadcast, watch};
-
-/// The number of events by which a watcher may lag. It then misses output, but never a record.
-const MAX_LAG: usize = 256;
+use tokio::sync::{Notify, watch};
 
 /// Locks a mutex, also after a panic of its last holder.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// An event for the watchers of one task.
-#[derive(Clone, Debug)]
-pub(crate) enum LiveEvent {
-    /// The task has changed, or its job has new records.
-    Changed,
-    /// A node has printed something.
-    Output { node: String, stream: OutputStream, skipped: usize, bytes: Arc<[u8]> },
-    /// The engine has a message for the operator.
-    Message(String),
-    /// The reason why the job's journal cannot be written; `None` once it can.
-    Stalled(Option<String>),
 }
 
 /// The latest probe of a node.
@@ -56,7 +39,7 @@ pub(crate) type TableRead = (Arc<RingSnapshot>, TableList);
 /// The state that no record holds.
 #[derive(Default)]
 pub(crate) struct Live {
-    watchers: Mutex<HashMap<String, broadcast::Sender<LiveEvent>>>,
+    watchers: Mutex<Watchers>,
     /// By cluster, and then by task.
     pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, UnavailableNodes>>>,
     /// By cluster, and then by address.
@@ -80,18 +63,9 @@ pub(crate) struct Live {
 }
 
 impl Live {
-    pub(crate) fn subscribe(&self, task: &str) -> broadcast::Receiver<LiveEvent> {
-        let mut watchers = lock(&self.watchers);
-        watchers.retain(|_, sender| sender.receiver_count() > 0);
-        watchers.entry(task.into()).or_insert_with(|| broadcast::channel(MAX_LAG).0).subscribe()
-    }
-
-    /// Sends an event to a task's watchers, if it has any. Never waits for one.
-    pub(crate) fn publish(&self, task: &str, event: impl FnOnce() -> LiveEvent) {
-        let mut watchers = lock(&self.watchers);
-        if watchers.get(task).is_some_and(|sender| sender.send(event()).is_err()) {
-            watchers.remove(task);
-        }
+    /// Returns the watchers of all tasks. Events wait while the guard lives.
+    pub(crate) fn watchers(&self) -> MutexGuard<'_, Watchers> {
+        lock(&self.watchers)
     }
 
     /// Returns a cluster's ring as it was last read.

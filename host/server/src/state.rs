@@ -5,10 +5,11 @@
 use crate::{
     cql_slots::CqlSlots,
     directories::Directories,
-    live::{Live, LiveEvent, lock},
+    live::{Live, lock},
     options::ServerOptions,
     problem::Problem,
     store::{Entry, Reader, StoredReply, TaskFilter, Writer},
+    watchers::LiveEvent,
 };
 use quorate_contract::Manifest;
 use quorate_engine::{EngineError, Session, SshEnvironment, current_operator};
@@ -188,7 +189,7 @@ impl State {
         recent.drain(..surplus);
         drop(recent);
         self.head.send_replace((writer.seq, writer.hash.clone()));
-        tasks.keys().for_each(|task| self.live.publish(task, || LiveEvent::Changed));
+        tasks.keys().for_each(|task| self.live.watchers().publish(task, || LiveEvent::Changed));
         self.changed.notify_one();
         if let Err(error) = writer.snapshot_if_due(&self.fleet()) {
             self.log(&format!("cannot write a snapshot, so the next start is slower: {error}"));

@@ -6,10 +6,10 @@ use super::call::Call;
 use crate::{
     http::reply::{EventSender, KEEP_ALIVE, Reply},
     json::task_with_reason,
-    live::LiveEvent,
     problem::Problem,
     state::State,
     tokens::is_still_valid,
+    watchers::LiveEvent,
 };
 use data_encoding::BASE64;
 use quorate_engine::EngineError;
@@ -104,7 +104,7 @@ impl TaskStream {
     }
 
     async fn follow(&mut self, follows: bool) -> Result<(), Problem> {
-        let mut live = self.state.live.subscribe(&self.job.0);
+        let (mut backlog, mut live) = self.subscribe(follows);
         let mut kept_alive = Instant::now();
         // The task comes first: if it has ended, all records of its job are on disk.
         while let Some(task) = self.visible_task().await? {
@@ -114,6 +114,7 @@ impl TaskStream {
             if self.sent_task.is_null() {
                 self.add_task(&json);
             }
+            backlog.drain(..).for_each(|event| self.add_live(event));
             if !self.send_records(&mut live).await? {
                 return Ok(());
             }
@@ -139,6 +140,13 @@ impl TaskStream {
             sleep(SETTLE).await;
         }
         Ok(())
+    }
+
+    /// Returns the events that have waited for this stream, and a receiver of all later ones.
+    fn subscribe(&self, follows: bool) -> (Vec<LiveEvent>, Receiver<LiveEvent>) {
+        let (task, mut watchers) = (&self.job.0, self.state.live.watchers());
+        let backlog = follows.then(|| watchers.take_backlog(task, Instant::now().into_std()));
+        (backlog.unwrap_or_default(), watchers.subscribe(task))
     }
 
     /// Returns the task; `None` if the token may no longer see it.

@@ -154,7 +154,7 @@ async fn render_frames(
     let state = &context.state;
     let (mut records, mut activity) = (state.head.subscribe(), state.live.activity.subscribe());
     let mut task_events = match &route {
-        PageRoute::Job(task) => Some(state.live.subscribe(task)),
+        PageRoute::Job(task) => Some(state.live.watchers().subscribe(task)),
         _ => None,
     };
     let (mut previous, mut costs) = (None::<Arc<Frame>>, RenderCosts::default());

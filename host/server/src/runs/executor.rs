@@ -8,10 +8,10 @@ use super::{
 };
 use crate::{
     clients::ServerClient,
-    live::LiveEvent,
     problem::{Problem, is_storage_error, task_error},
     specs,
     state::{Lifecycle, State},
+    watchers::LiveEvent,
 };
 use quorate_engine::{
     ContinueRequest, EngineError, EngineErrorCode, EngineErrorKind, Session, StopRequest,
@@ -21,7 +21,10 @@ use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
 use quorate_spec::{ArgumentValue, LeaseOptions};
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tokio::sync::watch;
 
 /// The pause before an outcome that could not be written is written again.
@@ -31,6 +34,7 @@ const WRITE_RETRY: Duration = Duration::from_secs(1);
 /// the outcome from the job.
 pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiver<StopRequest>) {
     let attempt = Attempt { state: state.clone(), task: task.clone(), job: JobId(task.id.clone()) };
+    state.live.watchers().start_backlog(&task.id, Instant::now());
     // A task of its own, so that a panic ends only this try.
     let outcome = tokio::spawn(attempt.run(stop)).await;
     let outcome =
@@ -121,7 +125,7 @@ impl Attempt {
         let (shared, id) = (state.clone(), task.id.clone());
         let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {
             shared.log(&format!("task {id}: {line}"));
-            shared.live.publish(&id, || LiveEvent::Message(line.into()));
+            shared.live.watchers().publish(&id, || LiveEvent::Message(line.into()));
         });
         Ok((client.into_session(), cluster))
     }

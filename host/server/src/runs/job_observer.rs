@@ -2,8 +2,9 @@
 use super::job_report::is_parkable;
 use crate::{
     clients::JobObserver,
-    live::{LiveEvent, NodeVerdict, UnavailableNodes, lock},
+    live::{NodeVerdict, UnavailableNodes, lock},
     state::State,
+    watchers::LiveEvent,
 };
 use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};
@@ -53,18 +54,20 @@ impl Follower {
                 RunnerEvent::Record(entry) => {
                     // The runner's records are consistent with its earlier ones.
                     let _ = view.apply(&entry);
-                    live.publish(id, || LiveEvent::Changed);
+                    live.watchers().publish(id, || LiveEvent::Changed);
                     if matches!(entry.record, JobRecord::Step(_)) {
                         self.update(view).await;
                     }
                 }
-                RunnerEvent::Output { node, stream, skipped, bytes } => live.publish(id, || {
-                    let node = view.key(node).0.clone();
-                    LiveEvent::Output { node, stream, skipped, bytes: bytes.into() }
-                }),
+                RunnerEvent::Output { node, stream, skipped, bytes } => {
+                    live.watchers().publish(id, || {
+                        let node = view.key(node).0.clone();
+                        LiveEvent::Output { node, stream, skipped, bytes: bytes.into() }
+                    })
+                }
                 RunnerEvent::JournalStalled(why) => {
                     why.iter().for_each(|why| self.state.log(&format!("task {id} waits: {why}")));
-                    live.publish(id, || LiveEvent::Stalled(why));
+                    live.watchers().publish(id, || LiveEvent::Stalled(why));
                 }
                 RunnerEvent::Holds(_) => {}
             }
