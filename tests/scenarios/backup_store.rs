@@ -5,7 +5,7 @@ use quorate_sim::SimRelease;
 use serde_json::Value;
 use std::fs;
 
-async fn with_store() -> (TestEnv, String) {
+pub async fn with_store() -> (TestEnv, String) {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let store = env.home.path().join("store");
     fs::create_dir(&store).unwrap();
@@ -50,6 +50,9 @@ async fn backup_is_complete_only_with_every_node() {
     let tag = format!("backup-{job}");
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await.code(0);
     assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 3);
+
+    let misspelled = backups(&env, &store, &["verify", "--tag", "nightly"]).await.code(1);
+    misspelled.assert_stderr("the newest are backup-").assert_stderr("an argument is wrong");
 
     let row = &env.order_rows()[2][0];
     for object in files_containing(&env.home.path().join("store"), row) {

@@ -10,6 +10,6 @@ add)
   grep -qsF "  $4  " "$list" || printf '%s  %s  %s\n' "$day" "$4" "$5" >>"$list"
   ;;
 print)
-  if [ -e "$list" ]; then cat "$list"; else echo "no backups recorded for the user $(id -un); for a --store, see: quorate backups list"; fi
+  if [ -e "$list" ]; then cat "$list"; else echo "no backups recorded for the user $(id -un); backups made with --store are listed by: quorate backups list"; fi
   ;;
 esac

@@ -113,7 +113,7 @@ impl<H: Host + Script + Files> Store<'_, H> {
     /// Returns the backup with this tag.
     ///
     /// # Errors
-    /// There is none (code `absent`), or it is unreadable.
+    /// The tag is wrong (code `usage`), or the backup is unreadable or the store empty (`absent`).
     pub fn find(&self, tag: &str) -> Result<Backup, Failure> {
         let backups = self.backups()?;
         let why = match backups.iter().find(|it| it.start.tag == tag) {
@@ -122,7 +122,9 @@ impl<H: Host + Script + Files> Store<'_, H> {
             None if backups.is_empty() => self.describe_empty()?,
             None => {
                 let newest = Vec::from_iter(backups.iter().rev().take(3).map(|it| &*it.start.tag));
-                format!("the store has no backup {tag}; the newest are {}", newest.join(", "))
+                let newest = newest.join(", ");
+                let why = format!("the store has no backup {tag}; the newest are {newest}");
+                return Err(Failure::usage(why));
             }
         };
         Err(Failure::new("absent", why))
