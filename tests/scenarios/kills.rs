@@ -4,6 +4,7 @@
 //! Each test shares one thread with its cluster. So no node answers while the test is kept from
 //! running, and a busy machine can't let a stage end before its kill.
 use crate::backup::{download_command, restore_flags, upload_command};
+use crate::backup_store::with_store;
 use crate::procedure_helpers::{per_node, split_args};
 use crate::test_env::{TestEnv, wait_for_exit, write_script};
 use crate::upgrade::installer;
@@ -26,6 +27,9 @@ const KILL_POINTS: &[(&str, &str)] = &[
     ("repair", "check repair:repair repair:repair"),
     ("backup", "snapshot:snapshot upload:help upload:clearsnapshot"),
     ("restore", "check download tables:snapshot statements load:import clear"),
+    ("backup --store", "begin snapshot:snapshot upload:help"),
+    ("restore --store", "check download:help tables:snapshot statements load:import clear"),
+    ("restore-node --store", "check download:help install:start install:repair clear"),
     ("scrub --mode online", "online:scrub"),
     ("scrub --mode offline", "check offline:sstablescrub"),
     ("scrub --mode delete", "check delete:stop delete:repair"),
@@ -234,6 +238,46 @@ async fn backup_uploads_once_and_restore_loads_once() {
     assert_eq!((env.order_rows(), env.nodetool_counts("import")), (rows, [1; 3]));
     assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
     env.shutdown_unharmed().await;
+}
+
+/// Marks each transfer of SSTables.
+fn mark_transfers(env: &TestEnv) {
+    let script = r#"PATH=${PATH#*/bin:} exec rclone "$@""#;
+    env.install_program("rclone", &format!("case $* in *--size-only*) {MARK} ;; esac\n{script}"));
+}
+
+#[tokio::test]
+#[ignore = "needs rclone"]
+async fn backup_to_the_store_uploads_once_and_restore_loads_once() {
+    let (env, store) = with_store().await;
+    mark_transfers(&env);
+    let rows = env.order_rows();
+    let tag = format!("backup-{}", run_with_kills(&env, "backup --store", &[&store]).await);
+    assert_eq!((env.nodetool_counts("snapshot"), env.nodetool_counts("help")), ([1; 3], [1; 3]));
+    env.delete_order_sstables();
+    let flags = format!("{store} --tag {tag} {ORDERS} --yes-through load");
+    run_with_kills(&env, "restore --store", &split_args(&flags)).await;
+    assert_eq!((env.order_rows(), env.nodetool_counts("import")), (rows, [1; 3]));
+    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    env.shutdown_unharmed().await;
+}
+
+#[tokio::test]
+#[ignore = "needs rclone"]
+async fn node_is_restored_from_the_store_and_starts_once() {
+    let (env, store) = with_store().await;
+    let rows = env.order_rows();
+    let job = env.spawn_job("backup", &["--store", &store]).wait_with_output().await.unwrap();
+    let output = String::from_utf8(job.stdout).unwrap();
+    let tag = output.rsplit_once("backed up as ").unwrap().1.trim();
+    mark_transfers(&env);
+    env.sim.kill(1);
+    let host = env.sim.nodes()[1].address;
+    let flags = format!("{store} --tag {tag} --host {host} --yes-through install");
+    run_with_kills(&env, "restore-node --store", &split_args(&flags)).await;
+    assert_eq!((env.nodetool_counts("help"), env.launch_counts()), ([0, 1, 0], [0, 0, 1]));
+    assert_eq!(env.order_rows(), rows);
+    env.shutdown().await;
 }
 
 #[tokio::test]
