@@ -42,8 +42,12 @@ try_rclone() {
     $priority rclone --ask-password=false --use-server-modtime "$@" </dev/null 2>"$scratch/log"
 }
 
+# Fails with rclone's last message. Azure's have several lines, and a URL's query can be a secret.
 fail_rclone() {
-    fail "rclone $1 failed: $(tail -n 1 "$scratch/log" | sed -E 's|^[0-9/]+ [0-9:]+ ||' | cut -c -400)"
+    message=$(awk 'sub(/^[0-9\/]+ [0-9:]+ (NOTICE: )?/, "") { text = $0; next }
+        !/^ *(-*$|<)/ { text = text (text == "" ? "" : "; ") $0 }
+        END { print text }' "$scratch/log" | sed -E 's|(://[^ ?"]*)\?[^ "]*|\1|g' | cut -c -400)
+    fail "rclone $1 failed: $message"
 }
 
 run_rclone() { try_rclone "$@" || fail_rclone "$1"; }

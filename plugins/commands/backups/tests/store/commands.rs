@@ -183,3 +183,23 @@ fn job_that_has_waited_checks_the_ring() {
     assert!(begin("UN  a\nDN  b\n").unwrap_err().message.starts_with("the ring has 2 nodes"));
     begin("UN  a\nUJ  b\n").unwrap();
 }
+
+#[test]
+#[ignore = "needs rclone"]
+fn error_of_rclone_has_its_cause_and_no_query() {
+    let site = Site::new();
+    let log = r#"2026/12/30 22:44:01 ERROR : Attempt 3/3 failed
+2026/12/30 22:44:01 NOTICE: Failed to copy: Put "https://blob.example/typo?sv=1&sig=hunter2"
+--------
+RESPONSE 404: 404 The specified container does not exist.
+--------
+<Error>
+  <Code>ContainerNotFound</Code>
+</Error>
+--------"#;
+    site.sh(&format!("echo '{log}' >log; echo 'cat log >&2; exit 1' >bin/rclone; chmod +x bin/*"));
+    let message = site.backup("1", json!({})).unwrap_err().message;
+    let cause = "rclone copy failed: Failed to copy: Put \"https://blob.example/typo\"; \
+                 RESPONSE 404: 404 The specified container does not exist.";
+    assert!(message.ends_with(cause), "{message}");
+}
