@@ -19,6 +19,8 @@ pub(super) struct ReplicaClaims {
     holders: BTreeMap<NodeId, NodeId>,
     /// The oldest first.
     waiting: Vec<(NodeId, BTreeSet<NodeId>)>,
+    /// The waiting runs that a later one has taken a replica from while they were the oldest.
+    overtaken: BTreeSet<NodeId>,
     /// When each released replica becomes available again.
     resting: BTreeMap<NodeId, u64>,
     /// The holders whose claims are younger than [`LONG_HOLD_MS`], and until when that is so.
@@ -33,6 +35,7 @@ impl ReplicaClaims {
 
     pub(super) fn withdraw(&mut self, run: NodeId) {
         self.waiting.retain(|(other, _)| *other != run);
+        self.overtaken.remove(&run);
     }
 
     pub(super) fn release(&mut self, run: NodeId, rest_until: u64) {
@@ -56,24 +59,31 @@ impl ReplicaClaims {
     /// Returns the runs that get their replicas now.
     ///
     /// Only the oldest blocked run reserves its replicas, so no run waits for ever and no queue
-    /// forms behind each one. A run that waits for a holder that may hang reserves nothing, because
-    /// that would spread the hang.
+    /// forms behind each one. It does so once it has been overtaken: on a small ring, every run
+    /// that could work beside the holder needs one of its replicas. A run that waits for a holder
+    /// that may hang reserves nothing, because that would spread the hang.
     fn grant(&mut self, now: u64) -> Vec<NodeId> {
-        let (mut granted, mut reserved) = (Vec::new(), BTreeSet::new());
+        let (mut granted, mut oldest) = (Vec::new(), None::<(NodeId, BTreeSet<NodeId>)>);
+        let mut reserves = false;
         self.waiting.retain(|(run, replicas)| {
-            let is_free = |replica: &NodeId| match self.holders.get(replica) {
+            let is_wanted = |replica| oldest.as_ref().is_some_and(|it| it.1.contains(replica));
+            let is_free = |replica| match self.holders.get(replica) {
                 Some(holder) => holder == run,
-                None => !self.resting.contains_key(replica) && !reserved.contains(replica),
+                None => !(self.resting.contains_key(replica) || reserves && is_wanted(replica)),
             };
             let gets = replicas.iter().all(is_free);
             if gets {
+                if replicas.iter().any(|it| is_wanted(it) && !self.holders.contains_key(it)) {
+                    self.overtaken.extend(oldest.as_ref().map(|it| it.0));
+                }
                 self.holders.extend(replicas.iter().map(|replica| (*replica, *run)));
                 self.recent.insert(*run, now.saturating_add(LONG_HOLD_MS));
                 granted.push(*run);
-            } else if reserved.is_empty() {
+            } else if oldest.is_none() {
                 let mut holders = replicas.iter().filter_map(|replica| self.holders.get(replica));
                 if holders.all(|holder| holder == run || self.recent.contains_key(holder)) {
-                    reserved.clone_from(replicas);
+                    (oldest, reserves) =
+                        (Some((*run, replicas.clone())), self.overtaken.contains(run));
                 }
             }
             !gets

@@ -54,6 +54,20 @@ fn random_claims_never_overlap_or_starve() {
 }
 
 #[test]
+fn ring_of_six_repairs_two_segments_at_once() {
+    let mut world = running();
+    for run in [0, 4, 1, 3, 2, 5] {
+        claim(&mut world, run, &[run, (run + 1) % 6, (run + 2) % 6]);
+    }
+    for pair in [[0, 3], [4, 1], [2, 5]] {
+        assert_eq!(granted(&mut world), pair);
+        for run in pair {
+            world.handle(JobEvent::ClaimReleased(NodeId(run), 0));
+        }
+    }
+}
+
+#[test]
 fn replicas_rest_between_claims() {
     let mut world = running();
     world.job.restore_claim(NodeId(0), &[NodeId(0), NodeId(1)].into());
@@ -71,6 +85,9 @@ fn run_behind_a_hung_holder_reserves_no_replicas() {
     assert_eq!(granted(&mut world), [0]);
     let held_since = world.now;
     claim(&mut world, 1, &[1, 2]);
+    claim(&mut world, 2, &[2, 3]);
+    assert_eq!(granted(&mut world), [2]);
+    world.handle(JobEvent::ClaimReleased(NodeId(2), 0));
     claim(&mut world, 2, &[2, 3]);
     world.advance(3_600_000);
     assert_eq!(world.continued, [(held_since + 600_000, NodeId(2))]);
