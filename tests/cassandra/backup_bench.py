@@ -104,6 +104,7 @@ def compare(cluster: Cluster, medusa: Path | None, args: argparse.Namespace) -> 
     for run in range(args.runs):
         # A new server makes each first backup a first one, and frees the disk.
         with s3_store(cluster) as store:
+            store.wait_for_volumes()
             # The side that goes first meets colder JVMs, so the sides take turns.
             for name in reversed(args.only) if run % 2 else args.only:
                 tool = BackupCommands(quorate, cluster, store) if name == "quorate" else Medusa(medusa, cluster, store)

@@ -143,10 +143,17 @@ class Store:
 
     def make_bucket(self) -> None:
         self.rclone("mkdir", f"s3:{BUCKET}")
-        # The first object makes the server allocate volumes, which no measured upload should wait
-        # for.
+        # The first object makes the server allocate volumes.
         self.write("first", b"object")
         self.delete("first")
+
+    def wait_for_volumes(self) -> None:
+        """A new server allocates its second volume only after about 15 s, and uploads wait for that."""
+        until = time.monotonic() + 120
+        while "Registered Volume 2 " not in self.log.read_text():
+            if time.monotonic() > until:
+                raise NodeFault(f"SeaweedFS allocates no volumes: {self.log}")
+            time.sleep(0.1)
 
     def objects(self, prefix: str) -> dict[str, StoredObject]:
         """Returns the objects below a prefix, by key."""
