@@ -13,7 +13,7 @@ from pathlib import Path
 import varied_schema
 from backup_commands import PREFIX, BackupCommands
 from cluster import Cluster, Shape
-from install import HERE
+from install import HERE, VERSIONS
 from node import Node
 from oracle import KEYSPACE, Oracle
 from quorate import Quorate
@@ -208,4 +208,10 @@ LONG = [
         "stream_into_two_nodes_with_a_login": functools.partial(three_nodes_stream_into_two, True),
         "restore_a_destroyed_cluster": destroyed_cluster_is_restored,
     }.items()
+] + [
+    Scenario(f"backups_on_{version}_{name}", run, SHAPE._replace(version=version))
+    for version, name, run in (
+        (VERSIONS[0], "restore_a_wiped_node", wiped_node_is_restored),
+        (VERSIONS[1], "restore_a_destroyed_cluster", destroyed_cluster_is_restored),
+    )
 ]
