@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import itertools
 import signal
 import statistics
@@ -13,6 +14,7 @@ from typing import NamedTuple
 from archive import make_archives
 from bulk_data import fill
 from cluster import Cluster, Shape
+from cpu_limits import equal_shares
 from install import DEFAULT_CACHE, Missing, install
 from main import DEFAULT_BINARY, present
 from oracle import Oracle
@@ -24,6 +26,7 @@ class Case(NamedTuple):
     is_large: bool
     aim: float
     """The highest ratio to nodetool's time that is wanted."""
+    limits_cpu: bool = False
 
 
 def ring(nodes: int, tokens: int) -> Shape:
@@ -31,13 +34,14 @@ def ring(nodes: int, tokens: int) -> Shape:
 
 
 # Cases of one shape share a cluster. Of six nodes with one token each, two groups of three can
-# repair at once.
+# repair at once. That saves time only if idle nodes cannot lend their processors to the others.
 CASES = {
     "16-small": Case(ring(3, 16), False, 1.2),
     "16-large": Case(ring(3, 16), True, 1.2),
     "256-small": Case(ring(3, 256), False, 1.2),
     "256-large": Case(ring(3, 256), True, 1.2),
     "side-by-side": Case(ring(6, 1), True, 1.0),
+    "own-cpu": Case(ring(6, 1), True, 1.0, limits_cpu=True),
 }
 
 
@@ -100,10 +104,14 @@ def main() -> int:
             print(f"{shape}; logs, kept after a failure: {cluster.directory}", flush=True)
             quorate = Quorate(binary, cluster)
             quorate.warm_up("repair")
+            keyspaces: dict[bool, str] = {}
             for name in names:
-                keyspace = prepare(cluster, CASES[name], args.megabytes)
-                ours, theirs = measure(cluster, quorate, keyspace, name, args.runs)
-                rows.append(f"| {name} | {ours:.1f} s | {theirs:.1f} s | {ours / theirs:.2f} | {CASES[name].aim} |")
+                case = CASES[name]
+                if case.is_large not in keyspaces:
+                    keyspaces[case.is_large] = prepare(cluster, case, args.megabytes)
+                with equal_shares(cluster.nodes) if case.limits_cpu else contextlib.nullcontext():
+                    ours, theirs = measure(cluster, quorate, keyspaces[case.is_large], name, args.runs)
+                rows.append(f"| {name} | {ours:.1f} s | {theirs:.1f} s | {ours / theirs:.2f} | {case.aim} |")
         if not args.keep:
             cluster.remove()
     title = f"Cassandra {installation.version}, large: {args.megabytes} MB, median of {args.runs}"
