@@ -27,7 +27,7 @@ pub(crate) enum LiveEvent {
     Stalled(Option<String>),
 }
 
-/// The first events of a try that began without a watcher.
+/// The first messages and output of a try.
 struct Backlog {
     expires: Instant,
     bytes: usize,
@@ -36,15 +36,16 @@ struct Backlog {
 
 impl Backlog {
     fn add(&mut self, event: &LiveEvent) {
-        self.bytes += size_of::<LiveEvent>()
-            + match event {
-                LiveEvent::Changed => return,
-                LiveEvent::Output { bytes, .. } => bytes.len(),
-                LiveEvent::Message(text) => text.len(),
-                LiveEvent::Stalled(why) => why.as_ref().map_or(0, String::len),
-            };
-        if self.bytes <= BACKLOG_BYTES {
-            self.events.push(event.clone());
+        let size = match event {
+            LiveEvent::Changed | LiveEvent::Stalled(_) => return,
+            LiveEvent::Output { bytes, .. } => bytes.len(),
+            LiveEvent::Message(text) => text.len(),
+        };
+        self.bytes += size + size_of::<LiveEvent>();
+        match self.bytes <= BACKLOG_BYTES {
+            true => self.events.push(event.clone()),
+            // Output with a gap would join lines that do not belong together.
+            false => self.events.retain(|it| matches!(it, LiveEvent::Message(_))),
         }
     }
 }
@@ -57,14 +58,12 @@ pub(crate) struct Watchers {
 }
 
 impl Watchers {
-    /// Keeps the task's next events unless it has a watcher. A client can open a task's stream only
-    /// after it has submitted the task, which may be running by then.
+    /// Keeps the task's next events. A client can open a task's stream only after it has submitted
+    /// the task, which may be running by then.
     pub(crate) fn start_backlog(&mut self, task: &str, now: Instant) {
         self.backlogs.retain(|_, backlog| now < backlog.expires);
-        if self.senders.get(task).is_none_or(|sender| sender.receiver_count() == 0) {
-            let backlog = Backlog { expires: now + BACKLOG_TIME, bytes: 0, events: Vec::new() };
-            self.backlogs.insert(task.into(), backlog);
-        }
+        let backlog = Backlog { expires: now + BACKLOG_TIME, bytes: 0, events: Vec::new() };
+        self.backlogs.insert(task.into(), backlog);
     }
 
     /// Returns the events that were kept for the task's first client, once.
@@ -103,6 +102,11 @@ mod tests {
         LiveEvent::Message(text.into())
     }
 
+    fn output(size: usize) -> LiveEvent {
+        let (stream, bytes) = (OutputStream::Stdout, vec![b'x'; size].into());
+        LiveEvent::Output { node: "a".into(), stream, skipped: 0, bytes }
+    }
+
     #[test]
     fn first_client_gets_the_events_before_it_once() {
         let (mut watchers, now) = (Watchers::default(), Instant::now());
@@ -112,7 +116,6 @@ mod tests {
         watchers.publish("b", || message("of another task"));
         assert_eq!(watchers.take_backlog("a", now), [message("early")]);
         let mut events = watchers.subscribe("a");
-        watchers.start_backlog("a", now);
         watchers.publish("a", || message("late"));
         assert_eq!(events.try_recv(), Ok(message("late")));
         assert_eq!(watchers.take_backlog("a", now), []);
@@ -123,8 +126,8 @@ mod tests {
         let (mut watchers, now) = (Watchers::default(), Instant::now());
         for task in ["large", "old"] {
             watchers.start_backlog(task, now);
-            for text in ["first", &"x".repeat(BACKLOG_BYTES), "after the gap"] {
-                watchers.publish(task, || message(text));
+            for event in [message("first"), output(1), output(BACKLOG_BYTES), output(1)] {
+                watchers.publish(task, || event);
             }
         }
         assert_eq!(watchers.take_backlog("large", now), [message("first")]);

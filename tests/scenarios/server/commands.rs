@@ -23,8 +23,8 @@ async fn client_that_connects_after_the_start_gets_the_first_messages() {
     let server = ServerEnv::start(3).await;
     let task = server.run(&format!("{} --detach", server.blocking_command())).await.code(0).out;
     server.wait_for_log(&format!("task {}: reading the ring from", task.trim())).await;
-    let mut watch = server.spawn(&format!("watch {}", task.trim()));
-    watch.wait_for_line("work begun").await;
+    let mut watch = server.spawn(&format!("watch -v {}", task.trim()));
+    watch.wait_for_line("| here").await;
     server.release();
     watch.finish().await.code(0).assert_stderr("reading the ring from");
     server.shutdown().await;

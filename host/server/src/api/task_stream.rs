@@ -9,7 +9,7 @@ use crate::{
     problem::Problem,
     state::State,
     tokens::is_still_valid,
-    watchers::LiveEvent,
+    watchers::{LiveEvent, Watchers},
 };
 use data_encoding::BASE64;
 use quorate_engine::EngineError;
@@ -104,7 +104,10 @@ impl TaskStream {
     }
 
     async fn follow(&mut self, follows: bool) -> Result<(), Problem> {
-        let (mut backlog, mut live) = self.subscribe(follows);
+        let (mut backlog, mut live) = {
+            let mut watchers = self.state.live.watchers();
+            (self.take_backlog(&mut watchers, follows), watchers.subscribe(&self.job.0))
+        };
         let mut kept_alive = Instant::now();
         // The task comes first: if it has ended, all records of its job are on disk.
         while let Some(task) = self.visible_task().await? {
@@ -114,7 +117,9 @@ impl TaskStream {
             if self.sent_task.is_null() {
                 self.add_task(&json);
             }
-            backlog.drain(..).for_each(|event| self.add_live(event));
+            // The backlog of a waiting task is that of an earlier try.
+            let is_current = task.phase != Phase::Waiting;
+            backlog.drain(..).filter(|_| is_current).for_each(|event| self.add_live(event));
             if !self.send_records(&mut live).await? {
                 return Ok(());
             }
@@ -137,16 +142,19 @@ impl TaskStream {
                 () = sleep(POLL_INTERVAL) => {}
                 () = self.sender.closed() => return Ok(()),
             }
+            // This client gets a new try's events as they come, and must not get them again.
+            drop(self.take_backlog(&mut self.state.live.watchers(), follows));
             sleep(SETTLE).await;
         }
         Ok(())
     }
 
-    /// Returns the events that have waited for this stream, and a receiver of all later ones.
-    fn subscribe(&self, follows: bool) -> (Vec<LiveEvent>, Receiver<LiveEvent>) {
-        let (task, mut watchers) = (&self.job.0, self.state.live.watchers());
-        let backlog = follows.then(|| watchers.take_backlog(task, Instant::now().into_std()));
-        (backlog.unwrap_or_default(), watchers.subscribe(task))
+    /// Returns the task's first events if this stream is one that they wait for.
+    fn take_backlog(&self, watchers: &mut Watchers, follows: bool) -> Vec<LiveEvent> {
+        match follows && self.with_output {
+            true => watchers.take_backlog(&self.job.0, Instant::now().into_std()),
+            false => Vec::new(),
+        }
     }
 
     /// Returns the task; `None` if the token may no longer see it.
