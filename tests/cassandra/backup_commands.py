@@ -73,4 +73,6 @@ class BackupCommands:
         path = self.cluster.directory / "new-hosts"
         path.write_text("".join(f"{host} dc={host.data_center} rack={host.rack}\n" for host in hosts))
         new = ("--name", "restored", "--new-hosts", str(path), "-F", str(self.cluster.ssh_config))
-        self.job("restore-cluster", "--tag", tag, "--from-cluster", "quorate test", *new)
+        # The harness runs every release on Java 17, which only 5.0 supports.
+        java = ("--ignore-check", "java") if self.cluster.shape.version.startswith("4.") else ()
+        self.job("restore-cluster", "--tag", tag, "--from-cluster", "quorate test", *new, *java)
