@@ -125,6 +125,8 @@ class Cluster:
         shape = self.shape
         node.jmx_login = shape.jmx_login
         settings = node.settings([self.nodes[0].address], shape.tokens) | {"auto_bootstrap": bootstrap}
+        if shape.even_tokens and not bootstrap:
+            settings["initial_token"] = str(self.nodes.index(node) * 2**64 // len(self.nodes) - 2**63 + 1)
         if shape.own_reads:
             settings["dynamic_snitch"] = False
         if not shape.waits_for_peers:

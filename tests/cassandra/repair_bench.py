@@ -30,11 +30,11 @@ class Case(NamedTuple):
 
 
 def ring(nodes: int, tokens: int) -> Shape:
-    return Shape(racks=nodes, tokens=tokens, own_reads=True)
+    return Shape(racks=nodes, tokens=tokens, own_reads=True, even_tokens=tokens == 1)
 
 
-# Cases of one shape share a cluster. Of six nodes with one token each, two groups of three can
-# repair at once. That saves time only if idle nodes cannot lend their processors to the others.
+# Cases of one shape share a cluster. Of six evenly spaced nodes, two groups of three can repair
+# at once. That saves time only if idle nodes cannot lend their processors to the others.
 CASES = {
     "16-small": Case(ring(3, 16), False, 1.2),
     "16-large": Case(ring(3, 16), True, 1.2),

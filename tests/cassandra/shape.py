@@ -36,6 +36,8 @@ class Shape(NamedTuple):
     """Whether a starting node waits up to 10 s for its peers, including those that have left."""
     counts_detached: bool = False
     """Whether `cpu.spent` counts processes that detached themselves from a login, as quorate's actions do."""
+    even_tokens: bool = False
+    """Whether the first nodes, with `tokens=1`, own equal parts of the ring."""
 
     def places(self) -> list[tuple[str, str]]:
         """The data center and rack of each node."""
