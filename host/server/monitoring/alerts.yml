@@ -62,7 +62,7 @@ groups:
           description: One of its nodes may be down. Run `quorate queue -c {{ $labels.cluster }}`.
 
       - alert: QuorateTaskWaitsLong
-        expr: quorate_task_oldest_wait_seconds{reason=~"approval|cluster-lock|retry|server-busy"} > 4 * 3600
+        expr: quorate_task_oldest_wait_seconds{reason=~"approval|cluster-lock|retry|server-busy|no-leader"} > 4 * 3600
         for: 10m
         labels: {severity: warning}
         annotations:

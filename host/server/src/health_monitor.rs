@@ -69,7 +69,7 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                 is_current
             });
             for cluster in fleet.clusters.values() {
-                if monitors.contains_key(&cluster.name) {
+                if monitors.contains_key(&cluster.name) || !state.leads(cluster) {
                     continue;
                 }
                 let monitor = Arc::new(Monitor {

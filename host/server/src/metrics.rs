@@ -157,7 +157,7 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
     // A copy, so that changes need not wait for the text.
     let fleet = state.fleet().clone();
     samples.add("build_info", &[("version", &state.options.version)], 1);
-    samples.add("blind", &[], fleet.is_blind);
+    samples.add("blind", &[], fleet.pools.keys().any(|pool| fleet.is_blind(pool)));
     samples.add("journal_records_total", &[], state.head.borrow().0 as f64);
     samples.add("journal_stalled", &[], state.is_stalled.load(Ordering::Relaxed));
     for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {

@@ -69,7 +69,7 @@ impl Server {
             webhooks.push(Webhook::open(&state, files).await?);
         }
         let (logged, version) = (state.head.borrow().0, state.options.version.clone());
-        let started = Record::ServerStarted { version };
+        let started = Record::ServerStarted { version, server: None, home: None };
         state.record(|fleet, _| [vec![started], fleet.recover()].concat()).await?;
         let has_new_admin_token = ensure_admin_token(&state).await?;
         let mut probes = runtime::Builder::new_multi_thread();

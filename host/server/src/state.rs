@@ -13,7 +13,7 @@ use crate::{
 };
 use quorate_contract::Manifest;
 use quorate_engine::{EngineError, Session, SshEnvironment, current_operator};
-use quorate_fleet::{Fleet, Limits, Record, Task};
+use quorate_fleet::{Cluster, Fleet, Limits, Record, Task};
 use quorate_ring::parse::is_unprintable;
 use std::{
     collections::VecDeque,
@@ -85,7 +85,7 @@ impl State {
         // Longer than one interval, in which the probes of all other clusters arrive.
         let alarm_delay_ms = options.probe_interval.as_millis() as u64 * 4 / 3;
         Ok(Self {
-            limits: Limits { max_running: options.max_running, alarm_delay_ms },
+            limits: Limits { instance: None, max_running: options.max_running, alarm_delay_ms },
             options,
             ssh: SshEnvironment::new(directories.secrets.clone()),
             directories,
@@ -118,6 +118,11 @@ impl State {
     pub(crate) fn log(&self, text: &str) {
         let text = text.replace(|c: char| c.is_control() || is_unprintable(c), " ");
         (self.options.log)(&format!("{} {text}", quorate_views::timestamp(self.now())));
+    }
+
+    /// Returns `true` if this server runs the cluster's tasks and probes.
+    pub(crate) fn leads(&self, cluster: &Cluster) -> bool {
+        self.limits.instance.is_none() || self.fleet().leads(self.limits.instance, &cluster.pool())
     }
 
     pub(crate) fn lifecycle(&self) -> Lifecycle {

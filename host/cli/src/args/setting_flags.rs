@@ -4,8 +4,8 @@ use super::{
 };
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
 use quorate_spec::{
-    BUNDLED_PROVIDERS, NO_REPAIR_ALARM, SECRET_FLAGS, SETTINGS, SecretReference, Setting,
-    SettingKind, SettingValue, find_setting,
+    BUNDLED_PROVIDERS, HEAL_SETTING, HEAL_WAIT_SETTING, NO_REPAIR_ALARM, POOL_SETTING,
+    SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue, find_setting,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -29,6 +29,14 @@ fn originals() -> Command {
     let help = "Never report the repair of this KEYSPACE or KEYSPACE.TABLE as due; * means all";
     let no_alarm = flag(NO_REPAIR_ALARM, "NAME", help).help_heading("Repairs");
     let command = command.arg(no_alarm.value_delimiter(',').action(clap::ArgAction::Append));
+    let help = "Pool of a server's cluster; its leader runs the tasks [default: default]";
+    let command = command.arg(flag(POOL_SETTING, "NAME", help).help_heading("Server"));
+    let healing = [
+        flag(HEAL_SETTING, "RULE=MODE", "Let a server propose or act, such as start-stopped=act"),
+        flag(HEAL_WAIT_SETTING, "NAME=TIME", "Change a wait of --heal, such as replace-dead=1h"),
+    ];
+    let list = |it: Arg| it.help_heading("Server").value_delimiter(',');
+    let command = command.args(healing.map(|it| list(it).action(clap::ArgAction::Append)));
     let groups = [
         super::host_access::AddressingArgs::augment_args,
         super::host_access::VariablesArgs::augment_args,

@@ -2,6 +2,7 @@
 use crate::{
     cluster::{Cluster, ClusterNode, ring_identity},
     login::Logins,
+    pool_state::{DEFAULT_POOL, Instance, Leader, LeaderEnd, Pool},
     record::Record,
     refusal::Refusal,
     schedule::Schedule,
@@ -14,7 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The limits of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The maximum number of running tasks in all clusters together.
+    /// The process, which works only in the pools that it leads; `None` for a server on SQLite.
+    pub instance: Option<Instance>,
+    /// The maximum number of running tasks in all its pools together.
     pub max_running: usize,
     /// The time for which a node must be unhealthy before an alarm, in milliseconds.
     pub alarm_delay_ms: u64,
@@ -44,10 +47,21 @@ pub struct Fleet {
     pub tokens: BTreeMap<String, Token>,
     #[serde(default)]
     logins: Logins,
-    /// Most clusters do not answer, so the fault is probably the server's.
-    pub is_blind: bool,
-    /// The time at which the server last stopped being blind.
-    pub(crate) sighted_since: u64,
+    /// The pools that have had a leader or have been blind, by name.
+    #[serde(default)]
+    pub pools: BTreeMap<String, Pool>,
+    /// The servers that are to lead no pool until their next start.
+    #[serde(default)]
+    pub drained: BTreeSet<String>,
+    /// The home directories of all servers so far. A job's paths are in one of them.
+    #[serde(default)]
+    pub homes: BTreeSet<String>,
+    /// The time at which the database was last found to have lost records.
+    #[serde(default)]
+    pub rolled_back_at: Option<u64>,
+    /// The time of the latest start of a server.
+    #[serde(default)]
+    pub(crate) started_at: u64,
     last_task_number: u64,
     last_version: u64,
 }
@@ -139,10 +153,11 @@ impl Fleet {
         let expired = self.clusters.values().filter(has_expired);
         records.extend(expired.map(|it| Record::SuspensionEnded { cluster: it.name.clone() }));
         records.extend(self.alarm_records(now, limits));
+        records.retain(|it| it.cluster().is_none_or(|it| self.leads_cluster(limits.instance, it)));
         records
     }
 
-    /// Returns the records with which a new process begins: no task is running any more.
+    /// Returns the records with which a server on SQLite begins: no task is running any more.
     pub fn recover(&self) -> Vec<Record> {
         let running = self.tasks.values().filter(|task| task.phase == Phase::Running);
         running.map(|task| Record::task(task, TaskChange::Interrupted)).collect()
@@ -211,7 +226,38 @@ impl Fleet {
             Record::BackupAlarm { cluster, is_overdue } => {
                 self.change_cluster(cluster, |it| it.is_backup_overdue = *is_overdue);
             }
-            Record::Blind { is_blind } => (self.is_blind, self.sighted_since) = (*is_blind, at),
+            Record::Blind { is_blind, pool } => {
+                let pool = pool.as_deref().unwrap_or(DEFAULT_POOL);
+                let pool = self.pools.entry(pool.into()).or_default();
+                (pool.is_blind, pool.sighted_since) = (*is_blind, at);
+            }
+            Record::ServerStarted { server, home, .. } => {
+                self.started_at = at;
+                self.drained.retain(|name| Some(name) != server.as_ref());
+                self.homes.extend(home.clone());
+            }
+            Record::ServerDrained { server, is_drained: true } => {
+                self.drained.insert(server.clone());
+            }
+            Record::ServerDrained { server, is_drained: false } => {
+                self.drained.remove(server);
+            }
+            Record::LeaderElected { pool, leader, term } => {
+                self.set_leader(pool, Some(leader), at).term = *term;
+            }
+            Record::LeaderEnded { pool, reason, .. } => {
+                let pool = self.set_leader(pool, None, at);
+                if *reason == LeaderEnd::Blind {
+                    pool.blind_handover_at = Some(at);
+                }
+            }
+            Record::RolledBack { .. } => {
+                self.rolled_back_at = Some(at);
+                // Their slots up to now may have run.
+                for schedule in self.schedules.values_mut() {
+                    schedule.unknown_until = at;
+                }
+            }
             Record::TaskQueued(task) => {
                 self.last_task_number = self.last_task_number.max(task.number);
                 self.tasks.insert(task.id.clone(), (**task).clone());
@@ -247,13 +293,18 @@ impl Fleet {
             }
             Record::LoggedIn(login) => self.logins.add(login, at),
             Record::LoggedOut { digest } => self.logins.end(digest),
-            Record::ServerStarted { .. }
-            | Record::BlobStored { .. }
+            Record::BlobStored { .. }
             | Record::CqlRequested { .. }
             | Record::StressRequested { .. }
             | Record::StressStopped { .. }
             | Record::Refused { .. } => {}
         }
+    }
+
+    fn set_leader(&mut self, pool: &str, leader: Option<&Leader>, at: u64) -> &mut Pool {
+        let pool = self.pools.entry(pool.into()).or_default();
+        (pool.leader, pool.since) = (leader.cloned(), at);
+        pool
     }
 
     fn change_cluster(&mut self, name: &str, change: impl FnOnce(&mut Cluster)) {

@@ -5,6 +5,7 @@
 use crate::{
     cluster::{Cluster, Suspension},
     fleet::{Fleet, Limits},
+    pool_state::Instance,
     record::Record,
     run_outcome::MAX_RECOVERY_DELAY_MS,
     task::{Approval, Deferral, Phase, Task, TaskChange},
@@ -37,6 +38,8 @@ pub enum WaitReason<'a> {
     ClusterBusy,
     /// The server runs its maximum number of tasks.
     ServerBusy,
+    /// No server leads this pool.
+    NoLeader(String),
 }
 
 /// The decision about one unfinished task.
@@ -186,13 +189,15 @@ impl WaitReason<'_> {
             Self::BlockedBy(_) => "blocked",
             Self::ClusterBusy => "cluster-busy",
             Self::ServerBusy => "server-busy",
+            Self::NoLeader(_) => "no-leader",
         }
     }
 }
 
 impl Fleet {
-    fn running_count(&self) -> usize {
-        self.tasks.values().filter(|task| is_active(task)).count()
+    fn running_count(&self, instance: Option<Instance>) -> usize {
+        let is_own = |task: &&Task| is_active(task) && self.leads_cluster(instance, &task.cluster);
+        self.tasks.values().filter(is_own).count()
     }
 
     /// Returns a cluster's unfinished tasks in queue order, each with the decision about it.
@@ -200,7 +205,12 @@ impl Fleet {
         let Some(cluster) = self.clusters.get(cluster) else { return Vec::new() };
         let tasks = self.tasks.values().filter(|task| task.cluster == cluster.name).collect();
         let mut verdicts = judge(cluster, tasks, now);
-        if !verdicts.is_empty() && self.running_count() >= limits.max_running {
+        let leader = self.leader(&cluster.pool()).map(|leader| leader.instance);
+        if limits.instance.is_some() && leader.is_none() {
+            for (_, verdict) in verdicts.iter_mut().filter(|(_, it)| *it == Verdict::Start) {
+                *verdict = Verdict::Wait(WaitReason::NoLeader(cluster.pool()));
+            }
+        } else if !verdicts.is_empty() && self.running_count(leader) >= limits.max_running {
             // The light tasks that would fill the cluster do not begin either.
             let light = verdicts.iter().filter(|(task, _)| is_active_and_light(task)).count();
             for (task, verdict) in &mut verdicts {
@@ -228,8 +238,9 @@ impl Fleet {
     /// Returns the records that start and park tasks now.
     pub fn advance_queues(&self, now: u64, limits: &Limits) -> Vec<Record> {
         let mut verdicts = self.all_queues(now);
+        verdicts.retain(|(task, _)| self.leads_cluster(limits.instance, &task.cluster));
         verdicts.sort_by_key(|(task, _)| task.position);
-        let mut room = limits.max_running.saturating_sub(self.running_count());
+        let mut room = limits.max_running.saturating_sub(self.running_count(limits.instance));
         let mut records = Vec::new();
         for (task, verdict) in verdicts {
             let mut park = |reason: Option<WaitReason<'_>>| {

@@ -3,6 +3,7 @@ use crate::{
     cluster::{ClusterNode, RepairAlarm, Suspension},
     health::NodeHealth,
     login::Login,
+    pool_state::{Leader, LeaderEnd},
     schedule::Schedule,
     task::{Task, TaskChange},
     token::Token,
@@ -48,8 +49,22 @@ impl SlotOutcome {
 #[serde(rename_all = "kebab-case")]
 #[expect(missing_docs, reason = "most fields are names of the objects concerned")]
 pub enum Record {
-    /// A server process has started.
-    ServerStarted { version: String },
+    /// A server process has started. Only servers that share a database have a name.
+    ServerStarted {
+        version: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        server: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        home: Option<String>,
+    },
+    /// A server is to give up its pools and take none, or may lead again.
+    ServerDrained { server: String, is_drained: bool },
+    /// A server leads a pool from now on.
+    LeaderElected { pool: String, leader: Leader, term: u64 },
+    /// A pool has lost its leader.
+    LeaderEnded { pool: String, server: String, reason: LeaderEnd },
+    /// The database has gone back to an older copy. The records up to number `lost` are missing.
+    RolledBack { lost: u64 },
     /// A cluster was added or changed.
     ClusterSaved { cluster: String, spec: ClusterSpec, version: u64 },
     /// A cluster was removed.
@@ -87,8 +102,12 @@ pub enum Record {
     RepairAlarm { cluster: String, alarm: RepairAlarm },
     /// A cluster's last complete backup has become too old, or no longer is.
     BackupAlarm { cluster: String, is_overdue: bool },
-    /// Most clusters have stopped answering, or answer again.
-    Blind { is_blind: bool },
+    /// Most clusters of a pool have stopped answering, or answer again. `None` is the default pool.
+    Blind {
+        is_blind: bool,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pool: Option<String>,
+    },
     /// A token was created.
     TokenCreated(Box<Token>),
     /// A token was revoked.
@@ -137,6 +156,10 @@ impl Record {
             Self::TaskQueued(task) => Some(&task.cluster),
             Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),
             Self::ServerStarted { .. }
+            | Self::ServerDrained { .. }
+            | Self::LeaderElected { .. }
+            | Self::LeaderEnded { .. }
+            | Self::RolledBack { .. }
             | Self::Blind { .. }
             | Self::TokenCreated(_)
             | Self::TokenRevoked { .. }

@@ -1,7 +1,7 @@
 //! A schedule: a request, its times, and what has become of its slots.
 use crate::{
     refusal::Refusal,
-    request::TaskRequest,
+    request::{TaskRequest, is_default},
     task::{Needs, Task, TaskResult},
     timing::{Timing, parse_period},
 };
@@ -113,6 +113,9 @@ pub struct Schedule {
     pub created_at: u64,
     /// All slots up to this time have their record.
     pub handled_until: u64,
+    /// Slots up to this time may have run in records that the database has lost.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) unknown_until: u64,
     /// The end of its last successful task.
     pub last_success: Option<u64>,
     /// The id and the result of its last task that ended.

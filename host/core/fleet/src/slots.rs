@@ -89,6 +89,7 @@ impl Fleet {
             version: self.next_version(),
             created_at: old.map_or(now, |old| old.created_at),
             handled_until,
+            unknown_until: old.map_or(0, |old| old.unknown_until),
             last_success: old.and_then(|old| old.last_success),
             last_task: old.and_then(|old| old.last_task.clone()),
             is_overdue: old.is_some_and(|old| old.is_overdue),
@@ -184,7 +185,7 @@ impl Fleet {
         if suspension.is_some_and(|suspension| suspension.since <= due) {
             return Some(SlotOutcome::Suspended);
         }
-        if now - due > schedule.grace_ms() {
+        if now - due > schedule.grace_ms() || due <= schedule.unknown_until {
             return Some(SlotOutcome::Missed);
         }
         // A manual run that is never approved must not take the place of all later slots.

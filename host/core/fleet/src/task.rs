@@ -215,6 +215,9 @@ pub struct Task {
     /// The windows of its job.
     #[serde(default, skip_serializing_if = "is_default")]
     pub windows: Option<Windows>,
+    /// The number of tries that servers have begun. It tells a late outcome from the current one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub tries: u32,
     /// The number of runs of its job whose end the server has handled.
     #[serde(default, skip_serializing_if = "is_default")]
     pub runs: u32,
@@ -306,6 +309,7 @@ impl Task {
             plan_digest: None,
             has_job: false,
             windows: None,
+            tries: 0,
             runs: 0,
             holds_queue: false,
             is_interrupted: false,
@@ -347,6 +351,11 @@ impl Task {
         self.parking.is_some() || self.halt.is_some()
     }
 
+    /// Returns `true` if it is still in the try that `started` had begun.
+    pub fn is_in_try_of(&self, started: &Self) -> bool {
+        self.phase == Phase::Running && self.tries == started.tries
+    }
+
     /// Applies a change that was recorded at a time.
     pub fn apply(&mut self, change: &TaskChange, at: u64) {
         match change {
@@ -357,6 +366,7 @@ impl Task {
             TaskChange::Started => {
                 (self.phase, self.deferral) = (Phase::Running, None);
                 self.started_at.get_or_insert(at);
+                self.tries += 1;
             }
             TaskChange::JobWindows(windows) => {
                 (self.has_job, self.windows) = (true, Some(windows.clone()));

@@ -8,6 +8,7 @@ extern crate alloc;
 
 mod conflict_graph;
 mod consistency;
+mod fault_evidence;
 mod gate_failure;
 mod gates;
 mod gauge;
@@ -44,6 +45,10 @@ mod window_forecast;
 mod window_set;
 
 pub use consistency::{Consistency, UnknownConsistency};
+pub use fault_evidence::{
+    ClusterEvidence, EvidenceRequest, FreeSpace, LoginResult, MachineFacts, MemberEvidence,
+    NodeActivity, NodetoolResult, PowerState, SeedEntry, SuspectEvidence,
+};
 pub use gate_failure::GateFailure;
 pub use gates::{Gate, RoundQuery, UnknownGate, check_gates};
 pub use gauge::{Gauge, GaugeExcess, Measurements};

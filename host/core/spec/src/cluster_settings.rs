@@ -1,6 +1,7 @@
 //! The settings of a named cluster: their keys, their types, and their places in a [`Spec`].
 use crate::{
     JmxPassword, PasswordSource, QueryVia, Spec, TlsVerify,
+    healing::{HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings},
     order_and_limits::parse_max_out,
     parse_duration,
     provider::{PROVIDER_SETTING, add_provider_setting},
@@ -88,6 +89,9 @@ pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
 
 /// The setting that names the keyspaces and tables whose repair is never due.
 pub const NO_REPAIR_ALARM: &str = "no-repair-alarm";
+
+/// The setting that names the pool of a server's cluster.
+pub const POOL_SETTING: &str = "pool";
 
 /// Flags whose values are secret and are never saved, each with the setting to use instead.
 pub const SECRET_FLAGS: [(&str, &str); 4] = [
@@ -318,6 +322,9 @@ pub const SETTINGS: &[Setting] = {
         setting("notify", List, |s, v| push(&mut s.notify.commands, v)),
         setting("notify-url-file", Paths, |s, v| push(&mut s.notify.url_files, v)),
         setting("notify-after", Text, |s, v| put(&mut s.notify.after_ms, parse_duration(v)?)),
+        setting(POOL_SETTING, Text, |_, v| crate::check_job_id(v).map_err(|why| why.to_string())),
+        setting(HEAL_SETTING, List, |_, v| each(v, |it| HealSettings::default().set_mode(it))),
+        setting(HEAL_WAIT_SETTING, List, |_, v| each(v, |it| HealSettings::default().set_wait(it))),
         setting(NO_REPAIR_ALARM, List, |_, v| each(v, check_table_pattern)),
     ]
 };

@@ -14,6 +14,7 @@ mod cql_statements;
 mod cql_tokens;
 mod duration;
 mod execution_site;
+mod healing;
 mod lease;
 mod login;
 mod notify;
@@ -26,8 +27,8 @@ mod validation;
 
 pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name, is_production};
 pub use cluster_settings::{
-    NO_REPAIR_ALARM, SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue,
-    WINDOW_SETTINGS, find_setting,
+    NO_REPAIR_ALARM, POOL_SETTING, SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind,
+    SettingValue, WINDOW_SETTINGS, find_setting,
 };
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use cql_plugin_rules::{check_plugin_cql, split_at_secret_handle};
@@ -39,6 +40,7 @@ pub use cql_statements::{
 };
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;
+pub use healing::{HEAL_SETTING, HEAL_WAIT_SETTING, HealMode, HealRule, HealSettings};
 pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};

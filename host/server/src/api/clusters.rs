@@ -34,7 +34,8 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn health(call: Call) -> Result<Reply, Problem> {
-    let (cluster, is_blind) = (call.cluster()?, { call.state.fleet().is_blind });
+    let cluster = call.cluster()?;
+    let is_blind = call.state.fleet().is_blind(&cluster.pool());
     Ok(Reply::json(&health_json(&call.state, &cluster, is_blind)))
 }
 
@@ -128,6 +129,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         let old = fleet.clusters.get(&name);
         precondition.check(&what, old.map(|old| old.version))?;
         check_tag_is_free(fleet, &name, &spec)?;
+        fleet.check_move(&name, &spec)?;
         let version = fleet.next_version();
         let mut saved =
             Cluster { name: name.clone(), spec: spec.clone(), ..old.cloned().unwrap_or_default() };

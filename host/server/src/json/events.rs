@@ -1,6 +1,8 @@
 //! The journal's records as events: a name, a sentence and a few keys.
 use crate::store::EntryBody;
-use quorate_fleet::{Record, RepairAlarm, SlotOutcome, Task, TaskChange, TaskResult};
+use quorate_fleet::{
+    DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome, Task, TaskChange, TaskResult,
+};
 use quorate_views::{counted, date_time, duration, timestamp};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -136,6 +138,18 @@ fn repair_alarm(RepairAlarm { overdue, due }: &RepairAlarm) -> Event {
     event("repair-alarm", Audience::Webhook, text, json!({ "overdue": overdue, "due": due }))
 }
 
+fn leader_ended(pool: &str, server: &str, reason: LeaderEnd) -> Event {
+    let why = match reason {
+        LeaderEnd::Lost => "its heartbeat has stopped",
+        LeaderEnd::Drained => "it is drained",
+        LeaderEnd::Shutdown => "it is shutting down",
+        LeaderEnd::Blind => "most clusters do not answer it",
+    };
+    let text = format!("server {server} no longer leads pool {pool}: {why}");
+    let details = json!({ "pool": pool, "server": server, "reason": reason });
+    event("leader-ended", Audience::Webhook, text, details)
+}
+
 /// Returns the beginning of some statements, on one line.
 fn one_line(statements: &[String]) -> String {
     const MAX_CHARS: usize = 200;
@@ -156,8 +170,28 @@ impl Event {
             Record::Slots { schedule, first, last, count, outcome, .. } => {
                 slots(schedule, (*first, *last), *count, outcome)
             }
-            Record::ServerStarted { version } => {
-                plain("server-started", Webhook, &format!("quorate {version} has started"))
+            Record::ServerStarted { version, server, .. } => {
+                let on = server.as_ref().map(|name| format!(" as {name}")).unwrap_or_default();
+                let text = format!("quorate {version} has started{on}");
+                event("server-started", Webhook, text, json!({ "server": server }))
+            }
+            Record::ServerDrained { server, is_drained } => {
+                let what = if *is_drained { "is drained" } else { "may lead again" };
+                let details = json!({ "server": server, "drained": is_drained });
+                event("server-drained", Log, format!("server {server} {what}"), details)
+            }
+            Record::LeaderElected { pool, leader, term } => {
+                let text = format!("server {} leads pool {pool} (term {term})", leader.server);
+                let details = json!({ "pool": pool, "server": leader.server, "term": term });
+                event("leader-elected", Webhook, text, details)
+            }
+            Record::LeaderEnded { pool, server, reason } => leader_ended(pool, server, *reason),
+            Record::RolledBack { lost } => {
+                let text = format!(
+                    "the database was rolled back, and lacks records up to {lost}; all unfinished \
+                     tasks are stopped"
+                );
+                event("rolled-back", Webhook, text, json!({ "lost": lost }))
             }
             Record::ClusterSaved { .. } => plain("cluster-saved", Log, "the cluster is saved"),
             Record::ClusterRemoved { .. } => {
@@ -212,12 +246,14 @@ impl Event {
                 };
                 event("backup-alarm", Webhook, text.into(), json!({ "overdue": is_overdue }))
             }
-            Record::Blind { is_blind } => {
+            Record::Blind { is_blind, pool } => {
+                let of = pool.as_ref().map(|pool| format!(" of pool {pool}")).unwrap_or_default();
                 let text = match is_blind {
-                    true => "most clusters do not answer; check the server's network",
-                    false => "most clusters answer again",
+                    true => format!("most clusters{of} do not answer; check the server's network"),
+                    false => format!("most clusters{of} answer again"),
                 };
-                event("blind", Webhook, text.into(), json!({ "blind": is_blind }))
+                let pool = pool.as_deref().unwrap_or(DEFAULT_POOL);
+                event("blind", Webhook, text, json!({ "blind": is_blind, "pool": pool }))
             }
             Record::TokenCreated(it) => {
                 let text = format!("token {} is created as {}", it.name, it.role.as_str());

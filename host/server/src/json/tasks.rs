@@ -45,6 +45,7 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
             task.id
         ),
         WaitReason::ClusterBusy => "four other tasks are running on this cluster".into(),
+        WaitReason::NoLeader(pool) => format!("no server leads pool {pool}"),
         WaitReason::ServerBusy => "the server is running its maximum number of tasks".into(),
     };
     json!({ "kind": reason.kind(), "text": text, "task": other, "until": until.map(timestamp) })

@@ -43,7 +43,7 @@ async fn released_state_opens_whole() {
         let tasks = Reader::new(path.clone()).tasks(TaskFilter::default(), 1_000).await.unwrap();
         assert!(tasks.iter().any(|task| task.state() == "done"));
         assert!(folded.tasks.values().all(|task| tasks.contains(task)));
-        let next = writer.append((None, 1), &[Record::Blind { is_blind: true }], [].iter(), None);
+        let next = writer.append((None, 1), &[Record::RolledBack { lost: 1 }], [].iter(), None);
         let next = next.unwrap().remove(0);
         assert_eq!(next.hash, chain_hash(&hash, &next.body));
     }

@@ -14,7 +14,8 @@ pub(crate) const DAY: u64 = 24 * HOUR;
 /// 2031-01-01 00:00 UTC.
 pub(crate) const START: u64 = 22_280 * DAY;
 
-pub(crate) const LIMITS: Limits = Limits { max_running: 64, alarm_delay_ms: MINUTE };
+pub(crate) const LIMITS: Limits =
+    Limits { instance: None, max_running: 64, alarm_delay_ms: MINUTE };
 pub(crate) const DISRUPTIVE: Needs = Needs { is_disruptive: true, affects_clients: true };
 pub(crate) const LIGHT: Needs = Needs { is_disruptive: false, affects_clients: false };
 

@@ -90,11 +90,11 @@ fn blind_server_raises_only_that_alarm() {
     for (cluster, state) in [("a", Timeout), ("b", Error), ("c", Down), ("d", Up)] {
         set(&mut fleet, (cluster, "n1"), state, START);
     }
-    assert_eq!(tick(&mut fleet, START), [Record::Blind { is_blind: true }]);
+    assert_eq!(tick(&mut fleet, START), [Record::Blind { is_blind: true, pool: None }]);
     let now = START + HOUR;
     assert_eq!(tick(&mut fleet, now), []);
     set(&mut fleet, ("a", "n1"), Up, now);
-    assert_eq!(tick(&mut fleet, now), [Record::Blind { is_blind: false }]);
+    assert_eq!(tick(&mut fleet, now), [Record::Blind { is_blind: false, pool: None }]);
     set(&mut fleet, ("b", "n1"), Up, now + 15_000);
     assert_eq!(tick(&mut fleet, now + 15_000), []);
     assert_eq!(tick(&mut fleet, now + MINUTE), [alarm("c", &["n1"])]);

@@ -7,6 +7,7 @@ mod cron;
 mod fixtures;
 mod health;
 mod logins;
+mod pools;
 mod queue_model;
 mod queues;
 mod requests;

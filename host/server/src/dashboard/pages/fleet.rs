@@ -96,7 +96,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
             }
             @if !visible.is_empty() { (filters(&visible, query)) }
         }
-        @if fleet.is_blind {
+        @if fleet.pools.keys().any(|pool| fleet.is_blind(pool)) {
             (notice(Tone::Bad, "Most clusters do not answer. Check the server's own network."))
         }
         @if visible.is_empty() {
