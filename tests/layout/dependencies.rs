@@ -3,7 +3,7 @@ use crate::workspace::DependencyGraph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 31] = [
+const RULES: [(&str, &[&str]); 32] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["contract", "ring"]),
@@ -19,7 +19,8 @@ const RULES: [(&str, &[&str]); 31] = [
     // An OpenSSH client, and nothing of what runs at its other end.
     ("ssh", &["ports"]),
     ("actions", &["ports", "ssh"]),
-    ("store", ADAPTER_DEPENDENCIES),
+    ("sql", &["ports", "tls"]),
+    ("store", &["contract", "journal", "ports", "ring", "schedule", "sql"]),
     ("notify", &["ports", "spec", "tls"]),
     ("provider", &["ports", "ring"]),
     ("catalog", &["bundled", "contract", "ports", "spec", "ssh"]),
@@ -46,7 +47,7 @@ const RULES: [(&str, &[&str]); 31] = [
         "server",
         &[
             "contract", "engine", "fleet", "journal", "notify", "ports", "ring", "schedule",
-            "spec", "store", "tls", "views",
+            "spec", "sql", "store", "tls", "views",
         ],
     ),
     // A client of the engine: no runner, and no component.
@@ -64,6 +65,7 @@ const RULES: [(&str, &[&str]); 31] = [
             "signals",
             "sim",
             "spec",
+            "sql",
             "store",
             "templates",
             "tls",

@@ -4,14 +4,11 @@ use crate::{
     error::{cql_error, sanitize},
 };
 use quorate_ports::{CqlError, CqlErrorKind};
+use quorate_tls::AnyNameVerifier;
 use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
-    client::{
-        WebPkiServerVerifier,
-        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-        verify_server_name,
-    },
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject},
+    CertificateError, ClientConfig, RootCertStore,
+    client::{WebPkiServerVerifier, verify_server_name},
+    pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
     server::ParsedCertificate,
 };
 use std::{io, path::Path, sync::Arc};
@@ -46,6 +43,7 @@ impl ClientTls {
         let ciphers = Arc::new(quorate_tls::crypto_provider());
         let chain = WebPkiServerVerifier::builder_with_provider(roots.into(), ciphers.clone());
         let chain = chain.build().map_err(|error| format!("--cql-ca: {error}"))?;
+        // A node has several names, which `wrap` tries before anything is sent.
         let config = ClientConfig::builder_with_provider(ciphers)
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?
@@ -138,51 +136,4 @@ fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
     PrivateKeyDer::from_pem_slice(&zeroize::Zeroizing::new(bytes)).map_err(|_| {
         format!("{name} contains no unencrypted PEM key; decrypt it with `openssl pkey -in {name}`")
     })
-}
-
-/// Checks everything but the name. A node has several names, which [`ClientTls::wrap`] tries before
-/// anything is sent.
-#[derive(Debug)]
-struct AnyNameVerifier(Arc<WebPkiServerVerifier>);
-
-impl ServerCertVerifier for AnyNameVerifier {
-    fn verify_server_cert(
-        &self,
-        own: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        use CertificateError::{NotValidForName, NotValidForNameContext};
-        // rustls looks at the name last.
-        match self.0.verify_server_cert(own, chain, name, ocsp, now) {
-            Err(rustls::Error::InvalidCertificate(
-                NotValidForName | NotValidForNameContext { .. },
-            )) => Ok(ServerCertVerified::assertion()),
-            verdict => verdict,
-        }
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        own: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.0.verify_tls12_signature(message, own, signed)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        own: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.0.verify_tls13_signature(message, own, signed)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_verify_schemes()
-    }
 }

@@ -1,6 +1,7 @@
 //! Verifies a host's key or certificate against the `known_hosts` files, and records new keys if
 //! the policy allows.
 mod pinned_keys;
+mod reported_keys;
 
 use crate::{
     config::{Algorithms, HostConfig, HostKeyPolicy},
@@ -41,6 +42,8 @@ pub(crate) struct HostKeyVerifier {
     is_isolated: bool,
     /// The keys that a provider reported for the host. If there are any, no other key passes.
     pinned: Vec<KnownHostEntry>,
+    /// The machine whose check-in brought the pinned keys; `None` if a provider reported them.
+    reporting_machine: Option<String>,
 }
 
 /// The ground on which a host's key was accepted.
@@ -83,6 +86,7 @@ impl HostKeyVerifier {
             hash_names: config.hash_known_hosts,
             is_isolated: config.server_directory.is_some(),
             pinned: Vec::new(),
+            reporting_machine: None,
         }
     }
 

@@ -50,6 +50,7 @@ fn verifier_for(
         hash_names: false,
         is_isolated: false,
         pinned: Vec::new(),
+        reporting_machine: None,
     };
     (TempFiles { _directory: directory, user }, keys)
 }
@@ -66,6 +67,25 @@ fn pinned_key_overrides_known_hosts_but_not_revocation() {
     assert_eq!(pinned().verify_text(ED_2).unwrap(), KeyAcceptance::Known);
     assert!(pinned().verify_text(ED).unwrap_err().message.contains("provider reported"));
     assert!(pinned().verify_text(EC).unwrap_err().message.contains("revoked"));
+}
+
+#[test]
+fn reported_key_replaces_a_known_one_only_if_approved() {
+    let verifier = |known: &str, is_approved| {
+        let (files, keys) = verifier_for(known, "127.0.0.5", None, HostKeyPolicy::Off);
+        let reported =
+            crate::ReportedKeys { machine: "m1".into(), keys: vec![ED_2.into()], is_approved };
+        let source = crate::ReportedKeySource(std::sync::Arc::new(move |_| Some(reported.clone())));
+        (files, keys.with_reported_keys(&source, &["127.0.0.5".into()]).unwrap())
+    };
+    let known = format!("127.0.0.5 {ED}");
+    let (_files, listed) = verifier(&known, false);
+    assert_eq!(listed.verify_text(ED).unwrap(), KeyAcceptance::Known);
+    assert_ne!(listed.verify_text(ED_2).ok(), Some(KeyAcceptance::Known));
+    for (_files, keys) in [verifier("", false), verifier(&known, true)] {
+        assert_eq!(keys.verify_text(ED_2).unwrap(), KeyAcceptance::Known);
+        assert!(keys.verify_text(ED).unwrap_err().hint.contains("check-in forget m1"));
+    }
 }
 
 #[test]

@@ -47,5 +47,7 @@ pub use connection::{ChannelLifetime, SshConnection, TunnelError};
 pub use connection_pool::SshConnectionPool;
 pub use exec_channel::{ChannelOutput, ExecChannel};
 pub use handshake_limit::SharedHandshakeLimit;
-pub use options::{MessageSink, SecretPrompt, SshOptions, local_user};
+pub use options::{
+    MessageSink, ReportedKeySource, ReportedKeys, SecretPrompt, SshOptions, local_user,
+};
 pub use transport_fault::{TransportFault, one_line};

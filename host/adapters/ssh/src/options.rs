@@ -11,6 +11,29 @@ pub type MessageSink = Arc<dyn Fn(&str) + Send + Sync>;
 /// answer.
 pub type SecretPrompt = Arc<dyn Fn(&str) -> Option<Secret> + Send + Sync>;
 
+/// The host keys that a machine brought when it checked in with a server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedKeys {
+    /// The machine's id.
+    pub machine: String,
+    /// Each key, as `TYPE BASE64`.
+    pub keys: Vec<String>,
+    /// An admin has approved them, so they override all other keys of the address.
+    pub is_approved: bool,
+}
+
+type KeyLookup = dyn Fn(&str) -> Option<ReportedKeys> + Send + Sync;
+
+/// Returns the reported keys of the machine at an address. It is asked before each login.
+#[derive(Clone)]
+pub struct ReportedKeySource(pub Arc<KeyLookup>);
+
+impl fmt::Debug for ReportedKeySource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ReportedKeySource")
+    }
+}
+
 /// Options for reaching hosts. They override `~/.ssh/config`.
 #[derive(Clone)]
 pub struct SshOptions {
@@ -29,6 +52,8 @@ pub struct SshOptions {
     /// A `known_hosts` file of addresses without ports. A host that it lists must have one of
     /// those keys, whatever the configuration and the other files say.
     pub pinned_keys: Option<PathBuf>,
+    /// The keys of hosts that no file lists.
+    pub reported_keys: Option<ReportedKeySource>,
     /// Tried if no key is accepted.
     pub password: Option<Secret>,
     /// Prompts for the passphrases of encrypted keys, once each and only if a host accepts the key.
@@ -63,6 +88,7 @@ impl SshOptions {
             port: None,
             identity_files: Vec::new(),
             pinned_keys: None,
+            reported_keys: None,
             password: None,
             passphrase_prompt: None,
             max_handshakes: 64,

@@ -43,7 +43,7 @@ pub(crate) async fn connect(
     let skip_verification = config.trusts_loopback && peer.is_some_and(|peer| peer.is_loopback());
     let mut host_keys = HostKeyVerifier::new(config, skip_verification);
     let close_reason = CloseReason::default();
-    let pinned_keys = config.pinned_keys.clone();
+    let (pinned_keys, reported_keys) = (config.pinned_keys.clone(), config.reported_keys.clone());
     let mut names = vec![config.original.clone(), config.host_name.clone()];
     names.extend(peer.map(|peer| peer.to_string()));
     names.dedup();
@@ -51,6 +51,9 @@ pub(crate) async fn connect(
     let preferred = tokio::task::spawn_blocking(move || {
         if let Some(file) = pinned_keys {
             host_keys = host_keys.with_pinned_keys(&file, &names)?;
+        }
+        if let Some(source) = reported_keys {
+            host_keys = host_keys.with_reported_keys(&source, &names)?;
         }
         host_keys.preferred_algorithms().map(|preferred| (host_keys, preferred))
     });

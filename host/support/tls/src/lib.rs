@@ -1,4 +1,8 @@
 //! TLS settings that trust this machine's certificate authorities, since companies have their own.
+mod any_name;
+
+pub use any_name::AnyNameVerifier;
+
 use rustls::{
     crypto::{CryptoProvider, ring},
     pki_types::CertificateDer,

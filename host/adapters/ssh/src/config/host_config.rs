@@ -77,6 +77,8 @@ pub(crate) struct HostConfig {
     pub(crate) server_directory: Option<PathBuf>,
     /// [`crate::SshOptions::pinned_keys`].
     pub(crate) pinned_keys: Option<PathBuf>,
+    /// [`crate::SshOptions::reported_keys`].
+    pub(crate) reported_keys: Option<crate::options::ReportedKeySource>,
 }
 
 /// An authentication method.
@@ -309,6 +311,7 @@ impl ConfigResolver<'_> {
             is_jump: false,
             original: original.to_owned(),
             pinned_keys: self.options.pinned_keys.clone(),
+            reported_keys: self.options.reported_keys.clone(),
             server_directory: self.options.is_isolated.then_some(ssh),
             host_name,
             port,

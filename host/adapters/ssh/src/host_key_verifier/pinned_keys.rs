@@ -61,6 +61,16 @@ impl HostKeyVerifier {
         if self.pinned.iter().any(|pin| pin.has_key(KeyRole::Host, key.key_data())) {
             return Ok(KeyAcceptance::Known);
         }
+        if let Some(machine) = &self.reporting_machine {
+            let what = format!(
+                "the host key {} is not one with which machine {machine} checked in",
+                key.fingerprint(HashAlg::Sha256)
+            );
+            return Err(TransportFault::new(TransportErrorKind::HostKey, what).hint(format!(
+                "if the host was reinstalled, run `quorate check-in forget {machine}`, and let it \
+                 check in again"
+            )));
+        }
         let what = format!(
             "the host key {} is not one that the provider reported for this address; another \
              machine may have the address now",
