@@ -5,6 +5,7 @@ pub(crate) mod cql_options;
 pub(crate) mod job_credentials;
 pub(crate) mod nodetool_jmx_options;
 pub(crate) mod open_adapters;
+mod other_homes;
 pub(crate) mod passwords;
 mod secret_sources;
 pub(crate) mod stored_spec;

@@ -1,6 +1,7 @@
 //! [`Session`], the engine's entry point: a home directory with its journals and components, opened
 //! for one client.
 pub(crate) mod client;
+pub(crate) mod database;
 pub(crate) mod handover;
 pub(crate) mod input_files;
 pub(crate) mod job_status;
@@ -14,10 +15,11 @@ pub(crate) mod system_clock;
 use crate::{
     Caller, Client, ComponentLoader, EngineError, HandoverState, execute::notifier_tasks::Notifiers,
 };
+use database::Database;
 use journal_fold::JournalFold;
 use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{Clock, JobId, JournalWriter, Store, StoreError};
-use quorate_store::{Home, SqliteStore, new_job_id};
+use quorate_store::{Fence, Home, PostgresStore, SqliteStore, new_job_id};
 use status_tasks::StatusTasks;
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -36,8 +38,8 @@ pub struct Session {
     pub home: Home,
     /// The journals.
     pub store: Arc<dyn Store>,
-    /// The same store, for export and import, which only SQLite has.
-    pub(crate) database: Arc<SqliteStore>,
+    /// The same store, for what only one kind of database has.
+    pub(crate) database: Database,
     /// The clock.
     pub clock: Arc<dyn Clock>,
     /// The loader of commands and strategies.
@@ -62,22 +64,48 @@ impl Session {
         clock: Arc<dyn Clock>,
         client: Arc<dyn Client>,
     ) -> Result<Self, EngineError> {
-        let database = Arc::new(SqliteStore::open(&home)?);
-        let components = ComponentLoader::new(&home);
-        let (caller, last_job_time) = (Caller::new(client), Arc::default());
-        let (store, notifiers, status_tasks) =
-            (database.clone(), Notifiers::default(), StatusTasks::default());
-        Ok(Self {
+        let database = Database::Sqlite(Arc::new(SqliteStore::open(&home)?));
+        Ok(Self::with_database(home, database, clock, client))
+    }
+
+    /// Opens the home directory of a store on PostgreSQL. The session changes no job.
+    pub fn open_shared(
+        store: PostgresStore,
+        clock: Arc<dyn Clock>,
+        client: Arc<dyn Client>,
+    ) -> Self {
+        Self::with_database(store.home().clone(), Database::Postgres(store), clock, client)
+    }
+
+    fn with_database(
+        home: Home,
+        database: Database,
+        clock: Arc<dyn Clock>,
+        client: Arc<dyn Client>,
+    ) -> Self {
+        Self {
+            components: ComponentLoader::new(&home),
             home,
-            store,
+            store: database.store(),
             database,
             clock,
-            components,
-            caller,
-            notifiers,
-            status_tasks,
-            last_job_time,
-        })
+            caller: Caller::new(client),
+            notifiers: Notifiers::default(),
+            status_tasks: StatusTasks::default(),
+            last_job_time: Arc::default(),
+        }
+    }
+
+    /// Returns the store if it is on PostgreSQL.
+    pub fn shared_store(&self) -> Option<&PostgresStore> {
+        self.database.shared()
+    }
+
+    /// Returns the session for the jobs of a pool that this process leads. SQLite needs no fence.
+    pub fn with_fence(self, fence: Fence) -> Self {
+        let Some(store) = self.shared_store() else { return self };
+        let database = Database::Postgres(store.with_fence(fence));
+        Self { store: database.store(), database, ..self }
     }
 
     /// Returns the same session for another client.

@@ -9,9 +9,11 @@ mod error;
 mod postgres;
 mod sqlite;
 mod statement;
+mod table_copy;
 
 pub use connection::{Connection, Lock};
 pub use error::{SqlError, SqlErrorKind};
 pub use postgres::{DatabaseUrl, PasswordSource, Postgres, PostgresConnection};
 pub use sqlite::{SqliteConnection, sqlite_error};
 pub use statement::{FromValue, Row, Rows, Statement, Value};
+pub use table_copy::TableCopy;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 /// The written appends of one writer: all below `next`, except the `missing` ones. Concurrent
 /// appends arrive in any order, so the highest number alone would not do.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct AppendReceipts {
     /// The writer's random id.
     pub(crate) writer: u64,

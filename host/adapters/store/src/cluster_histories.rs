@@ -1,46 +1,53 @@
 //! The store's interface to the histories of clusters, which outlive their jobs.
 use crate::{
-    connection_pool::CallError,
-    history_queue::add_queued,
-    history_rows::{HistoryChange, find},
+    history_rows::{edit, find},
+    journal_records::add_to_histories,
     journal_store::SqliteStore,
 };
 use quorate_journal::coverage::ClusterHistory;
-use quorate_ports::StoreFuture;
+use quorate_ports::{StoreError, StoreFuture};
 use quorate_ring::RingIdentity;
+use quorate_sql::SqliteConnection;
 
-impl SqliteStore {
+/// A change of a history. It is called again if another process came first.
+pub type HistoryEdit = Box<dyn Fn(&mut ClusterHistory) + Send>;
+
+/// The histories of clusters: their tables, their repairs and their last backup.
+pub trait HistoryStore: Send + Sync {
     /// Adds the journals' new repairs and backups to the histories. Returns a message for each
     /// journal that cannot be read.
-    pub fn update_histories(&self) -> StoreFuture<'_, Vec<String>> {
-        let path = self.path.clone();
-        self.pool.write(move |connection| add_queued(connection, &path))
-    }
+    fn update_histories(&self) -> StoreFuture<'_, Vec<String>>;
 
     /// Returns the history of the cluster with this ring, as of the last update.
-    pub fn history(&self, ring: RingIdentity) -> StoreFuture<'_, Option<ClusterHistory>> {
+    fn history(&self, ring: RingIdentity) -> StoreFuture<'_, Option<ClusterHistory>>;
+
+    /// Changes or creates the history of the cluster with this ring, and returns it.
+    fn edit_history(&self, ring: RingIdentity, how: HistoryEdit)
+    -> StoreFuture<'_, ClusterHistory>;
+}
+
+impl HistoryStore for SqliteStore {
+    fn update_histories(&self) -> StoreFuture<'_, Vec<String>> {
+        let path = self.path.clone();
+        self.pool.write(move |connection| add_to_histories(connection, &path))
+    }
+
+    fn history(&self, ring: RingIdentity) -> StoreFuture<'_, Option<ClusterHistory>> {
         let path = self.path.clone();
         self.pool.read(move |connection| {
-            Ok::<_, CallError>(find(connection, &path, &[ring])?.map(|(_, history)| history))
+            let found = find(&mut SqliteConnection(connection, &path), &[ring])?;
+            Ok::<_, StoreError>(found.map(|(_, history)| history))
         })
     }
 
-    /// Changes or creates the history of the cluster with this ring, and returns it. `edit` is
-    /// called again if another process came first.
-    pub fn edit_history(
+    fn edit_history(
         &self,
         ring: RingIdentity,
-        edit: impl Fn(&mut ClusterHistory) + Send + 'static,
+        how: HistoryEdit,
     ) -> StoreFuture<'_, ClusterHistory> {
-        let (path, rings) = (self.path.clone(), [ring]);
+        let path = self.path.clone();
         self.pool.write(move |connection| {
-            loop {
-                let mut change = HistoryChange::begin(connection, &path, &rings)?;
-                edit(&mut change.history);
-                if let Some(history) = change.commit(connection, |_| Ok(()))? {
-                    return Ok::<_, CallError>(history);
-                }
-            }
+            edit(&mut SqliteConnection(connection, &path), ring, &how).map_err(StoreError::from)
         })
     }
 }

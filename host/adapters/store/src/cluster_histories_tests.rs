@@ -2,7 +2,7 @@
 #[path = "../../../../tests/golden/samples.rs"]
 mod samples;
 
-use crate::{Home, SqliteStore};
+use crate::{HistoryStore, Home, SqliteStore};
 use quorate_fixtures::{ClusterFixture, created_record};
 use quorate_journal::{
     JournalEntry, Record,
@@ -137,10 +137,10 @@ async fn change_begins_again_after_a_concurrent_one() {
     let path = store.path.clone();
     let edit = move |history: &mut ClusterHistory| {
         history.watched_since = Some(7);
-        let mut other = rusqlite::Connection::open(&path).unwrap();
-        assert!(crate::history_queue::add_queued(&mut other, &path).is_ok());
+        let other = rusqlite::Connection::open(&path).unwrap();
+        assert!(crate::journal_records::add_to_histories(&other, &path).is_ok());
     };
-    store.edit_history(ring.identity(), edit).await.unwrap();
+    store.edit_history(ring.identity(), Box::new(edit)).await.unwrap();
     assert_eq!(history(&store, &ring).await.watched_since, Some(7));
     assert_eq!(repaired_at(&store, &ring).await, Some(10));
 }

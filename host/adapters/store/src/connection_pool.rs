@@ -6,7 +6,7 @@ use crate::{
 use quorate_ports::{StoreError, StoreFuture};
 use rusqlite::Connection;
 use std::{
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 use tokio::sync::Semaphore;
@@ -18,6 +18,16 @@ const POOL_SIZE: usize = 4;
 pub(crate) enum CallError {
     Sqlite(rusqlite::Error),
     Store(StoreError),
+}
+
+impl CallError {
+    /// Converts the failure of a call to the database at `path`.
+    pub(crate) fn at(self, path: &Path) -> StoreError {
+        match self {
+            Self::Sqlite(error) => sqlite_error(path, &error),
+            Self::Store(error) => error,
+        }
+    }
 }
 
 impl From<rusqlite::Error> for CallError {
@@ -60,10 +70,7 @@ impl ConnectionPool {
         let idle = self.idle().pop();
         let mut connection = idle.map_or_else(|| connect(&self.path, BUSY_TIMEOUT), Ok)?;
         // A connection that failed is closed, since its state is unknown.
-        let value = call(&mut connection).map_err(|error| match error.into() {
-            CallError::Sqlite(error) => sqlite_error(&self.path, &error),
-            CallError::Store(error) => error,
-        })?;
+        let value = call(&mut connection).map_err(|error| error.into().at(&self.path))?;
         let mut idle = self.idle();
         if idle.len() < POOL_SIZE {
             idle.push(connection);

@@ -1,7 +1,7 @@
 //! Opens the SQLite database: its schema, migrations, file permissions and error classification.
 use crate::home::{open_private, storage_error};
 use quorate_ports::StoreError;
-use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior, ffi};
+use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
 use std::{
     fs::{self, File, Permissions},
     io,
@@ -59,22 +59,7 @@ const MIGRATIONS: [&str; SCHEMA_VERSION as usize] =
 
 /// Converts an SQLite error. Transient errors become [`StoreError::Unavailable`].
 pub(crate) fn sqlite_error(path: &Path, error: &rusqlite::Error) -> StoreError {
-    let is_transient = match error {
-        rusqlite::Error::SqliteFailure(error, _) => match error.code {
-            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,
-            // No room for the shared memory; nor, where a quota is used up, for what is written,
-            // which some file systems notice when it is flushed. Nothing is committed then.
-            _ => [ffi::SQLITE_IOERR_SHMSIZE, ffi::SQLITE_IOERR_WRITE, ffi::SQLITE_IOERR_FSYNC]
-                .contains(&error.extended_code),
-        },
-        _ => false,
-    };
-    match is_transient {
-        true => {
-            StoreError::Unavailable { path: path.display().to_string(), message: error.to_string() }
-        }
-        false => storage_error(path, error),
-    }
+    quorate_sql::sqlite_error(path, error).into()
 }
 
 /// Creates the database file if it is missing, and makes it and SQLite's side files private to the
@@ -165,6 +150,7 @@ fn migrate(connection: &mut Connection) -> rusqlite::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rusqlite::ffi;
 
     #[test]
     fn transient_errors_differ_from_permanent_ones() {

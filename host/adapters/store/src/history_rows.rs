@@ -2,47 +2,73 @@
 //!
 //! Adding repairs to a large ring takes long, and running jobs must append meanwhile. So a change
 //! is made without a lock, and is written only if no other process has changed the history.
-use crate::{connection_pool::CallError, home::storage_error};
 use quorate_journal::coverage::{ClusterHistory, KeyspaceRepairs, identity_keys};
+use quorate_ports::StoreError;
 use quorate_ring::RingIdentity;
-use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
+use quorate_sql::{Connection, Lock, SqlError, Statement, sql};
 use serde::{Serialize, de::DeserializeOwned};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most keys in one statement.
+const KEYS_AT_ONCE: usize = 500;
 
 /// The id and the version of a stored history.
 type Revision = (i64, i64);
 
-fn decode<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, CallError> {
-    let invalid = |error| storage_error(path, &format!("the history of a cluster: {error}"));
-    Ok(serde_json::from_str(text).map_err(invalid)?)
+/// The failure to read or change a history.
+#[derive(Debug)]
+pub(crate) enum HistoryError {
+    /// A history or a journal is damaged, or a newer version wrote it. Others may be fine.
+    Unreadable(StoreError),
+    Database(StoreError),
 }
 
-fn encode(path: &Path, value: &impl Serialize) -> Result<String, CallError> {
-    Ok(serde_json::to_string(value).map_err(|error| storage_error(path, &error))?)
+impl From<SqlError> for HistoryError {
+    fn from(error: SqlError) -> Self {
+        Self::Database(error.into())
+    }
+}
+
+impl From<HistoryError> for StoreError {
+    fn from(error: HistoryError) -> Self {
+        let (HistoryError::Unreadable(error) | HistoryError::Database(error)) = error;
+        error
+    }
+}
+
+pub(crate) fn unreadable(database: &dyn Connection, what: impl std::fmt::Display) -> HistoryError {
+    HistoryError::Unreadable(SqlError::permanent(database.name(), what).into())
+}
+
+fn decode<T: DeserializeOwned>(database: &dyn Connection, text: &str) -> Result<T, HistoryError> {
+    serde_json::from_str(text)
+        .map_err(|error| unreadable(database, format!("the history of a cluster: {error}")))
+}
+
+fn encode(database: &dyn Connection, value: &impl Serialize) -> Result<String, HistoryError> {
+    serde_json::to_string(value).map_err(|error| unreadable(database, error))
+}
+
+fn keys_of(rings: &[RingIdentity]) -> Vec<&str> {
+    BTreeSet::from_iter(rings.iter().flat_map(identity_keys)).into_iter().collect()
 }
 
 /// Returns the history of the cluster that has or had one of these rings. Of several, it is the
-/// newest. `path` names the database in errors.
+/// newest.
 pub(crate) fn find(
-    connection: &Connection,
-    path: &Path,
+    database: &mut dyn Connection,
     rings: &[RingIdentity],
-) -> Result<Option<(Revision, ClusterHistory)>, CallError> {
-    let mut by_key = connection.prepare_cached("SELECT history FROM history_key WHERE key = ?1")?;
+) -> Result<Option<(Revision, ClusterHistory)>, HistoryError> {
     let mut candidates = BTreeSet::<i64>::new();
-    for key in rings.iter().flat_map(identity_keys) {
-        for id in by_key.query_map([key], |row| row.get(0))? {
-            candidates.insert(id?);
-        }
+    for keys in keys_of(rings).chunks(KEYS_AT_ONCE) {
+        let mut query = sql!("SELECT DISTINCT history FROM history_key WHERE key IN (");
+        query.bind(keys.iter().copied()).push(")");
+        candidates.extend(database.query(query)?.column::<i64>()?);
     }
-    let mut by_id = connection.prepare_cached("SELECT version, body FROM history WHERE id = ?1")?;
     for id in candidates.into_iter().rev() {
-        let (version, body): (i64, String) =
-            by_id.query_row([id], |row| Ok((row.get(0)?, row.get(1)?)))?;
-        let history: ClusterHistory = decode(path, &body)?;
+        let row = database.query(sql!("SELECT version, body FROM history WHERE id = $1", id))?;
+        let Some((version, body)) = row.first::<(i64, String)>()? else { continue };
+        let history: ClusterHistory = decode(database, &body)?;
         if rings.iter().any(|ring| history.is_of(ring)) {
             return Ok(Some(((id, version), history)));
         }
@@ -50,9 +76,24 @@ pub(crate) fn find(
     Ok(None)
 }
 
+/// Changes or creates the history of the cluster with this ring, and returns it.
+pub(crate) fn edit(
+    database: &mut dyn Connection,
+    ring: RingIdentity,
+    how: &dyn Fn(&mut ClusterHistory),
+) -> Result<ClusterHistory, HistoryError> {
+    let rings = [ring];
+    loop {
+        let mut change = HistoryChange::begin(database, &rings)?;
+        how(&mut change.history);
+        if let Some(history) = change.commit(database, None)? {
+            return Ok(history);
+        }
+    }
+}
+
 /// A change of one history that is not written yet.
 pub(crate) struct HistoryChange<'a> {
-    path: &'a Path,
     rings: &'a [RingIdentity],
     /// `None` for a new history.
     revision: Option<Revision>,
@@ -64,26 +105,26 @@ pub(crate) struct HistoryChange<'a> {
 impl<'a> HistoryChange<'a> {
     /// Reads or creates the history of the cluster that had these rings, in this order.
     pub(crate) fn begin(
-        connection: &Connection,
-        path: &'a Path,
+        database: &mut dyn Connection,
         rings: &'a [RingIdentity],
-    ) -> Result<Self, CallError> {
-        let (revision, history) = find(connection, path, rings)?.unzip();
+    ) -> Result<Self, HistoryError> {
+        let (revision, history) = find(database, rings)?.unzip();
         let mut history = history.unwrap_or_default();
         rings.iter().for_each(|ring| history.add_ring(ring));
-        Ok(Self { path, rings, revision, history, repairs: BTreeMap::new() })
+        Ok(Self { rings, revision, history, repairs: BTreeMap::new() })
     }
 
     pub(crate) fn repairs_of(
         &mut self,
-        connection: &Connection,
+        database: &mut dyn Connection,
         keyspace: &str,
-    ) -> Result<&mut KeyspaceRepairs, CallError> {
+    ) -> Result<&mut KeyspaceRepairs, HistoryError> {
         if let Some((id, _)) = self.revision.filter(|_| !self.repairs.contains_key(keyspace)) {
-            let query = "SELECT body FROM history_repairs WHERE history = ?1 AND keyspace = ?2";
-            let body = connection.query_row(query, params![id, keyspace], |row| row.get(0));
-            if let Some::<String>(body) = body.optional()? {
-                self.repairs.insert(keyspace.into(), decode(self.path, &body)?);
+            let query = "SELECT body FROM history_repairs WHERE history = $1 AND keyspace = $2";
+            if let Some((body,)) =
+                database.query(sql!(query, id, keyspace))?.first::<(String,)>()?
+            {
+                self.repairs.insert(keyspace.into(), decode(database, &body)?);
             }
         }
         Ok(self.repairs.entry(keyspace.into()).or_default())
@@ -93,35 +134,35 @@ impl<'a> HistoryChange<'a> {
     /// process came first; the caller then begins again.
     pub(crate) fn commit(
         mut self,
-        connection: &mut Connection,
-        also: impl FnOnce(&Transaction<'_>) -> rusqlite::Result<()>,
-    ) -> Result<Option<ClusterHistory>, CallError> {
+        database: &mut dyn Connection,
+        also: Option<Statement>,
+    ) -> Result<Option<ClusterHistory>, HistoryError> {
         let mut bodies = Vec::new();
         for (keyspace, mut repairs) in self.repairs {
             self.history.set_repairs(&keyspace, &mut repairs);
-            bodies.push((keyspace, encode(self.path, &repairs)?));
+            bodies.push((keyspace, encode(database, &repairs)?));
         }
-        let body = encode(self.path, &self.history)?;
-        let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        if find(&transaction, self.path, self.rings)?.map(|(now, _)| now) != self.revision {
-            return Ok(None);
+        let body = encode(database, &self.history)?;
+        let next_id = sql!("SELECT coalesce(max(id), 0) + 1 FROM history");
+        let next_id: i64 = database.begin(Lock::Histories, next_id)?.value()?;
+        let current = find(database, self.rings).map(|found| found.map(|(revision, _)| revision));
+        if current.as_ref().ok() != Some(&self.revision) {
+            database.rollback()?;
+            return current.map(|_| None);
         }
-        let id: i64 = transaction.query_row(
-            "INSERT INTO history (id, version, body) VALUES (?1, 1, ?2)
-             ON CONFLICT (id) DO UPDATE SET version = version + 1, body = ?2 RETURNING id",
-            params![self.revision.map(|(id, _)| id), body],
-            |row| row.get(0),
-        )?;
-        for key in self.rings.iter().flat_map(identity_keys) {
-            let insert = "INSERT OR IGNORE INTO history_key (key, history) VALUES (?1, ?2)";
-            transaction.prepare_cached(insert)?.execute(params![key, id])?;
-        }
-        for (keyspace, body) in bodies {
-            let replace = "INSERT OR REPLACE INTO history_repairs VALUES (?1, ?2, ?3)";
-            transaction.execute(replace, params![id, keyspace, body])?;
-        }
-        also(&transaction)?;
-        transaction.commit()?;
+        let (id, version) = self.revision.unwrap_or((next_id, 0));
+        let upsert = "INSERT INTO history (id, version, body) VALUES ($1, $2, $3)
+                      ON CONFLICT (id) DO UPDATE SET version = $2, body = $3";
+        let mut statements = vec![sql!(upsert, id, version + 1, body)];
+        statements.extend(keys_of(self.rings).chunks(KEYS_AT_ONCE).map(|keys| {
+            let rows = keys.iter().map(|key| vec![(*key).into(), id.into()]);
+            Statement::insert("INSERT INTO history_key", rows, "ON CONFLICT DO NOTHING")
+        }));
+        let upsert = "INSERT INTO history_repairs VALUES ($1, $2, $3)
+                      ON CONFLICT (history, keyspace) DO UPDATE SET body = $3";
+        statements.extend(bodies.into_iter().map(|(name, body)| sql!(upsert, id, name, body)));
+        statements.extend(also);
+        database.commit(statements)?;
         Ok(Some(self.history))
     }
 }

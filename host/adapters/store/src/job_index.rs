@@ -35,25 +35,33 @@ pub(crate) fn find(connection: &mut Connection, prefix: &str) -> Result<JobId, C
     if let Some(job) = query_ids(&snapshot, "SELECT id FROM job WHERE id = ?1", [prefix])?.pop() {
         return Ok(job);
     }
-    let no_such_job = || StoreError::NoSuchJob(prefix.to_owned()).into();
     if prefix == LATEST_JOB {
         let query = format!(
             "SELECT id FROM job WHERE {IS_LISTED} ORDER BY arrived_at DESC, id DESC LIMIT 1"
         );
-        return query_ids(&snapshot, &query, [])?.pop().ok_or_else(no_such_job);
+        return Ok(only_match(prefix, query_ids(&snapshot, &query, [])?, Vec::new())?);
     }
     // The `+` keeps SQLite from scanning the index of creation times to spare the sorting.
     let query = format!(
         "SELECT id FROM job WHERE id >= ?1 AND id < ?2 AND {IS_LISTED} ORDER BY +created_at, id"
     );
     let found = query_ids(&snapshot, &query, [prefix, &format!("{prefix}{}", char::MAX)])?;
+    Ok(only_match(prefix, found, removing)?)
+}
+
+/// Returns the one job that a prefix matches. `removing` has the matches that are being removed.
+pub(crate) fn only_match(
+    prefix: &str,
+    found: Vec<JobId>,
+    removing: Vec<JobId>,
+) -> Result<JobId, StoreError> {
     match (&found[..], &removing[..]) {
-        ([], []) => Err(no_such_job()),
+        ([], []) => Err(StoreError::NoSuchJob(prefix.to_owned())),
         ([job], []) => Ok(job.clone()),
-        ([], [job]) => Err(StoreError::Removing(job.clone()).into()),
+        ([], [job]) => Err(StoreError::Removing(job.clone())),
         _ => {
             let jobs = found.into_iter().chain(removing).map(|job| job.0).collect();
-            Err(StoreError::Ambiguous { prefix: prefix.to_owned(), jobs }.into())
+            Err(StoreError::Ambiguous { prefix: prefix.to_owned(), jobs })
         }
     }
 }

@@ -1,11 +1,13 @@
 //! Reads and removes the records of journals.
 use crate::{
     connection_pool::CallError,
+    history_queue::add_queued,
     home::storage_error,
     journal_owner::{disown, is_removing},
 };
 use quorate_journal::{JournalEntry, decode};
 use quorate_ports::{JobId, StoreError};
+use quorate_sql::SqliteConnection;
 use rusqlite::{Connection, params};
 use std::{collections::BTreeSet, fmt::Display, path::Path, time::Duration};
 
@@ -50,6 +52,18 @@ pub(crate) fn read_from(
         records.push(decode(&line).map_err(|error| invalid(&error))?);
     }
     Ok(records)
+}
+
+/// Adds the new records of all journals to the histories. Returns a message for each that cannot
+/// be read.
+pub(crate) fn add_to_histories(
+    connection: &Connection,
+    path: &Path,
+) -> Result<Vec<String>, StoreError> {
+    let read = |job: &JobId, from_seq, limit| {
+        read_from(connection, path, job, from_seq, limit).map_err(|error| error.at(path))
+    };
+    add_queued(&mut SqliteConnection(connection, path), &read)
 }
 
 /// Returns the digests of the components that any job names.

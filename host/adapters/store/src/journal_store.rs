@@ -2,7 +2,6 @@
 use crate::{
     connection_pool::{CallError, ConnectionPool},
     database_schema::{BUSY_TIMEOUT, connect, make_private, sqlite_error},
-    history_queue,
     home::{Home, storage_error},
     instruction_queue, job_index,
     journal_owner::{current_epoch, is_removing, job_exists, mark_removing, raise_epoch},
@@ -215,7 +214,7 @@ impl Store for SqliteStore {
         let (job, path) = (job.clone(), self.path.clone());
         self.pool.write(move |connection| {
             // Its repairs and its backup outlive the job. An unreadable journal has none to keep.
-            history_queue::add_queued(connection, &path)?;
+            journal_records::add_to_histories(connection, &path)?;
             Ok::<_, CallError>(journal_records::remove_job(connection, &job)?)
         })
     }

@@ -1,28 +1,17 @@
 //! The writer of one journal, which owns an epoch and numbers its appends.
 use crate::{
     append_receipts::AppendReceipts,
-    home::storage_error,
-    id::new_nonce,
+    encoded_append::{EncodedAppend, WriterIdentity},
     journal_owner::{FIRST_EPOCH, append_refusal},
     write_thread::WriteThread,
 };
-use quorate_journal::{JournalEntry, Record, encode};
+use quorate_journal::JournalEntry;
 use quorate_ports::{JobId, JournalWriter, NumberedAppend, StoreError, StoreFuture};
 use rusqlite::{OptionalExtension, Transaction, params};
 use std::sync::{
     Arc,
     atomic::{AtomicU64, Ordering},
 };
-
-/// The identity of a writer.
-#[derive(Clone)]
-struct WriterIdentity {
-    job: JobId,
-    /// The epoch of the takeover; `None` if the writer creates the job.
-    epoch: Option<i64>,
-    /// Distinguishes writers that want to create the same job, and so expect the same epoch.
-    id: u64,
-}
 
 pub(crate) struct SqliteWriter {
     thread: Arc<WriteThread>,
@@ -37,7 +26,7 @@ impl SqliteWriter {
         job: &JobId,
         epoch: Option<i64>,
     ) -> Result<Arc<dyn JournalWriter>, StoreError> {
-        let identity = WriterIdentity { job: job.clone(), epoch, id: new_nonce()?.0 };
+        let identity = WriterIdentity::new(job, epoch)?;
         Ok(Arc::new(Self { thread, identity, next_number: AtomicU64::new(0) }))
     }
 }
@@ -49,29 +38,12 @@ impl JournalWriter for SqliteWriter {
 
     fn write<'a>(&'a self, append: &'a NumberedAppend) -> StoreFuture<'a, ()> {
         Box::pin(async move {
-            let (writer, records) = (self.identity.clone(), &append.records);
-            let is_creation = |entry: &JournalEntry| matches!(entry.record, Record::Created(_));
-            if records.iter().skip(1).any(is_creation) {
-                return Err(StoreError::Exists(writer.job));
-            }
-            let lines = records.iter().map(|entry| Ok((entry.at, encode(entry)?)));
-            let lines = lines.collect::<Result<_, quorate_journal::RecordError>>();
-            let append = EncodedAppend {
-                number: append.number,
-                creates: records.first().is_some_and(is_creation),
-                lines: lines.map_err(|error| storage_error(&self.thread.path, &error))?,
-            };
+            let writer = self.identity.clone();
+            let append = EncodedAppend::new(&writer.job, append, &self.thread.path)?;
             let job = Some(writer.job.clone());
             self.thread.commit(job, move |transaction| append.write(transaction, &writer)).await
         })
     }
-}
-
-struct EncodedAppend {
-    number: u64,
-    /// The first record creates the job.
-    creates: bool,
-    lines: Vec<(u64, String)>,
 }
 
 impl EncodedAppend {

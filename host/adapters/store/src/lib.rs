@@ -10,6 +10,8 @@
 //! HOME/cache/                          compiled components
 //! ```
 //!
+//! A server may keep the contents of `state.db` in PostgreSQL instead; see [`PostgresStore`].
+//!
 //! Every file of these has mode 0600, whatever the umask is; `jobs` and `cache` have mode 0700.
 //!
 //! A lock keeps two processes of this machine from running one job. What keeps a journal whole is
@@ -22,6 +24,7 @@ mod append_receipts;
 mod cluster_histories;
 mod connection_pool;
 mod database_schema;
+mod encoded_append;
 mod export;
 mod export_format;
 mod history_queue;
@@ -38,12 +41,14 @@ mod journal_writer;
 mod lock;
 mod output_files;
 mod pinned_components;
+mod postgres;
 mod shared_filesystem;
 #[cfg(test)]
 mod store_suite;
 mod waiters;
 mod write_thread;
 
+pub use cluster_histories::{HistoryEdit, HistoryStore};
 pub use home::Home;
 pub use id::{new_job_id, new_nonce};
 pub use import::Import;
@@ -55,3 +60,4 @@ pub use output_files::{
     remove_outputs,
 };
 pub use pinned_components::PinnedComponents;
+pub use postgres::{Fence, POSTGRES_TABLES, PostgresStore, SharedFile, copy_jobs};

@@ -30,7 +30,7 @@ impl PinnedComponents {
         Self { dir: home.root().join("components") }
     }
 
-    fn path(&self, digest: &str) -> PathBuf {
+    pub(crate) fn path(&self, digest: &str) -> PathBuf {
         self.dir.join(format!("{digest}{SUFFIX}"))
     }
 

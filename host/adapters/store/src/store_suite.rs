@@ -9,11 +9,15 @@ use quorate_schedule::Policy;
 use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 
-/// Declares all tests. `$open` returns a guard of the database, and the two stores.
+/// Declares all tests, each with an optional attribute. `$open` returns a guard of the database,
+/// and the two stores.
 macro_rules! tests {
     ($open:ident) => {
+        $crate::store_suite::tests!($open, cfg(test));
+    };
+    ($open:ident, $attribute:meta) => {
         $crate::store_suite::tests!(
-            $open:
+            @each $open, $attribute,
             records_are_read_in_append_order,
             jobs_are_listed_by_creation_time,
             last_is_newest_job_unless_it_is_an_id,
@@ -27,8 +31,9 @@ macro_rules! tests {
             takeover_and_append_make_a_job_active
         );
     };
-    ($open:ident: $($name:ident),*) => {$(
+    (@each $open:ident, $attribute:meta, $($name:ident),*) => {$(
         #[tokio::test]
+        #[$attribute]
         async fn $name() {
             let (_guard, [store, other]) = $open();
             $crate::store_suite::$name(&store, &other).await;

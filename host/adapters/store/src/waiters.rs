@@ -35,6 +35,11 @@ impl Waiters {
         }
     }
 
+    /// Returns the jobs that have a channel.
+    pub(crate) fn jobs(&self) -> Vec<JobId> {
+        self.channels().keys().map(|(job, _)| job.clone()).collect()
+    }
+
     pub(crate) fn wake_all(&self) {
         self.channels().values().for_each(|channel| channel.send_replace(()));
     }

@@ -19,9 +19,10 @@ impl Session {
         view: &'a JobView,
     ) -> Result<Cow<'a, JobDefinition>, EngineError> {
         let created = &view.definition;
-        let Some(mut spec) = stored_spec(created)?.cloned() else {
+        let Some(spec) = stored_spec(created)?.cloned() else {
             return Ok(Cow::Borrowed(created));
         };
+        let mut spec = self.with_own_paths(spec)?;
         let warn = |why: String| {
             self.caller
                 .report(&format!("warning: using the logins that the job began with: {why}"));

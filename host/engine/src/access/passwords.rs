@@ -54,8 +54,11 @@ pub(crate) fn ssh_password(
         .hint("pass --ssh-password-file FILE or --ssh-password-from SOURCE"))
 }
 
-/// Reads the password that `flag` refers to.
-pub(crate) fn read_reference(flag: &str, from: &SecretReference) -> Result<Secret, EngineError> {
+/// Reads the password that `flag` refers to. Blocks.
+///
+/// # Errors
+/// The file, the variable or the command gives no password.
+pub fn read_reference(flag: &str, from: &SecretReference) -> Result<Secret, EngineError> {
     let read = match from {
         SecretReference::File(path) => return read_password_file(flag, path),
         SecretReference::Env(name) => secret_sources::from_variable(name),

@@ -78,7 +78,7 @@ impl Session {
         }
         let more = JournalEntry { at: self.clock.now(), record: Record::HandedOver };
         let more = hands_over.then_some(&more);
-        self.database.export(&self.home, &job, more, request.outputs, (to, name))?;
+        self.database.sqlite()?.export(&self.home, &job, more, request.outputs, (to, name))?;
         let fault =
             |error| EngineError::unreadable(format!("cannot write {}: {error}", name.display()));
         // A pipe has nothing to sync.
@@ -143,8 +143,8 @@ impl Session {
         let record = Record::Adopted { copy_nonce: new_nonce()?, former_nonce: None };
         let more = JournalEntry { at: self.clock.now(), record };
         let lock = JobLock::take(&self.home, &job)?;
-        if let Err(error) = import.commit(&self.home, &self.database, &lock, &more) {
-            if !self.database.contains_blocking(&job)? {
+        if let Err(error) = import.commit(&self.home, self.database.sqlite()?, &lock, &more) {
+            if !self.database.sqlite()?.contains_blocking(&job)? {
                 // The first error says more.
                 let _ = lock.remove(&self.home, &job);
             }

@@ -89,7 +89,9 @@ impl Session {
         writer: &Arc<dyn JournalWriter>,
         on_record: impl Fn(JournalEntry) + Send + Sync + 'static,
     ) -> Option<UnboundedSender<NotifierEvent>> {
-        let receivers = build_receivers(view.notices.settings());
+        // If the paths cannot be moved, the delivery reports the file that it misses.
+        let moved = self.with_own_paths(view.notices.settings().clone());
+        let receivers = build_receivers(moved.as_ref().unwrap_or(view.notices.settings()));
         if receivers.is_empty() {
             return None;
         }

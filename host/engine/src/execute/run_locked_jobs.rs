@@ -16,7 +16,7 @@ use quorate_runner::{
     Uploads, drive,
 };
 use quorate_schedule::JobEnd;
-use quorate_store::{FileOutputs, JobLock};
+use quorate_store::JobLock;
 use std::sync::Arc;
 use tokio::{
     sync::{mpsc, watch},
@@ -178,7 +178,7 @@ impl JobExecutor<'_> {
             store: writer,
             control: self.session.store.clone(),
             operator: self.session.caller.operator(),
-            outputs: Arc::new(FileOutputs::new(&self.session.home)),
+            outputs: self.session.database.outputs(&self.session.home),
             command: self.command.clone(),
             strategy,
             clock: self.session.clock.clone(),

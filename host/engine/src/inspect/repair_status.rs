@@ -15,7 +15,7 @@ impl Session {
     /// # Errors
     /// The store cannot be read or written.
     pub async fn update_histories(&self) -> Result<Vec<String>, EngineError> {
-        Ok(self.database.update_histories().await?)
+        Ok(self.database.histories().update_histories().await?)
     }
 
     /// Returns the history of the cluster with this ring, as of the last update.
@@ -23,7 +23,7 @@ impl Session {
     /// # Errors
     /// The store cannot be read.
     pub async fn history(&self, ring: RingIdentity) -> Result<Option<ClusterHistory>, EngineError> {
-        Ok(self.database.history(ring).await?)
+        Ok(self.database.histories().history(ring).await?)
     }
 
     /// Stores the keyspaces and tables that were just read in their cluster's history, and returns
@@ -41,7 +41,7 @@ impl Session {
         let edit = move |history: &mut ClusterHistory| {
             history.set_schema(&topology, tables.as_deref().map_err(String::as_str), now);
         };
-        Ok(self.database.edit_history(ring, edit).await?)
+        Ok(self.database.histories().edit_history(ring, Box::new(edit)).await?)
     }
 
     /// Reads the tables of the survey's cluster at `index`, and judges those of `keyspaces`, or all

@@ -7,6 +7,7 @@ use quorate_catalog::{
 use quorate_ports::{MachineRequest, ProvidedMachine, Provider, ProviderError, ProviderFuture};
 use quorate_provider::ProgramProvider;
 use quorate_spec::BUNDLED_PROVIDERS;
+use quorate_store::PostgresStore;
 use std::path::{Path, PathBuf};
 
 /// Checks that quorate may run this program as a provider.
@@ -25,6 +26,8 @@ pub(super) struct PinningProvider {
     pub(super) files: ProviderFiles,
     /// The program; `None` if it is bundled.
     pub(super) path: Option<PathBuf>,
+    /// The store that passes the keys on to other servers.
+    pub(super) shared: Option<PostgresStore>,
 }
 
 impl PinningProvider {
@@ -41,10 +44,19 @@ impl PinningProvider {
         change: impl FnOnce(ProviderFiles) -> Result<(), CatalogError> + Send + 'static,
     ) -> Result<(), ProviderError> {
         let files = self.files.clone();
-        let changed = run_blocking(move || change(files)).await.and_then(|it| Ok(it?));
+        let change = async { run_blocking(move || change(files)).await.and_then(|it| Ok(it?)) };
+        let (tag, path) = (&self.inner.tag, self.files.known_hosts());
+        let changed = match &self.shared {
+            Some(store) => store.change_host_keys(tag, &path, change).await,
+            None => change.await,
+        };
         changed.map_err(|error| ProviderError {
             code: "provider",
-            message: format!("cannot update the host keys in {}: {}", error.at, error.message),
+            message: format!(
+                "cannot update the host keys in {}: {}",
+                path.display(),
+                error.message
+            ),
         })
     }
 }

@@ -4,8 +4,8 @@ use crate::{EngineError, Session};
 use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::{CQL_PASSWORD_VARIABLE, Provider};
 use quorate_provider::{ProgramProvider, ProviderLimits};
-use quorate_spec::{SecretReference, Spec, check_job_id};
-use quorate_store::Home;
+use quorate_spec::{ClusterSpec, SecretReference, Spec, check_job_id};
+use quorate_store::{Home, PostgresStore};
 use std::sync::Arc;
 
 /// The variable with the token for a quorate server.
@@ -49,13 +49,34 @@ pub(crate) fn open_provider(
     session: &Session,
     spec: &Spec,
 ) -> Result<Option<Arc<dyn Provider>>, EngineError> {
-    provider_in(&session.home, spec)
+    build_provider(&session.home, spec, session.shared_store())
+}
+
+impl Session {
+    /// Brings the host keys that other servers have pinned for a cluster to this one.
+    ///
+    /// # Errors
+    /// The keys cannot be read or written.
+    pub async fn fetch_host_keys(&self, cluster: &ClusterSpec) -> Result<(), EngineError> {
+        let tag = cluster.texts("provider-tag").pop().filter(|tag| check_job_id(tag).is_ok());
+        let Some((store, tag)) = self.shared_store().zip(tag) else { return Ok(()) };
+        let path = ProviderFiles::new(self.home.root(), &tag).known_hosts();
+        Ok(store.fetch_host_keys(&tag, &path).await?)
+    }
 }
 
 /// Like [`open_provider`], for a request without a session.
 pub(crate) fn provider_in(
     home: &Home,
     spec: &Spec,
+) -> Result<Option<Arc<dyn Provider>>, EngineError> {
+    build_provider(home, spec, None)
+}
+
+fn build_provider(
+    home: &Home,
+    spec: &Spec,
+    shared: Option<&PostgresStore>,
 ) -> Result<Option<Arc<dyn Provider>>, EngineError> {
     let Some(program) = spec.provider.program.clone() else { return Ok(None) };
     let tag = spec.provider.tag.clone().ok_or_else(|| {
@@ -73,7 +94,8 @@ pub(crate) fn provider_in(
         hidden_variables: password_variables(spec),
         limits: ProviderLimits::default(),
     };
-    Ok(Some(Arc::new(PinningProvider { inner, files, path: spec.provider.path().map(Into::into) })))
+    let (path, shared) = (spec.provider.path().map(Into::into), shared.cloned());
+    Ok(Some(Arc::new(PinningProvider { inner, files, path, shared })))
 }
 
 /// Returns quorate's own secret variables, and those that a flag or an argument names as `env:`.

@@ -39,7 +39,7 @@ pub(crate) fn shared_directory(topology: &Topology, dir: Option<&str>) -> Shared
 }
 
 /// Returns the hosts of the nodes that store the lease.
-fn lease_hosts(topology: &Topology, hosts: &[NodeHost]) -> Vec<NodeHost> {
+pub(crate) fn lease_hosts(topology: &Topology, hosts: &[NodeHost]) -> Vec<NodeHost> {
     lease_nodes(topology).iter().map(|id| hosts[id.index()].clone()).collect()
 }
 
@@ -177,7 +177,9 @@ async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobV
         .operator()
         .split_once('@')
         .is_some_and(|(_, here)| here.starts_with(&**host));
-    let is_left = is_here && matches!(JobLock::is_held(&session.home, job), Ok(false));
+    // In a shared store, only the leader of the cluster's pool runs its jobs.
+    let is_ours = is_here || session.shared_store().is_some();
+    let is_left = is_ours && matches!(JobLock::is_held(&session.home, job), Ok(false));
     if is_left { session.view(job).await.ok().filter(is_same) } else { None }
 }
 

@@ -409,8 +409,9 @@ impl Session {
         let command = self.components.load_job_command_with(&view.definition, permissions).await?;
         let strategy = self.components.load_job_strategy(&view.definition).await?;
         let (manifest, values) = (command.manifest(), &view.definition.command.arguments);
-        let uploads = stored_spec(&view.definition)?
-            .map(|spec| upload_arguments::reopen(manifest, spec, values));
+        let current = self.current_definition(&view)?;
+        let uploads =
+            stored_spec(&current)?.map(|spec| upload_arguments::reopen(manifest, spec, values));
         let (uploads, gone) = uploads.unwrap_or_default();
         match gone {
             // The process that hands the job over still has the file open.
@@ -418,7 +419,6 @@ impl Session {
             Some(error) => self.caller.report(&block_new_starts(&mut recovery, error)?),
             None => {}
         }
-        let current = self.current_definition(&view)?;
         let provider = stored_spec(&current)?.map_or(Ok(None), |spec| open_provider(self, spec))?;
         let access = access.map_or_else(|| self.open_job_access(request, &current), Ok)?;
         let access = fit_to_command(access, &*command)?;

@@ -12,7 +12,7 @@ use quorate_ports::{BoxFuture, JobId, Secret};
 use quorate_runner::{RunnerEvent, StopRequest};
 use quorate_schedule::JobEnd;
 use quorate_spec::ClusterSpec;
-use quorate_ssh::SharedHandshakeLimit;
+use quorate_ssh::{ReportedKeySource, SharedHandshakeLimit};
 use quorate_store::Home;
 use std::{
     fmt,
@@ -84,6 +84,8 @@ const MAX_SHARED_HANDSHAKES: usize = 256;
 pub struct SshEnvironment {
     /// The directory that takes the place of `~/.ssh`. No agent and no system file is used.
     pub directory: PathBuf,
+    /// The host keys that the machines of the request's cluster brought when they checked in.
+    pub reported_keys: Option<ReportedKeySource>,
     pub(crate) handshakes: SharedHandshakeLimit,
     nodes: NodeBudget,
 }
@@ -92,7 +94,7 @@ impl SshEnvironment {
     /// Creates the setup for all requests of one process.
     pub fn new(directory: PathBuf) -> Self {
         let handshakes = SharedHandshakeLimit::new(MAX_SHARED_HANDSHAKES);
-        Self { directory, handshakes, nodes: NodeBudget::default() }
+        Self { directory, reported_keys: None, handshakes, nodes: NodeBudget::default() }
     }
 }
 
@@ -135,6 +137,11 @@ pub trait Client: Send + Sync {
     /// Returns the home directory that has the pinned host keys of the client's own clusters.
     fn home(&self) -> Option<&Home> {
         None
+    }
+
+    /// Returns the home directories of the other servers that may have begun this client's jobs.
+    fn other_homes(&self) -> Vec<String> {
+        Vec::new()
     }
 
     /// Returns `false` if no operator reads the messages as they come, or can press a key.

@@ -48,7 +48,7 @@ async fn missing_or_outdated_summary_is_folded_once() {
         for expected_reads in [length, 0] {
             let lists = session(dir.path());
             let summaries = lists.job_summaries(&asked).await.unwrap();
-            assert_eq!(lists.database.records_read(), expected_reads);
+            assert_eq!(lists.database.sqlite().unwrap().records_read(), expected_reads);
             let folded = JobSummary::new(&lists.view(&job).await.unwrap());
             assert_eq!(summaries, [(job.clone(), folded)].into());
         }
@@ -85,7 +85,7 @@ async fn instructions_read_only_the_end_of_a_running_job() {
     runs.status_tasks.finish().await;
     assert_eq!(asks.store.active_jobs().await.unwrap(), []);
     assert_eq!(asks.job_status(&job).await.unwrap().last_instruction_id, 3);
-    assert_eq!(asks.database.records_read(), 3, "only the answers");
+    assert_eq!(asks.database.sqlite().unwrap().records_read(), 3, "only the answers");
 }
 
 #[tokio::test]
@@ -102,7 +102,10 @@ async fn instructions_read_nothing_of_a_summarised_idle_job() {
         assert!(refused.message.contains(why), "{refused}");
     }
     let delivery = asks.instruct(&job, Instruction::Pause).await.unwrap();
-    assert_eq!((delivery, asks.database.records_read()), (InstructionDelivery::Stored, 0));
+    assert_eq!(
+        (delivery, asks.database.sqlite().unwrap().records_read()),
+        (InstructionDelivery::Stored, 0)
+    );
 }
 
 /// A server spawns these futures, so they must be `Send`.
