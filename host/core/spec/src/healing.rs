@@ -1,0 +1,194 @@
+//! The settings `heal` and `heal-wait`: which faults a server repairs by itself, and how soon.
+use crate::{ClusterSpec, parse_duration};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The setting with the entries `RULE=MODE`.
+pub const HEAL_SETTING: &str = "heal";
+
+/// The setting with the entries `NAME=TIME`.
+pub const HEAL_WAIT_SETTING: &str = "heal-wait";
+
+const MINUTE_MS: u64 = 60_000;
+
+/// A kind of fault that a server can find and repair.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum HealRule {
+    /// Cassandra is not running on a machine that works.
+    StartStopped,
+    /// Cassandra is up in gossip, and its CQL port is dead.
+    RestartWedged,
+    /// A node's machine or its data is gone.
+    ReplaceDead,
+    /// A seed list does not fit the ring.
+    SeedsDrift,
+}
+
+impl HealRule {
+    /// All rules.
+    pub const ALL: [Self; 4] =
+        [Self::StartStopped, Self::RestartWedged, Self::ReplaceDead, Self::SeedsDrift];
+
+    /// Returns the rule's name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::StartStopped => "start-stopped",
+            Self::RestartWedged => "restart-wedged",
+            Self::ReplaceDead => "replace-dead",
+            Self::SeedsDrift => "seeds-drift",
+        }
+    }
+
+    fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|rule| rule.as_str() == name)
+    }
+}
+
+impl fmt::Display for HealRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+/// What a server does about one rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum HealMode {
+    /// Nothing.
+    Off,
+    /// It reports a finding, which an operator may accept.
+    Propose,
+    /// It also queues the finding's command.
+    Act,
+}
+
+/// A cluster's settings for self-healing. Times are milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HealSettings {
+    modes: [HealMode; 4],
+    waits: [u64; 4],
+    /// The time without action after a server's start, and after a job's end.
+    pub quiet_ms: u64,
+    /// The `--timeout` of a restart.
+    pub restart_timeout_ms: u64,
+}
+
+impl Default for HealSettings {
+    fn default() -> Self {
+        Self {
+            modes: [HealMode::Off; 4],
+            waits: [3, 5, 30, 10].map(|minutes| minutes * MINUTE_MS),
+            quiet_ms: 10 * MINUTE_MS,
+            restart_timeout_ms: 30 * MINUTE_MS,
+        }
+    }
+}
+
+fn rule_names() -> String {
+    HealRule::ALL.map(HealRule::as_str).join(", ")
+}
+
+fn split(entry: &str) -> Option<(&str, &str)> {
+    entry.split_once('=').map(|(name, value)| (name.trim(), value.trim()))
+}
+
+impl HealSettings {
+    /// Reads the settings of a cluster. A later entry overrides an earlier one.
+    pub fn of(cluster: &ClusterSpec) -> Self {
+        let mut settings = Self::default();
+        // The entries were checked when the cluster was saved.
+        for list in cluster.texts(HEAL_SETTING) {
+            list.split(',').for_each(|entry| drop(settings.set_mode(entry)));
+        }
+        for list in cluster.texts(HEAL_WAIT_SETTING) {
+            list.split(',').for_each(|entry| drop(settings.set_wait(entry)));
+        }
+        settings
+    }
+
+    /// Returns the mode of a rule.
+    pub fn mode(&self, rule: HealRule) -> HealMode {
+        self.modes[rule as usize]
+    }
+
+    /// Returns `true` if the rule proposes or acts.
+    pub fn is_on(&self, rule: HealRule) -> bool {
+        self.mode(rule) != HealMode::Off
+    }
+
+    /// Returns the time for which a rule's fault must last before it is a finding.
+    pub fn wait_ms(&self, rule: HealRule) -> u64 {
+        self.waits[rule as usize]
+    }
+
+    pub(crate) fn set_mode(&mut self, entry: &str) -> Result<(), String> {
+        let (name, mode) = split(entry).ok_or("expected RULE=MODE, such as start-stopped=act")?;
+        let mode = match mode {
+            "off" => HealMode::Off,
+            "propose" => HealMode::Propose,
+            "act" => HealMode::Act,
+            _ => return Err("expected off, propose or act after `=`".into()),
+        };
+        match HealRule::from_name(name) {
+            Some(rule) => self.modes[rule as usize] = mode,
+            None if name == "all" => self.modes = [mode; 4],
+            None => return Err(format!("expected all or one of {} before `=`", rule_names())),
+        }
+        Ok(())
+    }
+
+    pub(crate) fn set_wait(&mut self, entry: &str) -> Result<(), String> {
+        let (name, time) = split(entry).ok_or("expected NAME=TIME, such as start-stopped=90s")?;
+        // A bare number means seconds elsewhere, but here it would be read as minutes.
+        if !time.ends_with(char::is_alphabetic) {
+            return Err("expected a time with its unit, such as 90s or 30m".into());
+        }
+        let ms = parse_duration(time)?;
+        match HealRule::from_name(name) {
+            Some(rule) => self.waits[rule as usize] = ms,
+            None if name == "quiet" => self.quiet_ms = ms,
+            None if name == "restart-timeout" && ms > 0 => self.restart_timeout_ms = ms,
+            None if name == "restart-timeout" => return Err("restart-timeout cannot be 0".into()),
+            None => {
+                let rules = rule_names();
+                return Err(format!(
+                    "expected quiet, restart-timeout or one of {rules} before `=`"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SettingValue::Text;
+
+    fn cluster(key: &str, value: &str) -> ClusterSpec {
+        let settings = [("seed-host", "n1"), (key, value)];
+        let settings = settings.map(|(key, value)| (key.to_owned(), Text(value.into()))).into();
+        ClusterSpec { settings, ..ClusterSpec::default() }
+    }
+
+    #[test]
+    fn later_entry_overrides_all() {
+        let settings = HealSettings::of(&cluster(HEAL_SETTING, "all=propose, replace-dead = off"));
+        assert_eq!(HealRule::ALL.map(|rule| settings.is_on(rule)), [true, true, false, true]);
+    }
+
+    #[test]
+    fn rejects_unknown_names_and_bare_numbers() {
+        for (key, value, why) in [
+            (HEAL_SETTING, "act", "RULE=MODE"),
+            (HEAL_SETTING, "start=act", "start-stopped"),
+            (HEAL_SETTING, "all=on", "off, propose or act"),
+            (HEAL_WAIT_SETTING, "replace-dead=30", "unit"),
+            (HEAL_WAIT_SETTING, "all=1m", "quiet"),
+        ] {
+            let (_, message) = cluster(key, value).validate().unwrap_err();
+            assert!(message.contains(why), "{value}: {message}");
+        }
+    }
+}

@@ -1,0 +1,51 @@
+# Reads a machine's state and changes nothing: `machine CONF_DIR` or `seeds CONF_DIR`. It runs after
+# installation.sh. Each line of the answer starts with "fact".
+# shellcheck shell=sh disable=SC2154 # installation.sh sets $conf.
+LC_ALL=C
+export LC_ALL
+find_conf "$2"
+
+machine() {
+  proc=${QUORATE_TEST_PROC:-/proc}
+  # With hidepid, an account sees neither the first process nor Cassandra's.
+  if grep -qs 'service[.]CassandraDaemon' "$proc"/[0-9]*/cmdline; then
+    echo "fact process yes"
+  elif grep -qs . "$proc/1/cmdline"; then
+    echo "fact process no"
+  fi
+  echo "fact data $(has_data)"
+  { data_directories && setting commitlog_directory; } | while IFS= read -r directory; do
+    # The names of the device and of its mount point may hold blanks.
+    df -Pk "$directory" 2>/dev/null |
+      sed -nE '2s/.* ([0-9]+) +[0-9]+ +([0-9]+) +[0-9]+% +\/.*/fact disk \2 \1/p'
+  done
+  awk '$1 == "MemTotal:" { total = $2 } $1 == "MemAvailable:" { print "fact memory", $2, total }' \
+    /proc/meminfo 2>/dev/null
+}
+
+seeds() {
+  if [ ! -r "$conf/cassandra.yaml" ]; then
+    echo "fact error cannot read cassandra.yaml; check conf-dir and sudo"
+  elif ! grep -q '^[^#]*SimpleSeedProvider' "$conf/cassandra.yaml"; then
+    echo "fact error the seed provider is not SimpleSeedProvider"
+  else
+    sed -n 's/[[:space:]]#.*//; s/^[[:space:]-]*seeds[[:space:]]*://p' "$conf/cassandra.yaml" |
+      tail -n 1 | tr -d "\"' \t\r" | tr , '\n' | while IFS= read -r seed; do
+      case $seed in
+      '' | -*) continue ;;
+      \[*) seed=${seed#?} && seed=${seed%%\]*} ;;
+      *:*:*) ;;
+      *) seed=${seed%:*} ;;
+      esac
+      addresses=
+      case $seed in
+      *:*) ;;
+      *[!0-9.]*) addresses=$(getent ahosts "$seed" 2>/dev/null | awk '{ printf " %s", $1 }') ;;
+      esac
+      printf 'fact seed %s%s\n' "$seed" "$addresses"
+    done
+  fi
+}
+
+case $1 in machine) machine ;; seeds) seeds ;; esac
+echo "fact end"
