@@ -1,12 +1,15 @@
 //! `--server`: the verbs as clients of `quorate serve`.
 pub(crate) mod api_client;
 mod audit;
+mod check_in;
 mod cluster_edit;
 mod clusters;
 pub(crate) mod commands;
 pub(crate) mod connection_settings;
 mod cql_requests;
 pub(crate) mod dispatch;
+mod endpoints;
+mod findings;
 mod follower;
 mod inspection;
 mod instructions;
@@ -18,6 +21,7 @@ mod schedule;
 pub(crate) mod selection;
 mod server_jobs;
 mod server_verbs;
+mod servers;
 mod suspend;
 mod task;
 mod task_display;

@@ -2,6 +2,7 @@
 //! is created.
 
 pub(crate) mod cluster_survey;
+pub(crate) mod fault_evidence;
 pub(crate) mod plan_preview;
 pub(crate) mod port_prober;
 mod repair_status;

@@ -24,6 +24,7 @@ mod prepare;
 mod recover;
 mod session;
 
+pub use access::passwords::read_reference;
 pub use clusters::description::AppliedDescription;
 pub use clusters::manage::{ClusterChange, ClusterManager, SavedCluster, check_cluster};
 pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
@@ -36,6 +37,7 @@ pub use cql_requests::stress::StressRequest;
 pub use error::{Detail, EngineError, EngineErrorCode, EngineErrorKind};
 pub use execute::run_locked_jobs::JobOutcome;
 pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};
+pub use inspect::fault_evidence::{collect_evidence, node_facts::INSTALLATION_FUNCTIONS};
 pub use inspect::plan_preview::JobPreview;
 pub use inspect::port_prober::{PortProber, PortReading, ProbeTarget, ProbedRing};
 pub use inspect::request_check::CheckedRequest;
@@ -74,5 +76,5 @@ pub use quorate_catalog::plugins::{
 pub use quorate_catalog::servers::{ServerEntry, read_servers};
 pub use quorate_contract::Impact;
 pub use quorate_runner::{Discovery, RunnerEvent, StopRequest};
-pub use quorate_ssh::check_jump_hosts;
+pub use quorate_ssh::{ReportedKeySource, ReportedKeys, check_jump_hosts};
 pub use quorate_wasm::Capability;

@@ -2,9 +2,9 @@
 use crate::{live::lock, problem::Problem, state::State};
 use quorate_engine::{
     Caller, Client, ClusterDefinition, EngineError, HandoverState, JobDisplay, JobEvents,
-    KnownNode, KnownRing, SeedChange, Session, SshEnvironment,
+    KnownNode, KnownRing, ReportedKeySource, ReportedKeys, SeedChange, Session, SshEnvironment,
 };
-use quorate_fleet::{Cluster, ClusterNode, Record, resolve_paths};
+use quorate_fleet::{Cluster, ClusterNode, KeyUse, Record, pool_of, resolve_paths};
 use quorate_journal::JobView;
 use quorate_ports::BoxFuture;
 use quorate_spec::{ClusterSpec, SettingValue};
@@ -71,6 +71,21 @@ impl ServerClient {
         Ok(Self { version: Some(cluster.version), ..client })
     }
 
+    /// Creates a client that only checks requests. A server that does not lead the cluster need not
+    /// have its secrets.
+    pub(crate) fn for_checks(
+        state: &Arc<State>,
+        by: &str,
+        cluster: &Cluster,
+    ) -> Result<Self, Problem> {
+        if state.leads(cluster) {
+            return Self::new(state, by, cluster);
+        }
+        let path = |name: &str| Ok(state.directories.secrets.join(name).display().to_string());
+        let (spec, name) = (resolve_paths(&cluster.spec, path)?, cluster.name.clone());
+        Ok(Self { spec, cluster: name, ..Self::for_instructions(state, by)? })
+    }
+
     /// Creates a client that only instructs jobs, and so needs none of the cluster's files.
     pub(crate) fn for_instructions(state: &Arc<State>, by: &str) -> Result<Self, Problem> {
         Self::for_settings(state, by, "", &ClusterSpec::default())
@@ -96,7 +111,8 @@ impl ServerClient {
     }
 
     pub(crate) fn into_session(self) -> Session {
-        self.state.clone().session.with_client(Arc::new(self))
+        let (state, pool) = (self.state.clone(), pool_of(&self.spec));
+        state.fenced(state.session.with_client(Arc::new(self)), &pool)
     }
 
     pub(crate) fn into_caller(self) -> Caller {
@@ -115,7 +131,16 @@ impl Client for ServerClient {
     }
 
     fn ssh_environment(&self) -> Option<SshEnvironment> {
-        Some(self.state.ssh.clone())
+        let (state, cluster, mut ssh) =
+            (self.state.clone(), self.cluster.clone(), self.state.ssh.clone());
+        ssh.reported_keys = Some(ReportedKeySource(Arc::new(move |address| {
+            state.fleet().machine_at(&cluster, address).map(|machine| ReportedKeys {
+                machine: machine.id.clone(),
+                keys: machine.report.host_keys.clone(),
+                is_approved: machine.key_use == KeyUse::Approved,
+            })
+        })));
+        Some(ssh)
     }
 
     /// Never returns `None`: the cluster files of the server's account must not be used.
@@ -145,9 +170,9 @@ impl Client for ServerClient {
                         .check_ring_is_new(&cluster, cassandra_name.as_deref(), &nodes)
                         .is_ok();
                     Vec::from_iter(is_news.then_some(Record::RingSeen {
-                        cluster,
-                        cassandra_name,
-                        nodes,
+                        cluster: cluster.clone(),
+                        cassandra_name: cassandra_name.clone(),
+                        nodes: nodes.clone(),
                     }))
                 })
                 .await;
@@ -168,11 +193,12 @@ impl Client for ServerClient {
             let mut records = Vec::new();
             if new != old && saved.spec.texts("seed-host") == old {
                 let (mut spec, version) = (saved.spec.clone(), fleet.next_version());
-                spec.settings.insert("seed-host".into(), SettingValue::List(new));
+                spec.settings.insert("seed-host".into(), SettingValue::List(new.clone()));
                 records.push(Record::ClusterSaved { cluster: cluster.clone(), spec, version });
             }
             if saved.nodes != nodes {
-                records.push(Record::RingSeen { cluster, cassandra_name, nodes });
+                let (cassandra_name, nodes) = (cassandra_name.clone(), nodes.clone());
+                records.push(Record::RingSeen { cluster: cluster.clone(), cassandra_name, nodes });
             }
             records
         });
@@ -181,6 +207,11 @@ impl Client for ServerClient {
 
     fn home(&self) -> Option<&Home> {
         Some(&self.state.session.home)
+    }
+
+    fn other_homes(&self) -> Vec<String> {
+        let own = self.state.session.home.root();
+        self.state.fleet().homes.iter().filter(|home| own != *home).cloned().collect()
     }
 
     fn is_attended(&self) -> bool {

@@ -1,15 +1,25 @@
 //! Prometheus metrics. They are read from the fleet at each scrape, so none outlives its node.
-use crate::{coverage_snapshot::CoverageSnapshot, live::lock, state::State};
+use crate::{
+    coverage_snapshot::CoverageSnapshot, json::findings::demoted_rules, live::lock, state::State,
+};
 use quorate_fleet::{Cluster, Fleet, Schedule, Token, Verdict};
 use quorate_journal::coverage::RepairState;
-use std::{collections::BTreeMap, fmt::Write, sync::atomic::Ordering};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write,
+};
 
 /// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
-const METRICS: [(&str, &str); 26] = [
+const METRICS: [(&str, &str); 36] = [
     ("build_info", "The version of the server."),
     ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
     ("journal_records_total", "Records in the server's journal."),
     ("journal_stalled", "1 if the server cannot write its journal."),
+    ("pool_leader", "1 if this server leads the pool."),
+    ("pool_has_leader", "1 if any server leads the pool."),
+    ("pool_standbys", "Servers that would take the pool over."),
+    ("pool_term", "Leaders that the pool has had."),
+    ("server_problems", "Secrets and plugins that this server lacks for its pools."),
     ("cluster_nodes", "Nodes of the cluster."),
     ("cluster_ring_unreadable", "1 if the cluster's ring cannot be read."),
     ("cluster_suspended", "1 if the cluster is suspended."),
@@ -23,6 +33,11 @@ const METRICS: [(&str, &str); 26] = [
     ("repair_deadline_timestamp_seconds", "Time from which a table of the keyspace is overdue."),
     ("backup_complete_timestamp_seconds", "Start of the cluster's last complete backup."),
     ("backup_overdue", "1 if the cluster's schedule has made no complete backup in time."),
+    ("findings", "Findings of self-healing that have not ended, by rule and state."),
+    ("heal_breaker_tripped", "1 if no rule acts until an admin resets the breaker."),
+    ("heal_rule_demoted", "1 for a rule that only proposes, because it has failed twice."),
+    ("machines", "Machines that have checked in, by state."),
+    ("join_token_expiry_timestamp_seconds", "Expiry of a join token that has uses left."),
     ("tasks", "Unfinished tasks, by state."),
     ("task_oldest_wait_seconds", "Age of the oldest waiting task, by reason."),
     ("tasks_ended_total", "Tasks that have ended, by result."),
@@ -102,6 +117,54 @@ impl Samples {
         self.add("backup_overdue", &[own], coverage.is_backup_overdue());
     }
 
+    fn add_healing(&mut self, fleet: &Fleet, caller: &Token) {
+        self.add("heal_breaker_tripped", &[], fleet.breaker().is_some());
+        for (cluster, rule) in demoted_rules(fleet, caller) {
+            self.add("heal_rule_demoted", &[("cluster", cluster), ("rule", rule.as_str())], 1);
+        }
+        let visible = |name: &str| fleet.cluster_for(caller, name).ok();
+        let (mut findings, mut machines) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
+        for it in fleet.healing.findings().filter(|it| visible(&it.cluster).is_some()) {
+            *findings.entry((it.cluster.as_str(), it.rule.as_str(), it.state())).or_default() += 1;
+        }
+        for ((cluster, rule, state), count) in findings {
+            self.add("findings", &[("cluster", cluster), ("rule", rule), ("state", state)], count);
+        }
+        for machine in fleet.check_ins.machines() {
+            let Some(cluster) = visible(&machine.cluster) else { continue };
+            let state = fleet.role_of(cluster, machine).as_str();
+            *machines.entry((cluster.name.as_str(), state)).or_default() += 1;
+        }
+        for ((cluster, state), count) in machines {
+            self.add("machines", &[("cluster", cluster), ("state", state)], count);
+        }
+        let usable = fleet.check_ins.tokens.values().filter(|it| it.uses < it.max_uses);
+        for token in usable.filter(|token| visible(&token.cluster).is_some()) {
+            let labels = [("cluster", token.cluster.as_str()), ("token", &token.name)];
+            let expiry = (token.expires_at / 1000) as f64;
+            self.add("join_token_expiry_timestamp_seconds", &labels, expiry);
+        }
+    }
+
+    fn add_pools(&mut self, state: &State, fleet: &Fleet) {
+        let Some(own) = &state.membership else { return };
+        self.add("server_problems", &[], lock(&own.problems).len() as u32);
+        let (used, peers) = (fleet.clusters.values().map(Cluster::pool), own.peers());
+        for pool in BTreeSet::from_iter(used.chain(own.options.pools.clone())) {
+            let (labels, leader) = ([("pool", pool.as_str())], fleet.leader(&pool));
+            let others =
+                peers.iter().filter(|it| leader.is_none_or(|leader| leader.server != it.name));
+            self.add("pool_leader", &labels, own.fence(&pool).is_some());
+            self.add("pool_has_leader", &labels, leader.is_some());
+            self.add(
+                "pool_standbys",
+                &labels,
+                others.filter(|it| it.may_lead(fleet, &pool)).count() as u32,
+            );
+            self.add("pool_term", &labels, fleet.pools.get(&pool).map_or(0, |it| it.term) as f64);
+        }
+    }
+
     fn add_schedule(&mut self, schedule: &Schedule) {
         let spec = &schedule.spec;
         let labels = [
@@ -155,11 +218,14 @@ impl Samples {
 pub(crate) fn render(state: &State, caller: &Token) -> String {
     let mut samples = Samples::default();
     // A copy, so that changes need not wait for the text.
-    let fleet = state.fleet().clone();
+    let mut fleet = state.fleet().clone();
+    samples.add_pools(state, &fleet);
+    // Each cluster is reported by one server: its leader.
+    fleet.clusters.retain(|_, cluster| state.leads(cluster));
     samples.add("build_info", &[("version", &state.options.version)], 1);
     samples.add("blind", &[], fleet.pools.keys().any(|pool| fleet.is_blind(pool)));
-    samples.add("journal_records_total", &[], state.head.borrow().0 as f64);
-    samples.add("journal_stalled", &[], state.is_stalled.load(Ordering::Relaxed));
+    samples.add("journal_records_total", &[], state.head.borrow().seq as f64);
+    samples.add("journal_stalled", &[], state.stall().is_some());
     for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {
         samples.add_cluster(state, cluster);
         if let Some(coverage) = state.live.coverage(&cluster.name) {
@@ -171,6 +237,7 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
             samples.add_schedule(schedule);
         }
     }
+    samples.add_healing(&fleet, caller);
     samples.add_tasks(&fleet, caller, state.now());
     let mut text = String::new();
     for (name, help) in METRICS {

@@ -26,7 +26,7 @@ async fn suggestions_work_and_files_are_removed() {
         command.args(&shlex::split(&line).unwrap()[1..]).envs(variables.clone());
         printed += &wait_for_exit(command.spawn().unwrap()).await.code(0).out;
     }
-    for text in ["weekly-repair", "release day", "all 6 nodes done"] {
+    for text in ["weekly-repair", "release day", "all 6 nodes done", "has no live seed in dc2"] {
         assert!(printed.contains(text), "no {text:?} in\n{printed}");
     }
     send_signal(&demo.child, "INT");

@@ -3,9 +3,11 @@ mod cluster;
 mod cql;
 mod cql_verbs;
 mod cstar;
+mod database;
 mod demo;
 mod display;
 mod dry_run;
+mod findings;
 mod host_access;
 mod hosts;
 mod instructions;
@@ -38,9 +40,13 @@ pub(crate) use cluster::{
 pub(crate) use cql::CqlArgs;
 pub(crate) use cql_verbs::{ConnectionArgs, StatementArgs, StressArgs};
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
+pub(crate) use database::{DatabaseArgs, ServersVerb};
 pub(crate) use demo::DemoArgs;
 pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, FormatArg, OutputFormat};
 pub(crate) use dry_run::DryRunArgs;
+pub(crate) use findings::{
+    CheckInVerb, FindingArg, FindingsArgs, FindingsVerb, JoinTokenArgs, JoinTokenVerb, ScriptArgs,
+};
 pub(crate) use host_access::{AddressingArgs, VariablesArgs};
 pub(crate) use hosts::HostArgs;
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};

@@ -1,5 +1,10 @@
 //! The verbs that need a server, with the arguments of `queue`, `suspend` and `audit`.
-use super::{FormatArg, schedule::ScheduleVerb, token::TokenVerb};
+use super::{
+    FormatArg, database::ServersVerb,
+    findings::{CheckInVerb, FindingsArgs},
+    schedule::ScheduleVerb,
+    token::TokenVerb,
+};
 use clap::{Args, Subcommand};
 use quorate_fleet::check_digest;
 
@@ -13,11 +18,19 @@ pub(crate) enum ServerVerb {
     Queue(QueueArgs),
     /// Keep a server from working on a cluster for a time
     Suspend(SuspendArgs),
+    /// Show the faults that a server has found, and decide about them
+    Findings(FindingsArgs),
+    /// Let machines report to a server, and list them
+    #[command(subcommand)]
+    CheckIn(CheckInVerb),
     /// Create, list and revoke a server's tokens
     #[command(subcommand)]
     Token(TokenVerb),
     /// Show or verify a server's audit log
     Audit(AuditArgs),
+    /// List and drain the servers of a database, or move a server to PostgreSQL
+    #[command(subcommand)]
+    Server(ServersVerb),
 }
 
 #[derive(Clone, Debug, Args)]

@@ -1,5 +1,5 @@
 //! Dispatches the verbs that exist only with a server.
-use super::{api_client::ApiClient, audit, queue, schedule, suspend, token};
+use super::{api_client::ApiClient, audit, check_in, findings, queue, schedule, servers, suspend, token};
 pub(crate) use crate::args::ServerVerb;
 use quorate_engine::EngineError;
 
@@ -13,7 +13,10 @@ pub(crate) async fn run(
         ServerVerb::Schedule(verb) => schedule::run(verb, client, parse_request)?,
         ServerVerb::Queue(args) => queue::run(args, client)?,
         ServerVerb::Suspend(args) => suspend::run(args, client)?,
+        ServerVerb::Findings(args) => findings::run(args, client)?,
+        ServerVerb::CheckIn(verb) => check_in::run(verb, client)?,
         ServerVerb::Token(verb) => token::run(verb, client)?,
+        ServerVerb::Server(verb) => servers::run(verb, client)?,
         ServerVerb::Audit(args) => return audit::run(args, client),
     }
     Ok(0)

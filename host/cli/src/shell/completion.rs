@@ -29,6 +29,8 @@ pub(super) enum Names {
     Clusters,
     Jobs,
     Schedules,
+    Findings,
+    Machines,
     Nodes(Owner),
     Keyspaces(Owner),
 }
@@ -218,6 +220,9 @@ impl Arguments<'_> {
         let names = match (arg.get_id().as_str(), path) {
             ("cluster", _) | ("name", ["cluster", "show" | "set" | "remove"]) => Names::Clusters,
             ("name", ["schedule", verb]) if *verb != "add" => Names::Schedules,
+            ("name", ["findings", "reset"]) => Names::Clusters,
+            ("finding", _) => Names::Findings,
+            ("machine", ["check-in", "forget"]) => Names::Machines,
             ("job" | "task", _) => Names::Jobs,
             ("node" | "host" | "seed_host", _) => Names::Nodes(owner),
             _ if placeholder == "NODE" => Names::Nodes(owner),
@@ -307,6 +312,9 @@ mod tests {
             ("watch a ", "Jobs"),
             ("queue front ", "Jobs"),
             ("schedule run ", "Schedules"),
+            ("findings accept ", "Findings"),
+            ("findings reset -c ", "Clusters"),
+            ("check-in forget ", "Machines"),
             ("restart --sudo --host a,", "Nodes(Selected)"),
             ("skip k1 ", "Nodes(Job(\"k1\"))"),
             ("continue k1 --retry ", "Nodes(Job(\"k1\"))"),

@@ -26,6 +26,7 @@ pub(super) enum Subject {
     HostFile,
     Job(String),
     Schedule(String),
+    Finding(String),
 }
 
 /// The consequence of a line.
@@ -128,13 +129,20 @@ impl<'a> Call<'a> {
             | ["jobs" | "show" | "watch" | "logs" | "explain" | "topology" | "doctor" | "health"]
             | ["queue" | "audit" | "completions" | "man" | "demo"]
             | ["audit", "verify"]
-            | ["machines", "list"]
+            | ["findings"]
+            | ["findings", "show"]
+            | ["check-in", "list" | "script"]
+            | ["check-in", "token", "list"]
+            | ["machines" | "server", "list"]
             | ["repairs", "status"]
             | ["cluster" | "schedule" | "token" | "plugin", "list" | "show" | "info" | "why"] => {
                 Effect::Read
             }
             [CQL_VERB] if statement.is_some_and(is_read_only_cql) => Effect::Read,
-            ["pause" | "stop"] => Effect::Halt,
+            ["pause" | "stop"] | ["findings", "decline"] => Effect::Halt,
+            ["findings", "accept"] => change_of("finding", Subject::Finding),
+            ["findings", "reset"] => change_of("name", Subject::Cluster),
+            ["check-in", "forget"] | ["check-in", "token", "revoke"] => Effect::Change(Vec::new()),
             ["continue" | "resume" | "set" | "skip" | "cancel"]
             | ["jobs", "export"]
             | ["machines", "delete"] => change_of("job", Subject::Job),
@@ -143,7 +151,7 @@ impl<'a> Call<'a> {
             ["schedule", "add" | "run" | "pause" | "resume" | "remove"] => {
                 change_of("name", Subject::Schedule)
             }
-            ["token" | "plugin", _] | ["jobs", "import"] | ["cleanup-jobs" | "serve"] => {
+            ["token" | "plugin" | "server", _] | ["jobs", "import"] | ["cleanup-jobs" | "serve"] => {
                 Effect::Change(Vec::new())
             }
             _ => Effect::Change(self.targets(selected)),
@@ -186,6 +194,7 @@ mod tests {
             ("machines delete --job k1", Subject::Job("k1".into())),
             ("queue approve k1", Subject::Job("k1".into())),
             ("schedule run s", Subject::Schedule("s".into())),
+            ("findings accept f1", Subject::Finding("f1".into())),
         ] {
             assert_eq!(effect(&commands, line), Effect::Change(vec![subject]), "{line}");
         }

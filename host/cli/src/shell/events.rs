@@ -22,7 +22,7 @@ use std::{
 };
 
 /// The events that an operator should see without asking.
-const SHOWN_EVENTS: [&str; 13] = [
+const SHOWN_EVENTS: [&str; 21] = [
     "task-started",
     "task-ended",
     "task-interrupted",
@@ -33,6 +33,14 @@ const SHOWN_EVENTS: [&str; 13] = [
     "repair-alarm",
     "backup-alarm",
     "blind",
+    "finding",
+    "finding-failed",
+    "finding-ended",
+    "rule-demoted",
+    "breaker",
+    "leader-elected",
+    "leader-ended",
+    "rolled-back",
     "overdue",
     "suspended",
     "suspension-ended",

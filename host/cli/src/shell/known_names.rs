@@ -165,6 +165,8 @@ impl<'a> NameQuery<'a> {
                 let describe = |[name, on, line]: [String; 3]| (name, format!("{on}: {line}"));
                 Ok(lookup.schedules()?.into_iter().map(describe).collect())
             }),
+            Names::Findings => self.get(&known.others, site, " findings", Lookup::findings),
+            Names::Machines => self.get(&known.others, site, " machines", Lookup::machines),
             Names::Nodes(owner) => {
                 let cluster = self.cluster(site, owner)?;
                 let suffix = format!(" nodes {cluster}");

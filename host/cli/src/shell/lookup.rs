@@ -177,6 +177,34 @@ impl Lookup {
         client.list("/schedules")?.iter().map(read).collect()
     }
 
+    /// Returns the id and the fault of each finding that has not ended.
+    pub(super) fn findings(&self) -> Result<Vec<(String, String)>, EngineError> {
+        let Some(client) = &self.client else { return Ok(Vec::new()) };
+        let describe = |it: &Value| {
+            (text(&it["id"]), format!("{}: {}", text(&it["cluster"]), text(&it["summary"])))
+        };
+        let findings = client.list("/findings?state=open&state=declined&state=acting")?;
+        Ok(findings.iter().map(describe).collect())
+    }
+
+    /// Returns the cluster of a finding, and its fault with its command.
+    pub(super) fn finding(&self, id: &str) -> Result<Option<(String, String)>, EngineError> {
+        let Some(client) = &self.client else { return Ok(None) };
+        let finding = client.get(&format!("/findings/{}", encoded(id)))?;
+        let line = finding["line"].as_str().unwrap_or("no command");
+        let description = format!("{}: {line}", text(&finding["summary"]));
+        Ok(Some((cluster_name(&finding["cluster"])?, description)))
+    }
+
+    /// Returns the id, the cluster and the address of each machine that has checked in.
+    pub(super) fn machines(&self) -> Result<Vec<(String, String)>, EngineError> {
+        let Some(client) = &self.client else { return Ok(Vec::new()) };
+        let describe = |it: &Value| {
+            (text(&it["id"]), format!("{}: {}", text(&it["cluster"]), text(&it["address"])))
+        };
+        Ok(client.list("/check-ins")?.iter().map(describe).collect())
+    }
+
     /// Returns the address of each node of a cluster, with what else is known about it.
     pub(super) fn nodes(&self, cluster: &str) -> Result<Vec<(String, String)>, EngineError> {
         let Some(client) = &self.client else {

@@ -40,7 +40,9 @@ fn may_mean(
         (Subject::Hosts(hosts), _) => hosts.iter().any(|host| {
             is_unreadable || cluster.nodes.contains(host) || cluster.seeds.contains(host)
         }),
-        (Subject::HostFile | Subject::Job(_) | Subject::Schedule(_), _) => true,
+        (Subject::HostFile | Subject::Job(_) | Subject::Schedule(_) | Subject::Finding(_), _) => {
+            true
+        }
     })
 }
 
@@ -73,6 +75,11 @@ impl ProductionChange {
                     let found = lookup.schedules()?.into_iter().find(|it| it[0] == *name);
                     let Some([name, cluster, line]) = found else { continue };
                     change.details.push(format!("schedule {name}: {line}"));
+                    subject = Subject::Cluster(cluster);
+                }
+                Subject::Finding(id) => {
+                    let Some((cluster, description)) = lookup.finding(id)? else { continue };
+                    change.details.push(format!("finding {id}: {description}"));
                     subject = Subject::Cluster(cluster);
                 }
                 Subject::HostFile => {

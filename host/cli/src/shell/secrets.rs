@@ -58,7 +58,9 @@ pub(super) fn has_secret(line: &str, commands: &[Manifest]) -> bool {
         let is_login = *word == "-pw" || *word == "-p" && bare.contains("cqlsh");
         is_login || is_secret_url(word) || names.any(|name| is_secret_name(name, commands))
     };
-    bare.contains("qrt_") || words.iter().enumerate().any(is_secret) || has_cql_secret(line)
+    ["qrt_", "qrj_", "qrm_"].iter().any(|prefix| bare.contains(prefix))
+        || words.iter().enumerate().any(is_secret)
+        || has_cql_secret(line)
 }
 
 #[cfg(test)]
@@ -74,6 +76,7 @@ mod tests {
         let commands = [serde_json::from_value(deploy).unwrap()];
         for line in [
             "token revoke qrt_hunter2",
+            "check-in token revoke qrj_hunter2",
             "restart --ssh-password hunter2",
             "restart '--jmx-password=hunter2",
             "restart --jmx-pasword x --cql-password hunter2",

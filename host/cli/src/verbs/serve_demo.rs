@@ -7,7 +7,12 @@ use quorate_server::Server;
 use quorate_sim::{Sim, SimSpec};
 use quorate_store::Home;
 use serde_json::{Value, json};
-use std::{fs, io, os::unix::fs::DirBuilderExt, path::Path};
+use std::{
+    fs, io,
+    os::unix::fs::DirBuilderExt,
+    path::Path,
+    time::{Duration, Instant},
+};
 use tempfile::TempDir;
 use zeroize::Zeroizing;
 
@@ -18,10 +23,14 @@ const CLUSTERS: [(&str, usize); 2] = [("demo-east", 1), ("demo-west", 2)];
 /// The racks of a data center, each with one node, and the replication factor.
 const RACKS: usize = 3;
 
+const FINDING_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// Commands that work when pasted in this order.
-const SUGGESTIONS: [&str; 13] = [
+const SUGGESTIONS: [&str; 16] = [
     "cluster list",
     "schedule list",
+    "findings",
+    "findings show f1",
     "suspend -c demo-west --for 1h --reason 'release day'",
     "restart -c demo-west --detach",
     "queue",
@@ -31,6 +40,7 @@ const SUGGESTIONS: [&str; 13] = [
     "cql -c demo-east 'SELECT peer, rack FROM system.peers'",
     "stress -c demo-east --duration 2s",
     "schedule run weekly-repair",
+    "findings accept f1",
     "jobs",
     "audit verify",
 ];
@@ -71,11 +81,16 @@ impl ServerDemo {
             let name = &sim.spec().cluster_name;
             let directory = server.secrets_directory().join(name);
             copy_ssh_files(sim, &directory).map_err(file_error(&directory))?;
-            let settings = json!({
+            let mut settings = json!({
                 "seed-host": [sim.seed()],
                 "ssh-config": format!("{name}/config"),
                 "stable": "2s",
             });
+            if name == CLUSTERS[1].0 {
+                // A simulated cluster has one seed, which leaves its second data center without.
+                (settings["heal"], settings["heal-wait"]) =
+                    (json!(["all=propose"]), json!(["seeds-drift=0s"]));
+            }
             let labels = json!({ "env": "demo", "region": name.trim_start_matches("demo-") });
             let cluster = json!({ "settings": settings, "labels": labels });
             objects.push((format!("/clusters/{name}"), cluster));
@@ -88,7 +103,7 @@ impl ServerDemo {
             for (path, object) in objects {
                 client.call("PUT", &path, &[("if-none-match", "*")], Some(&object))?;
             }
-            Ok(())
+            wait_for_finding(&client)
         };
         tokio::task::spawn_blocking(put_all).await.map_err(EngineError::not_started)?
     }
@@ -103,6 +118,7 @@ impl ServerDemo {
             ));
         }
         print_line("A schedule runs `status` every minute, and another one a repair every Sunday.");
+        print_line("Self-healing has found that the seed lists of demo-west lack seeds.");
         print_line("In another terminal, paste the export lines above. Then try:");
         let program = quoted(&invoked_path());
         SUGGESTIONS.iter().for_each(|words| print_line(&format!("  {program} {words}")));
@@ -124,6 +140,18 @@ impl ServerDemo {
         let path = self.directory.path().to_owned();
         result.and(self.directory.close().map_err(file_error(&path)))
     }
+}
+
+/// Waits until the server has read the seed lists, so that the suggestions can name the finding.
+fn wait_for_finding(client: &ApiClient) -> Result<(), EngineError> {
+    let deadline = Instant::now() + FINDING_TIMEOUT;
+    while client.list("/findings")?.is_empty() {
+        if Instant::now() > deadline {
+            return Err(EngineError::not_started("the server has not read the simulated nodes"));
+        }
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    Ok(())
 }
 
 fn schedules() -> [(&'static str, Value); 2] {

@@ -9,9 +9,11 @@
 
 mod alarms;
 mod argument_rules;
+mod check_in;
 mod cluster;
 mod coverage_alarms;
 mod fleet;
+mod healing;
 mod health;
 mod login;
 mod pool_state;
@@ -34,10 +36,24 @@ mod weakening;
 pub use argument_rules::{
     BlobReference, check_digest, check_runs_on_server, needs_shell, takes_file,
 };
+pub use check_in::{
+    admission::{MachineCredentials, join_token_exists},
+    machine::{JoinToken, KeyUse, Machine, MachineReport, MachineRole},
+    record::{CheckInRecord, CheckIns, ClusterMachines, Placement},
+};
 pub use cluster::{
     Cluster, ClusterNode, RepairAlarm, Suspension, check_remote_settings, resolve_paths,
 };
 pub use fleet::{Fleet, Limits};
+pub use healing::{
+    actions::command_of,
+    finding::{
+        Diagnosis, FINDING_STATES, Finding, FindingChange, FindingEnd, FindingTask, HealingRecord,
+        Hold, HoldKind, finding_id,
+    },
+    review::{FaultTimes, Review},
+    state::Healing,
+};
 pub use health::{NodeHealth, ProbeHistory};
 pub use login::Login;
 pub use pool_state::{DEFAULT_POOL, Instance, Leader, LeaderEnd, Pool, pool_of};

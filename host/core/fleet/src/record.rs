@@ -1,6 +1,8 @@
 //! The records of the server's journal, which is also its event stream and its audit log.
 use crate::{
+    check_in::record::CheckInRecord,
     cluster::{ClusterNode, RepairAlarm, Suspension},
+    healing::finding::HealingRecord,
     health::NodeHealth,
     login::Login,
     pool_state::{Leader, LeaderEnd},
@@ -108,6 +110,10 @@ pub enum Record {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pool: Option<String>,
     },
+    /// A finding or the breaker has changed.
+    Healing(HealingRecord),
+    /// A join token or a machine has changed.
+    CheckIn(CheckInRecord),
     /// A token was created.
     TokenCreated(Box<Token>),
     /// A token was revoked.
@@ -153,6 +159,8 @@ impl Record {
             | Self::RepairAlarm { cluster, .. }
             | Self::BackupAlarm { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),
+            Self::Healing(record) => record.cluster(),
+            Self::CheckIn(record) => Some(record.cluster()),
             Self::TaskQueued(task) => Some(&task.cluster),
             Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),
             Self::ServerStarted { .. }

@@ -53,6 +53,7 @@ fn account_or_server_options(caller: &Caller) -> Result<SshOptions, EngineError>
     if let Some(environment) = caller.ssh_environment() {
         let mut options = SshOptions::isolated(environment.directory)?;
         options.shared_handshakes = Some(environment.handshakes);
+        options.reported_keys = environment.reported_keys;
         return Ok(options);
     }
     let (mut options, prompter) = (SshOptions::from_env()?, caller.clone());

@@ -44,13 +44,13 @@ pub struct ClusterSurvey {
     pub(crate) cql: Option<Arc<CqlFirstCluster>>,
     pub(crate) host_map: HostMap,
     guarantee: GuaranteeSettings,
-    lease_dir: Option<String>,
+    pub(super) lease_dir: Option<String>,
     /// The `--service` of the named cluster.
     service: Option<String>,
     /// The setting `no-repair-alarm` of the named cluster.
     pub(super) no_repair_alarm: Vec<String>,
     /// The provider of the named cluster.
-    provider: Option<Arc<dyn Provider>>,
+    pub(super) provider: Option<Arc<dyn Provider>>,
     pub(crate) clusters: Vec<TargetCluster>,
 }
 

@@ -16,6 +16,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
+use tunnel::{Tunnel, TunnelFault};
 use tunnel_pool::TunnelPool;
 
 pub use node_route::ProbeTarget;
@@ -111,6 +112,22 @@ impl PortProber {
             return PortReading { latency, ..PortReading::failed(state, error) };
         }
         PortReading { state, latency, problem: None }
+    }
+
+    /// Probes a node from another one, over a new SSH connection. Both are named by their address.
+    /// Returns `true` if the port answers, and `None` if the peer cannot tell.
+    pub(super) async fn probe_from_peer(&self, peer: &str, node: &str) -> Option<bool> {
+        let (nodes, started) = (self.nodes(), tokio::time::Instant::now());
+        let route = |address| Some(&nodes.iter().find(|it| it.address == address)?.route);
+        // At a loopback address, the peer would reach its own port.
+        let (peer, node) = (route(peer)?, route(node).filter(|it| !it.is_local_only)?);
+        let client = self.source.new_ssh_client().ok()?;
+        let tunnel = Tunnel::new(peer.clone(), client.connection(&peer.host).await.ok()?);
+        match tunnel.probe(self.source.cql.as_ref()?, node, started).await {
+            Ok(_) => Some(true),
+            Err(TunnelFault::Port(error)) => is_silence(&error).then_some(false),
+            Err(TunnelFault::Prohibited(_) | TunnelFault::Lost(_)) => None,
+        }
     }
 
     fn unanswered(&self, node: &NodeRoute, error: CqlError) -> PortReading {

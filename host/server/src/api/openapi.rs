@@ -34,12 +34,14 @@ fn parameters(route: &Route, all: &[Route]) -> Vec<Value> {
     let in_path = |name| json!({ "name": name, "in": "path", "required": true, "schema": text });
     let is_versioned =
         all.iter().any(|it| it.path == route.path && matches!(it.output, Output::Versioned(_)));
+    let is_check_in = matches!(route.action, Action::CheckIn);
     let headers = [
         (
             "Idempotency-Key",
-            route.method == "POST",
+            route.method == "POST" && !is_check_in,
             "A repeat within 24 hours gets the first answer",
         ),
+        ("Join-Token", is_check_in, "The join token, until the server knows the machine's key"),
         (
             "If-Match",
             is_versioned && route.method != "GET",
@@ -85,7 +87,7 @@ fn responses(route: &Route) -> Value {
             json!({ "200": { "description": "Done", "content": { media: {} } } })
         }
     };
-    for class in ["4XX", "5XX"] {
+    for class in ["307", "4XX", "5XX"] {
         all[class] = json!({ "$ref": "#/components/responses/Problem" });
     }
     all
@@ -102,6 +104,7 @@ fn operation(route: &Route, all: &[Route]) -> Value {
     });
     match route.action {
         Action::Call(access, _) => operation["x-role"] = json!(access.role()),
+        Action::CheckIn => operation["security"] = json!([{ "machine": [] }]),
         Action::Live | Action::Ready | Action::Document => operation["security"] = json!([]),
     }
     let body = match route.input {
@@ -111,8 +114,8 @@ fn operation(route: &Route, all: &[Route]) -> Value {
             content("application/octet-stream", json!({ "type": "string", "format": "binary" }))
         }
     };
-    // An empty body is an empty object, which only `continue` and `stress` accept.
-    let is_required = !matches!(route.input, Input::Json("Continue" | "StressRequest"));
+    // An empty body is an empty object, which only these requests accept.
+    let is_required = !matches!(route.input, Input::Json("Continue" | "StressRequest" | "Reset"));
     operation["requestBody"] = json!({ "required": is_required, "content": body });
     operation
 }
@@ -135,7 +138,10 @@ pub(super) fn document(routes: &[Route]) -> Value {
         "security": [{ "token": [] }],
         "paths": paths,
         "components": {
-            "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
+            "securitySchemes": {
+                "token": { "type": "http", "scheme": "bearer" },
+                "machine": { "type": "http", "scheme": "bearer", "description": "A machine's own key" },
+            },
             "responses": { "Problem": { "description": "The request failed", "content": problem } },
             "schemas": schemas,
         },

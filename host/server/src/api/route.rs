@@ -44,6 +44,8 @@ pub(super) enum Action {
     Live,
     Ready,
     Document,
+    /// A machine's check-in, which has its own credentials.
+    CheckIn,
     Call(Access, RouteHandler),
 }
 

@@ -1,6 +1,6 @@
 //! Every route of the server.
 use super::{
-    audit, blob_upload, clusters, cql_requests, inspection,
+    audit, blob_upload, check_ins, clusters, cql_requests, findings, inspection,
     job_details::{self, MAX_OUTPUT_BYTES},
     query::{CURSOR, Kind, LIMIT, MAX_INTEGER, Parameter},
     queues,
@@ -10,9 +10,9 @@ use super::{
         Output::{self, Accepted, Created, Json, Media, Nothing, Page, Versioned},
         Route,
     },
-    schedules, task_control, task_stream, tasks, token_admin,
+    schedules, servers, task_control, task_stream, tasks, token_admin,
 };
-use quorate_fleet::TASK_STATES;
+use quorate_fleet::{FINDING_STATES, TASK_STATES};
 
 const fn route(
     method: &'static str,
@@ -179,6 +179,45 @@ pub(super) const ROUTES: &[Route] = &[
         .query(&[LIMIT, CURSOR]),
     api!(POST "/schedules/{schedule}/run", Operator, schedules::run, Accepted("Tasks"),
         "Queue a schedule's command now"),
+
+    api!(GET "/findings", Viewer, findings::list, Page("Finding"), "List findings, newest first")
+        .query(&[
+            LIMIT, CURSOR, ON_CLUSTER,
+            ("state", Kind::Words(&FINDING_STATES), "Only those in these states"),
+        ]),
+    api!(GET "/findings/{finding}", Viewer, findings::get, Json("Finding"), "Get a finding"),
+    api!(POST "/findings/{finding}/decision", Operator, findings::decide, Json("Finding"),
+        "Accept or decline a finding")
+        .input(Input::Json("Decision")),
+    api!(GET "/healing", Viewer, findings::status, Json("Healing"),
+        "Get the breaker, and the rules that have failed twice"),
+    api!(POST "/healing/reset", Admin, findings::reset, Nothing,
+        "Reset the breaker, or the failures of a cluster's rules")
+        .input(Input::Json("Reset")),
+
+    route("POST", "/api/v1/check-ins", Action::CheckIn, Media("text/plain"),
+        "Check a machine in; the answer is known, moved, new, replacement or stranger")
+        .input(Input::Json("MachineReport")),
+    api!(GET "/check-ins", Viewer, check_ins::list, Page("Machine"),
+        "List the machines that have checked in")
+        .query(&[LIMIT, CURSOR, ON_CLUSTER]),
+    api!(DELETE "/check-ins/{machine}", Admin, check_ins::forget, Nothing,
+        "Forget a machine, with its key and its host keys"),
+    api!(GET "/join-tokens", Admin, check_ins::list_tokens, Page("JoinToken"),
+        "List the join tokens")
+        .query(&[LIMIT, CURSOR]),
+    api!(POST "/join-tokens", Admin, check_ins::create_token, Created("JoinToken"),
+        "Create a join token")
+        .input(Input::Json("NewJoinToken")),
+    api!(DELETE "/join-tokens/{token}", Admin, check_ins::revoke_token, Nothing,
+        "Revoke a join token"),
+
+    api!(GET "/servers", Viewer, servers::list, Json("Servers"),
+        "List the servers of this database, and the pools that they lead"),
+    api!(PUT "/servers/{server}/drain", Admin, servers::drain, Nothing,
+        "Make a server hand its pools to the standbys, and take none until its next start"),
+    api!(DELETE "/servers/{server}/drain", Admin, servers::end_drain, Nothing,
+        "Let a drained server lead again"),
 
     api!(GET "/tokens", Admin, token_admin::list, Page("Token"), "List the tokens")
         .query(&[LIMIT, CURSOR]),

@@ -43,6 +43,11 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
     match action {
         ActionRoute::LogOut => Ok(Outcome::LogOut),
         ActionRoute::Job(task, verb) => control_task(it, &task, &verb).await,
+        ActionRoute::Finding(id, verb) => decide_finding(it, &id, &verb).await,
+        ActionRoute::ResetBreaker => reset_healing(it, None).await,
+        ActionRoute::Cluster(name, verb) if verb == "reset-rules" => {
+            reset_healing(it, Some(&name)).await
+        }
         ActionRoute::Cluster(cluster, verb) => change_suspension(it, &cluster, &verb).await,
         ActionRoute::Schedule(name, verb) => control_schedule(it, &name, &verb).await,
         ActionRoute::Plan => show_plan(it).await.map(Outcome::Page),
@@ -91,6 +96,22 @@ async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outco
         Some("dequeued") => "The job has left the queue.",
         _ => text,
     }))
+}
+
+async fn decide_finding(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outcome, Problem> {
+    if !["accept", "decline"].contains(&verb) {
+        return Err(unknown_verb());
+    }
+    let request = api_request("POST", &["findings", id, "decision"], "");
+    Ok(match it.call(request, &json!({ "decision": verb })).await?["task"].as_str() {
+        Some(task) => go_to(&["jobs", task]),
+        None => done(format!("Finding {id} is declined.")),
+    })
+}
+
+async fn reset_healing(it: &Submission<'_>, cluster: Option<&str>) -> Result<Outcome, Problem> {
+    it.call(api_request("POST", &["healing", "reset"], ""), &json!({ "cluster": cluster })).await?;
+    Ok(done("The rules may act again."))
 }
 
 async fn change_suspension(

@@ -10,10 +10,11 @@ use maud::{DOCTYPE, Markup, html};
 use quorate_fleet::{Role, Token};
 
 /// Each entry's path and name, and whether only admins see it.
-const MENU: [(&str, &str, bool); 6] = [
+const MENU: [(&str, &str, bool); 7] = [
     ("/", "Fleet", false),
     ("/jobs", "Jobs", false),
     ("/queues", "Queues", false),
+    ("/findings", "Findings", false),
     ("/schedules", "Schedules", false),
     ("/audit", "Audit log", true),
     ("/tokens", "Tokens", true),
@@ -98,12 +99,19 @@ pub(super) fn problem_page(problem: &Problem) -> Page {
     let title = match problem.status {
         StatusCode::NOT_FOUND => "Not found",
         StatusCode::FORBIDDEN => "Not allowed",
+        StatusCode::TEMPORARY_REDIRECT => "Another server has taken over",
         _ => "That did not work",
     };
     let body = html! {
-        .narrow { h1 { (title) } (problem_notice(problem)) p { a href="/" { "Go to the fleet" } } }
+        .narrow {
+            h1 { (title) }
+            (problem_notice(problem))
+            p { a href={ (problem.leader_url.as_deref().unwrap_or_default()) "/" } { "Go to the fleet" } }
+        }
     };
-    Page { status: problem.status, ..Page::fixed(title, "", body) }
+    // A form cannot be sent on: the other server has another login.
+    let status = if problem.leader_url.is_some() { StatusCode::CONFLICT } else { problem.status };
+    Page { status, ..Page::fixed(title, "", body) }
 }
 
 /// Sends the browser to a path of this server; to the fleet if `path` could lead elsewhere.

@@ -10,6 +10,7 @@ pub(super) enum PageRoute {
     Jobs,
     Job(String),
     Queues,
+    Findings,
     Schedules,
     Schedule(String),
     Run,
@@ -23,6 +24,8 @@ pub(super) enum ActionRoute {
     Job(String, String),
     Cluster(String, String),
     Schedule(String, String),
+    Finding(String, String),
+    ResetBreaker,
     Plan,
     Start,
     SaveSchedule,
@@ -67,6 +70,7 @@ impl Route {
             ("GET", ["jobs", task]) => page(PageRoute::Job(name(task))),
             ("GET", ["jobs", task, "output"]) => Self::User(UserRoute::Output(name(task))),
             ("GET", ["queues"]) => page(PageRoute::Queues),
+            ("GET", ["findings"]) => page(PageRoute::Findings),
             ("GET", ["schedules"]) => page(PageRoute::Schedules),
             ("GET", ["schedules", schedule]) => page(PageRoute::Schedule(name(schedule))),
             ("GET", ["run"]) => page(PageRoute::Run),
@@ -77,6 +81,8 @@ impl Route {
             ("POST", ["logout"]) => action(ActionRoute::LogOut),
             ("POST", ["jobs", task, verb]) => action(ActionRoute::Job(name(task), name(verb))),
             ("POST", ["clusters", it, verb]) => action(ActionRoute::Cluster(name(it), name(verb))),
+            ("POST", ["findings", "reset"]) => action(ActionRoute::ResetBreaker),
+            ("POST", ["findings", it, verb]) => action(ActionRoute::Finding(name(it), name(verb))),
             ("POST", ["schedules"]) => action(ActionRoute::SaveSchedule),
             ("POST", ["schedules", it, verb]) => {
                 action(ActionRoute::Schedule(name(it), name(verb)))

@@ -1,4 +1,5 @@
 //! The journal's records as events: a name, a sentence and a few keys.
+use super::{audience::Audience, healing_events};
 use crate::store::EntryBody;
 use quorate_fleet::{
     DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome, Task, TaskChange, TaskResult,
@@ -6,19 +7,6 @@ use quorate_fleet::{
 use quorate_views::{counted, date_time, duration, timestamp};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-
-/// Who gets an event. Each audience also gets the events of those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Audience {
-    /// Webhooks: an operator may have to act.
-    Webhook,
-    /// The server's log.
-    Log,
-    /// The event stream.
-    Stream,
-    /// Only the audit log.
-    Audit,
-}
 
 /// A record as the API shows it.
 #[derive(Clone, Debug)]
@@ -164,7 +152,10 @@ impl Event {
     pub(crate) fn new(record: &Record) -> Self {
         use Audience::{Audit, Log, Stream, Webhook};
         let plain = |name, audience, text: &str| event(name, audience, text.into(), json!({}));
+        let from_parts = |(name, audience, text, details)| event(name, audience, text, details);
         match record {
+            Record::Healing(record) => from_parts(healing_events::healing(record)),
+            Record::CheckIn(record) => from_parts(healing_events::check_in(record)),
             Record::TaskQueued(task) => queued(task),
             Record::TaskChanged { task, change, .. } => changed(task, change),
             Record::Slots { schedule, first, last, count, outcome, .. } => {

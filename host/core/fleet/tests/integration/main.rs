@@ -2,9 +2,13 @@
 #![allow(clippy::unwrap_used)]
 
 mod arguments;
+mod check_in;
 mod coverage;
 mod cron;
 mod fixtures;
+mod healing_limits;
+mod healing_rules;
+mod healing_world;
 mod health;
 mod logins;
 mod pools;

@@ -1,7 +1,7 @@
 //! The page of one cluster.
 use super::{
-    cluster_coverage, cluster_nodes, queues::suspension_notice, schedules::schedule_table,
-    task_table::task_table,
+    cluster_coverage, cluster_nodes, findings::findings_notice, queues::suspension_notice,
+    schedules::schedule_table, task_table::task_table,
 };
 use crate::{
     dashboard::{
@@ -73,7 +73,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 }
             }
         }
-        #notices { (notices(context, status)) }
+        #notices { (notices(context, status)) (findings_notice(context, &fleet, Some(name))) }
         (tiles(status))
         (cluster_nodes::details(status, selected, now))
         (cluster_nodes::render(status, selected))

@@ -99,6 +99,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
         @if fleet.pools.keys().any(|pool| fleet.is_blind(pool)) {
             (notice(Tone::Bad, "Most clusters do not answer. Check the server's own network."))
         }
+        (super::findings::findings_notice(context, &fleet, None))
         @if visible.is_empty() {
             .card {
                 (empty("No clusters yet", "An admin adds one with `quorate cluster add NAME \

@@ -1,0 +1,58 @@
+//! The fleet's breaker. If nodes fail in several clusters together, the fault is probably the
+//! network's or the server's, so the server stops acting until an admin resets it.
+//!
+//! It counts failed probes, not only findings. Findings open one after the other, and the first
+//! ones would be acted on before the last one trips the breaker.
+use super::{
+    finding::{HealingRecord, Hold, HoldKind},
+    state::{ClusterHistory, has_failed},
+};
+use crate::{fleet::Fleet, record::Record};
+use quorate_spec::{HealMode, HealRule, HealSettings};
+
+/// Failures that begin within this time of each other count as one outage.
+const OUTAGE_WINDOW_MS: u64 = 600_000;
+
+/// The number of clusters that trips the breaker in any fleet.
+const MAX_CLUSTERS: usize = 3;
+
+impl Fleet {
+    /// Returns the reason why no rule acts in any cluster; `None` if the breaker is closed.
+    pub fn breaker(&self) -> Option<Hold> {
+        let reset_at = self.healing.reset_at;
+        let cause = match (self.healing.tripped, self.rolled_back_at) {
+            (Some((_, count)), _) => format!("nodes have failed in {count} clusters together"),
+            (None, Some(at)) if reset_at.is_none_or(|reset| reset < at) => {
+                "the database was rolled back, so past actions may be forgotten".into()
+            }
+            (None, _) => return None,
+        };
+        let text = format!("{cause}; an admin can run `quorate findings reset`");
+        Some(Hold::new(HoldKind::Breaker, text))
+    }
+
+    /// Returns the record that trips the breaker, if other clusters failed together with this one.
+    pub(super) fn trip_record(&self, cluster: &str) -> Option<Record> {
+        let healing = &self.healing;
+        // An admin has seen the failures from before the reset.
+        let is_new = |at: &u64| healing.reset_at.is_none_or(|reset| *at > reset);
+        let began = healing.clusters.get(cluster)?.failed_at.filter(is_new)?;
+        let is_related = |(name, history): &(&String, &ClusterHistory)| {
+            let is_near = |at: &u64| at.abs_diff(began) <= OUTAGE_WINDOW_MS;
+            let still_fails = || self.clusters[*name].health.values().any(has_failed);
+            history.failed_at.filter(is_new).filter(is_near).is_some()
+                && (history.found_at >= history.failed_at || still_fails())
+        };
+        let known = healing.clusters.iter().filter(|(name, _)| self.clusters.contains_key(*name));
+        let clusters = known.filter(is_related).count();
+        let is_tenth = clusters >= 2 && 10 * clusters >= self.clusters.len();
+        let trips = (clusters >= MAX_CLUSTERS || is_tenth) && healing.tripped.is_none();
+        (trips && self.has_acting_rule())
+            .then_some(Record::Healing(HealingRecord::BreakerTripped { clusters }))
+    }
+
+    fn has_acting_rule(&self) -> bool {
+        let acts = |it: HealSettings| HealRule::ALL.iter().any(|r| it.mode(*r) == HealMode::Act);
+        self.clusters.values().any(|cluster| acts(HealSettings::of(&cluster.spec)))
+    }
+}

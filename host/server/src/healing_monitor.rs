@@ -1,0 +1,261 @@
+//! Reads the evidence that the rules of self-healing want, and passes it to the fleet.
+//!
+//! A cluster without a rule is never read. One with a rule about nodes is read only while its
+//! probes have raised an alarm, and its seed lists once an hour and after its ring changes.
+use crate::{clients::ServerClient, state::State};
+use quorate_engine::{EngineError, collect_evidence};
+use quorate_fleet::{CheckInRecord, Cluster, ClusterNode, FaultTimes, Placement, Record, Task};
+use quorate_schedule::{ClusterEvidence, EvidenceRequest};
+use quorate_spec::{ClusterSelection, HEAL_SETTING, HealRule, HealSettings, Spec, Targets};
+use std::{collections::HashMap, sync::Arc, time::Duration};
+use tokio::{
+    task::{Id, JoinSet},
+    time::{Instant, MissedTickBehavior, timeout},
+};
+
+/// The pauses between two readings, in probe intervals: a minute, five minutes and an hour.
+const SHORT_PAUSE: u32 = 4;
+const MEDIUM_PAUSE: u32 = 20;
+const LONG_PAUSE: u32 = 240;
+
+/// The number of clusters that are read at a time.
+const MAX_READINGS: usize = 8;
+
+/// Seed lists are read only while there are fewer readings, so that they delay no failed node.
+const MAX_READINGS_WITH_SEEDS: usize = 3;
+
+/// The longest time between two looks at the fleet.
+const MAX_TICK: Duration = Duration::from_secs(2);
+
+const READING_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Reads a cluster's evidence, or returns the reason why that fails.
+async fn read(
+    state: &Arc<State>,
+    cluster: &Cluster,
+    request: &EvidenceRequest,
+) -> Result<ClusterEvidence, String> {
+    let caller = ServerClient::new(state, "heal", cluster).map_err(|it| it.error.text)?;
+    let selection = ClusterSelection { name: cluster.name.clone(), ..ClusterSelection::default() };
+    let spec = Spec { cluster: Some(selection), ..Spec::new("", Targets::default()) };
+    let caller = caller.into_caller();
+    match timeout(READING_TIMEOUT, Box::pin(collect_evidence(&caller, spec, request))).await {
+        Ok(evidence) => evidence.map_err(|error| error.summary()),
+        Err(_) => Err("its nodes did not answer within 5 minutes".into()),
+    }
+}
+
+/// Checks that the finding of a task that is about to begin still holds, and else cancels the task.
+/// Does nothing for other tasks.
+pub(crate) async fn confirm(state: &Arc<State>, task: &Task) -> Result<(), EngineError> {
+    let (cluster, request) = {
+        let fleet = state.fleet();
+        let finding = fleet.healing.finding_of_task(&task.id);
+        let Some((finding, cluster)) = finding.zip(fleet.clusters.get(&task.cluster)) else {
+            return Ok(());
+        };
+        (cluster.clone(), fleet.evidence_to_confirm(finding))
+    };
+    let evidence = read(state, &cluster, &request).await;
+    let review = {
+        let (fleet, now) = (state.fleet(), state.now());
+        let review = FaultTimes::default().review((&fleet, &cluster), request, evidence, now);
+        if fleet.confirm(&task.id, &review, now).is_empty() {
+            return Ok(());
+        }
+        review
+    };
+    let id = task.id.clone();
+    state.record(move |fleet, now| fleet.confirm(&id, &review, now)).await?;
+    Err(EngineError::not_started("not begun: its finding no longer holds"))
+}
+
+/// A reading that has ended: the cluster as it was read, the request and the result.
+type Reading = (Cluster, EvidenceRequest, Result<ClusterEvidence, String>);
+
+/// What the monitor knows of one cluster that has a rule.
+struct Watch {
+    /// The version of the cluster's settings.
+    version: u64,
+    faults: FaultTimes,
+    /// The task of the reading in progress.
+    reading: Option<Id>,
+    /// The last request about nodes, and the time since which it has been the same.
+    request: (EvidenceRequest, Instant),
+    nodes_due: Instant,
+    /// The members when the seed lists were last read.
+    members: Vec<ClusterNode>,
+    seeds_due: Instant,
+}
+
+impl Watch {
+    fn new(version: u64) -> Self {
+        let now = Instant::now();
+        Self {
+            version,
+            faults: FaultTimes::default(),
+            reading: None,
+            request: (EvidenceRequest::default(), now),
+            nodes_due: now,
+            members: Vec::new(),
+            seeds_due: now,
+        }
+    }
+
+    /// Returns the request for the next reading; `None` if none is due.
+    fn due(
+        &mut self,
+        cluster: &Cluster,
+        nodes: EvidenceRequest,
+        may_read_seeds: bool,
+    ) -> Option<EvidenceRequest> {
+        let now = Instant::now();
+        self.faults.keep_only(&nodes.suspects);
+        if self.version != cluster.version {
+            (self.version, self.nodes_due, self.seeds_due) = (cluster.version, now, now);
+        }
+        if self.request.0 != nodes {
+            (self.request, self.nodes_due) = ((nodes.clone(), now), now);
+        }
+        let wants_seeds =
+            may_read_seeds && (self.seeds_due <= now || self.members != cluster.nodes);
+        let wants_nodes = !nodes.suspects.is_empty() && self.nodes_due <= now;
+        (self.reading.is_none() && (wants_nodes || wants_seeds))
+            .then_some(EvidenceRequest { wants_seeds, ..nodes })
+    }
+
+    /// Sets the times of the next readings, after one of this cluster has ended.
+    fn plan_next(
+        &mut self,
+        cluster: &Cluster,
+        request: &EvidenceRequest,
+        has_failed: bool,
+        interval: Duration,
+    ) {
+        let (now, settings) = (Instant::now(), HealSettings::of(&cluster.spec));
+        if cluster.version != self.version {
+            return;
+        }
+        if request.suspects == self.request.0.suspects && request.spares == self.request.0.spares {
+            // A node may stay dead for days. By then every rule has had its turn.
+            let waits = HealRule::ALL.map(|rule| Duration::from_millis(settings.wait_ms(rule)));
+            let settled = waits.into_iter().max().unwrap_or_default() + interval * LONG_PAUSE;
+            let is_old = now - self.request.1 > settled;
+            self.nodes_due = now + interval * if is_old { MEDIUM_PAUSE } else { SHORT_PAUSE };
+        }
+        if request.wants_seeds {
+            let is_open = has_failed || self.faults.has_seed_fault();
+            self.seeds_due = now + interval * if is_open { MEDIUM_PAUSE } else { LONG_PAUSE };
+            self.members.clone_from(&cluster.nodes);
+        }
+    }
+}
+
+struct Monitor {
+    state: Arc<State>,
+    /// By cluster.
+    watches: HashMap<String, Watch>,
+    readings: JoinSet<Reading>,
+    /// The time of the ring whose racks were last compared with the recorded ones, by cluster.
+    placed: HashMap<String, u64>,
+}
+
+/// Runs until it is dropped.
+pub(crate) async fn run(state: Arc<State>) {
+    let mut ticks = tokio::time::interval(MAX_TICK.min(state.options.probe_interval / 3));
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (watches, readings, placed) = (HashMap::new(), JoinSet::new(), HashMap::new());
+    let mut monitor = Monitor { state, watches, readings, placed };
+    loop {
+        tokio::select! {
+            _ = ticks.tick() => monitor.record_placements().await,
+            Some(ended) = monitor.readings.join_next_with_id() => {
+                let id = ended.as_ref().map_or_else(|panic| panic.id(), |(id, _)| *id);
+                let watch = monitor.watches.values_mut().find(|watch| watch.reading == Some(id));
+                // Without its watch, the server has lost the cluster since the reading began.
+                match (watch.and_then(|watch| watch.reading.take()), ended) {
+                    (Some(_), Ok((_, reading))) => monitor.review(reading).await,
+                    _ => continue,
+                }
+            }
+        }
+        monitor.start_readings();
+    }
+}
+
+impl Monitor {
+    fn start_readings(&mut self) {
+        let (fleet, instance) = (self.state.fleet(), self.state.limits.instance);
+        let is_watched = |cluster: &&Cluster| {
+            cluster.spec.settings.contains_key(HEAL_SETTING)
+                && fleet.leads(instance, &cluster.pool())
+        };
+        self.watches.retain(|name, _| fleet.clusters.get(name).filter(is_watched).is_some());
+        let mut due = Vec::new();
+        for cluster in fleet.clusters.values().filter(is_watched) {
+            let watch = self.watches.entry(cluster.name.clone());
+            let watch = watch.or_insert_with(|| Watch::new(cluster.version));
+            let may_read_seeds = HealSettings::of(&cluster.spec).is_on(HealRule::SeedsDrift)
+                && !fleet.is_blind(&cluster.pool());
+            let request = watch.due(cluster, fleet.node_evidence_wanted(cluster), may_read_seeds);
+            due.extend(request.map(|request| (watch.nodes_due, cluster, request)));
+        }
+        due.sort_by_key(|(since, _, request)| (request.suspects.is_empty(), *since));
+        for (_, cluster, request) in due {
+            let is_urgent = !request.suspects.is_empty();
+            if self.readings.len() >= if is_urgent { MAX_READINGS } else { MAX_READINGS_WITH_SEEDS }
+            {
+                break;
+            }
+            let (state, cluster) = (self.state.clone(), cluster.clone());
+            let Some(watch) = self.watches.get_mut(&cluster.name) else { continue };
+            let task = self.readings.spawn(async move {
+                let evidence = read(&state, &cluster, &request).await;
+                (cluster, request, evidence)
+            });
+            watch.reading = Some(task.id());
+        }
+    }
+
+    async fn review(&mut self, (cluster, request, evidence): Reading) {
+        let Some(watch) = self.watches.get_mut(&cluster.name) else { return };
+        let (state, has_failed) = (&self.state, evidence.is_err());
+        let review =
+            watch.faults.review((&state.fleet(), &cluster), request.clone(), evidence, state.now());
+        watch.plan_next(&cluster, &request, has_failed, state.options.probe_interval);
+        let (review, copy) = (review.clone(), review);
+        // A failed write is logged, and the next reading decides again.
+        if state.record(move |fleet, now| fleet.record_review(&copy, now)).await.is_ok() {
+            let _ = state.record(move |fleet, now| fleet.act(&review, now)).await;
+        }
+    }
+
+    /// Records the racks of the clusters whose machines check in, so that any server can answer.
+    async fn record_placements(&mut self) {
+        let (mut records, mut compared) = (Vec::new(), Vec::new());
+        {
+            let fleet = self.state.fleet();
+            self.placed.retain(|name, _| fleet.check_ins.clusters.contains_key(name));
+            for (cluster, known) in &fleet.check_ins.clusters {
+                let ring = self.state.live.ring(cluster);
+                let is_new = |at| self.placed.get(cluster) != Some(&at);
+                let Some(ring) = ring.filter(|ring| is_new(ring.read_at)) else { continue };
+                let nodes = ring.overview.topology.nodes.iter();
+                let placement = Placement::from_iter(nodes.map(|node| {
+                    (
+                        node.address.to_string(),
+                        (node.data_center.to_string(), node.rack.to_string()),
+                    )
+                }));
+                compared.push((cluster.clone(), ring.read_at));
+                if placement != known.placement {
+                    let cluster = cluster.clone();
+                    records.push(Record::CheckIn(CheckInRecord::Placed { cluster, placement }));
+                }
+            }
+        }
+        if records.is_empty() || self.state.record(move |_, _| records.clone()).await.is_ok() {
+            self.placed.extend(compared);
+        }
+    }
+}
