@@ -26,7 +26,7 @@ mod usage_errors;
 mod verbs;
 mod version;
 
-use args::{Cli, Verb};
+use args::{Cli, ServerVerb, ServersVerb, Verb};
 use clap::CommandFactory;
 use command_catalog::{CommandCatalog, LATER_VERBS, SERVE_ALIAS};
 use command_line::{CommandCall, wants_json, with_commands};
@@ -146,6 +146,9 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Skip(args) => skip::skip(&args).await,
         Verb::CleanupJobs(args) => cleanup_jobs::cleanup(args).await,
         Verb::Serve(args) => serve::serve(*args).await,
+        Verb::Server(ServerVerb::Server(ServersVerb::Migrate { database, format })) => {
+            verbs::database::migrate(&database, format).await
+        }
         Verb::Server(_) => {
             let verb = command_line::first_word(&words);
             Err(EngineError::usage(format!("`{verb}` needs a server"))

@@ -3,8 +3,10 @@
 mod audit;
 mod blob_upload;
 mod call;
+mod check_ins;
 mod clusters;
 mod cql_requests;
+mod findings;
 mod idempotency;
 mod inspection;
 mod job_details;
@@ -14,6 +16,7 @@ mod queues;
 mod route;
 mod routes;
 mod schedules;
+mod servers;
 mod task_control;
 mod task_stream;
 mod tasks;
@@ -40,10 +43,7 @@ use quorate_fleet::{Record, Token};
 use quorate_ports::BoxFuture;
 use route::{Access, Action, Input, Route, RouteHandler};
 use routes::ROUTES;
-use std::{
-    sync::{Arc, atomic::Ordering},
-    time::Instant,
-};
+use std::{sync::Arc, time::Instant};
 use tokio::sync::Semaphore;
 
 /// The number of requests that may wait for a cluster's nodes at a time.
@@ -66,6 +66,8 @@ pub(crate) struct Api {
     failed_logins: RateLimit,
     /// Audit records of refusals, by token. All callers without one share a bucket.
     refusals: RateLimit,
+    /// Check-ins that change a report, by machine.
+    reports: RateLimit,
     keys: KeysInUse,
     inspections: Arc<Semaphore>,
 }
@@ -85,10 +87,20 @@ impl Handler for Api {
                 Ok(found) => found,
                 Err(reply) => return reply,
             };
+            // A monitor must get its metrics while the database is away.
+            if route.path.starts_with("/api/")
+                && let Err(problem) = self.state.refresh().await
+            {
+                return problem.into();
+            }
+            let uri = request.uri().clone();
             match route.action {
                 Action::Live => Reply::bytes("text/plain", "ok\n"),
                 Action::Ready => self.readiness().unwrap_or_else(Reply::from),
                 Action::Document => Reply::bytes("application/json", self.document.clone()),
+                Action::CheckIn => {
+                    self.check_in(route, request, &peer).await.unwrap_or_else(Reply::from)
+                }
                 Action::Call(access, handler) => {
                     // A browser sends its client certificate with the requests of any site.
                     let token = cross_site::check(request.headers()).and_then(|()| {
@@ -99,7 +111,7 @@ impl Handler for Api {
                     let request = request.map(RequestBody::Incoming);
                     let called =
                         self.call((route, names), (access, handler), token, request, &peer);
-                    called.await.unwrap_or_else(Reply::from)
+                    called.await.unwrap_or_else(|problem| Reply::for_problem(problem, &uri))
                 }
             }
         })
@@ -139,14 +151,21 @@ impl Api {
             requests: RateLimit::new(rate, 2.0 * rate),
             failed_logins: RateLimit::new(rate / 10.0, rate / 5.0 + 1.0),
             refusals: RateLimit::new(0.1, 20.0),
+            reports: RateLimit::new(1.0 / 60.0, 5.0),
             keys: KeysInUse::default(),
             inspections: Arc::new(Semaphore::new(MAX_INSPECTIONS)),
         }
     }
 
     fn readiness(&self) -> Result<Reply, Problem> {
-        if self.state.is_stalled.load(Ordering::Relaxed) {
+        // The cause is only in the log, since this route needs no token.
+        if self.state.stall().is_some() {
             return Err(Problem::storage("the last write to the journal failed"));
+        }
+        let own = self.state.membership.as_ref();
+        if own.is_some_and(|own| self.state.fleet().drained.contains(&own.name)) {
+            let (status, hint) = (StatusCode::SERVICE_UNAVAILABLE, "use another server");
+            return Err(Problem::new(status, "drained", "the server is drained", hint));
         }
         if self.state.lifecycle() != Lifecycle::Serving {
             let (status, hint) = (StatusCode::SERVICE_UNAVAILABLE, "wait for its next start");
@@ -170,6 +189,30 @@ impl Api {
             }
             token => token,
         }
+    }
+
+    /// Answers a machine, which has a key of its own instead of a token.
+    async fn check_in(
+        &self,
+        route: &Route,
+        request: Request<Incoming>,
+        peer: &Peer,
+    ) -> Result<Reply, Problem> {
+        let (head, body) = request.into_parts();
+        let credentials = match check_ins::authenticate(&self.state, &head.headers) {
+            Ok(credentials) => credentials,
+            Err(problem) => {
+                let problem = self.limit_rate(Err(problem.clone()), peer).err().unwrap_or(problem);
+                self.audit_refusal((route.method, route.path), &problem, None, peer).await;
+                return Err(problem);
+            }
+        };
+        if !self.requests.allows(&credentials.key_digest, Instant::now()) {
+            return Err(too_many("too many requests with this key"));
+        }
+        Query::parse(head.uri.query().unwrap_or_default(), route.query)?;
+        let body = BodyReader::read_all(body).await?;
+        check_ins::check_in(&self.state, &self.reports, credentials, &body).await
     }
 
     /// Answers a request of the dashboard, which has authenticated its user.

@@ -2,7 +2,8 @@
 //!
 //! A blob is `DIGEST/content`. `DIGEST/as/NAME` is a hard link under the name that a request gave.
 use crate::{problem::Problem, state::State};
-use quorate_fleet::{BlobReference, Refusal, TaskRequest};
+use quorate_fleet::{BlobReference, Fleet, Refusal, TaskRequest};
+use quorate_store::SharedFile;
 use std::{
     fs::{self, File},
     io,
@@ -12,7 +13,7 @@ use std::{
 use tempfile::NamedTempFile;
 
 /// The time for which a blob is kept after its last use, so that a stopped task can be continued.
-const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
 
 /// The age at which an upload counts as abandoned.
 const UPLOAD_LIFETIME: Duration = Duration::from_secs(86_400);
@@ -34,6 +35,32 @@ pub(crate) fn store(blobs: &Path, digest: &str, upload: NamedTempFile) -> io::Re
     [&directory, blobs].iter().try_for_each(|path| File::open(path)?.sync_all())
 }
 
+/// Returns a blob as a file that servers share.
+pub(crate) fn shared_file(blobs: &Path, digest: &str) -> SharedFile {
+    SharedFile { name: format!("blob/{digest}"), path: blobs.join(digest).join("content") }
+}
+
+fn references(request: &TaskRequest) -> impl Iterator<Item = BlobReference<'_>> {
+    let texts = request.arguments.values().flat_map(|it| it.texts()).chain(&request.words);
+    texts.filter_map(|text| BlobReference::parse(text).ok())
+}
+
+/// Brings the blobs of a request from the shared database to this server.
+pub(crate) async fn fetch(state: &State, request: &TaskRequest) -> Result<(), Problem> {
+    let Some(store) = state.session.shared_store() else { return Ok(()) };
+    let blobs = &state.directories.blobs;
+    for blob in Vec::from_iter(references(request)) {
+        let file = shared_file(blobs, blob.digest);
+        store.download(file.clone()).await?;
+        // A text may only look like a reference.
+        if file.path.exists() {
+            fs::create_dir_all(file.path.with_file_name("as")).map_err(Problem::storage)?;
+            resolve(blobs, &blob)?;
+        }
+    }
+    Ok(())
+}
+
 /// Returns the path and the size of the file that a reference means.
 pub(crate) fn resolve(blobs: &Path, blob: &BlobReference<'_>) -> Result<(PathBuf, u64), Problem> {
     let directory = blobs.join(blob.digest);
@@ -49,18 +76,16 @@ pub(crate) fn resolve(blobs: &Path, blob: &BlobReference<'_>) -> Result<(PathBuf
     }
 }
 
+/// Returns the digests of the blobs that unfinished tasks and schedules name.
+pub(crate) fn wanted(fleet: &Fleet) -> Vec<String> {
+    let scheduled = fleet.schedules.values().map(|schedule| &schedule.spec.request);
+    let requests = fleet.tasks.values().map(|task| &task.request).chain(scheduled);
+    requests.flat_map(references).map(|blob| blob.digest.to_owned()).collect()
+}
+
 /// Removes the blobs that no task or schedule has needed for 30 days. Blocks.
 pub(crate) fn remove_unused(state: &State) -> io::Result<()> {
-    let mut wanted = Vec::new();
-    let mut add = |request: &TaskRequest| {
-        let texts = request.arguments.values().flat_map(|it| it.texts()).chain(&request.words);
-        wanted
-            .extend(texts.filter_map(|it| Some(BlobReference::parse(it).ok()?.digest.to_owned())));
-    };
-    let fleet = state.fleet();
-    fleet.tasks.values().for_each(|task| add(&task.request));
-    fleet.schedules.values().for_each(|schedule| add(&schedule.spec.request));
-    drop(fleet);
+    let wanted = wanted(&state.fleet());
     for entry in fs::read_dir(&state.directories.blobs)? {
         let entry = entry?;
         let (path, metadata) = (entry.path(), entry.metadata()?);

@@ -37,9 +37,10 @@ pub(crate) async fn run(state: Arc<State>) {
         let mut stale = std::mem::take(&mut *lock(&state.live.stale_histories));
         if is_tick {
             let (fleet, mut known) = (state.fleet(), lock(&state.live.coverage));
-            known.retain(|name, _| fleet.clusters.contains_key(name));
+            let is_own = |name: &String| fleet.clusters.get(name).is_some_and(|it| state.leads(it));
+            known.retain(|name, _| is_own(name));
             let is_due = |name: &&String| until_reload == 0 || !known.contains_key(*name);
-            for name in fleet.clusters.keys().filter(is_due) {
+            for name in fleet.clusters.keys().filter(is_due).filter(|name| is_own(name)) {
                 stale.entry(name.clone()).or_default();
             }
             until_reload = (until_reload + 1) % INTERVALS_PER_RELOAD;
@@ -89,7 +90,9 @@ async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistor
     let mut alarms = Vec::new();
     for (name, history) in histories {
         let fleet = state.fleet();
-        let Some(cluster) = fleet.clusters.get(&name) else { continue };
+        let Some(cluster) = fleet.clusters.get(&name).filter(|it| state.leads(it)) else {
+            continue;
+        };
         let snapshot = CoverageSnapshot::new(&fleet, cluster, history, state.now());
         let repairs = snapshot.repair_alarm().unwrap_or_else(|| cluster.repair_alarm.clone());
         alarms.push((name.clone(), repairs, snapshot.is_backup_overdue()));

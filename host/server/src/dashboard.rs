@@ -88,9 +88,16 @@ impl Handler for Dashboard {
         };
         Box::pin(async move {
             let (head, body) = request.into_parts();
+            let is_current = self.state.refresh().await;
             let user = self.logins.user_of(&head.headers);
-            let answer = self.answer(route, user.as_ref(), (&head, body), &peer).await;
+            let answer = match is_current {
+                Err(problem) if !matches!(route, Route::Asset(..)) => Err(problem),
+                _ => self.answer(route, user.as_ref(), (&head, body), &peer).await,
+            };
             let reply = answer.unwrap_or_else(|problem| match Accepts::of(&head) {
+                Accepts::Page if problem.leader_url.is_some() && head.method.is_safe() => {
+                    Reply::for_problem(problem, &head.uri)
+                }
                 Accepts::Page => document(&problem_page(&problem), user.as_ref().map(User::viewer)),
                 Accepts::Json | Accepts::Events => problem.into(),
             });

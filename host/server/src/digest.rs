@@ -1,10 +1,35 @@
 //! SHA-256 digests, and the hash chain of the journal.
 use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256, digest};
+use std::io;
 
 /// Returns the SHA-256 digest of some bytes, in lower-case hexadecimal.
 pub fn sha256_hex(bytes: &[u8]) -> String {
     HEXLOWER.encode(digest(&SHA256, bytes).as_ref())
+}
+
+/// Computes the digest of all that is written to it.
+pub(crate) struct Sha256Writer(Context);
+
+impl Sha256Writer {
+    pub(crate) fn new() -> Self {
+        Self(Context::new(&SHA256))
+    }
+
+    pub(crate) fn finish(self) -> String {
+        HEXLOWER.encode(self.0.finish().as_ref())
+    }
+}
+
+impl io::Write for Sha256Writer {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.update(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Returns the hash of a journal entry: the SHA-256 of the previous hash, a line feed and the

@@ -2,7 +2,8 @@
 //!
 //! ```text
 //! HOME/secrets/              keys, known_hosts and passwords; REST cannot write here
-//! HOME/server/server.db      the journal
+//! HOME/server/server.db      the journal, unless it is in PostgreSQL
+//! HOME/server/database.json  in that case, which database has it
 //! HOME/server/admin-token    the first token
 //! HOME/server/blobs/         uploaded files
 //! HOME/server/tls-{cert,key}.pem
@@ -53,6 +54,11 @@ impl Directories {
         }
         Err(EngineError::unreadable(format!("another server is using {}", home.root().display()))
             .hint("stop it first, or set QUORATE_HOME to another directory"))
+    }
+
+    /// Returns the path of the journal on SQLite.
+    pub(crate) fn journal(&self) -> PathBuf {
+        self.server.join("server.db")
     }
 
     /// Returns the absolute path of a file in the directory of secrets. Refuses a link that leads

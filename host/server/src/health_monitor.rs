@@ -55,7 +55,8 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
         {
             let fleet = state.fleet();
             monitors.retain(|name, (version, task)| {
-                let saved = fleet.clusters.get(name).map(|cluster| cluster.version);
+                let saved =
+                    fleet.clusters.get(name).filter(|it| state.leads(it)).map(|it| it.version);
                 let is_current = saved == Some(*version) && !task.is_finished();
                 if !is_current {
                     task.abort();
@@ -97,7 +98,7 @@ async fn write_changes(state: Arc<State>, mut inbox: mpsc::UnboundedReceiver<Rec
         let mut records = vec![first];
         records.extend(std::iter::from_fn(|| inbox.try_recv().ok()));
         // After a failed write, the fleet still has the old state, so the next probe tries again.
-        let _ = state.record(|_, _| records).await;
+        let _ = state.record(move |_, _| records.clone()).await;
     }
 }
 
@@ -178,6 +179,7 @@ impl Monitor {
 
     async fn open(&self) -> Result<PortProber, EngineError> {
         let cluster = self.saved().ok_or_else(|| EngineError::usage("the cluster was removed"))?;
+        self.state.session.fetch_host_keys(&cluster.spec).await?;
         let caller = ServerClient::new(&self.state, "health", &cluster)?.into_caller();
         let selection = ClusterSelection { name: cluster.name, ..ClusterSelection::default() };
         let spec = Spec { cluster: Some(selection), ..Spec::new("", Targets::default()) };

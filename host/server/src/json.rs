@@ -1,8 +1,14 @@
 //! The JSON of the API's objects. `api/schemas.json` describes each.
+mod audience;
 mod events;
+pub(crate) mod findings;
+mod healing_events;
+mod servers;
 mod tasks;
 
-pub(crate) use events::{Audience, Event};
+pub(crate) use audience::Audience;
+pub(crate) use events::Event;
+pub(crate) use servers::servers_json;
 pub(crate) use tasks::{task_json, task_with_reason};
 
 use crate::{coverage_snapshot::CoverageSnapshot, live::lock, state::State};

@@ -9,7 +9,10 @@
 //! 3. `runs` starts, parks and recovers the jobs that the fleet asks for.
 //!
 //! Meanwhile `health_monitor` probes the nodes, `coverage_monitor` checks the age of repairs and
-//! backups, and `notifications` logs and posts events.
+//! backups, `healing_monitor` looks for faults to repair, and `notifications` logs events.
+//!
+//! Servers on one PostgreSQL database share the journal. `peers` elects the one that runs each
+//! pool's clusters, and `routing` sends requests there.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod api;
@@ -19,19 +22,26 @@ mod coverage_monitor;
 mod coverage_snapshot;
 mod cql_slots;
 mod dashboard;
+mod database_marker;
 mod digest;
 mod directories;
+mod healing_monitor;
 mod health_monitor;
 mod http;
 mod json;
 mod live;
+mod membership;
 mod metrics;
+mod migrate;
 mod notifications;
+mod open_journal;
 mod options;
 mod output_files;
+mod peers;
 mod problem;
 mod retention;
 mod ring_snapshot;
+mod routing;
 mod runs;
 mod server;
 mod specs;
@@ -42,5 +52,6 @@ mod watchers;
 mod webhook;
 
 pub use digest::{chain_hash, sha256_hex};
-pub use options::{CommandSource, LogSink, ServerOptions, TlsFiles, WebhookFiles};
+pub use migrate::{Migration, migrate};
+pub use options::{CommandSource, LogSink, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
 pub use server::Server;

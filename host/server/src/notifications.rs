@@ -4,20 +4,25 @@
 use crate::{
     json::{Audience, Event},
     state::State,
+    store::Head,
 };
 use std::{sync::Arc, time::Duration};
 
 const HEAD_INTERVAL: Duration = Duration::from_secs(3_600);
 
 pub(crate) fn log_head(state: &State) {
-    let (seq, hash) = state.head.borrow().clone();
+    let Head { seq, hash, .. } = state.head.borrow().clone();
     state.log(&format!("audit head {seq}:{hash}"));
 }
 
 /// Logs the entries after a number, until it is dropped.
 pub(crate) async fn run(state: Arc<State>, mut after: u64) {
     let (mut head, mut hours) = (state.head.subscribe(), tokio::time::interval(HEAD_INTERVAL));
+    let mut rewound = state.rewound.subscribe();
     loop {
+        if rewound.has_changed().unwrap_or_default() {
+            after = rewound.borrow_and_update().unwrap_or(after);
+        }
         // An unreadable journal fails requests, which report it.
         let entries = state.entries_after(after).await.unwrap_or_default();
         for body in entries.iter().filter_map(|entry| entry.parse().ok()) {

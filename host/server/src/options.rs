@@ -1,7 +1,8 @@
 //! The options of a server.
 use quorate_contract::Manifest;
 use quorate_engine::EngineError;
-use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use quorate_sql::Postgres;
+use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 /// Lists the commands of this machine: bundled ones, plugins and scripts.
 pub type CommandSource = Arc<dyn Fn() -> Result<Vec<Manifest>, EngineError> + Send + Sync>;
@@ -27,9 +28,26 @@ pub struct WebhookFiles {
     pub secret: PathBuf,
 }
 
+/// The options of a server that shares a PostgreSQL database with others.
+#[derive(Clone)]
+pub struct SharedOptions {
+    /// The database.
+    pub database: Postgres,
+    /// The server's name; `None` for that of its machine.
+    pub name: Option<String>,
+    /// The URL at which clients reach it; `None` for the one that it listens on.
+    pub url: Option<String>,
+    /// The pools that it may lead.
+    pub pools: BTreeSet<String>,
+    /// The time without a heartbeat after which another server takes its pools.
+    pub leader_timeout: Duration,
+}
+
 /// The options of a server.
 #[derive(Clone)]
 pub struct ServerOptions {
+    /// Without these, the state is in SQLite.
+    pub shared: Option<SharedOptions>,
     /// The address to listen on. Port 0 takes a free one.
     pub listen: SocketAddr,
     /// Without these, a server outside loopback makes a certificate of its own.

@@ -1,8 +1,9 @@
 //! The errors of the API, in the form of RFC 9457.
 use hyper::StatusCode;
 use quorate_engine::{EngineError, EngineErrorCode, EngineErrorKind};
-use quorate_fleet::{Refusal, RefusalKind, TaskError};
+use quorate_fleet::{Leader, Refusal, RefusalKind, TaskError};
 use quorate_ports::StoreError;
+use quorate_sql::SqlError;
 use serde_json::{Value, json};
 use std::fmt::Display;
 
@@ -12,6 +13,8 @@ pub(crate) struct Problem {
     pub(crate) status: StatusCode,
     pub(crate) code: &'static str,
     pub(crate) error: TaskError,
+    /// The URL of the server that can answer the request.
+    pub(crate) leader_url: Option<Box<str>>,
 }
 
 impl Problem {
@@ -26,14 +29,34 @@ impl Problem {
         let (text, hints) = (text.to_string(), vec![hint.to_owned()]);
         let error =
             TaskError { text, at: String::new(), hints, exit_code: if is_usage { 2 } else { 3 } };
-        Self { status, code, error }
+        Self { status, code, error, leader_url: None }
     }
 
     /// Creates the error for a journal or a file of the server that cannot be used.
     pub(crate) fn storage(cause: impl Display) -> Self {
         let text = format!("the server cannot use its storage: {cause}");
-        let hint = "check the server's disk and its log, then try again";
+        let hint = "check the server's disk, its database and its log, then try again";
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "storage", text, hint)
+    }
+
+    /// Creates the error for a commit whose answer was lost.
+    pub(crate) fn unknown_outcome(cause: impl Display) -> Self {
+        let text = format!("the change may have been made: {cause}");
+        let hint = "when the database is back, check for it; a POST can be repeated with its key";
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "unknown-outcome", text, hint)
+    }
+
+    /// Creates the error for an `Idempotency-Key` that another request is using.
+    pub(crate) fn key_in_use() -> Self {
+        let text = "a request with this Idempotency-Key is in progress";
+        Self::new(StatusCode::CONFLICT, "key-in-use", text, "repeat it later")
+    }
+
+    /// Creates the redirect to a pool's leader.
+    pub(crate) fn not_leader(pool: &str, Leader { server, url, .. }: &Leader) -> Self {
+        let (text, hint) = (format!("server {server} leads pool {pool}"), format!("use {url}"));
+        let problem = Self::new(StatusCode::TEMPORARY_REDIRECT, "not-leader", text, &hint);
+        Self { leader_url: Some(url.as_str().into()), ..problem }
     }
 
     /// Creates the error for a panic.
@@ -115,7 +138,7 @@ impl From<EngineError> for Problem {
             | EngineErrorKind::OthersStarted
             | EngineErrorKind::Lost => (StatusCode::CONFLICT, "job-error"),
         };
-        Self { status, code, error: task_error(&error) }
+        Self { status, code, error: task_error(&error), leader_url: None }
     }
 }
 
@@ -125,8 +148,8 @@ impl From<StoreError> for Problem {
     }
 }
 
-impl From<rusqlite::Error> for Problem {
-    fn from(error: rusqlite::Error) -> Self {
+impl From<SqlError> for Problem {
+    fn from(error: SqlError) -> Self {
         Self::storage(error)
     }
 }

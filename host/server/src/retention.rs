@@ -1,9 +1,10 @@
 //! Removes old jobs and uploads every day. Tasks and the audit log stay.
 use crate::{blobs, clients::ServerClient, problem::Problem, state::State};
 use quorate_engine::CleanupRequest;
-use quorate_fleet::{Phase, Task};
-use quorate_ports::{JobId, JobPosition};
-use std::{sync::Arc, time::Duration};
+use quorate_fleet::{Cluster, Phase, Task};
+use quorate_ports::{JobId, JobPosition, Store};
+use quorate_store::{JobLock, remove_outputs};
+use std::{fs, sync::Arc, time::Duration};
 use tokio::time::sleep;
 
 const INTERVAL: Duration = Duration::from_secs(86_400);
@@ -18,6 +19,9 @@ pub(crate) async fn run(state: Arc<State>) {
     loop {
         if let Err(problem) = remove_old_jobs(&state).await {
             state.log(&format!("cannot remove old jobs: {}", problem.error.text));
+        }
+        if let Err(problem) = remove_shared_leftovers(&state).await {
+            state.log(&format!("cannot remove the files of old jobs: {}", problem.error.text));
         }
         let shared = state.clone();
         let removed = tokio::task::spawn_blocking(move || blobs::remove_unused(&shared)).await;
@@ -50,13 +54,43 @@ async fn remove_old_jobs(state: &Arc<State>) -> Result<(), Problem> {
     Ok(state.session.remove_unused_components(has_removed).await?)
 }
 
+/// Removes the shared files that nothing needs, and this server's files of jobs that another server
+/// has removed.
+async fn remove_shared_leftovers(state: &State) -> Result<(), Problem> {
+    let (Some(store), home) = (state.session.shared_store(), &state.session.home) else {
+        return Ok(());
+    };
+    let name = |digest: &String| blobs::shared_file(&state.directories.blobs, digest).name;
+    let wanted = blobs::wanted(&state.fleet()).iter().map(name).collect();
+    store.remove_unused_files(wanted, blobs::LIFETIME).await?;
+    for entry in fs::read_dir(home.jobs()).into_iter().flatten().flatten() {
+        let job = JobId(entry.file_name().to_string_lossy().into());
+        // A directory without a task belongs to the command line.
+        if !store.contains(&job).await?
+            && state.task(&job.0).await?.is_some_and(|task| task.phase == Phase::Ended)
+            && let Ok(lock) = JobLock::take(home, &job)
+        {
+            remove_outputs(home, &job)?;
+            lock.remove(home, &job)?;
+        }
+    }
+    Ok(())
+}
+
 async fn remove_job(state: &Arc<State>, task: &Task, max_age_ms: u64) -> Result<(), Problem> {
     let cluster = state.fleet().clusters.get(&task.cluster).cloned();
+    // Any leader may remove the job of a removed cluster.
+    let any_pool = || state.membership.as_ref()?.led_pools().pop();
+    let pool = cluster.as_ref().map(Cluster::pool).or_else(any_pool).unwrap_or_default();
+    if state.check_leads(&pool).is_err() {
+        return Ok(());
+    }
     // The nodes of a removed cluster may be somebody else's by now.
     let request =
         CleanupRequest { max_age_ms, dry_run: false, local: cluster.is_none(), password: None };
     let client = ServerClient::new(state, "cleanup", &cluster.unwrap_or_default())?;
-    let removed = client.into_session().remove_if_expired(JobId(task.id.clone()), &request).await?;
+    let session = state.fenced(client.into_session(), &pool);
+    let removed = session.remove_if_expired(JobId(task.id.clone()), &request).await?;
     if let Some(removed) = removed {
         let left = removed.leftovers.first();
         let left =

@@ -25,11 +25,14 @@ const TICK: Duration = Duration::from_secs(1);
 /// The pause after a change, in which more changes can arrive.
 const SETTLE: Duration = Duration::from_millis(10);
 
-/// The executors, each with the channel that stops its job.
+/// An executor: its task as its try began, and the channel that stops its job.
+type Executor = (Task, watch::Sender<StopRequest>);
+
+/// The executors, by task.
 #[derive(Clone)]
 pub(crate) struct Runs {
     state: Arc<State>,
-    stops: Arc<Mutex<BTreeMap<String, watch::Sender<StopRequest>>>>,
+    stops: Arc<Mutex<BTreeMap<String, Executor>>>,
 }
 
 impl Runs {
@@ -63,25 +66,33 @@ impl Runs {
     pub(crate) fn reconcile(&self) {
         // Lock first: an executor leaves the map only after its task has left the running phase.
         let mut stops = lock(&self.stops);
-        if self.state.lifecycle() == Lifecycle::Exiting {
-            return stops
-                .values()
-                .for_each(|stop| stop.send_modify(|it| *it = StopRequest::Detach));
-        }
-        let fleet = self.state.fleet();
-        for task in fleet.tasks.values().filter(|task| task.phase == Phase::Running) {
-            let stop = stops.entry(task.id.clone()).or_insert_with(|| {
+        let (state, fleet) = (&self.state, self.state.fleet());
+        let is_own = |task: &&Task| {
+            state.lifecycle() != Lifecycle::Exiting
+                && task.phase == Phase::Running
+                && fleet.clusters.get(&task.cluster).is_some_and(|cluster| state.leads(cluster))
+        };
+        for task in fleet.tasks.values().filter(is_own) {
+            stops.entry(task.id.clone()).or_insert_with(|| {
                 let (stop, stopped) = watch::channel(StopRequest::Continue);
-                let (runs, task) = (self.clone(), task.clone());
+                let (runs, started) = (self.clone(), task.clone());
                 tokio::spawn(async move {
-                    executor::execute(&runs.state, &task, stopped).await;
-                    lock(&runs.stops).remove(&task.id);
+                    executor::execute(&runs.state, &started, stopped).await;
+                    lock(&runs.stops).remove(&started.id);
                     runs.state.changed.notify_one();
                 });
-                stop
+                (task.clone(), stop)
             });
-            if task.is_stopping() && *stop.borrow() == StopRequest::Continue {
-                stop.send_replace(StopRequest::StopStarting);
+        }
+        for (id, (started, stop)) in stops.iter() {
+            let wanted = match fleet.tasks.get(id).filter(is_own) {
+                Some(task) if task.is_in_try_of(started) && !task.is_stopping() => continue,
+                Some(task) if task.is_in_try_of(started) => StopRequest::StopStarting,
+                // The job is left as it is, for the next try on this server or another.
+                Some(_) | None => StopRequest::Detach,
+            };
+            if ![wanted, StopRequest::Detach].contains(&stop.borrow()) {
+                stop.send_replace(wanted);
             }
         }
     }

@@ -4,18 +4,20 @@ use crate::{
     coverage_monitor,
     dashboard::Dashboard,
     directories::Directories,
-    health_monitor,
+    healing_monitor, health_monitor,
     http::{listener, tls::Tls},
-    notifications,
+    notifications, open_journal,
     options::ServerOptions,
+    peers,
+    problem::Problem,
     retention,
     runs::{Runs, delays_shutdown},
-    state::{Lifecycle, State},
+    state::{Change, Lifecycle, State, host_name},
     tokens::{admin_token_path, ensure_admin_token},
     webhook::Webhook,
 };
 use quorate_engine::{EngineError, Session};
-use quorate_fleet::Record;
+use quorate_fleet::{Fleet, Record};
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -32,6 +34,8 @@ use tokio::{
 /// The time that jobs get to let go of their nodes when the server exits.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
+
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A running server.
@@ -42,10 +46,32 @@ pub struct Server {
     address: SocketAddr,
     has_new_admin_token: bool,
     /// The loops that end when the server is dropped.
-    _loops: JoinSet<()>,
+    loops: JoinSet<()>,
     /// The probes have a thread of their own. Otherwise a job that computes for a second would make
     /// healthy nodes look slow.
     probes: Option<Runtime>,
+}
+
+fn listening_url(address: SocketAddr, uses_tls: bool) -> String {
+    let scheme = if uses_tls { "https" } else { "http" };
+    match address.ip().is_unspecified() {
+        true => format!("{scheme}://{}:{}", host_name(), address.port()),
+        false => format!("{scheme}://{address}"),
+    }
+}
+
+async fn record_start(state: &Arc<State>) -> Result<(), Problem> {
+    let started = Record::ServerStarted {
+        version: state.options.version.clone(),
+        server: state.membership.as_ref().map(|own| own.name.clone()),
+        home: Some(state.session.home.root().display().to_string()),
+    };
+    // In a shared database, the election interrupts the tasks of a lost leader.
+    let is_alone = !state.is_shared();
+    let records = move |fleet: &Fleet, _| {
+        [vec![started.clone()], if is_alone { fleet.recover() } else { Vec::new() }].concat()
+    };
+    state.record(records).await
 }
 
 impl Server {
@@ -62,20 +88,30 @@ impl Server {
         };
         let socket = TcpListener::bind(options.listen).await.map_err(cannot_listen)?;
         let address = socket.local_addr().map_err(cannot_listen)?;
-        let opened = tokio::task::spawn_blocking(|| State::open(session, directories, options));
+        let advertised = options.shared.as_ref().and_then(|shared| shared.url.clone());
+        let url = advertised.unwrap_or_else(|| listening_url(address, tls.is_some()));
+        let opened = tokio::task::spawn_blocking(|| {
+            let journal = open_journal::open(&directories, &options)?;
+            Ok::<_, EngineError>(State::new((session, directories, options), url, journal))
+        });
         let state = Arc::new(opened.await.map_err(EngineError::unreadable)??);
+        // This handles a rollback, before anything relies on the journal's head.
+        state.commit(None, |_, _| Ok((Change::default(), ()))).await?;
+        peers::join(&state).await?;
+        let mut loops = JoinSet::new();
         let mut webhooks = Vec::new();
         for files in &state.options.webhooks {
             webhooks.push(Webhook::open(&state, files).await?);
         }
-        let (logged, version) = (state.head.borrow().0, state.options.version.clone());
-        let started = Record::ServerStarted { version, server: None, home: None };
-        state.record(|fleet, _| [vec![started], fleet.recover()].concat()).await?;
+        let logged = state.rewound.borrow().unwrap_or(state.head.borrow().seq);
+        record_start(&state).await?;
         let has_new_admin_token = ensure_admin_token(&state).await?;
         let mut probes = runtime::Builder::new_multi_thread();
         let probes = probes.worker_threads(1).thread_name("probes").enable_all().build();
         let probes = probes.map_err(EngineError::unreadable)?;
-        let (runs, mut loops) = (Runs::new(state.clone()), JoinSet::new());
+        peers::take_free_pools(&state).await?;
+        peers::spawn(&state, &mut loops);
+        let runs = Runs::new(state.clone());
         for webhook in webhooks {
             loops.spawn(webhook.run());
         }
@@ -83,27 +119,28 @@ impl Server {
         loops.spawn(runs.clone().dispatch());
         loops.spawn_on(health_monitor::run(state.clone(), Handle::current()), probes.handle());
         loops.spawn(coverage_monitor::run(state.clone()));
+        loops.spawn(healing_monitor::run(state.clone()));
         loops.spawn(retention::run(state.clone()));
         let dashboard = Dashboard::new(state.clone(), Api::new(state.clone()), tls.is_some());
         loops.spawn(listener::run(socket, tls.clone(), Arc::new(dashboard)));
-        Ok(Self {
-            state,
-            runs,
-            tls,
-            address,
-            has_new_admin_token,
-            _loops: loops,
-            probes: Some(probes),
-        })
+        Ok(Self { state, runs, tls, address, has_new_admin_token, loops, probes: Some(probes) })
     }
 
     /// Returns the URL at which the server is reached.
     pub fn url(&self) -> String {
-        let scheme = if self.tls.is_some() { "https" } else { "http" };
-        match self.address.ip().is_unspecified() {
-            true => format!("{scheme}://{}:{}", self.state.host, self.address.port()),
-            false => format!("{scheme}://{}", self.address),
-        }
+        listening_url(self.address, self.tls.is_some())
+    }
+
+    /// Describes the server's place among those of its database; `None` on SQLite.
+    pub fn role(&self) -> Option<String> {
+        let (own, fleet) = (self.state.membership.as_ref()?, self.state.fleet());
+        let of_pool = |pool: &String| match fleet.leader(pool) {
+            Some(leader) if leader.instance == own.instance => format!("leads pool {pool}"),
+            Some(leader) => format!("stands by for {} in pool {pool}", leader.server),
+            None => format!("stands by for pool {pool}"),
+        };
+        let roles = Vec::from_iter(own.options.pools.iter().map(of_pool)).join(", ");
+        Some(format!("{} uses the {}, and {roles}", own.name, own.options.database.name()))
     }
 
     /// Returns the file of the first admin token, and `true` if this start has written it.
@@ -130,11 +167,19 @@ impl Server {
         });
     }
 
-    /// Begins no further task, parks the disruptive ones, and waits until their nodes are back.
+    /// Hands over the pools that have a standby. In the others, begins no further task, parks the
+    /// disruptive ones, and waits until their nodes are back.
     pub async fn drain(&self) {
+        peers::announce_leaving(&self.state).await;
+        // After a failure, the standby takes over when the heartbeat has expired.
+        let _ = peers::give_up_pools(&self.state, true).await;
         self.state.lifecycle.send_replace(Lifecycle::Draining);
         self.state.changed.notify_one();
-        let waiting = || self.state.fleet().tasks.values().filter(|it| delays_shutdown(it)).count();
+        let waiting = || {
+            let fleet = self.state.fleet();
+            let is_own = |name| fleet.clusters.get(name).is_some_and(|it| self.state.leads(it));
+            fleet.tasks.values().filter(|it| delays_shutdown(it) && is_own(&it.cluster)).count()
+        };
         if let count @ 1.. = waiting() {
             let tasks = quorate_views::counted(count, "task");
             self.state.log(&format!(
@@ -148,7 +193,8 @@ impl Server {
 
     /// Stops at once. Commands that run on nodes go on there, and the next start continues their
     /// jobs.
-    pub async fn stop(self) {
+    pub async fn stop(mut self) {
+        peers::announce_leaving(&self.state).await;
         self.state.lifecycle.send_replace(Lifecycle::Exiting);
         self.runs.reconcile();
         let ended = async {
@@ -162,8 +208,11 @@ impl Server {
         };
         // A job that is still connecting is abandoned, as in a crash.
         let _ = timeout(EXIT_TIMEOUT, ended).await;
-        // Without a snapshot, the next start only takes a moment longer.
-        let _ = self.state.with_writer(|state, writer| Ok(writer.snapshot(&state.fleet())?)).await;
+        // After a failure of these, a takeover or the next start only takes longer.
+        let _ = timeout(EXIT_TIMEOUT, peers::give_up_pools(&self.state, false)).await;
+        let _ = timeout(SNAPSHOT_TIMEOUT, self.state.snapshot()).await;
+        self.loops.shutdown().await;
+        let _ = timeout(EXIT_TIMEOUT, peers::leave(&self.state)).await;
         notifications::log_head(&self.state);
     }
 }

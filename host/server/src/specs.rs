@@ -103,6 +103,7 @@ pub(crate) async fn build(
     let manifest = command.manifest();
     check_runs_on_server(manifest)?;
     check_saved_arguments(&cluster.spec, manifest)?;
+    blobs::fetch(state, request).await?;
     check_strategy(&state.session, &spec, manifest).await?;
     for argument in &manifest.arguments {
         let texts = match spec.arguments.get_mut(&argument.name) {
@@ -123,7 +124,7 @@ pub(crate) async fn check(
     request: &TaskRequest,
 ) -> Result<Needs, Problem> {
     let spec = build(state, Some(caller), cluster, request).await?;
-    let session = ServerClient::new(state, &caller.name, cluster)?.into_session();
+    let session = ServerClient::for_checks(state, &caller.name, cluster)?.into_session();
     let checked = session.check_request(spec).await.map_err(Problem::rejected)?;
     if let Some(gate) = checked.changed_gate.filter(|_| caller.role != Role::Admin) {
         let message = format!("only an admin may change the command's own health check to {gate}");

@@ -1,26 +1,23 @@
-//! The state that all parts of the server share, and the one way to change it.
-//!
-//! A change is decided, written and applied under one lock, on a blocking thread. Nobody sees a
-//! record before it is on disk, and a caller that goes away cannot interrupt a change.
+//! The state that all parts of the server share. `journal` has the one way to change it.
+mod journal;
+
 use crate::{
     cql_slots::CqlSlots,
     directories::Directories,
     live::{Live, lock},
+    membership::Membership,
     options::ServerOptions,
     problem::Problem,
-    store::{Entry, Reader, StoredReply, TaskFilter, Writer},
-    watchers::LiveEvent,
+    store::{Database, Entry, Head, Reader, StoredReply, TaskFilter, Writer},
 };
 use quorate_contract::Manifest;
-use quorate_engine::{EngineError, Session, SshEnvironment, current_operator};
+use quorate_engine::{Session, SshEnvironment, current_operator};
 use quorate_fleet::{Cluster, Fleet, Limits, Record, Task};
 use quorate_ring::parse::is_unprintable;
 use std::{
     collections::VecDeque,
-    sync::{
-        Arc, Mutex, PoisonError, RwLock, RwLockReadGuard,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, atomic::AtomicBool},
+    time::Instant,
 };
 use tokio::sync::{Notify, watch};
 
@@ -50,6 +47,14 @@ impl From<Vec<Record>> for Change {
     }
 }
 
+/// A journal that has been read.
+pub(crate) struct OpenJournal {
+    pub(crate) database: Database,
+    pub(crate) writer: Writer,
+    pub(crate) fleet: Fleet,
+    pub(crate) membership: Option<Membership>,
+}
+
 pub(crate) struct State {
     pub(crate) options: ServerOptions,
     pub(crate) limits: Limits,
@@ -58,50 +63,70 @@ pub(crate) struct State {
     pub(crate) ssh: SshEnvironment,
     /// This machine's name.
     pub(crate) host: String,
+    /// The URL at which clients reach this server.
+    pub(crate) url: String,
+    /// This server among those of its database; `None` on SQLite.
+    pub(crate) membership: Option<Membership>,
     pub(crate) cql_slots: CqlSlots,
     pub(crate) reader: Reader,
     pub(crate) live: Live,
     pub(crate) lifecycle: watch::Sender<Lifecycle>,
-    /// The number and the hash of the journal's last entry.
-    pub(crate) head: watch::Sender<(u64, String)>,
+    /// The journal's last entry.
+    pub(crate) head: watch::Sender<Head>,
+    /// Changes when the database was rolled back, to the number of the last entry that remained.
+    pub(crate) rewound: watch::Sender<Option<u64>>,
     /// Wakes the dispatcher after a change.
     pub(crate) changed: Notify,
-    /// The last write to the journal failed.
-    pub(crate) is_stalled: AtomicBool,
+    /// The journal has a record that this version cannot read.
+    pub(crate) is_unreadable: AtomicBool,
+    /// The last failure of the journal, until it works again.
+    stall: Mutex<Option<Problem>>,
+    database: Database,
     writer: Mutex<Writer>,
+    /// The time up to which the other servers' records are applied.
+    followed: tokio::sync::Mutex<Option<Instant>>,
     fleet: RwLock<Fleet>,
     recent: Mutex<VecDeque<Entry>>,
 }
 
+/// Returns this machine's name.
+pub(crate) fn host_name() -> String {
+    current_operator().rsplit('@').next().unwrap_or_default().into()
+}
+
 impl State {
-    /// Opens the journal and folds it. Blocks.
-    pub(crate) fn open(
-        session: Session,
-        directories: Directories,
-        options: ServerOptions,
-    ) -> Result<Self, EngineError> {
-        let path = directories.server.join("server.db");
-        let (writer, fleet) = Writer::open(&path)?;
+    pub(crate) fn new(
+        (session, directories, options): (Session, Directories, ServerOptions),
+        url: String,
+        OpenJournal { database, writer, fleet, membership }: OpenJournal,
+    ) -> Self {
         // Longer than one interval, in which the probes of all other clusters arrive.
         let alarm_delay_ms = options.probe_interval.as_millis() as u64 * 4 / 3;
-        Ok(Self {
-            limits: Limits { instance: None, max_running: options.max_running, alarm_delay_ms },
+        let instance = membership.as_ref().map(|membership| membership.instance);
+        Self {
+            limits: Limits { instance, max_running: options.max_running, alarm_delay_ms },
             options,
             ssh: SshEnvironment::new(directories.secrets.clone()),
             directories,
             session,
-            host: current_operator().rsplit('@').next().unwrap_or_default().into(),
+            host: host_name(),
+            url,
+            membership,
             cql_slots: CqlSlots::new(),
-            reader: Reader::new(path),
+            reader: Reader::new(&database),
             live: Live::default(),
             lifecycle: watch::Sender::new(Lifecycle::Serving),
-            head: watch::Sender::new((writer.seq, writer.hash.clone())),
+            head: watch::Sender::new(writer.head.clone()),
+            rewound: watch::Sender::new(None),
             changed: Notify::new(),
-            is_stalled: AtomicBool::new(false),
+            is_unreadable: AtomicBool::new(false),
+            stall: Mutex::default(),
+            database,
             writer: Mutex::new(writer),
+            followed: tokio::sync::Mutex::default(),
             fleet: RwLock::new(fleet),
             recent: Mutex::default(),
-        })
+        }
     }
 
     /// Returns the wall time, in milliseconds since 1970.
@@ -120,9 +145,38 @@ impl State {
         (self.options.log)(&format!("{} {text}", quorate_views::timestamp(self.now())));
     }
 
-    /// Returns `true` if this server runs the cluster's tasks and probes.
+    /// Returns `true` if other servers may write the journal.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.membership.is_some()
+    }
+
+    /// Returns `true` if this server runs the cluster's tasks and probes. Takes no lock on the
+    /// fleet.
     pub(crate) fn leads(&self, cluster: &Cluster) -> bool {
-        self.limits.instance.is_none() || self.fleet().leads(self.limits.instance, &cluster.pool())
+        self.membership.as_ref().is_none_or(|it| it.fence(&cluster.pool()).is_some())
+    }
+
+    /// Returns the last failure of the journal, unless it works again.
+    pub(crate) fn stall(&self) -> Option<Problem> {
+        lock(&self.stall).clone()
+    }
+
+    /// Notes whether the journal works, and logs a change.
+    pub(crate) fn set_stalled(&self, problem: Option<&Problem>) {
+        let earlier = std::mem::replace(&mut *lock(&self.stall), problem.cloned());
+        match (earlier, problem) {
+            (None, Some(it)) => self.log(&format!("cannot write the journal: {}", it.error.text)),
+            (Some(_), None) => self.log("the journal can be written again"),
+            (None, None) | (Some(_), Some(_)) => {}
+        }
+    }
+
+    /// Fails at once while a shared database is away. The heartbeat finds out when it is back.
+    pub(crate) fn check_database(&self) -> Result<(), Problem> {
+        match self.stall().filter(|_| self.is_shared()) {
+            Some(problem) => Err(Problem { code: "storage", ..problem }),
+            None => Ok(()),
+        }
     }
 
     pub(crate) fn lifecycle(&self) -> Lifecycle {
@@ -133,73 +187,6 @@ impl State {
     pub(crate) async fn exiting(&self) {
         // The sender lives as long as this state.
         let _ = self.lifecycle.subscribe().wait_for(|it| *it == Lifecycle::Exiting).await;
-    }
-
-    /// Uses the writer on a blocking thread.
-    pub(crate) async fn with_writer<T: Send + 'static>(
-        self: &Arc<Self>,
-        work: impl FnOnce(&Self, &mut Writer) -> Result<T, Problem> + Send + 'static,
-    ) -> Result<T, Problem> {
-        let state = self.clone();
-        let done = tokio::task::spawn_blocking(move || work(&state, &mut lock(&state.writer)));
-        done.await.map_err(|_| Problem::internal())?
-    }
-
-    /// Decides on a change with the current fleet and time, writes it and applies it. `by` is the
-    /// name of the caller's token.
-    pub(crate) async fn commit<T: Send + 'static>(
-        self: &Arc<Self>,
-        by: Option<String>,
-        decide: impl FnOnce(&Fleet, u64) -> Result<(Change, T), Problem> + Send + 'static,
-    ) -> Result<T, Problem> {
-        self.with_writer(move |state, writer| {
-            let now = state.now();
-            let (change, value) = decide(&state.fleet(), now)?;
-            if !change.records.is_empty() || change.reply.is_some() {
-                state.write(writer, (by.as_deref(), now), &change)?;
-            }
-            Ok(value)
-        })
-        .await
-    }
-
-    /// Commits the records of a decision that the server makes itself.
-    pub(crate) async fn record(
-        self: &Arc<Self>,
-        decide: impl FnOnce(&Fleet, u64) -> Vec<Record> + Send + 'static,
-    ) -> Result<(), Problem> {
-        self.commit(None, |fleet, now| Ok((decide(fleet, now).into(), ()))).await
-    }
-
-    fn write(
-        &self,
-        writer: &mut Writer,
-        (by, now): (Option<&str>, u64),
-        Change { records, reply }: &Change,
-    ) -> Result<(), Problem> {
-        let tasks = self.fleet().tasks_after(records, now);
-        let written = writer.append((by, now), records, tasks.values(), reply.as_ref());
-        match (self.is_stalled.swap(written.is_err(), Ordering::Relaxed), &written) {
-            (false, Err(error)) => self.log(&format!("cannot write the journal: {error}")),
-            (true, Ok(_)) => self.log("the journal can be written again"),
-            (false, Ok(_)) | (true, Err(_)) => {}
-        }
-        let entries = written?;
-        let mut fleet = self.fleet.write().unwrap_or_else(PoisonError::into_inner);
-        records.iter().for_each(|record| fleet.apply(record, now));
-        drop(fleet);
-        let mut recent = lock(&self.recent);
-        recent.extend(entries);
-        let surplus = recent.len().saturating_sub(RECENT_ENTRIES);
-        recent.drain(..surplus);
-        drop(recent);
-        self.head.send_replace((writer.seq, writer.hash.clone()));
-        tasks.keys().for_each(|task| self.live.watchers().publish(task, || LiveEvent::Changed));
-        self.changed.notify_one();
-        if let Err(error) = writer.snapshot_if_due(&self.fleet()) {
-            self.log(&format!("cannot write a snapshot, so the next start is slower: {error}"));
-        }
-        Ok(())
     }
 
     /// Returns some entries after a number, oldest first; none if there are no newer ones.

@@ -1,17 +1,20 @@
-//! The server's journal in SQLite, with the tables that are derived from it.
+//! The server's journal in SQLite or PostgreSQL, with the tables that are derived from it.
 #[cfg(test)]
 mod golden_tests;
+pub(crate) mod postgres_schema;
 mod queries;
-mod schema;
+pub(crate) mod schema;
 mod writer;
 
 pub(crate) use queries::TaskFilter;
-pub(crate) use writer::Writer;
+pub(crate) use writer::{Append, Head, Writer};
 
 use crate::{live::lock, problem::Problem};
 use quorate_fleet::Record;
-use rusqlite::{Connection, Row, types::Type};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use quorate_sql::{
+    Connection, Postgres, Rows, SqlError, SqliteConnection, Statement, sqlite_error,
+};
+use serde::{Deserialize, Serialize};
 use std::{
     path::PathBuf,
     sync::{Arc, Mutex},
@@ -46,6 +49,11 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
+    /// Reads rows of `seq`, `body` and `hash`.
+    fn all_of(rows: Rows) -> Result<Vec<Self>, SqlError> {
+        Ok(rows.all()?.into_iter().map(|(seq, body, hash)| Self { seq, body, hash }).collect())
+    }
+
     pub(crate) fn parse(&self) -> Result<EntryBody, Problem> {
         serde_json::from_str(&self.body)
             .map_err(|error| Problem::storage(format!("record {}: {error}", self.seq)))
@@ -69,51 +77,61 @@ pub(crate) struct StoredReply {
     pub(crate) body: String,
 }
 
-fn json_column<T: DeserializeOwned>(row: &Row<'_>, index: usize) -> rusqlite::Result<T> {
-    serde_json::from_str(row.get_ref(index)?.as_str()?)
-        .map_err(|error| rusqlite::Error::FromSqlConversionFailure(index, Type::Text, error.into()))
+/// The journal's database, with its idle connections.
+#[derive(Clone)]
+pub(crate) enum Database {
+    Sqlite(PathBuf, Arc<Mutex<Vec<rusqlite::Connection>>>),
+    Postgres(Postgres),
 }
 
-fn to_json(value: &impl Serialize) -> rusqlite::Result<String> {
-    serde_json::to_string(value)
-        .map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))
+impl Database {
+    pub(crate) fn sqlite(path: PathBuf) -> Self {
+        Self::Sqlite(path, Arc::default())
+    }
+
+    /// Uses a connection on this thread. A transaction that `work` leaves open is rolled back.
+    pub(crate) fn with<T, E: From<SqlError>>(
+        &self,
+        work: impl FnOnce(&mut dyn Connection) -> Result<T, E>,
+    ) -> Result<T, E> {
+        match self {
+            Self::Postgres(pool) => work(&mut pool.block_on(pool.connect())?),
+            Self::Sqlite(path, idle) => {
+                let connection = lock(idle).pop();
+                let connection = connection.map_or_else(|| schema::connect(path), Ok);
+                let connection = connection.map_err(|error| sqlite_error(path, &error))?;
+                let result = work(&mut SqliteConnection(&connection, path));
+                lock(idle).push(connection);
+                result
+            }
+        }
+    }
 }
 
-/// Reads the database on blocking threads.
+/// Runs the statements that need no lock on the journal, on blocking threads.
 #[derive(Clone)]
 pub(crate) struct Reader {
-    path: PathBuf,
-    idle: Arc<Mutex<Vec<Connection>>>,
+    database: Database,
     slots: Arc<Semaphore>,
 }
 
 impl Reader {
-    pub(crate) fn new(path: PathBuf) -> Self {
-        Self { path, idle: Arc::default(), slots: Arc::new(Semaphore::new(READERS)) }
+    pub(crate) fn new(database: &Database) -> Self {
+        let database = match database {
+            // One more than the slots, for `task_blocking`.
+            Database::Postgres(pool) => Database::Postgres(pool.separate_pool(READERS + 1)),
+            Database::Sqlite(..) => database.clone(),
+        };
+        Self { database, slots: Arc::new(Semaphore::new(READERS)) }
     }
 
-    /// Runs a query on this thread.
-    fn read_blocking<T>(
-        &self,
-        query: impl FnOnce(&Connection) -> rusqlite::Result<T>,
-    ) -> Result<T, Problem> {
-        let connection = lock(&self.idle).pop();
-        let connection = connection.map_or_else(|| schema::connect(&self.path), Ok)?;
-        let result = query(&connection);
-        lock(&self.idle).push(connection);
-        Ok(result?)
-    }
-
-    async fn read<T: Send + 'static>(
-        &self,
-        query: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
-    ) -> Result<T, Problem> {
+    pub(crate) async fn query(&self, statement: Statement) -> Result<Rows, Problem> {
         let slot = self.slots.clone().acquire_owned().await.map_err(Problem::storage)?;
-        let reader = self.clone();
+        let database = self.database.clone();
         let read = tokio::task::spawn_blocking(move || {
             let _slot = slot;
-            reader.read_blocking(query)
+            database.with(|connection| connection.query(statement))
         });
-        read.await.map_err(|_| Problem::internal())?
+        Ok(read.await.map_err(|_| Problem::internal())??)
     }
 }

@@ -1,5 +1,10 @@
 //! Makes the secrets of tokens, and finds the token of a request.
-use crate::{digest::sha256_hex, directories::write_private, problem::Problem, state::State};
+use crate::{
+    digest::sha256_hex,
+    directories::write_private,
+    problem::Problem,
+    state::{Change, State},
+};
 use data_encoding::BASE64URL_NOPAD;
 use hyper::StatusCode;
 use quorate_engine::EngineError;
@@ -29,15 +34,22 @@ pub(crate) fn admin_token_path(state: &State) -> PathBuf {
 /// Creates the token `admin` if no admin can log in, or the operator asks for it. Returns `true` if
 /// it did.
 pub(crate) async fn ensure_admin_token(state: &Arc<State>) -> Result<bool, EngineError> {
-    let now = state.now();
-    let has_admin = state.fleet().tokens.values().any(|it| it.is_full_admin() && it.is_valid(now));
-    if has_admin && !state.options.reset_admin_token {
-        return Ok(false);
-    }
-    let secret = new_secret()?;
-    // The file comes first: after a crash in between, the next start makes another token.
-    write_private(&admin_token_path(state), &format!("{secret}\n"))?;
-    let token = Token {
+    let (path, resets) = (admin_token_path(state), state.options.reset_admin_token);
+    // In one commit, so that of two servers that start together only one writes a token.
+    let decide = move |fleet: &Fleet, now| {
+        if !resets && fleet.tokens.values().any(|it| it.is_full_admin() && it.is_valid(now)) {
+            return Ok((Change::default(), false));
+        }
+        let secret = new_secret()?;
+        // The file comes first: after a crash in between, the next start makes another token.
+        write_private(&path, &format!("{secret}\n"))?;
+        Ok((vec![Record::TokenCreated(Box::new(admin_token(&secret, now)))].into(), true))
+    };
+    Ok(state.commit(None, decide).await?)
+}
+
+fn admin_token(secret: &str, now: u64) -> Token {
+    Token {
         name: ADMIN.into(),
         digest: sha256_hex(secret.as_bytes()),
         certificate: None,
@@ -49,9 +61,7 @@ pub(crate) async fn ensure_admin_token(state: &Arc<State>) -> Result<bool, Engin
         allow_stress: true,
         created_at: now,
         expires_at: None,
-    };
-    state.record(|_, _| vec![Record::TokenCreated(Box::new(token))]).await?;
-    Ok(true)
+    }
 }
 
 /// Returns the token of an `Authorization` header, or else that of a client certificate's digest.

@@ -10,6 +10,7 @@ use crate::{
 use data_encoding::BASE64;
 use quorate_engine::EngineError;
 use quorate_notify::WebhookReceiver;
+use quorate_sql::sql;
 use ring::hmac;
 use serde_json::json;
 use std::{fs::File, io::Read, path::Path, sync::Arc, time::Duration};
@@ -51,8 +52,6 @@ pub(crate) struct Webhook {
     name: String,
     receiver: WebhookReceiver,
     key: hmac::Key,
-    /// The number of the last entry that it has handled.
-    position: u64,
 }
 
 impl Webhook {
@@ -63,41 +62,62 @@ impl Webhook {
         let path = std::path::absolute(&files.url).map_err(|it| file_error(&files.url, it))?;
         let (name, receiver) = (path.display().to_string(), WebhookReceiver::from_file(path));
         receiver.address().map_err(|why| file_error(&files.url, why))?;
-        let (key, id) = (read_key(&files.secret)?, name.clone());
-        let position =
-            state.with_writer(move |_, writer| Ok(writer.webhook_position(&id)?)).await?;
-        Ok(Self { state: state.clone(), name, receiver, key, position })
+        let key = read_key(&files.secret)?;
+        // A new webhook begins now.
+        let insert = "INSERT INTO webhook (name, seq) VALUES ($1, $2) ON CONFLICT DO NOTHING";
+        let head = state.head.borrow().seq;
+        state.reader.query(sql!(insert, &name, head)).await?;
+        Ok(Self { state: state.clone(), name, receiver, key })
     }
 
     /// Runs until it is dropped.
-    pub(crate) async fn run(mut self) {
-        let mut head = self.state.head.subscribe();
+    pub(crate) async fn run(self) {
+        let mut rewound = self.state.rewound.subscribe();
         loop {
-            match self.deliver_next().await {
-                Ok(true) => {}
-                Ok(false) => drop(head.changed().await),
+            tokio::select! {
                 // The storage is failing, which the writer or a request reports.
-                Err(_) => tokio::time::sleep(FIRST_PAUSE).await,
+                _ = self.deliver_all() => tokio::time::sleep(FIRST_PAUSE).await,
+                _ = rewound.changed() => {}
             }
         }
     }
 
-    /// Handles the next entries. Returns `false` if there are none.
-    async fn deliver_next(&mut self) -> Result<bool, Problem> {
-        let entries = self.state.entries_after(self.position).await?;
-        for entry in &entries {
-            let body = entry.parse()?;
-            let event = Event::new(&body.record);
-            self.position = entry.seq;
-            if event.audience == Audience::Webhook {
-                self.deliver(entry, &body, event).await;
-                let (name, seq) = (self.name.clone(), entry.seq);
-                self.state
-                    .with_writer(move |_, it| Ok(it.set_webhook_position(&name, seq)?))
-                    .await?;
+    /// Stores the number of the last handled entry, if one is given, and returns the stored one.
+    /// Returns `None` if another living server posts to this webhook.
+    async fn position(&self, handled: Option<u64>) -> Result<Option<u64>, Problem> {
+        let mut update = sql!("UPDATE webhook SET seq = coalesce($2, seq)", &self.name, handled);
+        match &self.state.membership {
+            None => update.push(" WHERE name = $1"),
+            Some(own) => update.push(", sender = ").bind([own.instance.0]).push(
+                " WHERE name = $1 AND (sender = $3 OR $2::bigint IS NULL AND NOT EXISTS
+                      (SELECT FROM server WHERE instance = sender AND until > now()))",
+            ),
+        };
+        update.push(" RETURNING seq");
+        Ok(self.state.reader.query(update).await?.column()?.pop())
+    }
+
+    /// Handles entries for as long as this server is the webhook's sender.
+    async fn deliver_all(&self) -> Result<(), Problem> {
+        let mut head = self.state.head.subscribe();
+        let Some(mut position) = self.position(None).await? else { return Ok(()) };
+        loop {
+            let entries = self.state.entries_after(position).await?;
+            for entry in &entries {
+                let body = entry.parse()?;
+                let event = Event::new(&body.record);
+                position = entry.seq;
+                if event.audience == Audience::Webhook {
+                    self.deliver(entry, &body, event).await;
+                    if self.position(Some(position)).await?.is_none() {
+                        return Ok(());
+                    }
+                }
+            }
+            if entries.is_empty() {
+                drop(head.changed().await);
             }
         }
-        Ok(!entries.is_empty())
     }
 
     async fn deliver(&self, entry: &Entry, body: &EntryBody, event: Event) {

@@ -80,6 +80,12 @@ INSERT INTO "record" VALUES(72,'{"seq":72,"at":1798309461274,"by":"ops","record"
 INSERT INTO "record" VALUES(73,'{"seq":73,"at":1798309461274,"by":"ops","record":{"logged-out":{"digest":"abababababababababababababababababababababababababababababababab"}}}','e31b0eef788467e254bc44661e8afe8f1add2e5759f420058fcaa980f3e87a95',NULL);
 INSERT INTO "record" VALUES(74,'{"seq":74,"at":1798309461274,"by":null,"record":{"repair-alarm":{"cluster":"shop","alarm":{"overdue":["shop"],"due":["system_auth"]}}}}','dee85175a98b40d52a350cff311d7e7ff8d623ff6010636035b8182491407707',NULL);
 INSERT INTO "record" VALUES(75,'{"seq":75,"at":1798309461274,"by":null,"record":{"backup-alarm":{"cluster":"shop","is_overdue":true}}}','d61b67b8131c6ea41d6b9414012d962fd59436b84c3ac6126e89aad3ed1069cd',NULL);
+INSERT INTO "record" VALUES(76,'{"seq":76,"at":1798309461274,"by":null,"record":{"server-started":{"version":"0.1.0","server":"ops1","home":"/home/ann/.quorate"}}}','2f3863bcb28a79db491a1ce3f438543ed778b62a92fbb7b575ada714428bcda2',NULL);
+INSERT INTO "record" VALUES(77,'{"seq":77,"at":1798309461274,"by":null,"record":{"leader-elected":{"pool":"eu","leader":{"server":"ops1","instance":-7412036985210147,"url":"https://192.0.2.10:8742"},"term":1}}}','10ebf8e317b973fe7bbaf11694b64b0b7a2d56a65cb67e620db763c048132e30',NULL);
+INSERT INTO "record" VALUES(78,'{"seq":78,"at":1798309461274,"by":null,"record":{"blind":{"is_blind":true,"pool":"eu"}}}','1c352da8184651822ff41ea3efdc9237197c4ae9a6c08de12b8ad0b637923bdd',NULL);
+INSERT INTO "record" VALUES(79,'{"seq":79,"at":1798309461274,"by":"admin","record":{"server-drained":{"server":"ops1","is_drained":true}}}','9efd8a40305d93644f6551fe395395c532390fb95cd14c8c3557b15180cff2ae',NULL);
+INSERT INTO "record" VALUES(80,'{"seq":80,"at":1798309461274,"by":null,"record":{"leader-ended":{"pool":"eu","server":"ops1","reason":"drained"}}}','66a17596fbbebea913a68ad82fd3e5ebb2abf90b1e68c9806ce99f09ce907500',NULL);
+INSERT INTO "record" VALUES(81,'{"seq":81,"at":1798309461274,"by":null,"record":{"rolled-back":{"lost":90}}}','39aaf0ddc46e674f09b507e1fbb1e11868604ab358b8fb679d6bb300356595df',NULL);
 CREATE TABLE reply (
         token   TEXT    NOT NULL,
         key     TEXT    NOT NULL,

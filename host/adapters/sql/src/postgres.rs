@@ -15,7 +15,10 @@ use crate::{
 };
 use connector::{Client, Connector};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::{
+    runtime::Handle,
+    sync::{OwnedSemaphorePermit, Semaphore},
+};
 
 /// The settings of each transaction that writes. The first frees the locks of a frozen process. The
 /// last overrides a database that would confirm a commit before it is on disk.
@@ -74,12 +77,9 @@ impl Postgres {
         self.0.connector.handle.block_on(future)
     }
 
-    /// Runs a task on the connections' own thread, which busy jobs cannot delay.
-    pub fn spawn<T: Send + 'static>(
-        &self,
-        task: impl Future<Output = T> + Send + 'static,
-    ) -> tokio::task::JoinHandle<T> {
-        self.0.connector.handle.spawn(task)
+    /// Returns the runtime of the connections. It has a thread that busy jobs cannot delay.
+    pub fn runtime(&self) -> &Handle {
+        &self.0.connector.handle
     }
 
     /// Waits for a free connection, or opens one.

@@ -1,12 +1,12 @@
 //! Arguments of `serve`.
-use super::parse_duration;
+use super::{database::DatabaseArgs, parse_duration};
 use clap::Args;
 use std::{net::SocketAddr, path::PathBuf};
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ServeArgs {
     /// Try the server on two simulated clusters; nothing is kept
-    #[arg(long, conflicts_with_all = ["tls_cert", "tls_client_ca", "behind_proxy", "reset_admin_token"])]
+    #[arg(long, conflicts_with_all = ["tls_cert", "tls_client_ca", "behind_proxy", "reset_admin_token", "database"])]
     pub(crate) demo: bool,
     /// Address to listen on; outside loopback, TLS is used
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:8742", value_parser = parse_address)]
@@ -44,6 +44,31 @@ pub(crate) struct ServeArgs {
     /// Replace the token `admin`, if its secret is lost
     #[arg(long)]
     pub(crate) reset_admin_token: bool,
+    #[command(flatten, next_help_heading = "Several servers")]
+    pub(crate) database: DatabaseArgs,
+    /// Name of this server [default: that of the machine]
+    #[arg(long, value_name = "NAME", requires = "database", value_parser = parse_name)]
+    pub(crate) name: Option<String>,
+    /// Lead this pool, or stand by for it; may be repeated [default: default]
+    #[arg(long, value_name = "NAME", requires = "database", value_delimiter = ',', value_parser = parse_name)]
+    pub(crate) pool: Vec<String>,
+    /// URL to which the other servers send clients [default: from --listen]
+    #[arg(long, value_name = "URL", requires = "database")]
+    pub(crate) advertise_url: Option<String>,
+    /// Silence after which a standby takes over from this server
+    #[arg(long, value_name = "TIME", requires = "database", default_value = "15s", value_parser = parse_leader_timeout)]
+    pub(crate) leader_timeout: u64,
+}
+
+fn parse_name(text: &str) -> Result<String, String> {
+    quorate_spec::check_job_id(text).map(|()| text.into()).map_err(|why| why.to_string())
+}
+
+fn parse_leader_timeout(text: &str) -> Result<u64, String> {
+    match parse_duration(text)? {
+        ms @ 2_000..=600_000 => Ok(ms),
+        _ => Err("expected 2s to 10m".into()),
+    }
 }
 
 fn parse_address(text: &str) -> Result<SocketAddr, &'static str> {

@@ -1,20 +1,32 @@
 //! A blocking client of the server's REST API.
-use super::connection_settings::{Credentials, ServerUrl};
+use super::{
+    connection_settings::{Credentials, ServerUrl},
+    endpoints::{ANSWER_TIMEOUT, Endpoint, Endpoints},
+};
+use crate::ui::stdout_stderr::eprint_line;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_engine::EngineError;
 use quorate_store::new_nonce;
 use serde_json::Value;
-use std::time::{Duration, Instant};
+use std::{
+    fmt::Display,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use ureq::{
-    Agent, AsSendBody, Body,
+    AsSendBody, Body,
     http::{Request, Response},
 };
 use zeroize::Zeroizing;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The code of a request that has changed nothing, because its pool has no leader now.
+const NO_LEADER: &str = "no-leader";
 
-/// The time limit for an answer to begin. `doctor` on a large cluster takes minutes.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(900);
+/// The time that a request waits for a leader. It covers a takeover with the default settings.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The number of redirects that one try follows.
+const MAX_REDIRECTS: usize = 3;
 
 /// The size limit of an answer in JSON.
 const MAX_ANSWER_BYTES: u64 = 256 << 20;
@@ -49,6 +61,10 @@ fn repeat<T>(
     let (mut pauses, began, mut may_be_done) = (RETRY_PAUSES.into_iter(), Instant::now(), false);
     loop {
         let failure = match once() {
+            // `send` has already waited for a leader.
+            Err(failure) if failure.code.as_deref() == Some(NO_LEADER) && !may_be_done => {
+                return Err(failure);
+            }
             Err(failure) if failure.is_temporary => failure,
             result => return result,
         };
@@ -92,14 +108,62 @@ pub(crate) fn with_query<'a>(
     })
 }
 
-/// A server, with the caller's credentials. Paths are relative to `/api/v1`.
+fn no_answer(url: &str, cause: &dyn Display) -> ApiError {
+    let cause = cause.to_string();
+    let is_tls = cause.contains("certificate");
+    let hint = match is_tls {
+        true if cause.contains("CaUsedAsEndEntity") => {
+            "the server's certificate is marked as a CA; create a new one with the openssl option \
+             `-addext basicConstraints=CA:FALSE`"
+        }
+        true => {
+            "set QUORATE_SERVER_CA to the CA that signed the server's certificate, or to the \
+             certificate if it is self-signed; the URL must use a host name from it"
+        }
+        false => "check that `quorate serve` runs there, and the URL's scheme and port",
+    };
+    let error = EngineError::unreadable(format!("no answer from {url}: {cause}"));
+    ApiError { code: None, is_temporary: !is_tls, error: Box::new(error.hint(hint)) }
+}
+
+fn read_json(url: &str, response: &mut Response<Body>) -> Result<Value, ApiError> {
+    let bytes = response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec();
+    match bytes.map_err(|error| no_answer(url, &error))? {
+        bytes if bytes.is_empty() => Ok(Value::Null),
+        bytes => serde_json::from_slice(&bytes).map_err(|_| no_answer(url, &"it is not JSON")),
+    }
+}
+
+fn problem(url: &str, mut response: Response<Body>) -> ApiError {
+    let status = response.status();
+    let is_temporary = matches!(status.as_u16(), 429 | 502..=504);
+    let problem = read_json(url, &mut response).unwrap_or_default();
+    let text = |key: &str| problem[key].as_str().unwrap_or_default();
+    if text("code").is_empty() {
+        let cause = format!("HTTP status {status}, but not from quorate");
+        return ApiError { is_temporary, ..no_answer(url, &cause) };
+    }
+    let error = match text("code") {
+        "cluster-error" => EngineError::not_started(text("detail")),
+        _ => error_with_exit_code(problem["exit_code"].as_u64(), text("detail")),
+    };
+    ApiError {
+        code: Some(text("code").into()).filter(|code| code != "unknown-outcome"),
+        is_temporary: is_temporary || text("code") == "key-in-use",
+        error: Box::new(error.at(text("at")).hints(text("hint").lines())),
+    }
+}
+
+/// A server or several of one database, with the caller's credentials. Paths are relative to `/api/v1`.
 #[derive(Clone)]
 pub(crate) struct ApiClient {
-    agent: Agent,
+    endpoints: Arc<Endpoints>,
     url: String,
     token: Option<Zeroizing<String>>,
     /// The time that a whole request may take. A request with such a limit is never repeated.
     time_limit: Option<Duration>,
+    /// A request waits until its pool has a leader.
+    waits: bool,
 }
 
 impl ApiClient {
@@ -110,123 +174,139 @@ impl ApiClient {
 
     /// Creates a client, and reads the files of its credentials now.
     pub(crate) fn with_credentials(url: &str, from: &Credentials) -> Result<Self, EngineError> {
-        let url = ServerUrl::parse(url)?;
-        Self::build(url, from.read_token()?, from)
+        let urls = ServerUrl::parse_list(url)?;
+        Self::build(urls, from.read_token()?, from)
     }
 
     pub(crate) fn new(url: &str, token: Option<Zeroizing<String>>) -> Result<Self, EngineError> {
-        Self::build(ServerUrl::parse(url)?, token, &Credentials::Environment)
+        Self::build(ServerUrl::parse_list(url)?, token, &Credentials::Environment)
     }
 
     fn build(
-        url: ServerUrl,
+        urls: Vec<ServerUrl>,
         token: Option<Zeroizing<String>>,
         tls_files: &Credentials,
     ) -> Result<Self, EngineError> {
-        let mut config = Agent::config_builder()
-            .timeout_connect(Some(CONNECT_TIMEOUT))
-            .timeout_recv_response(Some(ANSWER_TIMEOUT))
-            // Shorter than the server's limit for an idle connection.
-            .max_idle_age(Duration::from_secs(5))
-            .max_redirects(0)
-            .http_status_as_error(false)
-            .user_agent("quorate");
-        if url.is_loopback {
-            // A proxy would see the token, and its loopback is not this machine's.
-            config = config.proxy(None);
-        }
-        if url.is_secure {
-            config = config.tls_config(tls_files.tls_config()?);
-        }
-        Ok(Self { agent: config.build().into(), url: url.base, token, time_limit: None })
+        let url = Vec::from_iter(urls.iter().map(|url| url.base.as_str())).join(",");
+        let endpoints = Arc::new(Endpoints::new(urls, tls_files)?);
+        Ok(Self { endpoints, url, token, time_limit: None, waits: true })
     }
 
     /// Returns a client that tries each request once, for at most this long.
     pub(crate) fn with_time_limit(self, limit: Duration) -> Self {
-        Self { time_limit: Some(limit), ..self }
+        Self { time_limit: Some(limit), waits: false, ..self }
     }
 
+    /// Returns a client for a caller that waits for a takeover itself.
+    pub(crate) fn without_waiting(self) -> Self {
+        Self { waits: false, ..self }
+    }
+
+    /// Returns the URLs, with commas between them.
     pub(crate) fn url(&self) -> &str {
         &self.url
     }
 
-    fn no_answer(&self, cause: &dyn std::fmt::Display) -> ApiError {
-        let cause = cause.to_string();
-        let is_tls = cause.contains("certificate");
-        let hint = match is_tls {
-            true if cause.contains("CaUsedAsEndEntity") => {
-                "the server's certificate is marked as a CA; create a new one with the openssl \
-                 option `-addext basicConstraints=CA:FALSE`"
-            }
-            true => {
-                "set QUORATE_SERVER_CA to the CA that signed the server's certificate, or to the \
-                 certificate if it is self-signed; the URL must use a host name from it"
-            }
-            false => "check that `quorate serve` runs there, and the URL's scheme and port",
-        };
-        let error = EngineError::unreadable(format!("no answer from {}: {cause}", self.url));
-        ApiError { code: None, is_temporary: !is_tls, error: Box::new(error.hint(hint)) }
-    }
-
-    fn problem(&self, mut response: Response<Body>) -> ApiError {
-        let status = response.status();
-        let is_temporary = matches!(status.as_u16(), 429 | 502..=504);
-        let problem = self.read_json(&mut response).unwrap_or_default();
-        let text = |key: &str| problem[key].as_str().unwrap_or_default();
-        if text("code").is_empty() {
-            let cause = format!("HTTP status {status}, but not from quorate");
-            return ApiError { is_temporary, ..self.no_answer(&cause) };
-        }
-        let error = match text("code") {
-            "cluster-error" => EngineError::not_started(text("detail")),
-            _ => error_with_exit_code(problem["exit_code"].as_u64(), text("detail")),
-        };
-        ApiError {
-            code: Some(text("code").into()),
-            is_temporary: is_temporary || text("code") == "key-in-use",
-            error: Box::new(error.at(text("at")).hints(text("hint").lines())),
-        }
-    }
-
-    fn read_json(&self, response: &mut Response<Body>) -> Result<Value, ApiError> {
-        let bytes = response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec();
-        match bytes.map_err(|error| self.no_answer(&error))? {
-            bytes if bytes.is_empty() => Ok(Value::Null),
-            bytes => serde_json::from_slice(&bytes).map_err(|_| self.no_answer(&"it is not JSON")),
-        }
-    }
-
-    /// Sends a request once. Returns a successful answer, with its body still to be read.
-    pub(crate) fn send(
+    /// Sends a request to one server, and returns any answer.
+    fn send_to(
         &self,
-        method: &str,
-        path: &str,
-        headers: &[(&str, &str)],
+        server: &Endpoint,
+        (method, path, headers): (&str, &str, &[(&str, &str)]),
         body: impl AsSendBody,
     ) -> Result<Response<Body>, ApiError> {
-        let mut request =
-            Request::builder().method(method).uri(format!("{}/api/v1{path}", self.url));
+        let url = &server.url.base;
+        let mut request = Request::builder().method(method).uri(format!("{url}/api/v1{path}"));
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {}", token.as_str()));
         }
         let request =
             headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-        let request = request.body(body).map_err(|error| self.no_answer(&error))?;
+        let request = request.body(body).map_err(|error| no_answer(url, &error))?;
         let request = match self.time_limit {
             Some(_) => {
-                self.agent.configure_request(request).timeout_global(self.time_limit).build()
+                server.agent.configure_request(request).timeout_global(self.time_limit).build()
             }
             None => request,
         };
-        let failed = |error| match (error, self.time_limit) {
+        let answer = server.agent.run(request);
+        server.set_is_serving(answer.as_ref().is_ok_and(|it| !it.status().is_server_error()));
+        answer.map_err(|error| match (error, self.time_limit) {
             (ureq::Error::Timeout(_), Some(limit)) => {
-                self.no_answer(&format!("timed out after {} s", limit.as_secs()))
+                no_answer(url, &format!("timed out after {} s", limit.as_secs()))
             }
-            (error, _) => self.no_answer(&error),
+            (error, _) => no_answer(url, &error),
+        })
+    }
+
+    /// Returns the leader that a redirect names, if it answers.
+    fn follow(&self, from: &Endpoint, redirect: Response<Body>) -> Result<Arc<Endpoint>, ApiError> {
+        let location = redirect.headers().get("location").and_then(|it| it.to_str().ok());
+        let url = location.and_then(|it| it.split_once("/api/v1/")).map(|(url, _)| url.to_owned());
+        let refusal = problem(&from.url.base, redirect);
+        let Some(url) = url.filter(|_| refusal.code.as_deref() == Some("not-leader")) else {
+            return Err(refusal);
         };
-        match self.agent.run(request).map_err(failed)? {
-            response if response.status().is_success() => Ok(response),
-            response => Err(self.problem(response)),
+        let leader = self.endpoints.leader(&url, from).map_err(|error| {
+            let text = format!("{}, but {url} cannot be used", refusal.error.message);
+            let hint = "start that server with an --advertise-url that clients can reach";
+            let error = EngineError::unreadable(text).causes([error.message]).hint(hint);
+            ApiError { error: Box::new(error), ..refusal.clone() }
+        })?;
+        leader.check().map_err(|cause| {
+            let mut failure = no_answer(&url, &cause);
+            failure.error.message = format!("{}; {}", refusal.error.message, failure.error.message);
+            let code = if failure.is_temporary { Some(NO_LEADER.into()) } else { refusal.code };
+            ApiError { code, ..failure }
+        })?;
+        Ok(leader)
+    }
+
+    /// Sends a request to a server that answers, and from there to the leader if necessary.
+    fn send_to_leader(
+        &self,
+        request: (&str, &str, &[(&str, &str)]),
+        body: impl AsSendBody + Copy,
+    ) -> Result<Response<Body>, ApiError> {
+        let mut server = self.endpoints.choose().map_err(|why| no_answer("any server", &why))?;
+        for _ in 0..MAX_REDIRECTS {
+            server = match self.send_to(&server, request, body)? {
+                answer if answer.status().is_success() => return Ok(answer),
+                answer if answer.status() == 307 => self.follow(&server, answer)?,
+                answer => return Err(problem(&server.url.base, answer)),
+            };
+        }
+        let error =
+            EngineError::unreadable(format!("{} does not lead to the leader", server.url.base))
+                .hint("give each server an --advertise-url that reaches it, and no other server");
+        Err(ApiError {
+            code: Some("not-leader".into()),
+            is_temporary: true,
+            error: Box::new(error),
+        })
+    }
+
+    /// Sends a request that is carried out at most once. Waits for a takeover. Returns a successful
+    /// answer, with its body still to be read.
+    pub(crate) fn send(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: impl AsSendBody + Copy,
+    ) -> Result<Response<Body>, ApiError> {
+        let (began, mut has_warned) = (Instant::now(), false);
+        loop {
+            let failure = match self.send_to_leader((method, path, headers), body) {
+                Err(failure) if self.waits && failure.code.as_deref() == Some(NO_LEADER) => failure,
+                result => return result,
+            };
+            if began.elapsed() > LEADER_TIMEOUT {
+                return Err(failure);
+            }
+            if began.elapsed() > RETRY_PAUSES[1] && !std::mem::replace(&mut has_warned, true) {
+                eprint_line(&format!("quorate: waiting for a takeover: {}", failure.error.message));
+            }
+            std::thread::sleep(RETRY_PAUSES[0]);
         }
     }
 
@@ -243,13 +323,13 @@ impl ApiClient {
             let mut response = match body {
                 Some(body) => {
                     let headers = [headers, &[("content-type", "application/json")]].concat();
-                    self.send(method, path, &headers, body.to_string())?
+                    self.send(method, path, &headers, body.to_string().as_str())?
                 }
                 None => self.send(method, path, headers, ())?,
             };
             let etag =
                 response.headers().get("etag").and_then(|it| it.to_str().ok()).map(str::to_owned);
-            Ok((self.read_json(&mut response)?, etag))
+            Ok((read_json(&self.url, &mut response)?, etag))
         };
         match self.time_limit {
             Some(_) => once(),
@@ -263,7 +343,8 @@ impl ApiClient {
 
     /// Posts with a new idempotency key, so that a repeat changes nothing twice.
     pub(crate) fn post(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
-        let random = || new_nonce().map(|nonce| nonce.0).map_err(|error| self.no_answer(&error));
+        let random =
+            || new_nonce().map(|nonce| nonce.0).map_err(|error| no_answer(&self.url, &error));
         let key = format!("{:016x}{:016x}", random()?, random()?);
         Ok(self.call("POST", path, &[("idempotency-key", &key)], Some(body))?.0)
     }
@@ -279,7 +360,7 @@ impl ApiClient {
             let mut page = self.get(&with_query(path, cursor.map(|it| ("cursor", it))))?;
             cursor = page["next"].as_str().map(str::to_owned);
             let Value::Array(items) = page["items"].take() else {
-                return Err(self.no_answer(&"it is not a list"));
+                return Err(no_answer(&self.url, &"it is not a list"));
             };
             if !items.into_iter().all(&mut each) || cursor.is_none() {
                 return Ok(());

@@ -49,6 +49,27 @@ impl ServerUrl {
         let base = text.trim().trim_end_matches('/').trim_end_matches("/api/v1").to_owned();
         Ok(Self { base, is_secure, is_loopback })
     }
+
+    /// Parses the URLs of servers that share a database, with commas between them.
+    pub(crate) fn parse_list(text: &str) -> Result<Vec<Self>, EngineError> {
+        let mut urls = Vec::new();
+        let mut start = 0;
+        // Any other comma is part of a path.
+        for (at, _) in text.match_indices(',') {
+            let in_path = text[start..at].trim_end_matches('/').matches('/').count() > 2;
+            if !in_path || text[at + 1..].trim_start().starts_with("http") {
+                urls.push(Self::parse(&text[start..at])?);
+                start = at + 1;
+            }
+        }
+        urls.push(Self::parse(&text[start..])?);
+        Ok(urls)
+    }
+
+    /// Checks a list of URLs, and returns it in one spelling.
+    pub(crate) fn normalize(text: &str) -> Result<String, EngineError> {
+        Ok(Vec::from_iter(Self::parse_list(text)?.into_iter().map(|url| url.base)).join(","))
+    }
 }
 
 /// The source of the token and the TLS files for one server.
@@ -191,5 +212,24 @@ impl Credentials {
             .root_certs(RootCerts::Specific(Arc::new(roots)))
             .client_cert(client)
             .build())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commas_separate_urls_outside_a_path() {
+        for (text, expected) in [
+            ("https://a:1/, https://b:2/api/v1", Some(2)),
+            ("https://a/x,y", Some(1)),
+            ("https://a/x,y,https://b/x", Some(2)),
+            ("https://a:1,b:2", None),
+            ("https://a:1,", None),
+            ("https://a:1,http://b:2", None),
+        ] {
+            assert_eq!(ServerUrl::parse_list(text).ok().map(|it| it.len()), expected, "{text}");
+        }
     }
 }

@@ -82,7 +82,7 @@ async fn receive(
     let client = client.clone();
     let post = move || {
         let headers = [("content-type", "application/json")];
-        Ok(client.send("POST", &path, &headers, body.to_string()))
+        Ok(client.send("POST", &path, &headers, body.to_string().as_str()))
     };
     let response = match on_thread(post).await? {
         Ok(response) => response,

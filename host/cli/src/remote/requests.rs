@@ -147,6 +147,6 @@ fn upload(client: &ApiClient, argument: &Argument, text: &str) -> Result<String,
         invalid(format!("the name of {path} is too long, or has a control character"))
     })?;
     let headers = [("content-type", "application/octet-stream")];
-    client.send("PUT", &format!("/blobs/{digest}"), &headers, file)?;
+    client.send("PUT", &format!("/blobs/{digest}"), &headers, &file)?;
     Ok(reference)
 }

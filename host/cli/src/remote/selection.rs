@@ -41,7 +41,10 @@ pub(crate) fn select_server(
     };
     let verb = first_word(&words);
     let is_authoring = |word: &OsString| AUTHORING_VERBS.iter().any(|it| word == it);
-    if LOCAL_VERBS.contains(&verb) || verb == "plugin" && words.get(2).is_some_and(is_authoring) {
+    if LOCAL_VERBS.contains(&verb)
+        || verb == "plugin" && words.get(2).is_some_and(is_authoring)
+        || verb == "server" && words.get(2).is_some_and(|word| word == "migrate")
+    {
         // An alias may add the flag to every line, and these two verbs only print text.
         let is_harmless = ["completions", "man"].contains(&verb);
         return match flag.filter(|url| url != NO_SERVER && !is_harmless) {
@@ -53,7 +56,7 @@ pub(crate) fn select_server(
     // An invalid URL is never printed, because it may hold a password.
     match flag.as_deref() {
         Some(NO_SERVER) if variable.is_some() => remember_server_flag(NO_SERVER),
-        Some(url) if super::connection_settings::ServerUrl::parse(url).is_ok() => {
+        Some(url) if super::connection_settings::ServerUrl::parse_list(url).is_ok() => {
             remember_server_flag(url);
         }
         _ => {}

@@ -186,7 +186,7 @@ impl Subscription {
     /// Passes on the events of one connection. Returns the one that ends it.
     async fn read_connection(&mut self) -> Result<StreamEvent, EngineError> {
         let (sender, mut frames) = channel(64);
-        let (client, last_id) = (self.client.clone(), self.last_id);
+        let (client, last_id) = (self.client.clone().without_waiting(), self.last_id);
         let path = task_path(&self.task, "/journal?output=true");
         // The HTTP client blocks, and has no time limit for a single read. A thread on a dead
         // connection is left behind.

@@ -100,17 +100,17 @@ impl Sites {
     ) -> Result<(Self, Arc<Site>), EngineError> {
         let mut all = vec![Site { name: LOCAL.into(), server: None }];
         for entry in saved {
-            let url = ServerUrl::parse(&entry.url).map_err(|error| {
+            let url = ServerUrl::normalize(&entry.url).map_err(|error| {
                 EngineError::usage(format!("{}: {}", entry.name, error.message)).at(&entry.location)
             })?;
             let name = entry.name.clone();
-            let server = Server { url: url.base, credentials: Credentials::Saved(entry) };
+            let server = Server { url, credentials: Credentials::Saved(entry) };
             all.push(Site { name, server: Some(server) });
         }
         let mut name = selected.unwrap_or(LOCAL).to_owned();
         // Only a valid name may be quoted in an error: a URL may hold a password.
         if quorate_spec::check_job_id(&name).is_err() {
-            let url = ServerUrl::parse(&name)?.base;
+            let url = ServerUrl::normalize(&name)?;
             let server = Some(Server { url: url.clone(), credentials: Credentials::Environment });
             match all.iter_mut().find(|site| site.selector() == url) {
                 Some(site) => {
@@ -120,7 +120,8 @@ impl Sites {
                     }
                 }
                 None => {
-                    name = url.split_once("://").map_or(&*url, |(_, host)| host).into();
+                    let first = url.split(',').next().unwrap_or_default();
+                    name = first.split_once("://").map_or(first, |(_, host)| host).into();
                     while all.iter().any(|site| site.name == name) {
                         name.push('+');
                     }

@@ -8,6 +8,7 @@ pub(crate) mod compile;
 pub(crate) mod completions;
 pub(crate) mod continue_;
 pub(crate) mod cql;
+pub(crate) mod database;
 pub(crate) mod demo;
 mod demo_ring;
 pub(crate) mod doctor;

@@ -4,14 +4,16 @@ use crate::{
     clock::clock,
     command_catalog::load_commands,
     control::signals::{SignalReceiver, StopSignal},
+    remote::connection_settings::ServerUrl,
     terminal_client::{Passwords, SurveyClient, home},
     ui::stdout_stderr::{eprint_line, print_line, queue_stderr},
-    verbs::{compile::compiler, serve_demo::ServerDemo},
+    verbs::{compile::compiler, database, serve_demo::ServerDemo},
 };
 use quorate_engine::{EngineError, Session, bundled_manifests};
-use quorate_server::{Server, ServerOptions, TlsFiles, WebhookFiles};
+use quorate_fleet::DEFAULT_POOL;
+use quorate_server::{Server, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
 use quorate_spec::shell_quote;
-use quorate_store::Home;
+use quorate_store::{Home, PostgresStore};
 use std::{path::Path, sync::Arc, time::Duration};
 
 /// Runs the server. Returns the exit code.
@@ -20,7 +22,7 @@ pub(crate) async fn serve(args: ServeArgs) -> Result<u8, EngineError> {
     if args.demo {
         return serve_demo(args, &mut signals).await;
     }
-    let server = start(home()?, options(args)).await?;
+    let server = start(home()?, options(args)?).await?;
     print_access(&server);
     run_until_stopped(server, &mut signals).await;
     Ok(0)
@@ -35,7 +37,7 @@ async fn serve_demo(args: ServeArgs, signals: &mut SignalReceiver) -> Result<u8,
         .hint("use --listen 127.0.0.1:PORT"));
     }
     // The usual list of commands would open the operator's own home directory.
-    let options = ServerOptions { commands: Arc::new(bundled_manifests), ..options(args) };
+    let options = ServerOptions { commands: Arc::new(bundled_manifests), ..options(args)? };
     let demo = ServerDemo::start().await?;
     let served: Result<(), EngineError> = async {
         let server = start(demo.home()?, options).await?;
@@ -56,9 +58,28 @@ async fn serve_demo(args: ServeArgs, signals: &mut SignalReceiver) -> Result<u8,
     served.and(stopped).map(|()| 0)
 }
 
-fn options(args: ServeArgs) -> ServerOptions {
+fn shared_options(args: &ServeArgs) -> Result<Option<SharedOptions>, EngineError> {
+    let Some(database) = database::open(&args.database)? else { return Ok(None) };
+    let url = args.advertise_url.as_deref().map(ServerUrl::parse).transpose();
+    let url = url.map_err(|error| error.at("--advertise-url"))?.map(|url| url.base);
+    if args.behind_proxy && url.is_none() {
+        return Err(EngineError::usage("--behind-proxy with --database needs --advertise-url")
+            .hint("give the URL at which the proxy leads to this server, and to no other"));
+    }
+    let default_pool = args.pool.is_empty().then(|| DEFAULT_POOL.into());
+    Ok(Some(SharedOptions {
+        database,
+        name: args.name.clone(),
+        url,
+        pools: args.pool.iter().cloned().chain(default_pool).collect(),
+        leader_timeout: Duration::from_millis(args.leader_timeout),
+    }))
+}
+
+fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
     let webhook = |url| Some(WebhookFiles { url, secret: args.webhook_secret_file.clone()? });
-    ServerOptions {
+    Ok(ServerOptions {
+        shared: shared_options(&args)?,
         listen: args.listen,
         tls: args
             .tls_cert
@@ -75,14 +96,17 @@ fn options(args: ServeArgs) -> ServerOptions {
         version: crate::version::VERSION.into(),
         commands: Arc::new(|| Ok(load_commands(&[])?.manifests)),
         log: Arc::new(eprint_line),
-    }
+    })
 }
 
 async fn start(home: Home, options: ServerOptions) -> Result<Server, EngineError> {
     // A reader of the log that stalls must not stall the server.
     queue_stderr();
-    let mut session =
-        Session::open(home, Arc::new(clock()), SurveyClient::new(Passwords::default()))?;
+    let (clock, client) = (Arc::new(clock()), SurveyClient::new(Passwords::default()));
+    let mut session = match &options.shared {
+        Some(it) => Session::open_shared(PostgresStore::new(&it.database, home), clock, client),
+        None => Session::open(home, clock, client)?,
+    };
     session.components.compiler = Some(compiler()?);
     Server::start(session, options).await
 }
@@ -92,6 +116,7 @@ fn print_access(server: &Server) {
     let (url, (token_file, is_new)) = (server.url(), server.admin_token_file());
     let quoted = |path: &Path| shell_quote(&path.to_string_lossy());
     print_line(&format!("listening on {url}"));
+    server.role().iter().for_each(|role| print_line(role));
     if is_new {
         print_line(&format!("wrote the admin token to {}", token_file.display()));
     }
@@ -100,7 +125,10 @@ fn print_access(server: &Server) {
     print_line(&format!("the dashboard is at {url}/ (log in with a token)"));
     print_line("to use the server:");
     print_line(&format!("  export QUORATE_SERVER={}", shell_quote(&url)));
-    print_line(&format!("  export QUORATE_TOKEN_FILE={}", quoted(&token_file)));
+    print_line(&match token_file.exists() || server.role().is_none() {
+        true => format!("  export QUORATE_TOKEN_FILE={}", quoted(&token_file)),
+        false => "  export QUORATE_TOKEN_FILE=FILE    # a token from any of the servers".into(),
+    });
     if let Some(certificate) = server.own_certificate() {
         print_line(&format!("  export QUORATE_SERVER_CA={}", quoted(certificate)));
     }

@@ -1,6 +1,8 @@
 //! The state of a server: a fold over its records.
 use crate::{
+    check_in::record::CheckIns,
     cluster::{Cluster, ClusterNode, ring_identity},
+    healing::state::Healing,
     login::Logins,
     pool_state::{DEFAULT_POOL, Instance, Leader, LeaderEnd, Pool},
     record::Record,
@@ -62,6 +64,12 @@ pub struct Fleet {
     /// The time of the latest start of a server.
     #[serde(default)]
     pub(crate) started_at: u64,
+    /// The findings, budgets and breaker of self-healing.
+    #[serde(default)]
+    pub healing: Healing,
+    /// The join tokens, and the machines that have checked in.
+    #[serde(default)]
+    pub check_ins: CheckIns,
     last_task_number: u64,
     last_version: u64,
 }
@@ -153,6 +161,7 @@ impl Fleet {
         let expired = self.clusters.values().filter(has_expired);
         records.extend(expired.map(|it| Record::SuspensionEnded { cluster: it.name.clone() }));
         records.extend(self.alarm_records(now, limits));
+        records.extend(self.healing_records());
         records.retain(|it| it.cluster().is_none_or(|it| self.leads_cluster(limits.instance, it)));
         records
     }
@@ -197,8 +206,19 @@ impl Fleet {
                     (name.clone(), spec.clone(), *version);
                 self.last_version = self.last_version.max(*version);
             }
-            Record::ClusterRemoved { cluster } => drop(self.clusters.remove(cluster)),
+            Record::ClusterRemoved { cluster } => {
+                self.clusters.remove(cluster);
+                self.healing.remove_cluster(cluster);
+                self.check_ins.remove_cluster(cluster);
+            }
+            Record::Healing(record) => self.healing.apply(record, at),
+            Record::CheckIn(record) => {
+                if let Some(cluster) = self.clusters.get(record.cluster()) {
+                    self.check_ins.apply(cluster, record);
+                }
+            }
             Record::RingSeen { cluster, cassandra_name, nodes } => {
+                self.check_ins.note_ring(cluster, nodes);
                 self.change_cluster(cluster, |cluster| {
                     let addresses: BTreeSet<&String> = nodes.iter().map(|it| &it.address).collect();
                     cluster.health.retain(|address, _| addresses.contains(address));
@@ -213,6 +233,9 @@ impl Fleet {
                 self.change_cluster(cluster, |it| it.suspension = None);
             }
             Record::HealthChanged { cluster, node, health } => {
+                if let Some(cluster) = self.clusters.get(cluster) {
+                    self.healing.note_health(cluster, node, health, at);
+                }
                 self.change_cluster(cluster, |it| {
                     drop(it.health.insert(node.clone(), health.clone()))
                 });
@@ -245,10 +268,10 @@ impl Fleet {
             Record::LeaderElected { pool, leader, term } => {
                 self.set_leader(pool, Some(leader), at).term = *term;
             }
-            Record::LeaderEnded { pool, reason, .. } => {
+            Record::LeaderEnded { pool, server, reason } => {
                 let pool = self.set_leader(pool, None, at);
                 if *reason == LeaderEnd::Blind {
-                    pool.blind_handover_at = Some(at);
+                    pool.blind_handover = Some((server.clone(), at));
                 }
             }
             Record::RolledBack { .. } => {
@@ -317,6 +340,9 @@ impl Fleet {
         let Some(task) = self.tasks.get_mut(id) else { return };
         let earlier_result = task.result;
         task.apply(change, at);
+        if let Some(cluster) = self.clusters.get(&task.cluster) {
+            self.healing.note_task(cluster, task, change, at);
+        }
         let TaskChange::Ended { result, .. } = change else { return };
         let schedule = task.schedule.as_ref().and_then(|name| self.schedules.get_mut(name));
         if let Some(schedule) = schedule.filter(|it| it.owns(task)) {

@@ -49,8 +49,8 @@ pub struct Pool {
     pub(crate) is_blind: bool,
     /// The time at which `is_blind` last changed.
     pub(crate) sighted_since: u64,
-    /// The time at which a blind leader last gave it up.
-    pub(crate) blind_handover_at: Option<u64>,
+    /// The last server that gave it up because it was blind, and the time.
+    pub(crate) blind_handover: Option<(String, u64)>,
 }
 
 /// Returns the pool that a cluster's settings name.

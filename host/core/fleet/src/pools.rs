@@ -45,10 +45,15 @@ impl Fleet {
 
     /// Returns `true` if the pool's leader is blind, and should let a standby try.
     pub fn wants_other_leader(&self, pool: &str, now: u64) -> bool {
-        let is_due = |at: u64| now >= at + BLIND_HANDOVER_INTERVAL_MS;
-        self.pools
-            .get(pool)
-            .is_some_and(|it| it.is_blind && it.blind_handover_at.is_none_or(is_due))
+        let is_due = |(_, at): &(String, u64)| now >= at + BLIND_HANDOVER_INTERVAL_MS;
+        let blind = self.pools.get(pool).filter(|pool| pool.is_blind);
+        blind.is_some_and(|pool| pool.blind_handover.as_ref().is_none_or(is_due))
+    }
+
+    /// Returns the time of the pool's last handover for blindness, if this server made it.
+    pub fn blind_handover(&self, pool: &str, server: &str) -> Option<u64> {
+        let (by, at) = self.pools.get(pool)?.blind_handover.as_ref()?;
+        (by == server).then_some(*at)
     }
 
     fn tasks_of_pool<'a>(&'a self, pool: &'a str) -> impl Iterator<Item = &'a Task> {

@@ -21,7 +21,7 @@ fn entry_json(entry: &Entry) -> Value {
 }
 
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
-    let (query, head) = (&call.query, { call.state.head.borrow().0 });
+    let (query, head) = (&call.query, { call.state.head.borrow().seq });
     let newest =
         (query.switch("tail") == Some(true)).then(|| head.saturating_sub(query.limit() as u64));
     let after = query.numeric_cursor()?.or(newest).unwrap_or(0);
@@ -39,7 +39,7 @@ struct EventStream {
 }
 
 pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
-    let head = { call.state.head.borrow().0 };
+    let head = { call.state.head.borrow().seq };
     let position = call.resume_after()?.unwrap_or(head);
     if position > head {
         let text = format!("there is no event {position}: the newest is {head}");
@@ -53,8 +53,16 @@ pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
     let (cluster, state) = (call.query.text("cluster"), call.state.clone());
     let mut stream =
         EventStream { state: call.state, token: call.token, cluster, sender, position };
+    let mut rewound = state.rewound.subscribe();
     tokio::spawn(async move {
         tokio::select! {
+            // Later events would reuse the numbers of lost ones.
+            _ = rewound.changed() => {
+                let (text, hint) = ("the database was rolled back", "read the state again, and listen from now");
+                let problem = Problem::new(StatusCode::GONE, "unknown-event", text, hint);
+                stream.sender.add("error", None, problem.to_json());
+                stream.sender.flush().await;
+            }
             result = stream.follow(follows) => if let Err(problem) = result {
                 stream.sender.add("error", None, problem.to_json());
                 stream.sender.flush().await;
@@ -69,6 +77,7 @@ impl EventStream {
     async fn follow(&mut self, follows: bool) -> Result<(), Problem> {
         let (mut head, mut keep_alive) = (self.state.head.subscribe(), Instant::now() + KEEP_ALIVE);
         while is_still_valid(&self.state, &self.token) {
+            self.state.check_is_current()?;
             let entries = self.state.entries_after(self.position).await?;
             entries.iter().try_for_each(|entry| self.add(entry))?;
             if !self.sender.flush().await || entries.is_empty() && !follows {

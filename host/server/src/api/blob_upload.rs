@@ -49,8 +49,12 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     }
     let record = Record::BlobStored { digest: digest.clone(), bytes: reader.bytes };
     let reply = call.commit(|_, _, _| Ok((vec![record], Reply::no_content()))).await?;
+    let file = blobs::shared_file(&directory, &digest);
     let stored =
         tokio::task::spawn_blocking(move || blobs::store(&directory, &digest, upload)).await;
     stored.map_err(|_| Problem::internal())?.map_err(Problem::storage)?;
+    if let Some(store) = call.state.session.shared_store() {
+        store.upload(file).await?;
+    }
     Ok(reply)
 }

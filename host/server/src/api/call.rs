@@ -87,6 +87,30 @@ impl Precondition {
     }
 }
 
+/// Parses a body, whatever its content type says. An empty one is an empty object.
+pub(super) fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
+    let bytes = body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body).trim_ascii();
+    let bytes = if bytes.is_empty() { b"{}" } else { bytes };
+    let malformed = |why: &dyn std::fmt::Display| {
+        let (text, hint) = (format!("invalid JSON: {why}"), "send one JSON object in UTF-8");
+        Problem::new(StatusCode::BAD_REQUEST, "invalid-json", text, hint)
+    };
+    if !bytes.starts_with(b"{") {
+        return Err(malformed(&"expected an object"));
+    }
+    let mut parser = serde_json::Deserializer::from_slice(bytes);
+    let value = serde_path_to_error::deserialize(&mut parser).map_err(|error| {
+        if !error.inner().is_data() {
+            return malformed(error.inner());
+        }
+        let text: String = error.to_string().chars().take(MAX_ERROR_CHARS).collect();
+        let hint = "/api/v1/openapi.json describes the request";
+        Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid-value", text, hint)
+    })?;
+    parser.end().map_err(|error| malformed(&error))?;
+    Ok(value)
+}
+
 impl Call {
     /// Returns the first name in the path.
     pub(super) fn name(&self) -> &str {
@@ -109,28 +133,8 @@ impl Call {
         }
     }
 
-    /// Parses the body, whatever its content type says. An empty one is an empty object.
     pub(super) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        let bytes = self.body().strip_prefix(b"\xef\xbb\xbf").unwrap_or(self.body()).trim_ascii();
-        let bytes = if bytes.is_empty() { b"{}" } else { bytes };
-        let malformed = |why: &dyn std::fmt::Display| {
-            let (text, hint) = (format!("invalid JSON: {why}"), "send one JSON object in UTF-8");
-            Problem::new(StatusCode::BAD_REQUEST, "invalid-json", text, hint)
-        };
-        if !bytes.starts_with(b"{") {
-            return Err(malformed(&"expected an object"));
-        }
-        let mut parser = serde_json::Deserializer::from_slice(bytes);
-        let value = serde_path_to_error::deserialize(&mut parser).map_err(|error| {
-            if !error.inner().is_data() {
-                return malformed(error.inner());
-            }
-            let text: String = error.to_string().chars().take(MAX_ERROR_CHARS).collect();
-            let hint = "/api/v1/openapi.json describes the request";
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid-value", text, hint)
-        })?;
-        parser.end().map_err(|error| malformed(&error))?;
-        Ok(value)
+        parse_json(self.body())
     }
 
     /// Returns the number after which an event stream resumes, if the client names one.
@@ -147,6 +151,13 @@ impl Call {
     /// Returns the cluster that the path names.
     pub(super) fn cluster(&self) -> Result<Cluster, Problem> {
         Ok(self.state.fleet().cluster_for(&self.token, self.name())?.clone())
+    }
+
+    /// Returns the cluster that the path names, for a request that only its leader can answer.
+    pub(super) fn led_cluster(&self) -> Result<Cluster, Problem> {
+        let cluster = self.cluster()?;
+        self.state.check_leads(&cluster.pool())?;
+        Ok(cluster)
     }
 
     /// Returns the clusters of a token with labels; `None` if it sees all, even removed ones.

@@ -14,7 +14,7 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
-use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings};
+use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings, pool_of};
 use quorate_spec::{ClusterSpec, check_cluster_name};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +35,8 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
 
 pub(super) async fn health(call: Call) -> Result<Reply, Problem> {
     let cluster = call.cluster()?;
+    // Only the leader knows the latencies.
+    call.state.prefer_leader(&cluster.pool())?;
     let is_blind = call.state.fleet().is_blind(&cluster.pool());
     Ok(Reply::json(&health_json(&call.state, &cluster, is_blind)))
 }
@@ -82,6 +84,9 @@ async fn check(
     old: Option<&Cluster>,
 ) -> Result<Option<KnownRing>, Problem> {
     check_remote_settings(spec)?;
+    // The leader has the pool's secrets, and reaches its nodes.
+    call.state.check_leads(&pool_of(spec))?;
+    call.state.session.fetch_host_keys(spec).await?;
     let commands = call.state.commands().await?;
     commands.iter().try_for_each(|command| check_saved_arguments(spec, command))?;
     let client = ServerClient::for_settings(&call.state, &call.token.name, call.name(), spec)?;

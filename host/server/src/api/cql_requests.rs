@@ -28,7 +28,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) async fn cql(call: Call) -> Result<Reply, Problem> {
     call.token.check_cql(false)?;
-    let (cluster, request): (_, CqlRequest) = (call.cluster()?, call.json()?);
+    let (cluster, request): (_, CqlRequest) = (call.led_cluster()?, call.json()?);
     if request.statements.len() > MAX_STATEMENT_BYTES {
         let refusal = Refusal::invalid("statements", "a server accepts at most 256 KiB at a time");
         return Err(refusal.with_hint("split the file").into());
@@ -51,7 +51,7 @@ pub(super) async fn cql(call: Call) -> Result<Reply, Problem> {
 
 pub(super) async fn stress(call: Call) -> Result<Reply, Problem> {
     call.token.check_stress()?;
-    let (cluster, request): (_, StressRequest) = (call.cluster()?, call.json()?);
+    let (cluster, request): (_, StressRequest) = (call.led_cluster()?, call.json()?);
     request.check()?;
     let stop = watch::Sender::new(false);
     let slot = call.state.cql_slots.for_stress(&cluster.name, &call.token.name, stop.clone())?;
@@ -67,7 +67,7 @@ pub(super) async fn stress(call: Call) -> Result<Reply, Problem> {
 
 pub(super) async fn stop_stress(call: Call) -> Result<Reply, Problem> {
     call.token.check_stress()?;
-    let cluster = call.cluster()?.name;
+    let cluster = call.led_cluster()?.name;
     if let Some(stop) = call.state.cql_slots.stress_switch(&cluster) {
         let record = Record::StressStopped { cluster };
         call.commit(move |_, _, _| Ok((vec![record], Reply::no_content()))).await?;

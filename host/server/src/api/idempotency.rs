@@ -67,9 +67,7 @@ impl KeysInUse {
         let Some(key) = call.reply_key.clone() else { return handler(call).await };
         let id = (key.token.clone(), key.key.clone());
         if !lock(&self.0).insert(id.clone()) {
-            let (text, hint) =
-                ("a request with this Idempotency-Key is in progress", "repeat it later");
-            return Err(Problem::new(StatusCode::CONFLICT, "key-in-use", text, hint));
+            return Err(Problem::key_in_use());
         }
         let (_guard, state) = (KeyGuard(self, id), call.state.clone());
         if let Some(stored) = state.reader.reply(key.clone(), state.now()).await? {

@@ -40,7 +40,7 @@ fn report(result: Value, text: &str, is_fine: bool, messages: &Mutex<Vec<String>
 
 impl Inspection {
     async fn open(call: &Call) -> Result<Self, Problem> {
-        let (cluster, query) = (call.cluster()?, &call.query);
+        let (cluster, query) = (call.led_cluster()?, &call.query);
         let request = TaskRequest {
             command: "status".into(),
             host: query.texts("host"),
@@ -127,7 +127,7 @@ pub(super) async fn repairs(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {
-    let (cluster, request): (_, TaskRequest) = (call.cluster()?, call.json()?);
+    let (cluster, request): (_, TaskRequest) = (call.led_cluster()?, call.json()?);
     let spec = specs::build(&call.state, Some(&call.token), &cluster, &request).await?;
     let _slot = call.inspection_slot()?;
     let (client, messages) =

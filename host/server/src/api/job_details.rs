@@ -1,13 +1,12 @@
 //! Routes that read a task's job: its nodes, the reason for a wait, and the nodes' output.
 use super::call::Call;
-use crate::{http::reply::Reply, output_files::read_piece, problem::Problem};
+use crate::{http::reply::Reply, output_files, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
 use quorate_fleet::{Phase, Refusal, Task};
 use quorate_journal::JobView;
 use quorate_ports::{JobId, NodeKey, OutputStream};
-use quorate_store::output_path;
 use quorate_views::{explain as explain_text, explain_json, job_json};
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// The size limit of one piece of output.
 pub(super) const MAX_OUTPUT_BYTES: u64 = 1 << 20;
@@ -48,23 +47,18 @@ pub(super) async fn explain(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn outputs(call: Call) -> Result<Reply, Problem> {
-    let (_, view) = task_and_job(&call).await?;
-    let listed = tokio::task::spawn_blocking(move || {
-        let size = |node: &NodeKey, stream| {
-            let path = output_path(&call.state.session.home, &view.definition.job, node, stream);
-            path.metadata().map_or(0, |metadata| metadata.len())
-        };
-        let sizes = |node: &NodeKey| {
-            let (out, err) = (size(node, OutputStream::Stdout), size(node, OutputStream::Stderr));
-            json!({ "node": node.0, "out": out, "err": err })
-        };
-        view.definition.targets.iter().map(|node| sizes(view.key(*node))).collect::<Vec<Value>>()
-    });
-    Ok(Reply::json(&json!({ "nodes": listed.await.map_err(|_| Problem::internal())? })))
+    let (task, view) = task_and_job(&call).await?;
+    call.state.prefer_runner(&task)?;
+    let nodes = Vec::from_iter(view.definition.targets.iter().map(|it| view.key(*it).clone()));
+    let sizes = output_files::sizes(call.state, view.definition.job.clone(), nodes.clone()).await?;
+    let item =
+        |(node, [out, err]): (NodeKey, [u64; 2])| json!({ "node": node.0, "out": out, "err": err });
+    Ok(Reply::json(&json!({ "nodes": Vec::from_iter(nodes.into_iter().zip(sizes).map(item)) })))
 }
 
 async fn output(call: Call, stream: OutputStream) -> Result<Reply, Problem> {
-    let (job, node) = (JobId(call.task().await?.id), node_name(&call));
+    let (task, node) = (call.task().await?, node_name(&call));
+    call.state.prefer_runner(&task)?;
     // The name becomes part of a path. Checking it against the job would fold the whole journal.
     let is_key = (1..=253).contains(&node.len())
         && !node.starts_with('.')
@@ -72,12 +66,12 @@ async fn output(call: Call, stream: OutputStream) -> Result<Reply, Problem> {
     if !is_key {
         return Err(Refusal::invalid("node", "expected a node as `quorate show` lists it").into());
     }
-    let path = output_path(&call.state.session.home, &job, &NodeKey(node.into()), stream);
     let is_tail = call.query.switch("tail") == Some(true);
     let offset = Some(call.query.number("offset").unwrap_or(0)).filter(|_| !is_tail);
     let limit = call.query.number("bytes").unwrap_or(MAX_OUTPUT_BYTES);
-    let read = tokio::task::spawn_blocking(move || read_piece(&path, offset, limit)).await;
-    let (offset, size, bytes) = read.map_err(|_| Problem::internal())?.map_err(Problem::storage)?;
+    let output = (&JobId(task.id), &NodeKey(node.into()), stream);
+    let (offset, size, bytes) =
+        output_files::read_piece(&call.state, output, offset, limit).await?;
     let reply = Reply::bytes("application/octet-stream", bytes);
     Ok(reply.header("quorate-offset", offset).header("quorate-size", size))
 }

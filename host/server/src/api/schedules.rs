@@ -43,7 +43,11 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let only_pauses = |old: &Schedule| spec == ScheduleSpec { paused: true, ..old.spec.clone() };
     let needs = match schedule_of(&call).ok().filter(only_pauses) {
         Some(old) => old.needs,
-        None => specs::check(&call.state, &call.token, &cluster, &spec.request).await?,
+        None => match specs::check(&call.state, &call.token, &cluster, &spec.request).await {
+            Ok(needs) => needs,
+            // Only the leader need have the cluster's plugins and files.
+            Err(problem) => return call.state.prefer_leader(&cluster.pool()).and(Err(problem)),
+        },
     };
     call.commit(move |fleet, token, now| {
         let old = fleet.schedules.get(&name).map(|old| old.version);

@@ -7,7 +7,7 @@ use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
 use quorate_fleet::{
     ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Role, Task, TaskChange, TaskRequest,
-    TaskResult, Token, needs_shell, overrides_check, takes_file,
+    TaskResult, Token, needs_shell, overrides_check, pool_of, takes_file,
 };
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobSetting;
@@ -267,7 +267,9 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
     let (task, request): (_, InstructionRequest) = (call.task().await?, call.json()?);
     let (state, by) = (&call.state, call.token.name.clone());
     { state.fleet().check_control(&call.token, &task) }?;
-    let session = ServerClient::for_instructions(state, &by)?.into_session();
+    let pool = pool_of(&state.fleet().cluster_for(&call.token, &task.cluster)?.spec);
+    state.check_leads(&pool)?;
+    let session = state.fenced(ServerClient::for_instructions(state, &by)?.into_session(), &pool);
     match request {
         InstructionRequest::Stop {} => {
             return halt(&call, &session, Halt::Stop, Instruction::Stop).await;

@@ -12,6 +12,7 @@ use crate::{
     watchers::{LiveEvent, Watchers},
 };
 use data_encoding::BASE64;
+use hyper::StatusCode;
 use quorate_engine::EngineError;
 use quorate_fleet::{Phase, Task, Token};
 use quorate_journal::{JobView, JournalEntry, encode};
@@ -73,11 +74,15 @@ pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
 async fn open(call: Call, form: Form) -> Result<Reply, Problem> {
     let first_wanted = call.resume_after()?.map_or(0, |after| after.saturating_add(1));
     let first_wanted = first_wanted.min(i64::MAX as u64);
-    let (job, (reply, sender)) = (JobId(call.task().await?.id), Reply::events());
-    let follows = call.query.switch("follow") != Some(false);
+    let (task, follows) = (call.task().await?, call.query.switch("follow") != Some(false));
+    let with_output = call.query.switch("output") == Some(true);
+    if follows && with_output {
+        call.state.prefer_runner(&task)?;
+    }
+    let (job, (reply, sender)) = (JobId(task.id), Reply::events());
     let stream = TaskStream {
         next: if matches!(form, Form::Journal) { first_wanted } else { 0 },
-        with_output: call.query.switch("output") == Some(true),
+        with_output,
         has_reported_lag: false,
         state: call.state,
         token: call.token,
@@ -112,6 +117,11 @@ impl TaskStream {
         // The task comes first: if it has ended, all records of its job are on disk.
         while let Some(task) = self.visible_task().await? {
             let is_last = !follows || matches!(task.phase, Phase::Blocked | Phase::Ended);
+            if follows && self.with_output {
+                // The client connects again, and is sent to the new leader.
+                let moved = |it: Problem| Problem { status: StatusCode::SERVICE_UNAVAILABLE, ..it };
+                self.state.prefer_runner(&task).map_err(moved)?;
+            }
             let json = task_with_reason(&self.state, &task);
             // A new client learns of the task before its job, and of its end after the job's.
             if self.sent_task.is_null() {
@@ -139,6 +149,9 @@ impl TaskStream {
                     Err(RecvError::Lagged(_)) => self.report_lag(),
                     Err(RecvError::Closed) => {}
                 },
+                // A job on another server sends no live event.
+                Ok(()) = self.state.session.store.wait_for_record(&self.job, self.next),
+                    if self.state.prefer_runner(&task).is_err() => {}
                 () = sleep(POLL_INTERVAL) => {}
                 () = self.sender.closed() => return Ok(()),
             }

@@ -69,8 +69,12 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     checked.map_err(|why| Refusal::invalid("plan_digest", why))?;
     let mut clusters = Vec::new();
     for cluster in select_clusters(&call, &new)? {
-        let needs = specs::check(&call.state, &call.token, &cluster, &new.request).await?;
-        clusters.push((cluster.name, needs));
+        let needs = specs::check(&call.state, &call.token, &cluster, &new.request).await;
+        // Only the leader need have the cluster's plugins and files.
+        if needs.is_err() && new.cluster.is_some() {
+            call.state.prefer_leader(&cluster.pool())?;
+        }
+        clusters.push((cluster.name, needs?));
     }
     let NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
     let submission = Submission { request, clusters, fails_fast, plan_digest };

@@ -4,6 +4,7 @@ mod calendar;
 mod cluster;
 mod cluster_coverage;
 mod cluster_nodes;
+mod findings;
 mod fleet;
 mod job;
 mod job_actions;
@@ -25,12 +26,18 @@ use super::{
 use crate::problem::Problem;
 
 pub(super) async fn render(route: &PageRoute, context: &PageContext) -> Result<Page, Problem> {
+    if let PageRoute::Cluster(name) = route {
+        let pool = context.state.fleet().cluster_for(&context.rights, name)?.pool();
+        // Only the leader has read the ring.
+        context.state.prefer_leader(&pool)?;
+    }
     match route {
         PageRoute::Fleet => fleet::render(context).await,
         PageRoute::Cluster(name) => cluster::render(context, name).await,
         PageRoute::Jobs => jobs::render(context).await,
         PageRoute::Job(id) => job::render(context, id).await,
         PageRoute::Queues => queues::render(context).await,
+        PageRoute::Findings => Ok(findings::render(context)),
         PageRoute::Schedules => Ok(schedules::render_list(context)),
         PageRoute::Schedule(name) => schedules::render_one(context, name).await,
         PageRoute::Run => run::render(context).await,

@@ -2,7 +2,7 @@
 use crate::problem::Problem;
 use bytes::Bytes;
 use hyper::{
-    Response, StatusCode,
+    Response, StatusCode, Uri,
     body::{Body, Frame, SizeHint},
     header::HeaderValue,
 };
@@ -90,6 +90,15 @@ impl Reply {
     pub(crate) fn header(mut self, name: &'static str, value: impl Display) -> Self {
         self.headers.push((name, value.to_string()));
         self
+    }
+
+    /// Returns the answer for a problem. A redirect leads to the same path on the leader.
+    pub(crate) fn for_problem(problem: Problem, request: &Uri) -> Self {
+        let path = request.path_and_query().map_or("/", |path| path.as_str());
+        match problem.leader_url.clone() {
+            Some(url) => Self::from(problem).header("location", format!("{url}{path}")),
+            None => problem.into(),
+        }
     }
 
     pub(crate) fn into_response(self) -> Response<ReplyBody> {

@@ -7,6 +7,7 @@ use super::{
     job_report::{has_unfinished_run, report},
 };
 use crate::{
+    blobs,
     clients::ServerClient,
     problem::{Problem, is_storage_error, task_error},
     specs,
@@ -16,7 +17,7 @@ use crate::{
 use quorate_engine::{
     ContinueRequest, EngineError, EngineErrorCode, EngineErrorKind, Session, StopRequest,
 };
-use quorate_fleet::{Cluster, RefusalCause, RunOutcome, Task};
+use quorate_fleet::{Cluster, Fleet, RefusalCause, RunOutcome, Task};
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
@@ -41,8 +42,13 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
         outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error, None));
     state.live.reload_history(&task.cluster, None);
     while state.lifecycle() != Lifecycle::Exiting {
-        let (id, outcome) = (task.id.clone(), outcome.clone());
-        if state.record(move |fleet, now| fleet.finish_try(&id, outcome, now)).await.is_ok() {
+        let (started, outcome) = (task.clone(), outcome.clone());
+        let finish = move |fleet: &Fleet, now| match fleet.tasks.get(&started.id) {
+            Some(it) if it.is_in_try_of(&started) => fleet.finish_try(&it.id, outcome.clone(), now),
+            // A takeover has ended the try, or a write that seemed to fail has.
+            Some(_) | None => Vec::new(),
+        };
+        if state.record(finish).await.is_ok() {
             return;
         }
         tokio::time::sleep(WRITE_RETRY).await;
@@ -112,7 +118,7 @@ impl Attempt {
         view.job.end().is_some() && view.job.run_number() > self.task.runs
     }
 
-    fn open_session(
+    async fn open_session(
         &self,
         stop: watch::Receiver<StopRequest>,
     ) -> Result<(Session, Cluster), EngineError> {
@@ -122,6 +128,8 @@ impl Attempt {
         // A missing file may be back at the next try.
         let client = ServerClient::new(state, &task.by, &cluster)
             .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
+        state.session.fetch_host_keys(&cluster.spec).await?;
+        blobs::fetch(state, &task.request).await?;
         let (shared, id) = (state.clone(), task.id.clone());
         let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {
             shared.log(&format!("task {id}: {line}"));
@@ -147,7 +155,8 @@ impl Attempt {
         if task.halt.is_some() {
             return Err(EngineError::not_started("stopped before it began"));
         }
-        let (session, cluster) = self.open_session(stop)?;
+        Box::pin(crate::healing_monitor::confirm(state, task)).await?;
+        let (session, cluster) = self.open_session(stop).await?;
         let mut spec = specs::build(state, None, &cluster, &task.request).await?;
         spec.job = Some(job.0.clone());
         if task.schedule.is_some() && spec.command == "repair" {
@@ -172,7 +181,7 @@ impl Attempt {
         view: &JobView,
         stop: watch::Receiver<StopRequest>,
     ) -> Result<(), EngineError> {
-        let (session, _) = self.open_session(stop)?;
+        let (session, _) = self.open_session(stop).await?;
         let (job, options) = (self.job.0.clone(), self.task.options.clone());
         let common = ContinueRequest {
             job,

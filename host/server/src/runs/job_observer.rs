@@ -112,7 +112,7 @@ impl Follower {
         let records: Vec<Record> =
             changes.into_iter().flatten().map(|change| Record::task(&self.task, change)).collect();
         // After a failed write, the next step of the job tries again.
-        if !records.is_empty() && self.state.record(|_, _| records).await.is_ok() {
+        if !records.is_empty() && self.state.record(move |_, _| records.clone()).await.is_ok() {
             (self.windows, self.is_parkable) = (Some(windows.clone()), can_park);
         }
     }

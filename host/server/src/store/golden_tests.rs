@@ -2,7 +2,7 @@
 #[path = "../../../../tests/golden/samples.rs"]
 mod samples;
 
-use super::{Entry, Reader, TaskFilter, Writer};
+use super::{Database, Entry, Reader, TaskFilter, Writer, schema};
 use crate::digest::chain_hash;
 use quorate_fleet::{Fleet, Record, TaskChange};
 use serde::de::DeserializeOwned;
@@ -16,7 +16,7 @@ fn restore(sample: &Path, directory: &Path) -> PathBuf {
 }
 
 async fn all_entries(path: &Path) -> Vec<Entry> {
-    Reader::new(path.into()).entries(0, 100_000).await.unwrap()
+    Reader::new(&Database::sqlite(path.into())).entries(0, 100_000).await.unwrap()
 }
 
 #[tokio::test]
@@ -24,7 +24,9 @@ async fn released_state_opens_whole() {
     for sample in samples::of_all_releases("server.sql") {
         let directory = tempfile::tempdir().unwrap();
         let path = restore(&sample, directory.path());
-        let (mut writer, from_snapshot) = Writer::open(&path).unwrap();
+        schema::create(&path).unwrap();
+        let database = Database::sqlite(path.clone());
+        let (writer, from_snapshot) = database.with(Writer::open).unwrap();
         let (mut folded, mut hash) = (Fleet::default(), String::new());
         for entry in all_entries(&path).await {
             let body = entry.parse().unwrap();
@@ -40,11 +42,15 @@ async fn released_state_opens_whole() {
             !folded.tasks.is_empty() && !folded.clusters.is_empty() && !folded.tokens.is_empty()
         );
         assert!(folded.schedules.values().any(|schedule| schedule.next_run().is_some()));
-        let tasks = Reader::new(path.clone()).tasks(TaskFilter::default(), 1_000).await.unwrap();
+        let tasks = Reader::new(&database).tasks(TaskFilter::default(), 1_000).await.unwrap();
         assert!(tasks.iter().any(|task| task.state() == "done"));
         assert!(folded.tasks.values().all(|task| tasks.contains(task)));
-        let next = writer.append((None, 1), &[Record::RolledBack { lost: 1 }], [].iter(), None);
-        let next = next.unwrap().remove(0);
+        let records = vec![Record::RolledBack { lost: 1 }];
+        let mut append = writer.prepare((None, 1), records, &Default::default(), None).unwrap();
+        for statement in append.statements {
+            database.with(|connection| connection.query(statement)).unwrap();
+        }
+        let (next, _) = append.entries.remove(0);
         assert_eq!(next.hash, chain_hash(&hash, &next.body));
     }
 }
@@ -74,11 +80,13 @@ fn refuses_newer_schema_and_damaged_record() {
     let sample = samples::golden("unreleased/server.sql");
     let damage = "UPDATE record SET body = '{' WHERE seq = (SELECT max(seq) FROM record)";
     for (sql, message) in
-        [("PRAGMA user_version = 99", "a newer quorate"), (damage, "cannot read past")]
+        [("PRAGMA user_version = 99", "a newer quorate"), (damage, "EOF while parsing")]
     {
         let directory = tempfile::tempdir().unwrap();
         let path = restore(&sample, directory.path());
         rusqlite::Connection::open(&path).unwrap().execute_batch(sql).unwrap();
-        assert!(Writer::open(&path).err().unwrap().message.contains(message));
+        let fold = || Ok(Database::sqlite(path.clone()).with(Writer::open).map(drop)?);
+        let error = schema::create(&path).and_then(|()| fold()).unwrap_err();
+        assert!(error.message.contains(message), "{error}");
     }
 }

@@ -56,26 +56,26 @@ pub(super) fn connect(path: &Path) -> rusqlite::Result<Connection> {
     Ok(connection)
 }
 
-/// Opens the database for writing, and creates it if it is missing.
-pub(super) fn open(path: &Path) -> Result<Connection, EngineError> {
+/// Creates the database if it is missing, and checks its version.
+pub(crate) fn create(path: &Path) -> Result<(), EngineError> {
     match File::options().write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
             return Err(file_error(path, error));
         }
         _ => {}
     }
-    let open = || -> rusqlite::Result<(Connection, i64)> {
+    let open = || -> rusqlite::Result<i64> {
         let connection = connect(path)?;
         let version = connection.query_row("PRAGMA user_version", [], |row| row.get(0))?;
         if version == 0 {
             connection.pragma_update(None, "journal_mode", "WAL")?;
             connection.execute_batch(TABLES)?;
         }
-        Ok((connection, version))
+        Ok(version)
     };
     match open().map_err(|error| file_error(path, error))? {
-        (connection, 0..=VERSION) => Ok(connection),
-        (_, newer) => Err(file_error(path, format!("a newer quorate wrote it (schema {newer})"))
+        0..=VERSION => Ok(()),
+        newer => Err(file_error(path, format!("a newer quorate wrote it (schema {newer})"))
             .hint("start that version of quorate")),
     }
 }

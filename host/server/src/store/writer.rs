@@ -1,132 +1,186 @@
-//! The journal's only writer.
-use super::{Entry, EntryBody, REPLY_LIFETIME_MS, StoredReply, json_column, schema, to_json};
-use crate::{digest::chain_hash, directories::file_error};
-use quorate_engine::EngineError;
+//! Reads the journal into a fleet, and makes the statements that append to it.
+use super::{Entry, EntryBody, REPLY_LIFETIME_MS, StoredReply};
+use crate::{digest::chain_hash, problem::Problem};
 use quorate_fleet::{Fleet, Record, Task};
-use rusqlite::{Connection, OptionalExtension, params};
-use std::path::Path;
+use quorate_sql::{Connection, Rows, Statement, Value, sql};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The number of records after which the fleet is stored again, which limits the fold at a start.
 const SNAPSHOT_INTERVAL: u64 = 5_000;
 
-/// Appends to the journal. The server's lock keeps other processes out.
-pub(crate) struct Writer {
-    connection: Connection,
-    /// The number of the last entry, or 0.
+/// The most rows that one statement reads or writes.
+const PAGE_SIZE: usize = 1_000;
+
+/// The last entry of a journal. An empty journal has the default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Head {
     pub(crate) seq: u64,
-    /// The hash of the last entry.
     pub(crate) hash: String,
+    /// The entry's time, in milliseconds since 1970.
+    pub(crate) at: u64,
+}
+
+impl Head {
+    /// Returns `true` if the journal has this entry.
+    pub(crate) fn is_in(&self, database: &mut dyn Connection) -> Result<bool, Problem> {
+        let query = sql!("SELECT 1 FROM record WHERE seq = $1 AND hash = $2", self.seq, &self.hash);
+        Ok(self.seq == 0 || !database.query(query)?.0.is_empty())
+    }
+
+    /// Returns the query for [`entries_after`](Self::entries_after). It reads this entry too, but
+    /// without its body.
+    pub(crate) fn news_query(&self) -> Statement {
+        let query = "SELECT seq, CASE WHEN seq > $1 THEN body ELSE '' END, hash FROM record
+                     WHERE seq >= $1 ORDER BY seq LIMIT $2";
+        sql!(query, self.seq, PAGE_SIZE)
+    }
+
+    /// Returns all later entries, from the result of the query and further pages. Returns `None` if
+    /// the journal no longer has this entry.
+    pub(crate) fn entries_after(
+        &self,
+        rows: Rows,
+        database: &mut dyn Connection,
+    ) -> Result<Option<Vec<Entry>>, Problem> {
+        let mut all = Entry::all_of(rows)?;
+        let mut has_more = all.len() == PAGE_SIZE;
+        while let Some(last) = all.last().filter(|_| has_more) {
+            let next = Self { seq: last.seq, ..Self::default() }.news_query();
+            let page = Entry::all_of(database.query(next)?)?;
+            has_more = page.len() == PAGE_SIZE;
+            all.extend(page.into_iter().skip(1));
+        }
+        if self.seq == 0 {
+            return Ok(Some(all));
+        }
+        let has_own = all.first().is_some_and(|it| (it.seq, &it.hash) == (self.seq, &self.hash));
+        Ok(has_own.then(|| all.split_off(1)))
+    }
+}
+
+/// Records that are ready to be written in one transaction.
+pub(crate) struct Append {
+    pub(crate) statements: Vec<Statement>,
+    pub(crate) entries: Vec<(Entry, EntryBody)>,
+}
+
+/// This process's position in the journal.
+pub(crate) struct Writer {
+    /// The last entry that the fleet has.
+    pub(crate) head: Head,
     snapshot_seq: u64,
 }
 
+fn to_json(value: &impl Serialize) -> Result<String, Problem> {
+    serde_json::to_string(value).map_err(Problem::storage)
+}
+
+/// Returns statements that insert these rows; none if there are no rows.
+fn inserts(head: &str, rows: &[Vec<Value>], tail: &str) -> Vec<Statement> {
+    rows.chunks(PAGE_SIZE).map(|it| Statement::insert(head, it.iter().cloned(), tail)).collect()
+}
+
+/// Returns the statement that moves the fence of a pool's jobs, if a record changes its leader.
+fn fence_statement(record: &Record) -> Option<Statement> {
+    if let Record::LeaderEnded { pool, .. } = record {
+        return Some(sql!("UPDATE pool SET instance = NULL WHERE name = $1", pool));
+    }
+    let Record::LeaderElected { pool, leader, term } = record else { return None };
+    let upsert = "INSERT INTO pool VALUES ($1, $2, $3)
+                  ON CONFLICT (name) DO UPDATE SET instance = $2, term = $3";
+    Some(sql!(upsert, pool, leader.instance.0, *term))
+}
+
 impl Writer {
-    /// Opens the journal, and folds it from the newest snapshot.
-    pub(crate) fn open(path: &Path) -> Result<(Self, Fleet), EngineError> {
-        let connection = schema::open(path)?;
-        let mut writer = Self { connection, seq: 0, hash: String::new(), snapshot_seq: 0 };
-        let fleet = writer.fold().map_err(|error| {
-            file_error(path, format!("cannot read past record {}: {error}", writer.seq))
-                .hint("restore the file from a backup")
-        })?;
-        Ok((writer, fleet))
-    }
-
-    fn fold(&mut self) -> rusqlite::Result<Fleet> {
-        let snapshot = |row: &rusqlite::Row<'_>| Ok((row.get(0)?, json_column(row, 1)?));
-        let snapshot = self.connection.query_row("SELECT seq, body FROM snapshot", [], snapshot);
-        let (from, mut fleet): (i64, Fleet) = snapshot.optional()?.unwrap_or_default();
-        fleet.restore();
-        self.snapshot_seq = from as u64;
-        let sql = "SELECT seq, body, hash FROM record WHERE seq >= ?1 ORDER BY seq";
-        let mut query = self.connection.prepare(sql)?;
-        let mut rows = query.query([from])?;
-        while let Some(row) = rows.next()? {
-            let seq: i64 = row.get(0)?;
-            if seq > from {
-                let EntryBody { at, record, .. } = json_column(row, 1)?;
-                fleet.apply(&record, at);
-            }
-            (self.seq, self.hash) = (seq as u64, row.get(2)?);
+    /// Folds the journal from the newest snapshot.
+    pub(crate) fn open(database: &mut dyn Connection) -> Result<(Self, Fleet), Problem> {
+        let query = "SELECT seq, snapshot.body, hash FROM snapshot LEFT JOIN record USING (seq)
+                     ORDER BY seq DESC LIMIT 1";
+        let snapshot = database.query(sql!(query))?.first::<(u64, String, Option<String>)>()?;
+        let (mut head, mut fleet) = (Head::default(), Fleet::default());
+        if let Some((seq, body, hash)) = snapshot {
+            let damaged = |why| Problem::storage(format!("the snapshot at record {seq}: {why}"));
+            fleet = serde_json::from_str(&body).map_err(damaged)?;
+            fleet.restore();
+            head = Head { seq, hash: hash.unwrap_or_default(), at: 0 };
         }
-        self.seq = self.seq.max(self.snapshot_seq);
-        Ok(fleet)
+        let (snapshot_seq, rows) = (head.seq, database.query(head.news_query())?);
+        let missing = || Problem::storage(format!("record {snapshot_seq} is missing"));
+        for entry in head.entries_after(rows, database)?.ok_or_else(missing)? {
+            let EntryBody { at, record, .. } = entry.parse()?;
+            fleet.apply(&record, at);
+            head = Head { seq: entry.seq, hash: entry.hash, at };
+        }
+        Ok((Self { head, snapshot_seq }, fleet))
     }
 
-    /// Appends records in one transaction with the tasks that they change and with the caller's
-    /// answer. They are on disk when this returns.
-    pub(crate) fn append<'a>(
-        &mut self,
+    /// Prepares the append of records, with the tasks that they change and the caller's answer.
+    pub(crate) fn prepare(
+        &self,
         (by, at): (Option<&str>, u64),
-        records: &[Record],
-        tasks: impl Iterator<Item = &'a Task>,
-        reply: Option<&StoredReply>,
-    ) -> rusqlite::Result<Vec<Entry>> {
-        let transaction = self.connection.transaction()?;
-        let mut entries: Vec<Entry> = Vec::new();
-        let mut insert = transaction.prepare("INSERT INTO record VALUES (?1, ?2, ?3, ?4)")?;
-        for (seq, record) in (self.seq + 1..).zip(records) {
-            let by = by.map(str::to_owned);
-            let body = to_json(&EntryBody { seq, at, by, record: record.clone() })?;
-            let hash = chain_hash(entries.last().map_or(&self.hash, |last| &last.hash), &body);
+        records: Vec<Record>,
+        tasks: &BTreeMap<String, Task>,
+        reply: Option<StoredReply>,
+    ) -> Result<Append, Problem> {
+        let mut statements = Vec::from_iter(records.iter().filter_map(fence_statement));
+        let (mut entries, mut rows) = (Vec::<(Entry, EntryBody)>::new(), Vec::new());
+        for (seq, record) in (self.head.seq + 1..).zip(records) {
             let schedule =
-                if let Record::Slots { schedule, .. } = record { Some(schedule) } else { None };
-            insert.execute(params![seq as i64, body, hash, schedule])?;
-            entries.push(Entry { seq, body, hash });
+                if let Record::Slots { schedule, .. } = &record { Some(schedule) } else { None };
+            let schedule = Value::from(schedule);
+            let parsed = EntryBody { seq, at, by: by.map(str::to_owned), record };
+            let body = to_json(&parsed)?;
+            let hash = chain_hash(entries.last().map_or(&self.head.hash, |it| &it.0.hash), &body);
+            rows.push(vec![seq.into(), (&body).into(), (&hash).into(), schedule]);
+            entries.push((Entry { seq, body, hash }, parsed));
         }
-        drop(insert);
-        for task in tasks {
+        statements.extend(inserts("INSERT INTO record", &rows, ""));
+        let task_row = |task: &Task| {
             let Task { number, id, cluster, request, by, schedule, created_at, .. } = task;
-            let (number, created_at, body) = (*number as i64, *created_at as i64, to_json(task)?);
-            let (command, state) = (&request.command, task.state());
-            transaction.execute(
-                "INSERT OR REPLACE INTO task VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
-                params![number, id, cluster, command, state, by, schedule, created_at, body],
-            )?;
-        }
+            let texts = [id, cluster, &request.command, task.state(), by].map(Value::from);
+            let rest = [schedule.as_ref().into(), (*created_at).into(), to_json(task)?.into()];
+            Ok([(*number).into()].into_iter().chain(texts).chain(rest).collect())
+        };
+        let rows = tasks.values().map(task_row).collect::<Result<Vec<_>, Problem>>()?;
+        let update =
+            "ON CONFLICT (number) DO UPDATE SET state = excluded.state, body = excluded.body";
+        statements.extend(inserts("INSERT INTO task", &rows, update));
         if let Some(StoredReply { key, status, body }) = reply {
-            let expired = at.saturating_sub(REPLY_LIFETIME_MS) as i64;
-            transaction.execute("DELETE FROM reply WHERE at < ?1", [expired])?;
-            transaction.execute(
-                "INSERT OR REPLACE INTO reply VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-                params![key.token, key.key, key.request, at as i64, status, body],
-            )?;
+            let expired = at.saturating_sub(REPLY_LIFETIME_MS);
+            statements.push(sql!("DELETE FROM reply WHERE at < $1", expired));
+            // This fails if another server has answered the same key meanwhile.
+            let insert = "INSERT INTO reply VALUES ($1, $2, $3, $4, $5, $6)";
+            statements.push(sql!(
+                insert,
+                key.token,
+                key.key,
+                key.request,
+                at,
+                i64::from(status),
+                body
+            ));
         }
-        transaction.commit()?;
-        if let Some(last) = entries.last() {
-            (self.seq, self.hash) = (last.seq, last.hash.clone());
-        }
-        Ok(entries)
+        Ok(Append { statements, entries })
     }
 
-    /// Stores the fleet if enough records have been written since it was last stored.
-    pub(crate) fn snapshot_if_due(&mut self, fleet: &Fleet) -> rusqlite::Result<()> {
-        if self.seq - self.snapshot_seq < SNAPSHOT_INTERVAL {
-            return Ok(());
-        }
-        self.snapshot(fleet)
+    /// Returns `true` if enough records have been written since the fleet was last stored.
+    pub(crate) fn is_snapshot_due(&self) -> bool {
+        self.head.seq - self.snapshot_seq >= SNAPSHOT_INTERVAL
     }
 
-    /// Stores the fleet as it is after the last entry.
-    pub(crate) fn snapshot(&mut self, fleet: &Fleet) -> rusqlite::Result<()> {
+    /// Stores the fleet as it is after the last entry, unless the journal has lost that entry.
+    pub(crate) fn snapshot(
+        &mut self,
+        database: &mut dyn Connection,
+        fleet: &Fleet,
+    ) -> Result<(), Problem> {
         // A failure is not retried at once: it would slow every request.
-        self.snapshot_seq = self.seq;
-        let transaction = self.connection.transaction()?;
-        transaction.execute("DELETE FROM snapshot", [])?;
-        let values = params![self.seq as i64, to_json(fleet)?];
-        transaction.execute("INSERT INTO snapshot VALUES (?1, ?2)", values)?;
-        transaction.commit()
-    }
-
-    /// Returns the number of the last entry that a webhook has handled. A new one begins now.
-    pub(crate) fn webhook_position(&mut self, name: &str) -> rusqlite::Result<u64> {
-        let values = params![name, self.seq as i64];
-        self.connection.execute("INSERT OR IGNORE INTO webhook VALUES (?1, ?2)", values)?;
-        let query = "SELECT seq FROM webhook WHERE name = ?1";
-        self.connection.query_row(query, [name], |row| row.get::<_, i64>(0)).map(|seq| seq as u64)
-    }
-
-    pub(crate) fn set_webhook_position(&mut self, name: &str, seq: u64) -> rusqlite::Result<()> {
-        let update = "UPDATE webhook SET seq = ?2 WHERE name = ?1";
-        self.connection.execute(update, params![name, seq as i64]).map(drop)
+        self.snapshot_seq = self.head.seq;
+        let insert = "INSERT INTO snapshot SELECT seq, $3 FROM record WHERE seq = $1 AND hash = $2
+                      ON CONFLICT DO NOTHING";
+        database.query(sql!(insert, self.head.seq, &self.head.hash, to_json(fleet)?))?;
+        database.query(sql!("DELETE FROM snapshot WHERE seq < (SELECT max(seq) FROM snapshot)"))?;
+        Ok(())
     }
 }

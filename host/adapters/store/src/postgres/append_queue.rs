@@ -36,7 +36,7 @@ pub(super) struct AppendQueue(mpsc::UnboundedSender<Queued>);
 impl AppendQueue {
     pub(super) fn start(database: &Postgres, waiters: Arc<Waiters>) -> Self {
         let (sender, receiver) = mpsc::unbounded_channel();
-        database.spawn(write_loop(database.separate_pool(1), receiver, waiters));
+        database.runtime().spawn(write_loop(database.separate_pool(1), receiver, waiters));
         Self(sender)
     }
 

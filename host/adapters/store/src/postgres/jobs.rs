@@ -55,7 +55,7 @@ impl PostgresStore {
     fn subscribe(&self, job: &JobId, topic: Topic) -> watch::Receiver<()> {
         let (database, waiters) = (&self.shared.queries, &self.shared.waiters);
         self.shared.poll.get_or_init(|| {
-            database.spawn(change_poll::run(database.clone(), Arc::downgrade(waiters)));
+            database.runtime().spawn(change_poll::run(database.clone(), Arc::downgrade(waiters)));
         });
         waiters.subscribe(job, topic)
     }

@@ -6,7 +6,7 @@ use crate::{
     },
     json::Event,
     problem::Problem,
-    store::Entry,
+    store::{Entry, Head},
 };
 use maud::{Markup, html};
 use quorate_views::{clock_time, date_time, timestamp};
@@ -44,7 +44,8 @@ fn row(entry: &Entry) -> Markup {
 
 pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
     context.check_is_admin()?;
-    let ((head, hash), query) = ({ context.state.head.borrow().clone() }, &context.query);
+    let Head { seq: head, hash, .. } = context.state.head.borrow().clone();
+    let query = &context.query;
     let last = query.number("last").map_or(head, |last| last.min(head));
     let after = last.saturating_sub(ROWS_PER_PAGE);
     let entries = context.state.reader.entries(after, (last - after) as usize).await?;

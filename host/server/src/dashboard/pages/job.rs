@@ -26,6 +26,7 @@ use std::collections::BTreeMap;
 pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
     // The task comes first: if it has ended, all records of its job are on disk.
     let (task, own) = (context.task(id).await?, context.clone());
+    context.state.prefer_runner(&task)?;
     context.jobs.read(&context.state, id, move |job| page(&own, &task, job)).await
 }
 

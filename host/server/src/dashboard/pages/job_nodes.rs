@@ -18,7 +18,6 @@ use quorate_journal::JobView;
 use quorate_ports::OutputStream;
 use quorate_ring::NodeId;
 use quorate_schedule::{HoldReason, NodePhase};
-use quorate_store::output_path;
 use quorate_views::{NodePeriods, explain, node_activity};
 use std::{
     cmp::Reverse,
@@ -217,12 +216,14 @@ impl JobNodes<'_> {
     }
 
     fn output(&self, node: NodeId, (stream, title, key): (OutputStream, &str, &str)) -> Markup {
-        let (home, job) = (&self.context.state.session.home, &self.view.definition.job);
-        let file = output_path(home, job, self.view.key(node), stream);
-        let (offset, _, bytes) = match read_piece(&file, None, OUTPUT_BYTES) {
+        let output = (&self.view.definition.job, self.view.key(node), stream);
+        let read = read_piece(&self.context.state, output, None, OUTPUT_BYTES);
+        let (offset, _, bytes) = match tokio::runtime::Handle::current().block_on(read) {
             Ok((_, 0, _)) => return html! {},
             Ok(piece) => piece,
-            Err(error) => return notice(Tone::Bad, format!("Cannot read the output: {error}")),
+            Err(it) => {
+                return notice(Tone::Bad, format!("Cannot read the output: {}", it.error.text));
+            }
         };
         let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
         // The piece may begin in the middle of a line.

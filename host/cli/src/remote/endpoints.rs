@@ -1,0 +1,141 @@
+//! Chooses which of several servers gets a request.
+use super::connection_settings::{Credentials, ServerUrl};
+use quorate_engine::EngineError;
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc},
+    thread,
+    time::{Duration, Instant},
+};
+use ureq::Agent;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time limit for an answer to begin. `doctor` on a large cluster takes minutes.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// The time limit of a probe. A frozen server accepts connections, so only an answer counts.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The time after an answer for which a server is used without a probe.
+const ANSWER_VALIDITY: Duration = Duration::from_secs(2);
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// One server.
+pub(super) struct Endpoint {
+    pub(super) url: ServerUrl,
+    pub(super) agent: Agent,
+    answered_at: Mutex<Option<Instant>>,
+}
+
+impl Endpoint {
+    fn new(url: ServerUrl, tls_files: &Credentials) -> Result<Arc<Self>, EngineError> {
+        let mut config = Agent::config_builder()
+            .timeout_connect(Some(CONNECT_TIMEOUT))
+            .timeout_recv_response(Some(ANSWER_TIMEOUT))
+            // Shorter than the server's limit for an idle connection.
+            .max_idle_age(Duration::from_secs(5))
+            .max_redirects(0)
+            .http_status_as_error(false)
+            .user_agent("quorate");
+        if url.is_loopback {
+            // A proxy would see the token, and its loopback is not this machine's.
+            config = config.proxy(None);
+        }
+        if url.is_secure {
+            config = config.tls_config(tls_files.tls_config()?);
+        }
+        Ok(Arc::new(Self { url, agent: config.build().into(), answered_at: Mutex::default() }))
+    }
+
+    /// Records whether the server could serve the last request.
+    pub(super) fn set_is_serving(&self, is_serving: bool) {
+        *lock(&self.answered_at) = is_serving.then(Instant::now);
+    }
+
+    fn is_serving(&self) -> bool {
+        lock(&self.answered_at).is_some_and(|at| at.elapsed() < ANSWER_VALIDITY)
+    }
+
+    /// Returns `true` if the server is ready, and `false` if it gives another answer. Sends no
+    /// token.
+    fn probe(&self) -> Result<bool, ureq::Error> {
+        let request = self.agent.get(format!("{}/readyz", self.url.base));
+        let mut answer = request.config().timeout_global(Some(PROBE_TIMEOUT)).build().call()?;
+        // The connection is used again only after the whole answer.
+        answer.body_mut().read_to_vec()?;
+        self.set_is_serving(answer.status().is_success());
+        Ok(answer.status().is_success())
+    }
+
+    /// Checks that the server answers.
+    pub(super) fn check(&self) -> Result<(), ureq::Error> {
+        if self.is_serving() { Ok(()) } else { self.probe().map(drop) }
+    }
+}
+
+/// The servers that the user has named, and those to which they have sent the client.
+pub(super) struct Endpoints {
+    named: Vec<Arc<Endpoint>>,
+    leaders: Mutex<Vec<Arc<Endpoint>>>,
+    tls_files: Credentials,
+}
+
+impl Endpoints {
+    /// Reads the TLS files now.
+    pub(super) fn new(urls: Vec<ServerUrl>, tls_files: &Credentials) -> Result<Self, EngineError> {
+        let named = urls.into_iter().map(|url| Endpoint::new(url, tls_files));
+        let named = named.collect::<Result<_, _>>()?;
+        Ok(Self { named, leaders: Mutex::default(), tls_files: tls_files.clone() })
+    }
+
+    /// Returns the first server that says it is ready, or else one that answers at all. The error
+    /// has each server's failure.
+    pub(super) fn choose(&self) -> Result<Arc<Endpoint>, String> {
+        let is_alone = self.named.len() == 1;
+        if let Some(known) = self.named.iter().find(|it| is_alone || it.is_serving()) {
+            return Ok(known.clone());
+        }
+        let (sender, answers) = mpsc::channel();
+        for endpoint in &self.named {
+            let (sender, endpoint) = (sender.clone(), endpoint.clone());
+            let probe = move || drop(sender.send((endpoint.probe(), endpoint)));
+            thread::Builder::new()
+                .name("probe".into())
+                .spawn(probe)
+                .map_err(|it| it.to_string())?;
+        }
+        drop(sender);
+        let (mut not_ready, mut failures) = (None, Vec::new());
+        for (answer, endpoint) in answers {
+            match answer {
+                Ok(true) => return Ok(endpoint),
+                Ok(false) => not_ready = Some(endpoint),
+                Err(error) => failures.push(format!("{}: {error}", endpoint.url.base)),
+            }
+        }
+        failures.sort();
+        not_ready.ok_or_else(|| failures.join("; "))
+    }
+
+    /// Returns the server at `url`, which `sender` has named as a leader.
+    pub(super) fn leader(
+        &self,
+        url: &str,
+        sender: &Endpoint,
+    ) -> Result<Arc<Endpoint>, EngineError> {
+        let (url, mut leaders) = (ServerUrl::parse(url)?, lock(&self.leaders));
+        if let Some(known) = self.named.iter().chain(&*leaders).find(|it| it.url.base == url.base) {
+            return Ok(known.clone());
+        }
+        // The token must not reach whatever listens on that port of this machine.
+        if url.is_loopback && !sender.url.is_loopback {
+            return Err(EngineError::unreadable("it is a loopback address of another machine"));
+        }
+        let leader = Endpoint::new(url, &self.tls_files)?;
+        leaders.push(leader.clone());
+        Ok(leader)
+    }
+}

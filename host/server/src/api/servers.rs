@@ -1,0 +1,40 @@
+//! Routes for the servers of a database, and their pools.
+use super::call::Call;
+use crate::{http::reply::Reply, json::servers_json, problem::Problem};
+use quorate_fleet::{Record, Refusal};
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    Ok(Reply::json(&servers_json(&call.state, &call.token)))
+}
+
+async fn set_drained(call: Call, is_drained: bool) -> Result<Reply, Problem> {
+    let (state, server) = (call.state.clone(), call.name().to_owned());
+    call.commit(move |fleet, _, _| {
+        let own = state.membership.as_ref().ok_or_else(|| {
+            let hint = "stop it with SIGTERM, which lets the running nodes finish";
+            Refusal::conflict("no-standby", "a server on SQLite has no standby", hint)
+        })?;
+        if own.peers().iter().all(|peer| peer.name != server) {
+            return Err(Refusal::not_found("unknown-server", &server, "quorate server list").into());
+        }
+        let is_led = |pool: &&String| fleet.leader(pool).is_some_and(|it| it.server == server);
+        let mut led = fleet.pools.keys().filter(is_led).filter(|_| is_drained);
+        if let Some(pool) = led.find(|pool| !own.has_standby(fleet, pool, &server)) {
+            let text = format!("cannot drain {server}: pool {pool} has no standby");
+            let hint = format!("start another server with --pool {pool}");
+            return Err(Refusal::conflict("no-standby", text, &hint).into());
+        }
+        let changes = fleet.drained.contains(&server) != is_drained;
+        let records = changes.then_some(Record::ServerDrained { server, is_drained });
+        Ok((Vec::from_iter(records), Reply::no_content()))
+    })
+    .await
+}
+
+pub(super) async fn drain(call: Call) -> Result<Reply, Problem> {
+    set_drained(call, true).await
+}
+
+pub(super) async fn end_drain(call: Call) -> Result<Reply, Problem> {
+    set_drained(call, false).await
+}

@@ -1,0 +1,125 @@
+//! What a server knows of itself and of the others that share its database.
+use crate::{database_marker::DatabaseMarker, live::lock, options::SharedOptions};
+use quorate_fleet::{Fleet, Instance};
+use quorate_store::Fence;
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, atomic::AtomicBool},
+    time::Instant,
+};
+use tokio::sync::Notify;
+
+/// What a server says about itself with each heartbeat.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ServerReport {
+    pub(crate) url: String,
+    pub(crate) version: String,
+    /// The pools that it may lead.
+    pub(crate) pools: BTreeSet<String>,
+    /// It is shutting down, and takes no pool.
+    pub(crate) is_leaving: bool,
+    /// The secrets and plugins that it lacks for those pools.
+    pub(crate) problems: Vec<String>,
+}
+
+/// A server's last heartbeat.
+#[derive(Clone, Debug)]
+pub(crate) struct Peer {
+    pub(crate) name: String,
+    pub(crate) instance: Instance,
+    /// The heartbeat has not expired, by the database's clock.
+    pub(crate) is_alive: bool,
+    /// Its time, in milliseconds since 1970.
+    pub(crate) seen_at: u64,
+    pub(crate) report: ServerReport,
+}
+
+impl Peer {
+    /// Returns `true` if it would take the pool.
+    pub(crate) fn may_lead(&self, fleet: &Fleet, pool: &str) -> bool {
+        self.is_alive
+            && !self.report.is_leaving
+            && self.report.pools.contains(pool)
+            && !fleet.drained.contains(&self.name)
+    }
+}
+
+/// The result of this server's last heartbeat.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Heartbeat {
+    /// The time from which the others may count this server as lost.
+    pub(crate) valid_until: Option<Instant>,
+    /// All servers, with this one.
+    pub(crate) peers: Vec<Peer>,
+    /// The pools whose leader had no valid heartbeat, each with that leader's term.
+    pub(crate) lost_terms: BTreeMap<String, u64>,
+}
+
+pub(crate) struct Membership {
+    pub(crate) options: SharedOptions,
+    pub(crate) name: String,
+    pub(crate) instance: Instance,
+    /// The marker as it was found at the start, or as it is to be written first.
+    pub(crate) marker: DatabaseMarker,
+    pub(crate) heartbeat: Mutex<Heartbeat>,
+    /// Wakes the election after a heartbeat.
+    pub(crate) beaten: Notify,
+    pub(crate) is_leaving: AtomicBool,
+    pub(crate) problems: Mutex<Vec<String>>,
+    /// The term of each pool that the journal gives to this process.
+    terms: Mutex<BTreeMap<String, u64>>,
+}
+
+impl Membership {
+    pub(crate) fn new(
+        options: SharedOptions,
+        name: String,
+        instance: Instance,
+        marker: DatabaseMarker,
+    ) -> Self {
+        Self {
+            options,
+            name,
+            instance,
+            marker,
+            heartbeat: Mutex::default(),
+            beaten: Notify::new(),
+            is_leaving: AtomicBool::new(false),
+            problems: Mutex::default(),
+            terms: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn set_terms(&self, fleet: &Fleet) {
+        let own = fleet.pools.iter().filter(|(name, _)| fleet.leads(Some(self.instance), name));
+        *lock(&self.terms) = own.map(|(name, pool)| (name.clone(), pool.term)).collect();
+    }
+
+    /// Returns `true` if this server's heartbeat has not expired.
+    pub(crate) fn is_alive(&self) -> bool {
+        lock(&self.heartbeat).valid_until.is_some_and(|until| Instant::now() < until)
+    }
+
+    /// Returns the fence of a pool; `None` if this server should not work there now. The database
+    /// checks the fence again with each write.
+    pub(crate) fn fence(&self, pool: &str) -> Option<Fence> {
+        let term = lock(&self.terms).get(pool).copied().filter(|_| self.is_alive())?;
+        Some(Fence { pool: pool.into(), instance: self.instance.0, term })
+    }
+
+    /// Returns the pools that the journal gives to this process.
+    pub(crate) fn led_pools(&self) -> Vec<String> {
+        lock(&self.terms).keys().cloned().collect()
+    }
+
+    pub(crate) fn peers(&self) -> Vec<Peer> {
+        lock(&self.heartbeat).peers.clone()
+    }
+
+    /// Returns `true` if a server other than `except` would take the pool.
+    pub(crate) fn has_standby(&self, fleet: &Fleet, pool: &str, except: &str) -> bool {
+        lock(&self.heartbeat).peers.iter().any(|it| it.name != except && it.may_lead(fleet, pool))
+    }
+}

@@ -1,0 +1,108 @@
+//! Opens the journal at a start, and refuses a database that does not belong to the home directory.
+use crate::{
+    database_marker::DatabaseMarker,
+    directories::{Directories, file_error},
+    membership::Membership,
+    options::{ServerOptions, SharedOptions},
+    problem::Problem,
+    state::{OpenJournal, host_name},
+    store::{
+        Database, Head, Writer,
+        postgres_schema::{self, database_error},
+        schema,
+    },
+};
+use quorate_engine::EngineError;
+use quorate_fleet::Instance;
+use quorate_sql::Connection;
+use quorate_store::new_nonce;
+
+/// Opens `server.db`, and creates it if it is missing. Blocks.
+pub(crate) fn open_sqlite(directories: &Directories) -> Result<OpenJournal, EngineError> {
+    let path = directories.journal();
+    schema::create(&path)?;
+    let database = Database::sqlite(path.clone());
+    let (writer, fleet) = database.with(Writer::open).map_err(|problem| {
+        file_error(&path, problem.error.text).hint("restore the file from a backup")
+    })?;
+    Ok(OpenJournal { database, writer, fleet, membership: None })
+}
+
+/// Refuses to start without the clusters that this home directory has in SQLite.
+fn check_is_migrated(
+    directories: &Directories,
+    to: &mut dyn Connection,
+) -> Result<(), EngineError> {
+    if !directories.journal().exists() {
+        return Ok(());
+    }
+    let OpenJournal { writer, fleet, .. } = open_sqlite(directories)?;
+    if fleet.clusters.is_empty() || writer.head.is_in(to)? {
+        return Ok(());
+    }
+    let path = directories.journal();
+    Err(EngineError::unreadable(format!(
+        "{} has clusters that are not in the {}",
+        path.display(),
+        to.name()
+    ))
+    .hint("copy them with `quorate server migrate --database URL`")
+    .hint("to leave them behind, move that file away"))
+}
+
+fn open_postgres(
+    directories: &Directories,
+    (options, shared): (&ServerOptions, &SharedOptions),
+    marker: Option<DatabaseMarker>,
+) -> Result<OpenJournal, EngineError> {
+    let pool = &shared.database;
+    let mut connection = pool.block_on(pool.connect()).map_err(database_error)?;
+    let id = postgres_schema::open(&mut connection)?;
+    let marker = match marker {
+        Some(marker) if marker.id == id => marker,
+        Some(other) => {
+            let hint = format!("the {} is another one; check --database", pool.name());
+            return Err(other.refusal(directories, &hint));
+        }
+        None => {
+            check_is_migrated(directories, &mut connection)?;
+            DatabaseMarker { id, name: String::new(), instance: None, head: Head::default() }
+        }
+    };
+    let unreadable = |problem: Problem| {
+        EngineError::unreadable(problem.error.text)
+            .hint("if a newer quorate wrote it, start that one")
+    };
+    let (mut writer, fleet) = Writer::open(&mut connection).map_err(unreadable)?;
+    if !marker.head.is_in(&mut connection)? {
+        // The first change finds this entry missing, and handles the rollback.
+        writer.head = marker.head.clone();
+    }
+    for warning in postgres_schema::durability_warnings(&mut connection).map_err(database_error)? {
+        (options.log)(&format!("warning: {warning}"));
+    }
+    let name = shared.name.clone().unwrap_or_else(host_name);
+    let marker = DatabaseMarker { name: pool.name().into(), ..marker };
+    let instance = Instance(new_nonce()?.0.cast_signed());
+    let membership = Some(Membership::new(shared.clone(), name, instance, marker));
+    Ok(OpenJournal {
+        database: Database::Postgres(pool.separate_pool(1)),
+        writer,
+        fleet,
+        membership,
+    })
+}
+
+/// Opens the journal and folds it. Blocks.
+pub(crate) fn open(
+    directories: &Directories,
+    options: &ServerOptions,
+) -> Result<OpenJournal, EngineError> {
+    match (&options.shared, DatabaseMarker::read(directories)?) {
+        (Some(shared), marker) => open_postgres(directories, (options, shared), marker),
+        (None, Some(marker)) => {
+            Err(marker.refusal(directories, "start the server with --database"))
+        }
+        (None, None) => open_sqlite(directories),
+    }
+}

@@ -1,0 +1,85 @@
+//! Finds the secrets and plugins that this server lacks for the pools that it may lead. A standby
+//! would otherwise show that only when it takes over.
+use crate::{live::lock, state::State};
+use quorate_fleet::{Cluster, resolve_paths};
+use std::{collections::BTreeSet, fs, sync::Arc, time::Duration};
+
+/// The time between two checks. After a change of a cluster or a schedule, one follows sooner.
+const INTERVAL: Duration = Duration::from_secs(30);
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The number of problems that a heartbeat carries.
+const MAX_PROBLEMS: usize = 20;
+
+/// The settings with which a cluster needs none of the default SSH files.
+const LOGIN_SETTINGS: [&str; 4] =
+    ["ssh-config", "ssh-identity-file", "ssh-password-file", "ssh-password-from"];
+
+/// Blocks.
+fn missing_secrets(state: &State, clusters: &[Cluster]) -> Vec<String> {
+    let entries = fs::read_dir(&state.directories.secrets).into_iter().flatten().flatten();
+    let mut names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
+    let has_default_login = names.any(|name| name == "config" || name.starts_with("id_"));
+    let problem = |cluster: &Cluster| {
+        let has_login = LOGIN_SETTINGS.iter().any(|key| cluster.spec.settings.contains_key(*key));
+        let why = match resolve_paths(&cluster.spec, |name| state.directories.secret(name)) {
+            Err(refusal) => refusal.message,
+            Ok(_) if has_login || has_default_login => return None,
+            Ok(_) => format!("{} has no SSH key", state.directories.secrets.display()),
+        };
+        Some(format!("cluster {}: {why}", cluster.name))
+    };
+    clusters.iter().filter_map(problem).collect()
+}
+
+async fn find(state: &Arc<State>, pools: &BTreeSet<String>) -> Vec<String> {
+    let (clusters, needed) = {
+        let fleet = state.fleet();
+        let is_own =
+            |name: &String| fleet.clusters.get(name).is_some_and(|it| pools.contains(&it.pool()));
+        let scheduled = fleet.schedules.values().map(|it| (&it.spec.cluster, &it.spec.request));
+        let requests = scheduled.chain(fleet.tasks.values().map(|it| (&it.cluster, &it.request)));
+        let needed = requests.filter(|it| is_own(it.0)).map(|it| it.1.command.clone());
+        let clusters = fleet.clusters.values().filter(|it| is_own(&it.name));
+        let settings = |it: &Cluster| Cluster {
+            name: it.name.clone(),
+            spec: it.spec.clone(),
+            ..Cluster::default()
+        };
+        (Vec::from_iter(clusters.map(settings)), BTreeSet::from_iter(needed))
+    };
+    let mut problems = match state.commands().await {
+        Err(problem) => vec![problem.error.text],
+        Ok(installed) => {
+            let missing = needed.iter().filter(|name| installed.iter().all(|it| it.name != **name));
+            missing.map(|name| format!("the command {name} is not installed")).collect()
+        }
+    };
+    let shared = state.clone();
+    let secrets = tokio::task::spawn_blocking(move || missing_secrets(&shared, &clusters)).await;
+    problems.extend(secrets.unwrap_or_else(|panic| vec![panic.to_string()]));
+    if let more @ 1.. = problems.len().saturating_sub(MAX_PROBLEMS) {
+        problems.truncate(MAX_PROBLEMS);
+        problems.push(format!("and {more} more"));
+    }
+    problems
+}
+
+/// Runs until it is dropped.
+pub(super) async fn run(state: Arc<State>) {
+    let Some(own) = &state.membership else { return };
+    loop {
+        let version = state.fleet().next_version();
+        let problems = find(&state, &own.options.pools).await;
+        let earlier = std::mem::replace(&mut *lock(&own.problems), problems.clone());
+        for problem in problems.iter().filter(|it| !earlier.contains(it)) {
+            state.log(&format!("warning: this server is not ready to lead: {problem}"));
+        }
+        for _ in 0..INTERVAL.as_secs() / MIN_INTERVAL.as_secs() {
+            tokio::time::sleep(MIN_INTERVAL).await;
+            if state.fleet().next_version() != version {
+                break;
+            }
+        }
+    }
+}
