@@ -1,7 +1,7 @@
 """Tests the REST API of `quorate serve` with the real binary and simulated clusters.
 
 Everything runs in a network namespace that has only loopback, so no address in a request can reach
-another machine. Needs `ip` and `openssl`; installs Prometheus and schemathesis.
+another machine. Needs `ip`, `openssl` and PostgreSQL; installs Prometheus and schemathesis.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from pathlib import Path
 
 import certificates
 import conventions
+import databases
 import generated
 import health
 import limits
@@ -29,14 +30,16 @@ import overdue
 import refusals
 import roles
 import secrecy
+import several_servers
 import webhooks
 from ground import Ground, compile_commands, enter_network_namespace
 from harness import ROOT, SimulatedCluster
+from postgres import Postgres
 
 Test = Callable[[Ground], None]
 
 SUBJECTS = (generated, limits, roles, refusals, conventions, certificates, webhooks)
-SUBJECTS += (health, overdue, secrecy, monitoring)
+SUBJECTS += (health, overdue, secrecy, monitoring, databases, several_servers)
 TESTS: dict[str, Test] = {f"{it.__name__}.{test.__name__}": test for it in SUBJECTS for test in it.TESTS}
 
 
@@ -47,9 +50,10 @@ def run(name: str, ground: Ground) -> None:
     begun = time.monotonic()
     ground.directory.mkdir(mode=0o700)
     try:
+        ground.postgres.create_database(ground.database)
         TESTS[name](ground)
     except Exception:  # noqa: BLE001
-        logs = "".join(f"--- {it.name}\n{it.read_text()[-800:]}" for it in ground.directory.glob("*.log"))
+        logs = "".join(f"--- {it.name}\n{it.read_text()[-800:]}" for it in ground.directory.rglob("*.log"))
         print(f"FAILED {name}\n{traceback.format_exc()[-8000:]}{logs}", flush=True)
         sys.exit(1)
     print(f"ok {name} ({time.monotonic() - begun:.0f} s)", flush=True)
@@ -65,6 +69,7 @@ def main() -> int:
     parser.add_argument("names", nargs="*", help="run only the tests whose names contain one of these")
     parser.add_argument("--quorate", type=Path, default=ROOT / "target/debug/quorate")
     parser.add_argument("--long", action="store_true", help="let schemathesis generate many more requests")
+    parser.add_argument("--postgres", action="store_true", help="keep the state of every server in PostgreSQL")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     names = [name for name in TESTS if not args.names or any(part in name for part in args.names)]
@@ -81,7 +86,8 @@ def main() -> int:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-api-")))
         cache = compile_commands(quorate, directory / "compiler")
         clusters = [stack.enter_context(SimulatedCluster(quorate, directory, name)) for name in ("prod", "test")]
-        ground = Ground(quorate, directory, cache, *clusters, is_long=args.long)
+        postgres = stack.enter_context(Postgres(directory))
+        ground = Ground(quorate, directory, cache, *clusters, args.long, postgres, args.postgres)
         for name in names:
             own = replace(ground, directory=directory / name)
             processes.append(multiprocessing.get_context("fork").Process(target=run, args=(name, own)))

@@ -2,42 +2,18 @@
 
 from __future__ import annotations
 
-import hashlib
 import http.client
 import shutil
 import signal
 import ssl
 import subprocess
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from client import Client
 from ground import NO_NODE, Ground
 from harness import Server, environment
-
-
-@dataclass(frozen=True)
-class Pair:
-    certificate: Path
-    key: Path
-
-    @property
-    def digest(self) -> str:
-        return hashlib.sha256(ssl.PEM_cert_to_DER_cert(self.certificate.read_text())).hexdigest()
-
-
-def make_pair(directory: Path, name: str, issuer: Pair | None = None, extensions: tuple[str, ...] = ()) -> Pair:
-    """Makes a CA, or with an issuer a certificate for 127.0.0.1. `extensions` replace the CA's."""
-    pair = Pair(directory / f"{name}.pem", directory / f"{name}.key")
-    words: list[str | Path] = ["openssl", "req", "-x509", "-nodes", "-subj", f"/CN={name}", "-days", "2"]
-    words += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", pair.certificate, "-keyout", pair.key]
-    if issuer:
-        words += ["-CA", issuer.certificate, "-CAkey", issuer.key, "-addext", "subjectAltName=IP:127.0.0.1"]
-        words += ["-addext", "basicConstraints=critical,CA:FALSE"]
-    else:
-        words += [word for it in extensions or ["keyUsage=keyCertSign"] for word in ("-addext", it)]
-    subprocess.run(words, check=True, capture_output=True)
-    return pair
+from key_pairs import Pair, make_pair
 
 
 def trusting(server: Server, authority: Path, own: Pair | None = None) -> Client:
@@ -63,7 +39,7 @@ def own_certificate_outside_loopback(ground: Ground) -> None:
         admin, first = trusting(server, certificate), certificate.read_text()
         assert admin.get("me")["name"] == "admin"
         assert is_cut_off(replace(admin, url=admin.url.replace("https", "http")))
-        for name in ("tls-key.pem", "admin-token", "server.db"):
+        for name in ("tls-key.pem", "admin-token", "database.json" if ground.is_on_postgres else "server.db"):
             assert (server.home / "server" / name).stat().st_mode & 0o777 == 0o600, name
         for version, is_accepted in (("-tls1_1", False), ("-tls1_2", True), ("-tls1_3", True)):
             words = ["openssl", "s_client", version, "-cipher", "ALL:@SECLEVEL=0", "-connect", admin.url[8:]]

@@ -2,9 +2,12 @@
 from __future__ import annotations
 
 import http.client
+import random
 import threading
 import time
-from collections.abc import Callable
+import urllib.request
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from client import PATIENCE, Answer, Client, Event
@@ -26,9 +29,48 @@ def persistently(attempt: Callable[[], T]) -> T:
             time.sleep(0.1)
 
 
+@dataclass(frozen=True)
+class AnyServer(Client):
+    """Uses whichever of several servers is ready, and follows redirects. `url` has commas."""
+
+    def _send(
+        self, method: str, path: str, body: Any, headers: Mapping[str, str] | None
+    ) -> tuple[http.client.HTTPConnection, http.client.HTTPResponse]:
+        def once() -> tuple[http.client.HTTPConnection, http.client.HTTPResponse]:
+            url = random.choice(self.url.split(","))
+            while is_ready(url):
+                connection, response = Client(url, self.token)._send(method, path, body, headers)
+                if response.status == 307:
+                    url = response.headers["location"].partition("/api/v1/")[0]
+                elif response.status == 503:
+                    url = ""
+                else:
+                    return connection, response
+                connection.close()
+            raise ConnectionError("no server is ready")
+
+        return persistently(once)
+
+
+def is_ready(url: str) -> bool:
+    try:
+        with urllib.request.urlopen(f"{url}/readyz", timeout=2):
+            return True
+    except (OSError, ValueError, http.client.HTTPException):
+        return False
+
+
 def post_task(client: Client, key: str, body: dict[str, Any]) -> Answer:
     """Queues a task exactly once, however often the server dies."""
-    return persistently(lambda: client.request("POST", "tasks", body, {"Idempotency-Key": key})).expect(202)
+
+    def once() -> Answer:
+        answer = client.request("POST", "tasks", body, {"Idempotency-Key": key})
+        # Another server has stored an earlier try.
+        if answer.status == 409 and answer.json["code"] == "key-in-use" and isinstance(client, AnyServer):
+            raise ConnectionError(str(answer))
+        return answer
+
+    return persistently(once).expect(202)
 
 
 def numbered_events(client: Client, path: str, after: str | None = None) -> list[Event]:
@@ -54,6 +96,8 @@ class Follower(threading.Thread):
             with persistently(lambda at=last_id: self.client.events(self.path, at)) as stream:
                 self.connections += 1
                 for event in stream:
+                    if event.name == "error" and event.data["status"] == 503 and isinstance(self.client, AnyServer):
+                        break
                     assert event.name != "error", f"{self.path}: {event.data}"
                     last_id = event.id or last_id
                     if event.id is not None and event.name != "ready":

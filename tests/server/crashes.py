@@ -35,8 +35,6 @@ SETTINGS = {"via": "nodetool", "stable": "100ms", "round-pause": "1s", "service"
 RESTART_STEPS = ["disablebinary --force", "drain", "cassandra stop", "cassandra start"]
 RESTART_SHARE = 0.2
 SCHEDULE = "tick"
-# The share of tasks whose stream a client follows.
-FOLLOWED_SHARE = 0.5
 # The moments of the kills, in turn.
 MOMENTS = ("command", "POST", "start", "command", "recovery")
 # The most seconds that a server lives after it listens, unless it waits for a remote command.
@@ -56,6 +54,9 @@ def job_of(action: str) -> str:
 
 
 class Crashes:
+    # The share of tasks whose stream a client follows.
+    followed_share = 0.5
+
     def __init__(self, server: Server, mock: MockClusters, seed: int):
         self.server, self.mock, self.seed = server, mock, seed
         self.admin = server.admin
@@ -95,7 +96,7 @@ class Crashes:
         self.accepted[task] = body["request"]
         self.counts["answers replayed"] += "idempotency-replayed" in answer.headers
         dice = random.Random(f"{self.seed} follow {key}")
-        if dice.random() < FOLLOWED_SHARE or len(self.followers) == 1:
+        if dice.random() < self.followed_share or len(self.followers) == 1:
             path = f"tasks/{task}/{dice.choice(['journal', 'events'])}"
             self.followers.append(Follower(self.admin, path, lambda event: event.name == "end"))
 
@@ -217,12 +218,19 @@ class Crashes:
             for future in (feeder, *repeats):
                 future.result()
         print(f"the last kill was after {time.monotonic() - began:.0f} s", flush=True)
+        self.end_schedule()
+        self.terminate_during_restart()
+        self.read_results()
+
+    def end_schedule(self) -> None:
+        """Removes the schedule after its first slot, and waits for all tasks."""
         schedule = f"schedules/{SCHEDULE}"
         wait_for("a slot", lambda: persistently(lambda: self.admin.items(f"{schedule}/slots")), 2 * PATIENCE)
         etag = self.admin.request("GET", schedule).expect(200).headers["etag"]
         self.admin.request("DELETE", schedule, headers={"If-Match": etag}).expect(204)
         self.wait_until_idle()
-        self.terminate_during_restart()
+
+    def read_results(self) -> None:
         # The event at which the follower of all events ends.
         suspension = {"reason": "the test is over", "duration": "1h"}
         self.admin.request("PUT", f"clusters/{self.mock.clusters[0].name}/suspension", suspension).expect(200, 201)
@@ -313,6 +321,36 @@ CHECKS = (
 )
 
 
+class Results:
+    """Runs and counts the steps of a test."""
+
+    def __init__(self) -> None:
+        self.results: list[bool] = []
+        self.began = time.monotonic()
+
+    def attempt(self, name: str, step: Any, *arguments: object) -> bool:
+        try:
+            step(*arguments)
+        except (AssertionError, OSError, subprocess.TimeoutExpired):
+            print(f"FAILED {name}: {traceback.format_exc()}", flush=True)
+            self.results.append(False)
+        else:
+            print(f"ok {name}", flush=True)
+            self.results.append(True)
+        return self.results[-1]
+
+    def conclude(self, counts: collections.Counter[str], directory: Path) -> int:
+        """Removes the directory unless a step has failed. Returns the exit code."""
+        listed = ", ".join(f"{count} {what}" for what, count in counts.items())
+        print(f"{listed}; {time.monotonic() - self.began:.0f} s")
+        if all(self.results):
+            shutil.rmtree(directory, ignore_errors=True)
+        else:
+            print(f"the server's log and state are in {directory}")
+        print(f"{sum(self.results)} passed, {self.results.count(False)} failed")
+        return 0 if all(self.results) else 1
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--quorate", type=Path, required=True)
@@ -325,35 +363,16 @@ def main() -> int:
     enter_network_namespace()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     print(f"seed {args.seed}", flush=True)
-    directory, began = Path(tempfile.mkdtemp(prefix="quorate-crashes-")), time.monotonic()
-    results = []
-
-    def attempt(name: str, step: Any, *arguments: object) -> bool:
-        try:
-            step(*arguments)
-        except (AssertionError, OSError, subprocess.TimeoutExpired):
-            print(f"FAILED {name}: {traceback.format_exc()}", flush=True)
-            results.append(False)
-        else:
-            print(f"ok {name}", flush=True)
-            results.append(True)
-        return results[-1]
-
+    directory = Path(tempfile.mkdtemp(prefix="quorate-crashes-"))
+    results = Results()
     # The namespace has no other listener, so this port is free at every start.
     server = Server(args.quorate.absolute(), directory, listen="127.0.0.1:8742")
     with MockClusters(directory, args.clusters, NODES) as mock, server:
         crashes = Crashes(server, mock, args.seed)
-        if attempt("queues_go_on_after_sigkill_and_sigterm", crashes.run, args.kills):
+        if results.attempt("queues_go_on_after_sigkill_and_sigterm", crashes.run, args.kills):
             for check in CHECKS:
-                attempt(check.__name__, check, crashes)
-    counts = ", ".join(f"{count} {what}" for what, count in crashes.counts.items())
-    print(f"{counts}; {time.monotonic() - began:.0f} s")
-    if all(results):
-        shutil.rmtree(directory, ignore_errors=True)
-    else:
-        print(f"the server's log and state are in {directory}")
-    print(f"{sum(results)} passed, {results.count(False)} failed")
-    return 0 if all(results) else 1
+                results.attempt(check.__name__, check, crashes)
+    return results.conclude(crashes.counts, directory)
 
 
 if __name__ == "__main__":

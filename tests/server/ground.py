@@ -6,7 +6,6 @@ import ctypes
 import hashlib
 import os
 import shutil
-import socket
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +16,7 @@ from typing import Any, Self
 
 from client import Client
 from harness import Server, SimulatedCluster
+from postgres import Postgres
 
 CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 
@@ -25,6 +25,7 @@ NO_NODE = "127.0.0.9"
 
 # Records that the server writes by itself, or because it refused a request.
 UNREQUESTED_EVENTS = {"refused", "health", "alarm", "repair-alarm", "backup-alarm", "blind", "ring-read"}
+UNREQUESTED_EVENTS |= {"finding", "finding-changed", "racks-read"}
 
 
 def enter_network_namespace() -> None:
@@ -53,10 +54,22 @@ class Ground:
     prod: SimulatedCluster
     test: SimulatedCluster
     is_long: bool
+    # It has an empty database for each test.
+    postgres: Postgres
+    # Every server uses that database.
+    is_on_postgres: bool
+
+    @property
+    def database(self) -> str:
+        return self.directory.name[:63]
 
     def server(self, *options: str | Path, listen: str = "127.0.0.1:0") -> Server:
         """Returns a server that `with` starts."""
-        server = Server(self.quorate, self.directory, *options, listen=listen)
+        database = self.postgres.options(self.database) if self.is_on_postgres else []
+        return self.server_in(self.directory, *database, *options, listen=listen)
+
+    def server_in(self, directory: Path, *options: str | Path, listen: str = "127.0.0.1:0") -> Server:
+        server = Server(self.quorate, directory, *options, listen=listen)
         shutil.copytree(self.cache, server.home / "cache", dirs_exist_ok=True)
         return server
 
@@ -68,11 +81,6 @@ def compile_commands(quorate: Path, directory: Path) -> Path:
         add_idle_cluster(server.admin, "idle")
         list(pool.map(lambda command: server.admin.submit("idle", command, **requests[command]), requests))
     return server.home / "cache"
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 def suspend(admin: Client, cluster: str) -> None:

@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import signal
+import socket
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -20,6 +21,11 @@ def environment(home: Path) -> dict[str, str]:
     """Returns this environment with another QUORATE_HOME, and no other setting of quorate."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_")}
     return {**inherited, "QUORATE_HOME": str(home)}
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return listener.getsockname()[1]
 
 
 class Process:
@@ -115,6 +121,13 @@ class Server(Process):
         except BaseException:
             self.kill()
             raise
+
+    def run(self, *words: str | Path, **variables: str) -> subprocess.CompletedProcess[str]:
+        """Runs another verb in this server's home, to its end."""
+        self.home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        env = environment(self.home) | variables
+        line = [self.quorate, *words]
+        return subprocess.run(line, env=env, capture_output=True, text=True, timeout=PATIENCE, check=False)
 
     def restart(self) -> None:
         """Kills the server, and starts it again."""

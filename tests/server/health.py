@@ -5,7 +5,8 @@ from __future__ import annotations
 from contextlib import ExitStack
 
 from client import wait_for
-from ground import Ground, free_port, past_events
+from ground import Ground, past_events
+from harness import free_port
 from mocks import CqlPort
 
 

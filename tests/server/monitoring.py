@@ -14,8 +14,8 @@ from typing import Any
 from urllib.parse import quote
 
 from client import Client, wait_for
-from ground import Ground, add_idle_cluster, free_port, yearly
-from harness import ROOT, Process
+from ground import Ground, add_idle_cluster, yearly
+from harness import ROOT, Process, free_port
 
 MONITORING = ROOT / "host/server/monitoring"
 

@@ -12,12 +12,17 @@ from mocks import Receiver
 from webhooks import webhook_options
 
 
-def watch_longer(server: Server, days: int) -> None:
+def watch_longer(ground: Ground, server: Server, days: int) -> None:
     """Restarts the server as if it had first read the tables so many days earlier."""
     server.kill()
-    earlier = "json_set(body, '$.watched-since', json_extract(body, '$.watched-since') - ?)"
-    with closing(sqlite3.connect(server.home / "state.db")) as database, database:
-        assert database.execute(f"UPDATE history SET body = {earlier}", [days * 86_400_000]).rowcount == 1
+    if ground.is_on_postgres:
+        since = f"to_jsonb((body::jsonb ->> 'watched-since')::bigint - {days * 86_400_000})"
+        update = f"UPDATE history SET body = jsonb_set(body::jsonb, '{{watched-since}}', {since}) RETURNING 1"
+        assert ground.postgres.sql(update, ground.database) == ["1"]
+    else:
+        earlier = "json_set(body, '$.watched-since', json_extract(body, '$.watched-since') - ?)"
+        with closing(sqlite3.connect(server.home / "state.db")) as database, database:
+            assert database.execute(f"UPDATE history SET body = {earlier}", [days * 86_400_000]).rowcount == 1
     server.start()
 
 
@@ -38,11 +43,11 @@ def repair_alarm_is_posted_once_for_each_change(ground: Ground) -> None:
             wait_for_metric(server, 'repair_deadline_timestamp_seconds{cluster="prod",keyspace="shop"}')
             coverage = server.admin.get("clusters/prod/coverage")
             assert coverage["fine"] and {it["state"] for it in coverage["tables"]} == {"new", "ignored"}, coverage
-            watch_longer(server, 9)
+            watch_longer(ground, server, 9)
             wait_for("the warning", lambda: len(posted()) == 1)
             # A cluster that cannot be reached becomes overdue too.
             server.write_secret("prod/known_hosts", "")
-            watch_longer(server, 2)
+            watch_longer(ground, server, 2)
             wait_for("the alarm", lambda: len(posted()) == 2)
             server.restart()
             wait_for_metric(server, 'repair_tables{cluster="prod",state="due"} 0')

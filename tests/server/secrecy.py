@@ -7,7 +7,8 @@ import re
 from contextlib import ExitStack
 
 from client import Answer, Client, wait_for
-from ground import Ground, free_port, yearly
+from ground import Ground, yearly
+from harness import free_port
 from mocks import CqlPort, Receiver
 from webhooks import webhook_options
 
@@ -89,7 +90,12 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         name = str(path.relative_to(server.home))
         if path.is_file() and not re.match("secrets/|cache/|server/admin-token$", name):
             places[name] = path.read_bytes()
-    assert b"test/ssh_config" in places["server/server.db"] + places["server/server.db-wal"]
+    if ground.is_on_postgres:
+        secrets["database"] = ground.postgres.password
+        stored = places["PostgreSQL"] = ground.postgres.run("pg_dump", *ground.postgres.login, ground.database).encode()
+    else:
+        stored = places["server/server.db"] + places["server/server.db-wal"]
+    assert b"test/ssh_config" in stored
     leaks = [
         f"{name} is in {place}: {content[max(0, at - 150) : at + 100]!r}"
         for name, secret in secrets.items()

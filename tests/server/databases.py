@@ -1,0 +1,113 @@
+"""A server on PostgreSQL: the login, wrong databases, and `server migrate`."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import subprocess
+from typing import Any
+
+from client import Client
+from ground import Failures, Ground, add_idle_cluster, past_events, upload, yearly
+from harness import Server
+from key_pairs import make_pair
+
+
+def expect_refusal(done: subprocess.CompletedProcess[str], *texts: str) -> None:
+    assert done.returncode != 0 and all(text in done.stderr for text in texts), f"expected {texts}: {done}"
+
+
+def serve(server: Server, *options: str) -> subprocess.CompletedProcess[str]:
+    return server.run("serve", "--listen", "127.0.0.1:0", *options)
+
+
+def bad_database_is_named_without_its_password(ground: Ground) -> None:
+    postgres, name, server = ground.postgres, ground.database, ground.server_in(ground.directory)
+    url, login = postgres.options(name)[1], postgres.options(name)[2:]
+    wrong, other_ca = secrets.token_hex(), make_pair(ground.directory, "other").certificate
+    postgres.create_database("latin", "ENCODING LATIN1 TEMPLATE template0")
+    cases = [
+        (["--database", url.replace("@", f":{wrong}@")], "use --database-password-from"),
+        (["--database", f"{url}&password={wrong}"], "use --database-password-from"),
+        (["--database", f"mysql://q:{wrong}@127.0.0.1/q"], "expected postgres://"),
+        (["--database", url], "password"),
+        (["--database", url, "--database-password-from", "env:WRONG"], "password authentication failed"),
+        (["--database", url, "--database-password-from", "env:UNSET"], "UNSET"),
+        (postgres.options(name, query=f"?sslrootcert={other_ca}"), "certificate"),
+        (["--database", url.replace("127.0.0.1", "localhost"), *login], "certificate"),
+        (postgres.options(name, query="?sslmode=prefer"), "expected verify-full"),
+        (postgres.options("missing"), "does not exist"),
+        (postgres.options("latin"), "UTF8"),
+        (postgres.options(name, port=1), "refused"),
+        (["--pool", "eu"], "--database"),
+    ]
+    with Failures() as failures:
+        for options, text in cases:
+            with failures.case(text):
+                done = server.run("serve", "--listen", "127.0.0.1:0", *options, WRONG=wrong)
+                expect_refusal(done, text)
+                assert wrong not in done.stdout + done.stderr and postgres.password not in done.stderr
+    with ground.server_in(ground.directory, *postgres.options(name)):
+        is_encrypted = f"SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE datname = '{name}'"
+        assert postgres.sql(is_encrypted) == ["t"]
+    # The server's own user cannot rewrite the audit log by a slip.
+    assert postgres.sql("SELECT has_table_privilege('quorate', 'record', 'UPDATE, DELETE')", name) == ["f"]
+
+
+def home_is_tied_to_its_database(ground: Ground) -> None:
+    postgres, options = ground.postgres, ground.postgres.options(ground.database)
+    with ground.server_in(ground.directory, *options, "--name", "a", "--leader-timeout", "5s") as server:
+        twin = ground.server_in(ground.directory / "twin")
+        expect_refusal(serve(twin, *options, "--name", "a", "--leader-timeout", "2s"), "has the name a")
+    postgres.create_database("another")
+    expect_refusal(serve(server), "start the server with --database")
+    expect_refusal(serve(server, *postgres.options("another")), "is another one")
+    postgres.sql("UPDATE quorate SET version = version + 1", ground.database)
+    expect_refusal(serve(server, *options), "newer")
+
+
+def everything_about(admin: Client, task: str) -> dict[str, Any]:
+    nodes = admin.get(f"tasks/{task}/nodes")["nodes"]
+    return {
+        "clusters": [{**it, "health": None} for it in admin.items("clusters")],
+        **{name: admin.items(name) for name in ("tasks", "schedules", "tokens")},
+        "journal": past_events(admin, f"tasks/{task}/journal"),
+        "nodes": nodes,
+        "output": [admin.request("GET", f"tasks/{task}/nodes/{it['node']}/out").expect(200).body for it in nodes],
+    }
+
+
+def migration_keeps_everything(ground: Ground) -> None:
+    options = ground.postgres.options(ground.database)
+    migrate = ["server", "migrate", *options]
+    expect_refusal(ground.server_in(ground.directory / "new").run(*migrate), "no server has run")
+    with ground.server_in(ground.directory) as old:
+        old.add_cluster(ground.prod)
+        task = old.admin.wait_for_task(old.admin.submit("prod", "run", words=["echo", "größe"], impact="none"))["id"]
+        add_idle_cluster(old.admin, "idle")
+        waiting = {"cluster": "idle", "request": {"command": "status"}}
+        first = old.admin.request("POST", "tasks", waiting, {"Idempotency-Key": "k"}).expect(202)
+        old.admin.request("PUT", "schedules/yearly", yearly("idle")).expect(201)
+        upload(old.admin, b"content")
+        before, audit = everything_about(old.admin, task), old.admin.items("audit?limit=1000")
+        assert before["output"] == ["größe\n".encode()] * 3, before
+        expect_refusal(old.run(*migrate), "server")
+        assert old.stop() == 0
+    expect_refusal(serve(old, *options), "quorate server migrate")
+    # A selected server does not matter.
+    done = old.run(*migrate, "--output", "json", QUORATE_SERVER="http://127.0.0.1:1")
+    assert done.returncode == 0, done
+    assert {"clusters": 2, "jobs": 1, "uploads": 1}.items() <= json.loads(done.stdout).items(), done
+    expect_refusal(old.run(*migrate), "nothing to copy")
+    expect_refusal(serve(old), "start the server with --database")
+    # A server on another machine has none of the files.
+    with ground.server_in(ground.directory / "other", *options) as new:
+        admin = Client(new.url, old.admin.token)
+        assert everything_about(admin, task) == before
+        assert admin.items("audit?limit=1000")[: len(audit)] == audit
+        assert admin.request("POST", "tasks", waiting, {"Idempotency-Key": "k"}).body == first.body
+    (old.home / "server/database.json").unlink()
+    expect_refusal(old.run(*migrate), "already used")
+
+
+TESTS = [bad_database_is_named_without_its_password, home_is_tied_to_its_database, migration_keeps_everything]
