@@ -15,14 +15,15 @@ export QUORATE_ALL_SHELLS=1
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 trap 'stop_started_tiers; rm -rf "$log" "$log".* "$faults" "$QUORATE_HOME"' EXIT
 
-# A real sshd and sudo for their tier, a registry and rclone for theirs, and a BusyBox: one of the
-# shells that the scripts for nodes are tried under.
+# A real sshd and sudo for their tier, a registry, rclone and PostgreSQL for theirs, and a BusyBox: one
+# of the shells that the scripts for nodes are tried under.
 missing=
-for program in /usr/sbin/sshd busybox sudo docker-registry shellcheck rclone; do
+for program in /usr/sbin/sshd busybox sudo docker-registry shellcheck rclone /usr/sbin/pgbouncer pg_ctlcluster; do
     command -v "$program" >/dev/null || missing+=" $program"
 done
 if [[ -n $missing ]]; then
-    apt-get update -qq && apt-get install -y -qq openssh-server busybox-static sudo docker-registry shellcheck rclone ||
+    apt-get update -qq && apt-get install -y -qq openssh-server busybox-static sudo docker-registry shellcheck rclone \
+        postgresql pgbouncer ||
         echo "not there, and can't be installed:$missing"
 fi
 
@@ -108,6 +109,12 @@ cargo_tests() {
 store_tests() (
     cd plugins && cargo_tests --workspace --test store -- --ignored "$@"
 )
+
+# The tests of the crates that need a PostgreSQL.
+postgres_tests() {
+    export -f cargo_tests
+    python3 tests/server/postgres.py bash -c 'cargo_tests --workspace --lib -- --ignored postgres::'
+}
 
 # The last lines: each tier's time and what failed in it, which is all that some keep of a long
 # output, and the sum.
