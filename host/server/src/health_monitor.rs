@@ -10,7 +10,7 @@ use crate::{
     state::State,
 };
 use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget, ProbedRing};
-use quorate_fleet::{Cluster, NodeHealth, ProbeHistory, Record};
+use quorate_fleet::{Cluster, Fleet, NodeHealth, ProbeHistory, Record};
 use quorate_schedule::CqlPortState;
 use quorate_spec::{ClusterSelection, Spec, Targets};
 use std::{
@@ -98,8 +98,17 @@ async fn write_changes(state: Arc<State>, mut inbox: mpsc::UnboundedReceiver<Rec
         let mut records = vec![first];
         records.extend(std::iter::from_fn(|| inbox.try_recv().ok()));
         // After a failed write, the fleet still has the old state, so the next probe tries again.
-        let _ = state.record(move |_, _| records.clone()).await;
+        let current = move |fleet: &Fleet, _| {
+            records.iter().filter(|record| is_about_member(fleet, record)).cloned().collect()
+        };
+        let _ = state.record(current).await;
     }
+}
+
+/// A job may see a node leave the ring before the probes do. Its last state would stay for ever.
+fn is_about_member(fleet: &Fleet, record: &Record) -> bool {
+    let Record::HealthChanged { cluster, node, .. } = record else { return true };
+    fleet.clusters.get(cluster).is_some_and(|it| it.nodes.iter().any(|it| it.address == *node))
 }
 
 /// Reads a ring on another runtime, because parsing a large one would delay the probes.
