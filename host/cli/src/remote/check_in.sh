@@ -47,8 +47,7 @@ host_keys() {
 }
 
 property() {
-  sed -n "s/^[[:space:]]*$1[[:space:]]*[=:]//p" "$conf/cassandra-rackdc.properties" 2>/dev/null |
-    tail -n 1
+  conf_lines cassandra-rackdc.properties | sed -n "s/^[[:space:]]*$1[[:space:]]*[=:]//p" | tail -n 1
 }
 
 release() {

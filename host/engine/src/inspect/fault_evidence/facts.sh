@@ -26,11 +26,11 @@ machine() {
 seeds() {
   if [ ! -r "$conf/cassandra.yaml" ]; then
     echo "fact error cannot read cassandra.yaml; check conf-dir and sudo"
-  elif ! grep -q '^[^#]*SimpleSeedProvider' "$conf/cassandra.yaml"; then
+  elif ! conf_lines cassandra.yaml | grep -q '^[^#]*SimpleSeedProvider'; then
     echo "fact error the seed provider is not SimpleSeedProvider"
   else
-    sed -n 's/[[:space:]]#.*//; s/^[[:space:]-]*seeds[[:space:]]*://p' "$conf/cassandra.yaml" |
-      tail -n 1 | tr -d "\"' \t\r" | tr , '\n' | while IFS= read -r seed; do
+    conf_lines cassandra.yaml | sed -n 's/[[:space:]]#.*//; s/^[[:space:]-]*seeds[[:space:]]*://p' |
+      tail -n 1 | tr -d "\"' \t" | tr , '\n' | while IFS= read -r seed; do
       case $seed in
       '' | -*) continue ;;
       \[*) seed=${seed#?} && seed=${seed%%\]*} ;;

@@ -11,21 +11,26 @@ find_conf() {
   home=${CASSANDRA_HOME:-${conf%/*}}
 }
 
+# conf_lines NAME. Prints a file of $conf. Cassandra also takes a lone CR for the end of a line.
+conf_lines() {
+  tr '\r' '\n' 2>/dev/null <"$conf/$1"
+}
+
 # setting KEY. Prints each value of a top-level key of cassandra.yaml, which may be a list.
 setting() {
-  awk -v key="$1" -v quotes="\"'" '
+  conf_lines cassandra.yaml | awk -v key="$1" -v quotes="\"'" '
     function show(text) {
       gsub("^[][ \t" quotes "]+|[][ \t" quotes "]+$", "", text)
       if (text != "") print text
     }
-    { sub(/\r$/, ""); sub(/(^|[ \t])#.*/, "") }
+    { sub(/(^|[ \t])#.*/, "") }
     is_list && /^[ \t]*-/ { sub(/^[ \t]*-/, ""); show($0); next }
     /^[^ \t]/ { is_list = 0 }
     $0 ~ "^" key "[ \t]*:" {
       is_list = 1
       count = split(substr($0, index($0, ":") + 1), values, ",")
       for (number = 1; number <= count; number++) show(values[number])
-    }' "$conf/cassandra.yaml" 2>/dev/null
+    }'
 }
 
 # Prints the data directories, or those that Cassandra uses if its configuration names none.

@@ -121,12 +121,13 @@ mod tests {
         let forms = [
             "data_file_directories:\n  - /nowhere\n# - /old\n  - DISK # second\nother:\n  - /\n",
             "data_file_directories:\r\n- \"DISK\"\r\n",
+            "a: 1\rdata_file_directories:\r- DISK\r",
             "data_file_directories: [/nowhere, 'DISK']\n",
         ];
         let forms = forms.map(|form| form.replace("DISK", disk.to_str().unwrap()));
-        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(false); 3]);
+        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(false); 4]);
         create(&disk.join("shop/orders-1/nb-1-big-Data.db"), "");
-        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(true); 3]);
+        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(true); 4]);
         assert_eq!(has_data("# data_file_directories:\n"), Some(false));
         create(&root.join("data/data/system/local-1/nb-1-big-Data.db"), "");
         assert_eq!(has_data("# data_file_directories:\n"), Some(true));
