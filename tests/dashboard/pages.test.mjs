@@ -33,6 +33,33 @@ export async function failuresMoveAClusterToTheTop() {
   await see(fleet, "#cluster-lab", "healthy");
 }
 
+export async function findingIsDeclinedAndAccepted() {
+  const save = async (healing) => {
+    const { settings: saved, labels } = await api("GET", "clusters/lab");
+    const headers = { authorization: `Bearer ${settings.token}`, "if-match": "*" };
+    const body = JSON.stringify({ settings: { ...saved, ...healing }, labels });
+    assert.ok((await fetch(`${settings.url}/api/v1/clusters/lab`, { method: "PUT", headers, body })).ok);
+  };
+  const [page, viewer] = [await logIn("/"), await logIn("/findings", await createToken("onlooker", "viewer"))];
+  await see(viewer, "main", "No open findings");
+  try {
+    await save({ heal: "seeds-drift=propose", "heal-wait": "seeds-drift=0s" });
+    await page.getByRole("link", { name: "See the findings" }).click();
+    await see(page, "#finding-f1", /has no seed in dc1.*quorate seeds -c lab.*set to propose/s);
+    await see(viewer, "#finding-f1", "open");
+    assert.equal(await viewer.locator("#accept-f1, #decline-f1").count(), 0);
+    assert.deepEqual(await violations(page), []);
+    await page.click("#decline-f1");
+    await see(viewer, "#finding-f1", "declined");
+    await page.click("#accept-f1");
+    await page.getByRole("dialog").getByRole("button", { name: "Accept" }).click();
+    await see(viewer, "#ended-findings", "repaired");
+    assert.deepEqual(await violations(viewer), []);
+  } finally {
+    await save({ heal: "all=off" });
+  }
+}
+
 export async function overdueRepairIsShownUntilItEnds() {
   const [fleet, cluster] = [await logIn("/"), await logIn("/clusters/lab")];
   await see(cluster, "#repairs tr", /^newshop.itemsnevernever10din \d+ days/);
@@ -172,7 +199,7 @@ export async function everyPageIsAccessibleAndFitsAPhone() {
   await api("PUT", "schedules/daily", { cluster: "shop", request: { command: "status" }, cron: "0 0 1,15 * *", zone: "UTC" });
   await api("PUT", "clusters/bank/suspension", { reason: "audit", duration: "1h" }, await createToken("auditor", "operator"));
   await waitForTask(task);
-  const paths = ["/", "/clusters/shop", "/jobs", `/jobs/${task}`, "/queues", "/schedules", "/schedules/daily", "/audit"];
+  const paths = ["/", "/clusters/shop", "/jobs", `/jobs/${task}`, "/queues", "/schedules", "/schedules/daily", "/findings", "/audit"];
   paths.push("/tokens", "/run", "/jobs/missing", "/login", "/run?cluster=shop&command=repair");
   const found = [];
   const check = async (colorScheme, width) => {

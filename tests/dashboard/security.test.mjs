@@ -119,7 +119,7 @@ export async function rolesAndScopesHold() {
   const viewer = await logIn("/", await createToken("reader", "viewer", { labels: { env: "test" } }));
   const limited = await logIn("/run", await createToken("flusher", "operator", { commands: ["flush"] }));
   assert.deepEqual(await limited.locator(".commands b").allTextContents(), ["flush"]);
-  for (const path of ["/", "/jobs", "/jobs?cluster=bank", "/queues", "/schedules"]) {
+  for (const path of ["/", "/jobs", "/jobs?cluster=bank", "/queues", "/schedules", "/findings"]) {
     await viewer.goto(path);
     await see(viewer, "#connection", "live");
     assert.doesNotMatch(await viewer.innerText("main"), /bank|hidden/, path);

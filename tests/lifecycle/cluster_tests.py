@@ -32,13 +32,17 @@ def logged_on_new_machine(lab: Lab, text: str) -> Callable[[], bool]:
 
 
 @contextlib.contextmanager
-def under_load(lab: Lab, name: str, data_center: str, stops_nodes: bool = False) -> Iterator[None]:
+def under_load(
+    lab: Lab, name: str, data_center: str, stops_nodes: bool = False, is_excused: Callable[[dict], bool] | None = None
+) -> Iterator[None]:
     # The driver may keep a connection to any contact point, so it gets only the local nodes.
     nodes = [host for host in lab.nodes if local(lab, host)["data_center"] == data_center]
     with Traffic(SimpleNamespace(**vars(lab), nodes=nodes), name, rate=RATE, data_center=data_center) as traffic:
         began = time.monotonic()
         yield
         seconds = time.monotonic() - began
+    if is_excused:
+        traffic.excuse(is_excused)
     (traffic.check_goodbyes_alone if stops_nodes else traffic.check_unharmed)(seconds)
 
 

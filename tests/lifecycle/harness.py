@@ -5,4 +5,4 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parent.parent
 
-sys.path += [str(HERE.parent / "cassandra"), str(HERE.parent / "machines")]
+sys.path += [str(HERE.parent / name) for name in ("cassandra", "machines", "server")]

@@ -79,16 +79,18 @@ class Lab:
         with native.connect(host.address, self.login) as connection:
             return connection.execute(statement, level)
 
-    def start(self, verb: str, *args: str) -> Running:
-        environment = {
+    def environment(self, home: Path) -> dict[str, str]:
+        return {
             "PATH": os.environ["PATH"],
             "JAVA_HOME": str(self.installation.java.parent.parent),
             "HOME": str(self.directory),
             "USER": "root",
-            "QUORATE_HOME": str(self.home),
+            "QUORATE_HOME": str(home),
         }
+
+    def start(self, verb: str, *args: str) -> Running:
         log = self.logs / f"{len(list(self.logs.glob('[0-9]*'))) + 1:02}-{verb}.log"
-        return Running([str(self.binary), verb, *args], environment, log)
+        return Running([str(self.binary), verb, *args], self.environment(self.home), log)
 
     def run(self, verb: str, *args: str, code: int = 0) -> Running:
         """Runs quorate, which must end with this exit code."""

@@ -17,6 +17,7 @@ from harness import REPOSITORY
 
 # isort: split
 import cluster_tests
+import healing_tests
 import provider_tests
 import releases
 from archive import make_archives
@@ -24,7 +25,9 @@ from install import DEFAULT_CACHE, DEFAULT_VERSION, Missing, install
 from lab import Lab
 from watchers import password_stays_secret
 
-NAMES = [*provider_tests.TESTS, *cluster_tests.TESTS]
+# The tests of healing use the cluster of `create`, and leave it whole.
+CLUSTER_TESTS = list(dict.fromkeys(["create", *healing_tests.TESTS, *cluster_tests.TESTS]))
+NAMES = [*provider_tests.TESTS, *CLUSTER_TESTS]
 
 
 def arguments() -> argparse.Namespace:
@@ -50,7 +53,7 @@ def run_test(name: str, args: argparse.Namespace) -> None:
         return
     lab = Lab(args.inside / "lab", install(DEFAULT_CACHE, args.version), args.quorate.absolute(), not args.no_priority)
     with password_stays_secret(lab):
-        cluster_tests.run(name, lab)
+        (healing_tests if name in healing_tests.TESTS else cluster_tests).run(name, lab)
 
 
 def run_inside(args: argparse.Namespace) -> int:
@@ -66,7 +69,7 @@ def run_inside(args: argparse.Namespace) -> int:
         except Exception as error:  # noqa: BLE001
             traceback.print_exc()
             print(f"FAILED {name}: {error}")
-            is_cluster_broken = name in cluster_tests.TESTS
+            is_cluster_broken = name in CLUSTER_TESTS
         else:
             print(f"ok {name} ({time.monotonic() - began:.0f} s)")
             passed += 1
@@ -83,7 +86,7 @@ def prepare(args: argparse.Namespace) -> None:
     """Downloads what the tests need, since their network has no way out."""
     if os.geteuid() != 0:
         raise Missing("namespaces need root")
-    if cluster_tests.TESTS.keys() & args.tests:
+    if set(CLUSTER_TESTS) & set(args.tests):
         if not os.access(args.quorate, os.X_OK):
             raise Missing(f"{args.quorate} cannot be run: build it, or name another with --quorate")
         make_archives(install(DEFAULT_CACHE, args.version))

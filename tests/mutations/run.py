@@ -21,6 +21,7 @@ from pathlib import Path
 from actions import ACTIONS
 from durable import DURABLE
 from fleet import FLEET
+from healing import HEALING
 from leases import LEASES
 from lookout import LOOKOUT
 from outages import OUTAGES
@@ -41,7 +42,7 @@ TARGET = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").absolute()
 WORK = TARGET / "mutations"
 # What tests of theirs read.
 SAMPLES = ["tests/cassandra/samples", "tests/golden", "host/support/bundled", "plugins/scripts"]
-MUTATIONS = GUARDS + ACTIONS + DURABLE + FLEET + LEASES + LOOKOUT + OUTAGES + RING_CHANGES + STAGES
+MUTATIONS = GUARDS + ACTIONS + DURABLE + FLEET + HEALING + LEASES + LOOKOUT + OUTAGES + RING_CHANGES + STAGES
 # Seconds until a build from nothing, with the tests behind it, counts as one that is stuck.
 BUILD_TIMEOUT = 600
 # Seconds until the tests of a mutation count as some that never end; and until a single one does.

@@ -20,7 +20,10 @@ sys.path.append(str(ROOT / "tests/bench"))
 
 from install import DEFAULT_CACHE, make_venv
 
-ADMIN_ROUTES = r"^(get_audit|\w+_tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest)$"
+ADMIN_ROUTES = (
+    r"^(get_audit|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
+    r"|post_healing_reset|(post|delete)_check.ins\w*)$"
+)
 
 # Left out: that valid data is accepted, since a schema cannot say which names and durations exist.
 CHECKS = (

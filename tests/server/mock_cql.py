@@ -13,6 +13,7 @@ from typing import Any, Self
 from mock_clusters import ring
 
 PORT = 9042
+GENERATION = 1795308475
 HEADER = struct.Struct(">BBhBi")
 ERROR, STARTUP, READY, OPTIONS, SUPPORTED, QUERY, RESULT, REGISTER = 0, 1, 2, 5, 6, 7, 8, 11
 INVALID = 0x2200
@@ -52,7 +53,7 @@ def node_row(host: ring.Host) -> Row:
         "release_version": text("5.0.4"),
         "cluster_name": text("bench"),
         "partitioner": text("org.apache.cassandra.dht.Murmur3Partitioner"),
-        "gossip_generation": integer(1795308475),
+        "gossip_generation": integer(GENERATION),
         "tokens": collection(b"\0\x22\0\x0d", len(host.tokens), [str(token) for token in host.tokens]),
     }
 

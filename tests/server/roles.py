@@ -23,6 +23,9 @@ EVERYBODY = VIEWERS | set(STRANGERS)
 
 SELECT = {"statements": "SELECT key FROM system.local"}
 
+CHECK_IN = "POST check-ins"
+REPORT = {"addresses": [NO_NODE], "host_keys": ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43], "has_data": False}
+
 
 @dataclass(frozen=True)
 class Call:
@@ -86,7 +89,36 @@ def expected_rules(admin: Client, finished: str, node: str) -> dict[str, Rule]:
         admin.create_token(made := name(), "viewer")
         return Call((made,))
 
+    def finding(body: Any = None) -> Call:
+        """Turns a rule off and on again. A simulated cluster has too few seeds."""
+
+        def save(mode: str) -> None:
+            saved = admin.get("clusters/test")
+            healing = {"heal": f"seeds-drift={mode}", "heal-wait": "seeds-drift=0s"}
+            changed = {"settings": saved["settings"] | healing, "labels": saved["labels"]}
+            admin.request("PUT", "clusters/test?check=false", changed, any_version).expect(200)
+
+        save("off")
+        wait_for("the finding to end", lambda: not admin.items("findings?state=open&state=declined"))
+        save("propose")
+        return Call((wait_for("a finding", lambda: admin.items("findings?state=open"))[0]["id"],), body)
+
+    def new_join_token() -> Call:
+        return Call(body={"name": name(), "cluster": "prod", "data_center": "dc1"})
+
+    def join_token() -> Call:
+        return Call((admin.request("POST", "join-tokens", new_join_token().body).expect(201).json["name"],))
+
+    def machine() -> Call:
+        secret = admin.request("POST", "join-tokens", new_join_token().body).expect(201).json["secret"]
+        key = f"qrm_{next(numbers):064x}"
+        admin.with_token(key).request("POST", "check-ins", REPORT, {"Join-Token": secret}).expect(200)
+        return Call((hashlib.sha256(key.encode()).hexdigest()[:12],))
+
+    found = finding()
     settings = {"settings": {"seed-host": NO_NODE}, "labels": {"env": "prod"}}
+    servers = admin.get("servers")
+    undrained = 204 if servers["database"] == "postgresql" else 409
     return {
         "GET /livez": Rule(EVERYBODY, 200),
         "GET /readyz": Rule(EVERYBODY, 200),
@@ -133,10 +165,27 @@ def expected_rules(admin: Client, finished: str, node: str) -> dict[str, Rule]:
         "PUT schedules/{schedule}": operate(201, lambda: Call((name(),), yearly("idle"))),
         "DELETE schedules/{schedule}": operate(204, schedule),
         "POST schedules/{schedule}/run": operate(202, schedule),
+        "GET findings": read(),
+        "GET findings/{finding}": read(*found.names),
+        "POST findings/{finding}/decision": operate(200, lambda: finding({"decision": "decline"})),
+        "GET healing": read(),
+        # Nothing has tripped. `healing.py` resets the breaker.
+        "POST healing/reset": Rule(ADMINS, 409, lambda: Call(body={})),
+        # Only a machine's key opens it.
+        CHECK_IN: Rule(set(), 200, lambda: Call(body=REPORT)),
+        "GET check-ins": read(),
+        "DELETE check-ins/{machine}": Rule(ADMINS, 204, machine),
+        "GET join-tokens": Rule(ADMINS, 200),
+        "POST join-tokens": Rule(ADMINS, 201, new_join_token),
+        "DELETE join-tokens/{token}": Rule(ADMINS, 204, join_token),
         "GET tokens": Rule(ADMINS, 200),
         "POST tokens": Rule(ADMINS, 201, lambda: Call(body={"name": name(), "role": "viewer"})),
         "DELETE tokens/{token}": Rule(ADMINS, 204, token),
         "GET audit": Rule(ADMINS, 200),
+        "GET servers": read(),
+        # A lone server cannot hand over.
+        "PUT servers/{server}/drain": Rule(ADMINS, 409, lambda: Call((servers["answered_by"],))),
+        "DELETE servers/{server}/drain": Rule(ADMINS, undrained, lambda: Call((servers["answered_by"],))),
     }
 
 
@@ -169,6 +218,7 @@ def every_route_method_and_role(ground: Ground) -> None:
         add_idle_cluster(admin, "spare", env="prod")
         admin.request("PUT", "schedules/yearly", yearly("idle")).expect(201)
         server.add_cluster(ground.prod, {"env": "prod"})
+        server.add_cluster(ground.test, {"env": "prod"})
         finished = admin.wait_for_task(admin.submit("prod", "status"))["id"]
         rules = expected_rules(admin, finished, ground.prod.seed)
         paths = {path.removeprefix("/api/v1/"): it for path, it in admin.get("openapi.json")["paths"].items()}
@@ -183,7 +233,9 @@ def every_route_method_and_role(ground: Ground) -> None:
                     continue
                 with failures.case(name):
                     answer = calls[key].send(caller, *key.split())
-                    if name in STRANGERS:
+                    if key == CHECK_IN:
+                        answer.expect_problem(401, "no-machine-key")
+                    elif name in STRANGERS:
                         answer.expect_problem(401, STRANGERS[name])
                         assert answer.headers["www-authenticate"] == "Bearer"
                     else:

@@ -19,7 +19,38 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The quorate server cannot write its journal.
-          description: No task can begin. Check the disk of the server's QUORATE_HOME.
+          description: No task can begin. Check the disk of the server's QUORATE_HOME, or its database.
+
+      - alert: QuoratePoolWithoutLeader
+        expr: max by (job, pool) (quorate_pool_has_leader) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No server leads pool {{ $labels.pool }}.
+          description: Its clusters get no tasks and no alerts. Run `quorate server list`.
+
+      - alert: QuoratePoolWithoutStandby
+        expr: max by (job, pool) (quorate_pool_standbys) == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Pool {{ $labels.pool }} has no standby.
+          description: Nobody would take over from its leader. Run `quorate server list`.
+
+      - alert: QuoratePoolChangesLeaders
+        expr: max by (job, pool) (delta(quorate_pool_term[1h])) > 4.5
+        labels: {severity: warning}
+        annotations:
+          summary: The leader of pool {{ $labels.pool }} changes often.
+          description: Check the servers' load, and their connections to the database and the nodes.
+
+      - alert: QuorateServerCannotLead
+        expr: quorate_server_problems > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A quorate server lacks secrets or plugins for its pools.
+          description: Tasks would fail there. Run `quorate server list`.
 
       - alert: QuorateServerBlind
         expr: quorate_blind == 1
@@ -133,3 +164,46 @@ groups:
         annotations:
           summary: The last complete backup of {{ $labels.cluster }} is too old.
           description: Run `quorate schedule list -c {{ $labels.cluster }}`.
+
+      - alert: QuorateFindingOpen
+        expr: quorate_findings{state="open"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A finding of {{ $labels.rule }} on {{ $labels.cluster }} waits for a decision.
+          description: The server does not act on it. Run `quorate findings -c {{ $labels.cluster }}`.
+
+      - alert: QuorateBreakerTripped
+        expr: quorate_heal_breaker_tripped == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Self-healing has stopped in all clusters.
+          description: Run `quorate findings`. Once the cause is known, an admin runs `quorate findings reset`.
+
+      - alert: QuorateRuleDemoted
+        expr: quorate_heal_rule_demoted == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The rule {{ $labels.rule }} has failed twice on {{ $labels.cluster }}, and only proposes.
+          description: Run `quorate findings --all -c {{ $labels.cluster }}`.
+
+      - alert: QuorateStrangerCheckedIn
+        expr: quorate_machines{state="stranger"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A machine that does not belong to {{ $labels.cluster }} has checked in.
+          description: Do not start Cassandra there. Run `quorate check-in list -c {{ $labels.cluster }}`.
+
+      # A token of a day or less is meant to expire.
+      - alert: QuorateJoinTokenExpires
+        expr: |-
+          0 < quorate_join_token_expiry_timestamp_seconds - time() < 86400
+          and quorate_join_token_expiry_timestamp_seconds offset 2d
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Join token {{ $labels.token }} of {{ $labels.cluster }} expires within a day.
+          description: New machines then cannot check in. Run `quorate check-in token create`.

@@ -32,7 +32,67 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: The quorate server cannot write its journal.
-              description: No task can begin. Check the disk of the server's QUORATE_HOME.
+              description: No task can begin. Check the disk of the server's QUORATE_HOME, or its database.
+
+  - name: QuoratePoolWithoutLeader
+    interval: 1m
+    input_series:
+      - series: quorate_pool_has_leader{pool="eu"}
+        values: 1x10 0x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuoratePoolWithoutLeader, exp_alerts: []}
+      - eval_time: 14m
+        alertname: QuoratePoolWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, pool: eu}
+            exp_annotations:
+              summary: No server leads pool eu.
+              description: Its clusters get no tasks and no alerts. Run `quorate server list`.
+
+  - name: QuoratePoolWithoutStandby
+    interval: 1m
+    input_series:
+      - series: quorate_pool_standbys{pool="eu"}
+        values: 1x10 0x60
+    alert_rule_test:
+      - {eval_time: 35m, alertname: QuoratePoolWithoutStandby, exp_alerts: []}
+      - eval_time: 45m
+        alertname: QuoratePoolWithoutStandby
+        exp_alerts:
+          - exp_labels: {severity: warning, pool: eu}
+            exp_annotations:
+              summary: Pool eu has no standby.
+              description: Nobody would take over from its leader. Run `quorate server list`.
+
+  - name: QuoratePoolChangesLeaders
+    interval: 1m
+    input_series:
+      - series: quorate_pool_term{pool="eu"}
+        values: 1x60 2 3x10 4+1x10
+    alert_rule_test:
+      - {eval_time: 70m, alertname: QuoratePoolChangesLeaders, exp_alerts: []}
+      - eval_time: 80m
+        alertname: QuoratePoolChangesLeaders
+        exp_alerts:
+          - exp_labels: {severity: warning, pool: eu}
+            exp_annotations:
+              summary: The leader of pool eu changes often.
+              description: Check the servers' load, and their connections to the database and the nodes.
+
+  - name: QuorateServerCannotLead
+    interval: 1m
+    input_series:
+      - series: quorate_server_problems
+        values: 0x10 2x60
+    alert_rule_test:
+      - {eval_time: 20m, alertname: QuorateServerCannotLead, exp_alerts: []}
+      - eval_time: 30m
+        alertname: QuorateServerCannotLead
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: A quorate server lacks secrets or plugins for its pools.
+              description: Tasks would fail there. Run `quorate server list`.
 
   - name: QuorateServerBlind
     interval: 1m
@@ -255,3 +315,84 @@ tests:
             exp_annotations:
               summary: The last complete backup of prod is too old.
               description: Run `quorate schedule list -c prod`.
+
+  - name: QuorateFindingOpen
+    interval: 1m
+    input_series:
+      - series: quorate_findings{cluster="prod",rule="replace-dead",state="open"}
+        values: _x10 1x60
+      - series: quorate_findings{cluster="test",rule="replace-dead",state="acting"}
+        values: 1x70
+    alert_rule_test:
+      - {eval_time: 20m, alertname: QuorateFindingOpen, exp_alerts: []}
+      - eval_time: 30m
+        alertname: QuorateFindingOpen
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, rule: replace-dead, state: open}
+            exp_annotations:
+              summary: A finding of replace-dead on prod waits for a decision.
+              description: The server does not act on it. Run `quorate findings -c prod`.
+
+  - name: QuorateBreakerTripped
+    interval: 1m
+    input_series:
+      - series: quorate_heal_breaker_tripped
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateBreakerTripped, exp_alerts: []}
+      - eval_time: 13m
+        alertname: QuorateBreakerTripped
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: Self-healing has stopped in all clusters.
+              description: Run `quorate findings`. Once the cause is known, an admin runs `quorate findings reset`.
+
+  - name: QuorateRuleDemoted
+    interval: 1m
+    input_series:
+      - series: quorate_heal_rule_demoted{cluster="prod",rule="start-stopped"}
+        values: _x10 1x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateRuleDemoted, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateRuleDemoted
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, rule: start-stopped}
+            exp_annotations:
+              summary: The rule start-stopped has failed twice on prod, and only proposes.
+              description: Run `quorate findings --all -c prod`.
+
+  - name: QuorateStrangerCheckedIn
+    interval: 1m
+    input_series:
+      - series: quorate_machines{cluster="prod",state="stranger"}
+        values: _x10 1x60
+      - series: quorate_machines{cluster="prod",state="known"}
+        values: 3x70
+    alert_rule_test:
+      - {eval_time: 20m, alertname: QuorateStrangerCheckedIn, exp_alerts: []}
+      - eval_time: 30m
+        alertname: QuorateStrangerCheckedIn
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, state: stranger}
+            exp_annotations:
+              summary: A machine that does not belong to prod has checked in.
+              description: Do not start Cassandra there. Run `quorate check-in list -c prod`.
+
+  - name: QuorateJoinTokenExpires
+    interval: 5m
+    input_series:
+      - series: quorate_join_token_expiry_timestamp_seconds{cluster="prod",token="group"}
+        values: 345600x1200
+      - series: quorate_join_token_expiry_timestamp_seconds{cluster="prod",token="once"}
+        values: _x840 338400x300
+    alert_rule_test:
+      - {eval_time: 70h, alertname: QuorateJoinTokenExpires, exp_alerts: []}
+      - eval_time: 74h
+        alertname: QuorateJoinTokenExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, token: group}
+            exp_annotations:
+              summary: Join token group of prod expires within a day.
+              description: New machines then cannot check in. Run `quorate check-in token create`.

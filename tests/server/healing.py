@@ -1,0 +1,340 @@
+"""Tests self-healing and check-in with the real binary, and mock clusters behind a real sshd.
+
+Everything runs in a network namespace that has only loopback. Needs `ip`, `sshd`, `curl` and `openssl`.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import shutil
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import mock_clusters
+from client import Client, wait_for
+from faulty_clusters import FaultyClusters, Node
+from ground import past_events, suspend
+from harness import ROOT, Server, environment
+from key_pairs import make_pair
+from mocks import Receiver
+from webhooks import webhook_options
+
+PROBE_INTERVAL = 0.25
+# So short that only the limits keep the server from acting.
+WAITS = ["start-stopped=1s", "restart-wedged=1s", "replace-dead=1s", "quiet=0s"]
+ACT = ["all=act", "seeds-drift=off"]
+
+
+@dataclass
+class World:
+    directory: Path
+    mock: FaultyClusters
+    server: Server
+    admin: Client
+    receiver: Receiver
+
+    def add(self, count: int, heal: list[str]) -> None:
+        """Adds the first clusters, and waits until their probes succeed."""
+        for cluster in self.mock.clusters[:count]:
+            settings = self.mock.settings(cluster, self.server.home)
+            settings |= {"cql-direct": True, "stable": "0s", "heal": heal, "heal-wait": WAITS}
+            self.admin.request("PUT", f"clusters/{cluster.name}", {"settings": settings}).expect(201)
+        self.wait_until_healthy()
+
+    def wait_until_healthy(self) -> None:
+        wait_for("all nodes", lambda: {it["health"] for it in self.admin.items("clusters")} <= {"UP", "SLOW"})
+
+    def cli(self, *words: str | Path, code: int = 0) -> str:
+        variables = {
+            "QUORATE_SERVER": self.server.url,
+            "QUORATE_SERVER_CA": str(self.directory / "ca.pem"),
+            "QUORATE_TOKEN_FILE": str(self.server.home / "server/admin-token"),
+        }
+        env = environment(self.directory / "operator") | variables
+        ended = subprocess.run([self.server.quorate, *words], env=env, capture_output=True, text=True, check=False)
+        assert ended.returncode == code, ended
+        return ended.stderr if code else ended.stdout
+
+    def finding(self, node: Node, **wanted: Any) -> dict[str, Any]:
+        """Waits for a finding about a node that has these values."""
+        wanted["node"] = node.address
+
+        def find() -> dict[str, Any] | None:
+            return next((it for it in self.admin.items("findings") if wanted.items() <= it.items()), None)
+
+        return wait_for(f"a finding with {wanted}", find)
+
+    def events(self, name: str) -> list[Any]:
+        return [it.data for it in past_events(self.admin) if it.name == name]
+
+    def metrics(self) -> str:
+        return self.admin.request("GET", "/metrics").expect(200).body.decode()
+
+    def assert_idle(self) -> None:
+        """Checks that nothing was queued or run, after many more readings."""
+        time.sleep(24 * PROBE_INTERVAL)
+        assert not self.admin.items("tasks"), self.admin.items("tasks")
+        assert not self.mock.commands_run(), self.mock.commands_run()
+
+
+def holds(finding: dict[str, Any]) -> list[str]:
+    return [hold["kind"] for hold in finding["holds"]]
+
+
+def stopped_and_wedged_nodes_are_restarted_once(world: World) -> None:
+    world.add(1, ACT)
+    first, second, _ = world.mock.nodes[0]
+    for node, rule, cause in ((first, "start-stopped", first.stop), (second, "restart-wedged", second.wedge)):
+        cause()
+        finding = world.finding(node, rule=rule, end="repaired")
+        assert world.admin.get(f"tasks/{finding['task']}")["by"] == f"heal:{rule}"
+        assert node.starts == 1 and node.serves()
+        world.wait_until_healthy()
+    first.stop()
+    world.finding(first, state="open")
+    world.server.restart()
+    world.admin = replace(world.admin, url=world.server.url)
+    time.sleep(24 * PROBE_INTERVAL)
+    assert holds(world.finding(first, state="open")) == ["node-budget"] and first.starts == 1
+    first.start()
+    world.finding(first, end="gone")
+    posted = {"finding", "finding-queued", "finding-ended"}
+    wait_for("the webhooks", lambda: posted <= {it.json["event"] for it in world.receiver.posts})
+
+
+def healthy_cluster_costs_no_login(world: World) -> None:
+    world.add(1, ACT)
+    time.sleep(8 * PROBE_INTERVAL)
+    world.mock.forget()
+    world.assert_idle()
+    assert world.mock.reached() == 0
+
+
+def operator_declines_and_accepts(world: World) -> None:
+    world.add(1, ["start-stopped=propose"])
+    node = world.mock.nodes[0][0]
+    node.stop()
+    finding = world.finding(node, state="open")
+    shown = world.cli("findings", "show", finding["id"])
+    for text in ("no Cassandra process", f"restart -c c0000 --host {node.address}", "is set to propose"):
+        assert text in shown, shown
+    assert 'quorate_findings{cluster="c0000",rule="start-stopped",state="open"} 1' in world.metrics()
+    world.cli("findings", "decline", finding["id"])
+    world.cli("cluster", "set", "c0000", "--heal", "start-stopped=act")
+    world.assert_idle()
+    assert "declined" in world.cli("findings")
+    world.cli("findings", "accept", finding["id"])
+    assert world.finding(node, end="repaired")["accepted_by"] == "admin" and node.starts == 1
+
+
+def finding_is_checked_before_its_task_begins(world: World) -> None:
+    world.add(1, ["start-stopped=propose"])
+    node = world.mock.nodes[0][0]
+    node.stop()
+    suspend(world.admin, "c0000")
+    path = f"findings/{world.finding(node, state='open')['id']}"
+    world.admin.request("POST", f"{path}/decision", {"decision": "accept"}).expect(200)
+    task = world.admin.get(path)["task"]
+    shutil.rmtree(node.home / "data")
+    world.admin.request("DELETE", "clusters/c0000/suspension").expect(204)
+    world.admin.wait_for_task(task, "cancelled")
+    assert not world.mock.commands_run() and world.events("finding-withdrawn")
+
+
+def partition_leads_to_no_action(world: World) -> None:
+    # A server with one cluster, and one with so many that it calls itself blind.
+    for count in (1, 4):
+        for cluster in world.admin.items("clusters"):
+            world.admin.request("DELETE", f"clusters/{cluster['name']}", headers={"If-Match": "*"}).expect(204)
+        world.add(count, ACT)
+        with world.mock.cut_off():
+            wait_for("the probes to fail", lambda: "UP" not in {it["health"] for it in world.admin.items("clusters")})
+            wait_for("blindness", lambda count=count: count == 1 or "quorate_blind 1" in world.metrics())
+            world.assert_idle()
+        world.wait_until_healthy()
+        world.assert_idle()
+    assert not world.admin.items("findings")
+    # The same settings do act on a real fault.
+    world.mock.nodes[0][0].stop()
+    world.finding(world.mock.nodes[0][0], end="repaired")
+
+
+def outage_in_three_clusters_leads_to_no_action(world: World) -> None:
+    world.add(4, ACT)
+    stopped = [nodes[0] for nodes in world.mock.nodes[:3]]
+    for node in stopped:
+        node.stop()
+    for node in stopped:
+        world.finding(node, state="open")
+    world.assert_idle()
+    world.server.restart()
+    world.admin = replace(world.admin, url=world.server.url)
+    world.assert_idle()
+    assert all(holds(world.finding(node)) == ["breaker"] for node in stopped)
+    assert "quorate_heal_breaker_tripped 1" in world.metrics() and "findings reset" in world.cli("findings")
+    assert "breaker" in {it.json["event"] for it in world.receiver.posts}
+    world.cli("findings", "reset")
+    for node in stopped:
+        world.finding(node, end="repaired")
+
+
+class Machine:
+    """The files of a machine that runs the script. Its curl also writes down its arguments."""
+
+    def __init__(self, world: World, name: str, address: str, has_data: bool = False) -> None:
+        self.directory = directory = world.directory / name
+        for folder in ("bin", "conf", "data/data"):
+            (directory / folder).mkdir(parents=True)
+        (directory / "conf/cassandra.yaml").touch()
+        if has_data:
+            (directory / "data/data/nb-1-big-Data.db").touch()
+        shutil.copy(world.mock.directory / "host_key.pub", directory)
+        (directory / "bin/curl").write_text(f'#!/bin/sh\n(echo "$@"; env) >>calls\nexec {shutil.which("curl")} "$@"\n')
+        (directory / "bin/curl").chmod(0o755)
+        self.token = world.cli("check-in", "token", "create", name, "-c", "c0000", "--dc", "dc1").strip()
+        (directory / "token").write_text(self.token)
+        (directory / "script").write_text(world.cli("check-in", "script"))
+        self.env = {"PATH": f"{directory}/bin:{os.environ['PATH']}", "CASSANDRA_CONF": f"{directory}/conf"}
+        self.env |= {"QUORATE_JOIN_TOKEN_FILE": "token", "QUORATE_STATE_DIR": "state", "QUORATE_SSH_DIR": "."}
+        self.env |= {"QUORATE_ADDRESS": address}
+
+    def use_other_host_key(self) -> None:
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.directory / "other"], check=True)
+        shutil.move(self.directory / "other.pub", self.directory / "host_key.pub")
+
+    def run(self, is_later: bool = True) -> str:
+        if is_later:
+            (self.directory / "state/time").unlink(missing_ok=True)
+        ended = subprocess.run(
+            ["sh", "script"], cwd=self.directory, env=self.env, capture_output=True, text=True, check=False
+        )
+        return (ended.stderr if ended.returncode else ended.stdout).strip()
+
+
+def script_pins_the_ca_and_hides_its_secrets(world: World) -> None:
+    world.add(1, ACT)
+    machine, other = Machine(world, "spare", "127.1.0.9"), Machine(world, "other", "127.1.0.10")
+    calls = machine.directory / "calls"
+    assert machine.run() == "new" and not (machine.directory / "token").exists()
+    first = calls.read_text()
+    assert machine.run(is_later=False) == "new" and calls.read_text() == first, "it asked twice in a minute"
+    assert machine.run() == "new" and len(world.events("check-in")) == 1
+    assert "127.1.0.9" in world.cli("check-in", "list")
+
+    (other.directory / "token").write_text(machine.token)
+    assert "is used up" in other.run()
+    (other.directory / "token").write_text(other.token)
+    foreign = make_pair(world.directory, "foreign").certificate
+    (other.directory / "script").write_text(world.cli("check-in", "script", "--ca", foreign))
+    other.env["CURL_CA_BUNDLE"] = other.env["SSL_CERT_FILE"] = str(world.directory / "ca.pem")
+    assert "no server has answered" in other.run()
+
+    audit = json.dumps(world.admin.items("audit?limit=1000"))
+    for secret in (machine.token, (machine.directory / "state/key").read_text()):
+        assert secret not in calls.read_text() + audit + world.server.log()
+    (listed,) = world.admin.items("check-ins")
+    world.cli("check-in", "forget", listed["id"])
+    assert "does not know this machine" in machine.run()
+
+
+def logins_check_the_reported_host_keys(world: World) -> None:
+    world.add(1, ACT)
+    _, second, third = world.mock.nodes[0]
+
+    def can_log_in(node: Node) -> bool:
+        task = world.admin.submit("c0000", "run", words=["true"], host=[node.address], impact="none")
+        return wait_for(task, lambda: (it := world.admin.get(f"tasks/{task}"))["ended"] and it["state"]) == "done"
+
+    # A known key stays.
+    impostor = Machine(world, "impostor", second.address, has_data=True)
+    impostor.use_other_host_key()
+    impostor.run()
+    assert can_log_in(second)
+
+    known = world.mock.known_hosts
+    known.write_text("".join(it for it in known.read_text().splitlines(True) if f"[{third.address}]" not in it))
+    assert not can_log_in(third)
+    member = Machine(world, "member", third.address, has_data=True)
+    assert member.run() == "known" and can_log_in(third)
+    member.use_other_host_key()
+    second_claim = Machine(world, "second-claim", third.address, has_data=True)
+    second_claim.use_other_host_key()
+    assert (member.run(), second_claim.run()) == ("known", "stranger") and can_log_in(third)
+
+    known.write_text("".join(it for it in known.read_text().splitlines(True) if f"[{second.address}]" not in it))
+    assert not can_log_in(second), "the impostor's key is not that of the host"
+
+
+TESTS = [
+    stopped_and_wedged_nodes_are_restarted_once,
+    healthy_cluster_costs_no_login,
+    operator_declines_and_accepts,
+    finding_is_checked_before_its_task_begins,
+    partition_leads_to_no_action,
+    outage_in_three_clusters_leads_to_no_action,
+    script_pins_the_ca_and_hides_its_secrets,
+    logins_check_the_reported_host_keys,
+]
+
+
+def run(test: Callable[[World], None], quorate: Path, directory: Path, cache: Path) -> None:
+    authority = make_pair(directory, "ca")
+    own = make_pair(directory, "own", authority)
+    with FaultyClusters(directory, 4) as mock, Receiver() as receiver:
+        options = webhook_options(directory, f"http://127.0.0.1:{receiver.port}/", os.urandom(32))
+        options += ["--probe-interval", f"{PROBE_INTERVAL * 1000:.0f}ms"]
+        server = Server(quorate, directory, *options, "--tls-cert", own.certificate, "--tls-key", own.key)
+        shutil.copytree(cache, server.home / "cache")
+        with server:
+            admin = replace(server.admin, tls=ssl.create_default_context(cafile=authority.certificate))
+            world = World(directory, mock, server, admin, receiver)
+            try:
+                test(world)
+            except AssertionError:
+                print(json.dumps(world.admin.items("findings")), server.log()[-3000:], sep="\n")
+                raise
+        shutil.copytree(server.home / "cache", cache, dirs_exist_ok=True)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", help="run only the tests whose names contain one of these")
+    parser.add_argument("--quorate", type=Path, default=ROOT / "target/debug/quorate")
+    args = parser.parse_args()
+    tests = [it for it in TESTS if not args.names or any(part in it.__name__ for part in args.names)]
+    if not tests:
+        parser.error(f"there is no such test: {', '.join(it.__name__ for it in TESTS)}")
+    mock_clusters.enter_network_namespace()
+    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+        del os.environ[name]
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    os.umask(0o077)
+    passed = 0
+    with tempfile.TemporaryDirectory(prefix="quorate-healing-") as cache:
+        for test in tests:
+            begun = time.monotonic()
+            try:
+                with tempfile.TemporaryDirectory(prefix="quorate-healing-") as directory:
+                    run(test, args.quorate.resolve(), Path(directory), Path(cache))
+            except Exception:  # noqa: BLE001
+                print(f"FAILED {test.__name__}\n{traceback.format_exc()[-4000:]}", flush=True)
+            else:
+                print(f"ok {test.__name__} ({time.monotonic() - begun:.0f} s)", flush=True)
+                passed += 1
+    print(f"{passed} passed, {len(tests) - passed} failed")
+    return int(passed < len(tests))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
