@@ -230,11 +230,8 @@ async fn repair() {
     reader.env.shutdown_unharmed().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn server() {
-    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
-    install_aws(&reader);
-    // The page copies the key and the host keys. Only the simulator's port and user are added.
+/// The pages copy the key and the host keys. Only the simulator's port and user are added.
+fn prepare_server_login(reader: &Reader) {
     let config = fs::read_to_string(reader.env.sim.ssh_config()).unwrap();
     let config = config.lines().filter(|line| !line.contains("File"));
     reader.write(".quorate/secrets/config", &Vec::from_iter(config).join("\n"));
@@ -242,6 +239,26 @@ async fn server() {
         let file = reader.env.sim.ssh_config().with_file_name(name);
         reader.write(&format!(".ssh/{name}"), &fs::read_to_string(file).unwrap());
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn self_healing() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    prepare_server_login(&reader);
+    reader.write("server-ca.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+    reader.follow("docs/how-to/self-healing.md").await;
+    let read = |name| fs::read_to_string(reader.path(name)).unwrap();
+    assert!(read("join-token").starts_with("qrj_"));
+    assert!(read("quorate-check-in").contains("https://quorate.example.com:8742"));
+    assert_eq!(reader.env.launch_counts(), [0; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn server() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    install_aws(&reader);
+    prepare_server_login(&reader);
     reader.follow("docs/how-to/server.md").await;
     reader.assert_printed("weekly-repair");
     assert_eq!(fs::read_dir(reader.path("store/backups")).unwrap().count(), 1);
