@@ -44,7 +44,7 @@ def no_row_is_lost(lab: Lab, name: str, server: Server) -> Iterator[None]:
     data_center = local(lab, lab.nodes[0])["data_center"]
     ledger = Ledger(lab, data_center)
 
-    # Until gossip has noticed a dead node, reads that wait for it time out. No repair can prevent that.
+    # Requests that wait for a dead node time out until gossip and the driver have noticed it.
     def precedes_task(failure: dict) -> bool:
         return failure["at"] < datetime.fromisoformat(server.admin.items("tasks")[-1]["created"]).timestamp()
 
@@ -116,9 +116,10 @@ def heal_destroyed_machine(lab: Lab) -> None:
             server.wait_for_repair("replace-dead")
         wait_for("the machine to be a member", lambda: server.admin.items("check-ins")[0]["state"] == "known")
     assert local(lab, new) == before, f"{new.address} lacks the tokens of its predecessor"
-    # The local commands of later tests need its host key too.
-    with open(lab.provider.key.with_name("known_hosts"), "a") as known_hosts:
-        known_hosts.write(f"{new.address} {machine_of(lab, new)['host-keys'][0]}\n")
+    # Later tests need its host key too.
+    machine = machine_of(lab, new)
+    with open(lab.home / "machines" / dead["tag"] / "known_hosts", "a") as known_hosts:
+        known_hosts.write(f'{new.address} {machine["host-keys"][0]} {machine["id"]}\n')
     check_ring(lab, before["data_center"], len(before["tokens"]))
 
 

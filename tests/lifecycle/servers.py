@@ -48,6 +48,7 @@ class Server:
         for file in (lab.provider.key, lab.password_file, PROGRAM):
             shutil.copy(file, self.home / "secrets")
         (self.home / "secrets" / PROGRAM.name).chmod(0o700)
+        (self.home / "secrets/config").write_text("StrictHostKeyChecking yes\n")
         for directory in ("cache", "machines"):
             shutil.copytree(lab.home / directory, self.home / directory)
 

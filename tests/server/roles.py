@@ -25,6 +25,7 @@ SELECT = {"statements": "SELECT key FROM system.local"}
 
 CHECK_IN = "POST check-ins"
 REPORT = {"addresses": [NO_NODE], "host_keys": ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43], "has_data": False}
+REPORT |= dict.fromkeys(("boot_id", "release", "data_center", "rack"), "")
 
 
 @dataclass(frozen=True)

@@ -15,6 +15,7 @@ mod cql_tokens;
 mod duration;
 mod execution_site;
 mod healing;
+mod healing_of_cluster;
 mod lease;
 mod login;
 mod notify;

@@ -170,7 +170,7 @@ impl Fleet {
         })
     }
 
-    /// Returns `true` if another machine's keys count for the address, and it has not left the ring.
+    /// Returns `true` if the address has the keys of another machine that has not left the ring.
     fn is_held(&self, cluster: &Cluster, machine: &Machine, address: &str) -> bool {
         self.machine_at(&cluster.name, address).is_some_and(|holder| {
             let has_left = holder.host_id.is_some() && cluster.member_of(holder).is_none();
