@@ -26,16 +26,17 @@ fn originals() -> Command {
         flag("conf-dir", "DIR", "Directory of cassandra.yaml on the nodes"),
         flag("store", "URL", "Where the nodes keep their backups, such as s3://BUCKET/PREFIX"),
     ]);
+    // No job has these flags. Without a heading, the help lists them as the verb's own.
     let help = "Never report the repair of this KEYSPACE or KEYSPACE.TABLE as due; * means all";
-    let no_alarm = flag(NO_REPAIR_ALARM, "NAME", help).help_heading("Repairs");
+    let no_alarm = flag(NO_REPAIR_ALARM, "NAME", help).help_heading(None);
     let command = command.arg(no_alarm.value_delimiter(',').action(clap::ArgAction::Append));
     let help = "Pool of a server's cluster; its leader runs the tasks [default: default]";
-    let command = command.arg(flag(POOL_SETTING, "NAME", help).help_heading("Server"));
+    let command = command.arg(flag(POOL_SETTING, "NAME", help).help_heading(None));
     let healing = [
         flag(HEAL_SETTING, "RULE=MODE", "Let a server propose or act, such as start-stopped=act"),
         flag(HEAL_WAIT_SETTING, "NAME=TIME", "Change a wait of --heal, such as replace-dead=1h"),
     ];
-    let list = |it: Arg| it.help_heading("Server").value_delimiter(',');
+    let list = |it: Arg| it.help_heading(None).value_delimiter(',');
     let command = command.args(healing.map(|it| list(it).action(clap::ArgAction::Append)));
     let groups = [
         super::host_access::AddressingArgs::augment_args,
@@ -60,7 +61,10 @@ fn copy_flag(key: &'static str, from: &Arg) -> Arg {
         .long_help(
             from.get_long_help().cloned().map_or(clap::builder::Resettable::Reset, Into::into),
         )
-        .help_heading(from.get_help_heading().unwrap_or_default().to_owned());
+        .help_heading(None);
+    if let Some(heading) = from.get_help_heading() {
+        arg = arg.help_heading(heading.to_owned());
+    }
     if from.get_action().takes_values() {
         arg = arg
             .value_names(from.get_value_names().unwrap_or_default().to_vec())
