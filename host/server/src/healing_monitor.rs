@@ -4,7 +4,9 @@
 //! probes have raised an alarm, and its seed lists once an hour and after its ring changes.
 use crate::{clients::ServerClient, state::State};
 use quorate_engine::{EngineError, collect_evidence};
-use quorate_fleet::{CheckInRecord, Cluster, ClusterNode, FaultTimes, Placement, Record, Task};
+use quorate_fleet::{
+    CheckInRecord, Cluster, ClusterNode, FaultTimes, Fleet, Placement, Record, Task,
+};
 use quorate_schedule::{ClusterEvidence, EvidenceRequest};
 use quorate_spec::{ClusterSelection, HEAL_SETTING, HealRule, HealSettings, Spec, Targets};
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -57,17 +59,18 @@ pub(crate) async fn confirm(state: &Arc<State>, task: &Task) -> Result<(), Engin
         (cluster.clone(), fleet.evidence_to_confirm(finding))
     };
     let evidence = read(state, &cluster, &request).await;
-    let review = {
-        let (fleet, now) = (state.fleet(), state.now());
-        let review = FaultTimes::default().review((&fleet, &cluster), request, evidence, now);
-        if fleet.confirm(&task.id, &review, now).is_empty() {
-            return Ok(());
-        }
-        review
-    };
+    let review =
+        FaultTimes::default().review((&state.fleet(), &cluster), request, evidence, state.now());
     let id = task.id.clone();
-    state.record(move |fleet, now| fleet.confirm(&id, &review, now)).await?;
-    Err(EngineError::not_started("not begun: its finding no longer holds"))
+    let decide = move |fleet: &Fleet, now| {
+        let records = fleet.confirm(&id, &review, now);
+        let holds = records.is_empty();
+        Ok((records.into(), holds))
+    };
+    match state.commit(None, decide).await? {
+        true => Ok(()),
+        false => Err(EngineError::not_started("not begun: its finding no longer holds")),
+    }
 }
 
 /// A reading that has ended: the cluster as it was read, the request and the result.

@@ -6,6 +6,7 @@ use crate::{
     preflight::lease_check::{lease_hosts, shared_directory},
 };
 use node_facts::FactReader;
+use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, Gauge, NodeHost, NodeKey};
 use quorate_ring::{NodeId, RingMember, Topology};
 use quorate_runner::lease_holders;
@@ -14,6 +15,7 @@ use quorate_schedule::{
     PowerState, SeedEntry, SuspectEvidence, pick_observers,
 };
 use quorate_spec::Spec;
+use quorate_store::Home;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -36,7 +38,10 @@ pub async fn collect_evidence(
     request: &EvidenceRequest,
 ) -> Result<ClusterEvidence, EngineError> {
     let saved = spec.cluster.as_ref().and_then(|it| caller.cluster_definition(&it.name));
-    let conf_dir = saved.and_then(|it| it.spec.texts("conf-dir").pop()).unwrap_or_default();
+    let setting = |key| saved.as_ref().and_then(|it| it.spec.texts(key).pop());
+    let conf_dir = setting("conf-dir").unwrap_or_default();
+    let files = |(home, tag): (&Home, String)| ProviderFiles::new(home.root(), &tag);
+    let provider_files = caller.home().zip(setting("provider-tag")).map(files);
     let home = || caller.home().cloned().ok_or_else(|| EngineError::usage("there is no home"));
     let survey = ClusterSurvey::read(caller, spec.clone(), home).await?;
     let topology = survey.clusters().next().map(|found| &found.topology);
@@ -47,6 +52,7 @@ pub async fn collect_evidence(
         facts: FactReader { logins: &*survey.logins, conf_dir: &conf_dir },
         hosts: survey.hosts(topology).await?,
         survey: &survey,
+        provider_files,
         topology,
         spec,
     };
@@ -55,6 +61,7 @@ pub async fn collect_evidence(
 
 struct Collector<'a> {
     survey: &'a ClusterSurvey,
+    provider_files: Option<ProviderFiles>,
     topology: &'a Topology,
     hosts: Vec<NodeHost>,
     nodetool: Arc<dyn Cluster>,
@@ -196,11 +203,23 @@ impl Collector<'_> {
         match (at(node).map(|it| it.is_running).max(), self.topology.ids().find(is_unlisted)) {
             (Some(true), _) => PowerState::Running,
             (Some(false), _) => PowerState::Stopped,
-            (None, None) => PowerState::Gone,
+            (None, None) => self.power_of_unlisted(node),
             // The machine may exist without the cluster's tag.
             (None, Some(other)) => {
                 PowerState::Unknown(format!("the provider does not list {}", self.address(other)))
             }
+        }
+    }
+
+    /// A machine that somebody added by hand, without the cluster's tag, was never in the list.
+    fn power_of_unlisted(&self, node: NodeId) -> PowerState {
+        let address = self.topology.node(node).address.0;
+        match self.provider_files.as_ref().map_or(Ok(false), |it| it.has_machine_at(address)) {
+            Ok(true) => PowerState::Gone,
+            Ok(false) => {
+                PowerState::Unknown("the provider neither lists nor has created it".into())
+            }
+            Err(error) => PowerState::Unknown(error.to_string()),
         }
     }
 

@@ -42,6 +42,15 @@ impl ProviderFiles {
         self.directory.join("known_hosts")
     }
 
+    /// Returns `true` if the provider has created a machine at this address.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn has_machine_at(&self, address: IpAddr) -> Result<bool, CatalogError> {
+        let text = read_trusted(&self.known_hosts())?.unwrap_or_default();
+        Ok(text.lines().any(|line| line.starts_with(&format!("{address} "))))
+    }
+
     /// Makes `keys` the only keys of a machine and of its address.
     ///
     /// # Errors

@@ -135,6 +135,10 @@ impl Fleet {
                 false => choose_address(cluster, &machine.report)?,
             };
             if address == member.address || self.is_free(cluster, &machine, &address) {
+                // An admin has approved its keys only for the member's address.
+                if address != member.address && machine.key_use == KeyUse::Approved {
+                    machine.key_use = KeyUse::IfUnknown;
+                }
                 machine.address = address;
             }
         } else {

@@ -69,11 +69,11 @@ impl Fleet {
         spares.into_iter().map(|machine| machine.address.clone())
     }
 
-    /// Returns the id of the newest machine without data that claims a member's address.
-    pub(crate) fn successor_at(&self, cluster: &Cluster, node: &str) -> Option<String> {
+    /// Returns the newest machine without data that claims a member's address.
+    pub(crate) fn successor_at(&self, cluster: &str, node: &str) -> Option<&Machine> {
         let claims = |it: &&Machine| it.address == node && it.key_use == KeyUse::Unused;
-        let machines = self.check_ins.machines_of(&cluster.name).filter(claims);
-        machines.filter(|it| !it.report.has_data).max_by_key(|it| it.since).map(|it| it.id.clone())
+        let machines = self.check_ins.machines_of(cluster).filter(claims);
+        machines.filter(|it| !it.report.has_data).max_by_key(|it| it.since)
     }
 
     /// Returns the machine whose host keys count for a cluster's logins to an address.

@@ -4,7 +4,7 @@ use super::{
     review::{Review, is_still_suspect},
 };
 use crate::{
-    check_in::record::CheckInRecord,
+    check_in::{machine::Machine, record::CheckInRecord},
     fleet::Fleet,
     record::Record,
     refusal::Refusal,
@@ -13,7 +13,7 @@ use crate::{
     token::Token,
 };
 use quorate_schedule::EvidenceRequest;
-use quorate_spec::HealRule;
+use quorate_spec::{HealRule, HealSettings};
 
 fn wrong_state(finding: &Finding, verb: &str) -> Refusal {
     let message = format!("cannot {verb} finding {}: it is {}", finding.id(), finding.state());
@@ -66,12 +66,16 @@ impl Fleet {
         }
         let own = self.healing.findings().filter(|it| it.cluster == review.cluster);
         let shown = Vec::from_iter(own.filter(|it| review.diagnosis_of(it).is_some()));
-        if shown.iter().any(|finding| finding.node.is_some())
-            && let Some(trip) = self.trip_record(&review.cluster)
-        {
+        if let Some(trip) = shown.iter().find_map(|finding| self.trip_record(finding)) {
             return vec![trip];
         }
-        let is_free = |it: &&Finding| it.task.is_none() && self.holds(it, now).is_empty();
+        // An open finding waits again after a gap in the evidence, or a takeover.
+        let settings = HealSettings::of(&self.clusters[&review.cluster].spec);
+        let has_lasted = |it: &Finding| {
+            review.seen_since(it).is_some_and(|at| now >= at + settings.wait_ms(it.rule))
+        };
+        let is_free =
+            |it: &&Finding| it.task.is_none() && has_lasted(it) && self.holds(it, now).is_empty();
         let queue =
             |it: &Finding| Some(self.queue_repair(it, it.diagnosis.request.clone()?, None, now));
         shown.into_iter().filter(is_free).find_map(queue).unwrap_or_default()
@@ -107,12 +111,10 @@ impl Fleet {
         };
         if finding.task.as_ref().is_some_and(|task| task.accepted_by.is_some()) {
             // The operator has overridden the limits, and the doubts that were shown.
-            return match diagnosis.has_doubt() && !finding.diagnosis.has_doubt() {
-                true => self.withdraw(finding, &diagnosis.holds[0].text),
-                false => Vec::new(),
-            };
+            let doubt = diagnosis.new_doubt(&finding.diagnosis);
+            return doubt.map(|it| self.withdraw(finding, &it.text)).unwrap_or_default();
         }
-        if let Some(trip) = finding.node.as_ref().and_then(|_| self.trip_record(&finding.cluster)) {
+        if let Some(trip) = self.trip_record(finding) {
             return [vec![trip], self.withdraw(finding, "the breaker has tripped")].concat();
         }
         let holds = self.holds(&Finding { diagnosis, ..finding.clone() }, now);
@@ -145,6 +147,16 @@ impl Fleet {
                 return Err(Refusal::forbidden("admin-needed", message, hint));
             }
             let cluster = finding.cluster.clone();
+            let now_there =
+                finding.node.as_ref().and_then(|node| self.successor_at(&cluster, node));
+            let is_same = |it: &Machine| {
+                it.id == machine && it.report.host_keys == finding.diagnosis.host_keys
+            };
+            if !now_there.is_some_and(is_same) {
+                let message = format!("machine {machine} has changed since finding {id} was made");
+                let hint = format!("wait a minute, then read `quorate findings show {id}` again");
+                return Err(Refusal::conflict("wrong-state", message, &hint));
+            }
             records.push(Record::CheckIn(CheckInRecord::KeysApproved { cluster, machine }));
         }
         Ok(records)

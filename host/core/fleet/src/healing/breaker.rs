@@ -4,7 +4,7 @@
 //! It counts failed probes, not only findings. Findings open one after the other, and the first
 //! ones would be acted on before the last one trips the breaker.
 use super::{
-    finding::{HealingRecord, Hold, HoldKind},
+    finding::{Finding, HealingRecord, Hold, HoldKind},
     state::{ClusterHistory, has_failed},
 };
 use crate::{fleet::Fleet, record::Record};
@@ -31,17 +31,21 @@ impl Fleet {
         Some(Hold::new(HoldKind::Breaker, text))
     }
 
-    /// Returns the record that trips the breaker, if other clusters failed together with this one.
-    pub(super) fn trip_record(&self, cluster: &str) -> Option<Record> {
+    /// Returns the record that trips the breaker, if other clusters failed together with a finding's
+    /// node.
+    pub(super) fn trip_record(&self, finding: &Finding) -> Option<Record> {
         let healing = &self.healing;
         // An admin has seen the failures from before the reset.
         let is_new = |at: &u64| healing.reset_at.is_none_or(|reset| *at > reset);
-        let began = healing.clusters.get(cluster)?.failed_at.filter(is_new)?;
+        let own = &healing.clusters.get(&finding.cluster)?.nodes_failed_at;
+        let began = own.get(finding.node.as_ref()?).copied().filter(is_new)?;
         let is_related = |(name, history): &(&String, &ClusterHistory)| {
-            let is_near = |at: &u64| at.abs_diff(began) <= OUTAGE_WINDOW_MS;
-            let still_fails = || self.clusters[*name].health.values().any(has_failed);
-            history.failed_at.filter(is_new).filter(is_near).is_some()
-                && (history.found_at >= history.failed_at || still_fails())
+            let still_fails = |node| self.clusters[*name].health.get(node).is_some_and(has_failed);
+            history.nodes_failed_at.iter().any(|(node, at)| {
+                is_new(at)
+                    && at.abs_diff(began) <= OUTAGE_WINDOW_MS
+                    && (history.found_at >= Some(*at) || still_fails(node))
+            })
         };
         let known = healing.clusters.iter().filter(|(name, _)| self.clusters.contains_key(*name));
         let clusters = known.filter(is_related).count();

@@ -65,6 +65,13 @@ impl Hold {
     pub(crate) fn new(kind: HoldKind, text: impl Into<String>) -> Self {
         Self { kind, text: text.into(), until: None }
     }
+
+    /// Returns what a doubt is about: its text before any colon, without measurements. Other holds
+    /// have only their kind.
+    fn subject(&self) -> (HoldKind, String) {
+        let text = self.text.split(':').next().filter(|_| self.kind == HoldKind::Doubt);
+        (self.kind, text.unwrap_or_default().replace(|c: char| c.is_ascii_digit(), ""))
+    }
 }
 
 /// What a rule concludes from one reading of a cluster.
@@ -77,21 +84,26 @@ pub struct Diagnosis {
     /// The machine whose host keys must replace those of the dead node first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub needs_keys_of: Option<String>,
+    /// That machine's host keys.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub host_keys: Vec<String>,
     /// The reasons not to act that the evidence shows.
     #[serde(default, skip_serializing_if = "is_default")]
     pub holds: Vec<Hold>,
 }
 
 impl Diagnosis {
-    pub(crate) fn has_doubt(&self) -> bool {
-        self.holds.iter().any(|hold| hold.kind == HoldKind::Doubt)
+    /// Returns a doubt that an earlier diagnosis did not have.
+    pub(crate) fn new_doubt(&self, earlier: &Self) -> Option<&Hold> {
+        let is_new = |hold: &&Hold| earlier.holds.iter().all(|it| it.subject() != hold.subject());
+        self.holds.iter().filter(|hold| hold.kind == HoldKind::Doubt).find(is_new)
     }
 
     /// Returns `true` if the two differ in more than their measurements.
     pub(crate) fn differs_from(&self, other: &Self) -> bool {
-        let kinds = |it: &Self| Vec::from_iter(it.holds.iter().map(|hold| hold.kind));
-        (&self.request, &self.needs_keys_of, kinds(self))
-            != (&other.request, &other.needs_keys_of, kinds(other))
+        let subjects = |it: &Self| Vec::from_iter(it.holds.iter().map(Hold::subject));
+        (&self.request, &self.needs_keys_of, &self.host_keys, subjects(self))
+            != (&other.request, &other.needs_keys_of, &other.host_keys, subjects(other))
     }
 }
 

@@ -41,6 +41,11 @@ impl Review {
         faults.get(&(finding.rule, finding.node.clone())).map(|(_, diagnosis)| diagnosis)
     }
 
+    /// Returns the time since which every reading has shown a finding's fault.
+    pub(super) fn seen_since(&self, finding: &Finding) -> Option<u64> {
+        Some(self.faults.as_ref().ok()?.get(&(finding.rule, finding.node.clone()))?.0)
+    }
+
     fn covers(&self, finding: &Finding) -> bool {
         let request = &self.request;
         finding.node.as_ref().map_or(request.wants_seeds, |node| request.suspects.contains(node))
@@ -120,7 +125,7 @@ fn diagnose(fleet: &Fleet, cluster: &Cluster, it: &ClusterEvidence) -> Vec<(Subj
         let Some(details) = it.suspects.get(&member.address) else { continue };
         let replacements = Replacements {
             spares: fleet.spares_for(cluster, &member.address).collect(),
-            at_same_address: fleet.successor_at(cluster, &member.address),
+            at_same_address: fleet.successor_at(&cluster.name, &member.address).cloned(),
         };
         let suspect = Suspect { cluster: it, member, details, replacements, settings };
         let diagnose = |rule| Some(((rule, Some(member.address.clone())), suspect.diagnose(rule)?));
@@ -255,6 +260,10 @@ impl Fleet {
                 None if !HealSettings::of(&cluster.spec).is_on(*rule) => {
                     self.end(finding, FindingEnd::RuleOff)
                 }
+                // A job on the node does not end the operator's decision.
+                None if finding.is_declined && is_silent(cluster, finding.node.as_ref()) => {
+                    Vec::new()
+                }
                 None if !is_still_suspect(cluster, finding.node.as_ref()) => {
                     self.end(finding, FindingEnd::Gone)
                 }
@@ -263,6 +272,10 @@ impl Fleet {
         };
         self.healing.findings().flat_map(settle).collect()
     }
+}
+
+fn is_silent(cluster: &Cluster, node: Option<&String>) -> bool {
+    node.and_then(|node| cluster.health.get(node)).is_some_and(|health| !health.answers())
 }
 
 /// Returns `false` for a node that answers again, has left the ring, or is in a job's hands.

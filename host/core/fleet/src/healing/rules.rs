@@ -3,7 +3,10 @@
 //! A rule gives a diagnosis as soon as its fault is there. A condition for acting that is not met
 //! becomes a doubt, so that the operator sees the fault and the reason why nothing is done.
 use super::finding::{Diagnosis, Hold, HoldKind};
-use crate::request::{ArgumentInput, TaskRequest};
+use crate::{
+    check_in::machine::Machine,
+    request::{ArgumentInput, TaskRequest},
+};
 use quorate_ring::{Liveness, NodeMode, NodeStatus};
 use quorate_schedule::{
     ClusterEvidence, FreeSpace, LoginResult, MachineFacts, MemberEvidence, NodetoolResult,
@@ -26,8 +29,8 @@ const MIN_MEMORY_PERCENT: u64 = 10;
 pub(super) struct Replacements {
     /// The addresses of those that fit its data center and rack, the best one first.
     pub(super) spares: Vec<String>,
-    /// The id of one without data at the suspect's own address.
-    pub(super) at_same_address: Option<String>,
+    /// One without data at the suspect's own address.
+    pub(super) at_same_address: Option<Machine>,
 }
 
 /// A member whose CQL port does not answer, with all that is known about it.
@@ -183,14 +186,19 @@ impl Suspect<'_> {
                 diagnosis.request = self.spare(&mut diagnosis).map(|it| self.replace(Some(it)));
             }
             LoginResult::WrongHostKey(_) => {
-                let machine = self.replacements.at_same_address.as_ref()?;
+                let Machine { id: machine, report, .. } =
+                    self.replacements.at_same_address.as_ref()?;
                 diagnosis.note("SSH answers with another host key");
                 diagnosis
                     .note(format!("machine {machine} checked in at its address, without data"));
                 diagnosis.doubt(format!(
                     "only an admin may replace its host keys with those of machine {machine}"
                 ));
+                for key in &report.host_keys {
+                    diagnosis.note(format!("it reported the host key {key}"));
+                }
                 diagnosis.needs_keys_of = Some(machine.clone());
+                diagnosis.host_keys.clone_from(&report.host_keys);
                 diagnosis.request = Some(self.replace(None));
             }
             LoginResult::Answered(_) => {

@@ -34,8 +34,9 @@ pub(super) struct PastAction {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct ClusterHistory {
-    /// The time at which a node last stopped answering without a known reason.
-    pub(super) failed_at: Option<u64>,
+    /// The time at which each node last stopped answering without a known reason, by address.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) nodes_failed_at: BTreeMap<String, u64>,
     /// The time at which its last finding about a node was opened.
     pub(super) found_at: Option<u64>,
     /// The end of the last disruptive job that may have touched any node.
@@ -163,7 +164,10 @@ impl Healing {
     /// Notes a node's new state, before the cluster has it.
     pub(crate) fn note_health(&mut self, cluster: &Cluster, node: &str, new: &NodeHealth, at: u64) {
         if has_failed(new) && !cluster.health.get(node).is_some_and(has_failed) {
-            self.history(&cluster.name).failed_at = Some(at);
+            let times = &mut self.history(&cluster.name).nodes_failed_at;
+            let still_fails = |node: &String| cluster.health.get(node).is_some_and(has_failed);
+            times.retain(|node, since| at < *since + DAY_MS || still_fails(node));
+            times.insert(node.into(), at);
         }
     }
 

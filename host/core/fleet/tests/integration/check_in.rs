@@ -131,6 +131,23 @@ fn only_an_admin_approves_new_keys_at_a_dead_nodes_address() {
 }
 
 #[test]
+fn approval_covers_only_the_shown_keys_at_the_shown_address() {
+    let (mut world, mut evidence) = (World::new(1), dead(0, 1));
+    details(&mut evidence).login = LoginResult::WrongHostKey("changed".into());
+    world.fail(0, 1);
+    world.check_in("b", 1, false);
+    world.read_for(HOUR, 0, &evidence);
+    for changed in [report("b", &address(0, 2), false), report("other", &address(0, 1), false)] {
+        world.check_in_with(&credentials("b", 0), changed).unwrap();
+        assert_eq!(world.fleet.accept(&admin(), "f1", world.now).unwrap_err().code, "wrong-state");
+    }
+    world.check_in("b", 1, false);
+    world.apply(world.fleet.accept(&admin(), "f1", world.now).unwrap());
+    world.check_in("b", 9, false);
+    assert_eq!(world.fleet.machine_at("c0", "10.0.0.9").unwrap().key_use, KeyUse::IfUnknown);
+}
+
+#[test]
 fn rejects_unusable_addresses_keys_and_names() {
     let good = || report("a", "10.0.0.9", false);
     let at = |address: &str| MachineReport { addresses: vec![address.parse().unwrap()], ..good() };

@@ -2,10 +2,13 @@
 use crate::{fixtures::*, healing_world::*};
 use quorate_fleet::{
     HoldKind::{self, *},
-    Instance, Leader, Record, RefusalCause, RunOutcome, Suspension, TaskRequest, TaskResult,
+    Instance, Leader, NodeHealth, Record, RefusalCause, RunOutcome, Suspension, TaskRequest,
+    TaskResult,
 };
 use quorate_ring::NodeStatus;
-use quorate_schedule::{ClusterEvidence, CqlPortState, LeaseHolder, LoginResult, MachineFacts};
+use quorate_schedule::{
+    ClusterEvidence, CqlPortState, LeaseHolder, LoginResult, MachineFacts, PowerState,
+};
 use serde_json::json;
 
 impl World {
@@ -274,6 +277,60 @@ fn breaker_counts_repaired_clusters_but_not_old_or_brief_failures() {
 }
 
 #[test]
+fn later_failure_in_the_cluster_does_not_hide_an_outage() {
+    let mut world = World::new(100);
+    (0..=2).for_each(|cluster| world.probe(cluster, 1, CqlPortState::Down));
+    world.pass(15 * MINUTE);
+    world.fail(0, 2);
+    world.recover(0, 2);
+    world.assert_held(Breaker);
+}
+
+#[test]
+fn open_finding_waits_again_after_a_gap_in_the_evidence() {
+    let mut world = World::new(1);
+    world.apply([suspension(START + HOUR)]);
+    world.assert_held(Suspended);
+    world.pass(HOUR);
+    world.review(0, Err("no route".into()));
+    assert_eq!(world.read(0, &stopped(0, 1)), None);
+    world.assert_acts_at(world.now + 3 * MINUTE);
+}
+
+#[test]
+fn decline_outlasts_a_job_on_the_node() {
+    let mut world = World::new(1);
+    world.apply([suspension(START + HOUR)]);
+    world.stop(0, 1);
+    world.apply([world.fleet.decline(&admin(), "f1").unwrap()]);
+    let node = address(0, 1);
+    let health =
+        NodeHealth { is_expected: true, ..world.fleet.clusters["c0"].health[&node].clone() };
+    world.apply([Record::HealthChanged { cluster: name(0), node, health }]);
+    world.pass(HOUR);
+    world.assert_held(Declined);
+}
+
+#[test]
+fn accepted_doubt_does_not_cover_another() {
+    let with = |power| {
+        let mut evidence = dead(0, 1);
+        details(&mut evidence).power = Some(power);
+        evidence
+    };
+    let unknown = |why: &str| PowerState::Unknown(why.into());
+    for (power, begins) in [(unknown("refused"), true), (PowerState::Running, false)] {
+        let mut world = World::new(1);
+        world.check_in("spare", 9, false);
+        world.fail(0, 1);
+        world.read_for(HOUR, 0, &with(unknown("timed out")));
+        world.apply(world.fleet.accept(&admin(), "f1", world.now).unwrap());
+        let task = world.finding(0).unwrap().task.clone().unwrap().id;
+        assert_eq!(world.confirm(&task, Ok(with(power))), begins);
+    }
+}
+
+#[test]
 fn reset_covers_the_failures_before_it() {
     let mut world = World::new(100);
     (1..=2).for_each(|cluster| world.probe(cluster, 1, CqlPortState::Down));
@@ -320,8 +377,8 @@ fn task_begins_only_while_its_finding_holds() {
         let task = world.stop(0, 1).unwrap();
         assert!(!world.confirm(&task, evidence));
         // That was neither an action nor a failure.
-        world.pass(3 * MINUTE);
-        let task = world.read(0, &stopped(0, 1)).unwrap();
+        let at_once = world.read(0, &stopped(0, 1));
+        let task = at_once.or_else(|| world.read_for(3 * MINUTE, 0, &stopped(0, 1))).unwrap();
         assert!(world.confirm(&task, Ok(stopped(0, 1))));
     }
 }

@@ -45,7 +45,8 @@ data_directories() {
 has_data() {
   [ -z "$conf" ] || [ -r "$conf/cassandra.yaml" ] || return 0
   data_directories | {
-    answer=no
+    # Without its configuration, the data may be anywhere.
+    answer=${conf:+no}
     while IFS= read -r directory; do
       # A directory below a closed one looks absent.
       parent=$directory
