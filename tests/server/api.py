@@ -50,7 +50,6 @@ def run(name: str, ground: Ground) -> None:
     begun = time.monotonic()
     ground.directory.mkdir(mode=0o700)
     try:
-        ground.postgres.create_database(ground.database)
         TESTS[name](ground)
     except Exception:  # noqa: BLE001
         logs = "".join(f"--- {it.name}\n{it.read_text()[-800:]}" for it in ground.directory.rglob("*.log"))
@@ -73,6 +72,8 @@ def main() -> int:
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     names = [name for name in TESTS if not args.names or any(part in name for part in args.names)]
+    # These tests have a network namespace of their own, from which PostgreSQL cannot be reached.
+    names = [name for name in names if not (args.postgres and name.startswith("generated."))]
     if not names:
         parser.error(f"there is no such test: {', '.join(TESTS)}")
     if any(name.startswith("monitoring.") for name in names):
@@ -86,10 +87,12 @@ def main() -> int:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-api-")))
         cache = compile_commands(quorate, directory / "compiler")
         clusters = [stack.enter_context(SimulatedCluster(quorate, directory, name)) for name in ("prod", "test")]
-        postgres = stack.enter_context(Postgres(directory))
+        postgres = stack.enter_context(Postgres(directory, "fsync=off"))
         ground = Ground(quorate, directory, cache, *clusters, args.long, postgres, args.postgres)
         for name in names:
             own = replace(ground, directory=directory / name)
+            if args.postgres or name.startswith(("databases.", "several_servers.")):
+                postgres.create_database(own.database)
             processes.append(multiprocessing.get_context("fork").Process(target=run, args=(name, own)))
             processes[-1].start()
             stack.callback(end, processes[-1])

@@ -32,6 +32,9 @@ class CommitCutter(Mock):
         super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
         self.database_port, self.is_open = database_port, True
         self.cuts: list[Cut] = []
+        # While this is clear, the next append stops in the middle of a statement, with its locks held.
+        self.has_hung = threading.Event()
+        self.has_hung.set()
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         with suppress(OSError), socket.create_connection(("127.0.0.1", self.database_port)) as database:
@@ -45,6 +48,12 @@ class CommitCutter(Mock):
                 if source is database:
                     request.sendall(data)
                     continue
+                if not self.has_hung.is_set() and data.startswith(b"P") and b"INSERT INTO job_record" in data:
+                    self.has_hung.set()
+                    database.sendall(data[: 1 + int.from_bytes(data[1:5], "big")])
+                    while database.recv(1 << 16):
+                        pass
+                    return
                 transaction += data
                 if b"COMMIT\0" in data or b"ROLLBACK\0" in data:
                     if self.cut(transaction, data, database):

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import secrets
+import shutil
+import socket
 import subprocess
 from typing import Any
 
 from client import Client
 from ground import Failures, Ground, add_idle_cluster, past_events, upload, yearly
-from harness import Server
+from harness import ROOT, Server
 from key_pairs import make_pair
 
 
@@ -52,6 +54,15 @@ def bad_database_is_named_without_its_password(ground: Ground) -> None:
         assert postgres.sql(is_encrypted) == ["t"]
     # The server's own user cannot rewrite the audit log by a slip.
     assert postgres.sql("SELECT has_table_privilege('quorate', 'record', 'UPDATE, DELETE')", name) == ["f"]
+
+
+def frozen_first_host_is_passed_over(ground: Ground) -> None:
+    options = ground.postgres.options(ground.database)
+    # It accepts connections, and never answers.
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        options[1] = options[1].replace("@", f"@127.0.0.1:{frozen.getsockname()[1]},")
+        with ground.server_in(ground.directory, *options) as server:
+            add_idle_cluster(server.admin, "idle")
 
 
 def home_is_tied_to_its_database(ground: Ground) -> None:
@@ -99,6 +110,7 @@ def migration_keeps_everything(ground: Ground) -> None:
     assert done.returncode == 0, done
     assert {"clusters": 2, "jobs": 1, "uploads": 1}.items() <= json.loads(done.stdout).items(), done
     expect_refusal(old.run(*migrate), "nothing to copy")
+    expect_refusal(old.run("continue", task), "has moved")
     expect_refusal(serve(old), "start the server with --database")
     # A server on another machine has none of the files.
     with ground.server_in(ground.directory / "other", *options) as new:
@@ -110,4 +122,33 @@ def migration_keeps_everything(ground: Ground) -> None:
     expect_refusal(old.run(*migrate), "already used")
 
 
-TESTS = [bad_database_is_named_without_its_password, home_is_tied_to_its_database, migration_keeps_everything]
+def released_database_opens_whole(ground: Ground) -> None:
+    postgres = ground.postgres
+    columns = "SELECT table_name, column_name, data_type FROM information_schema.columns WHERE table_schema = 'public'"
+    with ground.server_in(ground.directory / "new", *postgres.options(ground.database)):
+        current = set(postgres.sql(columns, ground.database))
+    samples = sorted((ROOT / "tests/golden").glob("*/postgres.sql"))
+    assert samples
+    for sample in samples:
+        postgres.create_database(name := sample.parent.name)
+        postgres.sql(f"SET ROLE quorate; {sample.read_text()}", name)
+        stored = postgres.sql("SELECT hash FROM record ORDER BY seq", name)
+        tasks = postgres.sql("SELECT id FROM task", name)
+        server = ground.server_in(ground.directory / name, *postgres.options(name), "--reset-admin-token")
+        (server.home / "server").mkdir(mode=0o700)
+        shutil.copy(sample.with_name("database.json"), server.home / "server")
+        with server:
+            assert set(postgres.sql(columns, name)) == current, "a change of the schema needs a migration"
+            assert [it["hash"] for it in server.admin.items("audit?limit=1000")][: len(stored)] == stored
+            assert {it["id"] for it in server.admin.items("tasks")} >= set(tasks)
+            assert server.admin.items("clusters") and server.admin.items("schedules")
+            assert "rolled back" not in server.log()
+
+
+TESTS = [
+    bad_database_is_named_without_its_password,
+    frozen_first_host_is_passed_over,
+    home_is_tied_to_its_database,
+    migration_keeps_everything,
+    released_database_opens_whole,
+]

@@ -126,6 +126,34 @@ class Failover(Crashes):
                 self.proxy.is_open = True
             self.counts["cut commits"] += 1
 
+    def vanish_in_a_statement(self) -> None:
+        """The database never learns that the leader's connection is dead."""
+        name = self.leader()
+        self.proxy.has_hung.clear()
+        assert self.proxy.has_hung.wait(PATIENCE), "there was no append"
+        self.servers[name].kill()
+        self.wait_for_takeover(name)
+        self.servers[name].start()
+
+    def stop_both_during_restart(self) -> None:
+        """Neither server relies on the other, so the node that is down comes back."""
+        self.leader()
+        nodes = self.nodes[-NODES:]
+        for node in nodes:
+            (node / "held").touch()
+        self.submit(next(self.keys), {"cluster": self.mock.clusters[-1].name, "request": {"command": "restart"}})
+        wait_for("a node to stop", lambda: any((node / "down").exists() for node in nodes))
+        for server in sorted(self.servers.values(), key=lambda it: it is not self.servers[self.leader()]):
+            server.send_signal(signal.SIGTERM)
+        wait_for("a server to wait", lambda: any("stopping after the running" in it.log() for it in self.servers.values()))
+        for node in nodes:
+            (node / "held").unlink()
+        wait_for("both to exit", lambda: not any(server.is_running() for server in self.servers.values()))
+        assert not any((node / "down").exists() for node in nodes), "a node was left down"
+        for server in self.servers.values():
+            server.start()
+        self.wait_until_idle()
+
     def survive(self, kills: int, freeze_seconds: float) -> None:
         for server in self.servers.values():
             self.mock.settings(self.mock.clusters[0], server.home)
@@ -137,6 +165,7 @@ class Failover(Crashes):
             "a crash of PostgreSQL": lambda: self.stop_database(self.postgres.kill, 0),
             "a stop of PostgreSQL": lambda: self.stop_database(self.shut_down_database, LEADER_TIMEOUT),
             "cut commits": self.cut_commits,
+            "a dead connection": self.vanish_in_a_statement,
         }
         with self.fed():
             for name, fault in faults.items():
@@ -144,6 +173,7 @@ class Failover(Crashes):
                 fault()
                 print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
         self.end_schedule()
+        self.stop_both_during_restart()
         self.read_results()
 
     def server_never_panicked(self) -> None:
@@ -173,12 +203,21 @@ class Failover(Crashes):
         return tasks
 
     def wait_until_settled(self) -> None:
-        """Waits until each task has ended, needs a decision, or waits for the lock of a lost job."""
+        """Waits until each task has ended, needs a decision, or waits for a lost job's lock or node."""
+        clusters, since = {it.name: it for it in self.mock.clusters}, time.monotonic()
 
         def is_settled(task: dict[str, Any]) -> bool:
-            return task["state"] == "blocked" or "is locked by job" in str(task["reason"])
+            has_stopped_node = any(clusters[task["cluster"]].tools.glob("nodes/*/down"))
+            return task["state"] == "blocked" or "is locked by job" in str(task["reason"]) or has_stopped_node
 
-        wait_for("the tasks to settle", lambda: all(map(is_settled, self.unfinished())), 2 * PATIENCE)
+        def stays_settled() -> bool:
+            nonlocal since
+            tasks = self.unfinished()
+            since = since if all(map(is_settled, tasks)) else time.monotonic()
+            # A node is also down for a moment in a restart that goes on.
+            return time.monotonic() > since + 5 or all(task["state"] == "blocked" for task in tasks)
+
+        wait_for("the tasks to settle", stays_settled, 2 * PATIENCE)
 
     def check_nothing_ran_twice(self) -> None:
         for node in self.nodes:
@@ -195,7 +234,7 @@ class Failover(Crashes):
         for task in tasks:
             if task["job"] and task["state"] != "done":
                 self.admin.request("POST", f"tasks/{task['id']}/continue", {}).expect(202)
-        self.wait_until_settled()
+        wait_for("the jobs to end", lambda: all(task["state"] == "blocked" for task in self.unfinished()), 2 * PATIENCE)
         self.check_nothing_ran_twice()
         assert not any((node / "down").exists() for node in self.nodes), "a node was left down"
         for task in self.unfinished():

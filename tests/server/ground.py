@@ -54,7 +54,7 @@ class Ground:
     prod: SimulatedCluster
     test: SimulatedCluster
     is_long: bool
-    # It has an empty database for each test.
+    # It has an empty database for each test that needs one.
     postgres: Postgres
     # Every server uses that database.
     is_on_postgres: bool
@@ -69,6 +69,9 @@ class Ground:
         return self.server_in(self.directory, *database, *options, listen=listen)
 
     def server_in(self, directory: Path, *options: str | Path, listen: str = "127.0.0.1:0") -> Server:
+        # All tests start at once, and may starve a heartbeat.
+        if "--database" in options and "--leader-timeout" not in options:
+            options = (*options, "--leader-timeout", "2m")
         server = Server(self.quorate, directory, *options, listen=listen)
         shutil.copytree(self.cache, server.home / "cache", dirs_exist_ok=True)
         return server

@@ -6,6 +6,9 @@ As a program, it runs the command in its arguments with QUORATE_TEST_POSTGRES se
 
 from __future__ import annotations
 
+import base64
+import hashlib
+import hmac
 import os
 import secrets
 import shutil
@@ -29,6 +32,14 @@ def program(name: str) -> Path:
     found = shutil.which(name, path=":".join([*map(str, versions), os.environ.get("PATH", ""), "/usr/sbin"]))
     assert found, f"there is no {name}: apt-get install postgresql pgbouncer"
     return Path(found)
+
+
+def quick_verifier(password: str) -> str:
+    """Returns a SCRAM verifier with few iterations. With the usual 4,096, a debug build logs in slowly."""
+    salt = secrets.token_bytes(16)
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 16)
+    keys = [hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest(), hmac.digest(salted, b"Server Key", "sha256")]
+    return "SCRAM-SHA-256$16:{}${}:{}".format(*(base64.b64encode(it).decode() for it in (salt, *keys)))
 
 
 class Postgres(Process):
@@ -56,7 +67,7 @@ class Postgres(Process):
         self.password_file.write_text(f"{self.password}\n")
         self.start()
         try:
-            self.sql(f"CREATE USER quorate PASSWORD '{self.password}'; CREATE USER tester CREATEDB")
+            self.sql(f"CREATE USER quorate PASSWORD '{quick_verifier(self.password)}'; CREATE USER tester CREATEDB")
         except BaseException:
             self.kill()
             raise
@@ -78,7 +89,7 @@ class Postgres(Process):
 
     def start(self) -> None:
         settings = ["listen_addresses=127.0.0.1", f"port={self.port}", "unix_socket_directories="]
-        settings += ["max_connections=300", "dynamic_shared_memory_type=mmap", *self.settings]
+        settings += ["max_connections=500", "dynamic_shared_memory_type=mmap", *self.settings]
         self.spawn([*NOT_AS_ROOT, program("postgres"), "-D", self.data, *(f"--{it}" for it in settings)])
         self.wait_for_log("ready to accept connections")
 

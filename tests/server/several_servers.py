@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
+import ssl
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,9 +14,13 @@ from pathlib import Path
 
 from client import Client, wait_for
 from ground import NO_NODE, Ground, add_idle_cluster
-from harness import Server
+from harness import Server, SimulatedCluster, free_port
 from mocks import Receiver
 from webhooks import webhook_options
+
+
+def url_of(server: Server) -> str:
+    return f"https://127.0.0.1:{server.listen.rpartition(':')[2]}"
 
 
 @dataclass(frozen=True)
@@ -24,17 +29,26 @@ class Group:
     token: str
 
     def __getitem__(self, name: str) -> Client:
-        return Client(self.servers[name].url, self.token)
+        server = self.servers[name]
+        tls = ssl.create_default_context(cafile=server.home / "server/tls-cert.pem")
+        return Client(url_of(server), self.token, tls)
 
     def run(self, names: str, *words: str | Path) -> subprocess.CompletedProcess[str]:
         """Runs quorate with the URLs of the servers whose names are the letters of `names`."""
-        urls = ",".join(self.servers[name].url for name in names)
-        return self.servers["a"].run(*words, QUORATE_SERVER=urls, QUORATE_TOKEN=self.token)
+        urls, first = ",".join(url_of(self.servers[name]) for name in names), self.servers["a"]
+        authorities = str(first.home.parent / "servers.pem")
+        return first.run(*words, QUORATE_SERVER=urls, QUORATE_TOKEN=self.token, QUORATE_SERVER_CA=authorities)
 
     def output(self, names: str, *words: str | Path) -> str:
         done = self.run(names, *words)
         assert done.returncode == 0, done
         return done.stdout
+
+    def add_cluster(self, name: str, cluster: SimulatedCluster, **settings: str) -> None:
+        for server in self.servers.values():
+            login = server.copy_login(cluster)
+        body = {"settings": login | settings, "labels": {"env": "any"}}
+        self[name].request("PUT", f"clusters/{cluster.name}", body).expect(201)
 
     def leaders(self, asked: str) -> dict[str, str | None]:
         return {pool["name"]: pool["leader"] for pool in self[asked].get("servers")["pools"]}
@@ -42,14 +56,16 @@ class Group:
 
 @contextmanager
 def group(ground: Ground, **options: list[str | Path]) -> Iterator[Group]:
-    """Starts a server for each keyword, in turn. Each has the login of the cluster `prod`."""
+    """Starts a server for each keyword, in turn. Each makes its own certificate."""
     with ExitStack() as stack:
         servers = {}
         for name, own in options.items():
-            server = ground.server_in(ground.directory / name, *ground.postgres.options(ground.database), *own)
-            server.options += ["--name", name]
-            server.copy_login(ground.prod)
+            database, listen = ground.postgres.options(ground.database), f"0.0.0.0:{free_port()}"
+            server = ground.server_in(ground.directory / name, *database, *own, listen=listen)
+            server.options += ["--name", name, "--advertise-url", url_of(server)]
             servers[name] = stack.enter_context(server)
+        certificates = [(server.home / "server/tls-cert.pem").read_text() for server in servers.values()]
+        (ground.directory / "a/servers.pem").write_text("".join(certificates))
         made = Group(servers, str(servers["a"].admin.token))
         for name in servers:
             wait_for("all heartbeats", lambda name=name: len(made[name].get("servers")["servers"]) == len(servers))
@@ -60,7 +76,7 @@ def standby_answers_or_sends_clients_on(ground: Ground) -> None:
     with group(ground, a=[], b=[]) as it:
         assert "stands by for a in pool default" in it.servers["b"].log()
         assert not (it.servers["b"].home / "server/admin-token").exists()
-        it.servers["a"].add_cluster(ground.prod)
+        it.add_cluster("a", ground.prod)
         # A change on one server is visible on the other at once.
         for name, other in ("ab", "ba"):
             viewer = it[name].create_token(f"from-{name}", "viewer")
@@ -96,7 +112,7 @@ def one_key_makes_one_task_on_any_server(ground: Ground) -> None:
 def each_pool_has_its_own_leader(ground: Ground) -> None:
     with group(ground, a=["--pool", "eu"], b=["--pool", "eu,us"]) as it:
         assert it.leaders("a") == {"eu": "a", "us": "b"}
-        settings = it.servers["a"].copy_login(ground.prod)
+        settings, _ = (server.copy_login(ground.prod) for server in it.servers.values())
         flags = ["--seed-host", settings["seed-host"], "-F", settings["ssh-config"]]
         refused = it.run("a", "cluster", "add", "prod", *flags)
         assert refused.returncode != 0 and "no server leads pool default" in refused.stderr, refused
@@ -110,6 +126,51 @@ def each_pool_has_its_own_leader(ground: Ground) -> None:
         (it.servers["b"].secrets / settings["ssh-config"]).unlink()
         it.servers["b"].restart()
         wait_for("the warning", lambda: "ssh-config" in it.output("a", "server", "list").partition("warning: b: ")[2])
+        it["a"].request("PUT", "servers/a/drain").expect_problem(409, "no-standby")
+
+
+def failed_canary_stops_tasks_of_other_pools(ground: Ground) -> None:
+    with group(ground, a=["--pool", "eu"], b=["--pool", "us"]) as it:
+        it.add_cluster("a", ground.prod, pool="eu")
+        it.add_cluster("b", ground.test, pool="us")
+        request = {"command": "run", "words": ["false"], "impact": "load"}
+        body = {"labels": {"env": "any"}, "request": request}
+        canary, follower = it["b"].request("POST", "tasks", body).expect(202).json["tasks"]
+        assert "went first" in it["b"].wait_for_task(follower["id"], "stopped")["error"]["text"], canary
+
+
+def stress_ends_with_the_leadership(ground: Ground) -> None:
+    with group(ground, a=[], b=[]) as it, ThreadPoolExecutor() as pool:
+        it.add_cluster("a", ground.test)
+        stress = pool.submit(it.run, "b", "stress", "-c", "test", "--rate", "1", "--duration", "100s")
+        wait_for("the stress", lambda: any("stress" in row["event"]["event"] for row in it["a"].items("audit")))
+        it.output("b", "server", "drain", "a")
+        assert "no longer leads test" in stress.result().stderr, stress.result()
+
+
+def loss_of_only_a_jobs_records_is_a_rollback(ground: Ground) -> None:
+    with group(ground, a=[]) as it:
+        it.add_cluster("a", ground.prod)
+        gate = ground.directory / "gate"
+        command = f"touch {gate}; while test -e {gate}; do sleep 0.1; done"
+        task = it["a"].submit("prod", "run", arguments={"command": command}, impact="none", strategy="one")
+        wait_for("the command", gate.exists)
+        lose_last = "UPDATE job SET length = length - 1; DELETE FROM job_record WHERE seq = (SELECT length FROM job)"
+        ground.postgres.sql(f"BEGIN; {lose_last}; COMMIT", ground.database)
+        gate.unlink()
+        wait_for("the end", lambda: it["a"].get(f"tasks/{task}")["state"] in ("stopped", "failed", "blocked"))
+        assert [row["event"]["lost"] for row in it["a"].items("audit") if "lost" in row["event"]] == [0]
+        assert not gate.exists(), "another node has begun"
+
+
+def token_follows_no_redirect_without_tls(ground: Ground) -> None:
+    database = ground.postgres.options(ground.database)
+    first, second = (ground.server_in(ground.directory / it, *database, "--name", it) for it in "ab")
+    with first, second:
+        first.add_cluster(ground.prod)
+        for urls, code in ((second.url, 3), (f"{second.url},{first.url}", 0)):
+            done = first.run("topology", "-c", "prod", QUORATE_SERVER=urls, QUORATE_TOKEN=str(first.admin.token))
+            assert done.returncode == code and ("without TLS" in done.stderr) == bool(code), done
 
 
 def drain_and_shutdown_hand_over(ground: Ground) -> None:
@@ -139,8 +200,8 @@ def drain_and_shutdown_hand_over(ground: Ground) -> None:
 
 
 def client_outlives_the_leader(ground: Ground) -> None:
-    with group(ground, a=[], b=[]) as it, ThreadPoolExecutor() as pool:
-        it.servers["a"].add_cluster(ground.prod)
+    with group(ground, a=["--leader-timeout", "20s"], b=[]) as it, ThreadPoolExecutor() as pool:
+        it.add_cluster("a", ground.prod)
         gate, log = ground.directory / "gate", ground.directory / "ran"
         command = f"echo begun >>{log}; until test -e {gate}; do sleep 0.1; done; echo ended"
         running = pool.submit(it.output, "ab", "run", "-c", "prod", "--impact", "none", "--command", command)
@@ -158,7 +219,7 @@ def client_outlives_the_leader(ground: Ground) -> None:
         assert it.output("ab", "logs", "last").count("ended") == 3
         it.servers["b"].kill()
         failed = it.run("ab", "jobs")
-        assert failed.returncode != 0 and all(server.url in failed.stderr for server in it.servers.values()), failed
+        assert failed.returncode != 0 and all(url_of(server) in failed.stderr for server in it.servers.values()), failed
 
 
 def server_on_sqlite_has_no_standby(ground: Ground) -> None:
@@ -174,6 +235,10 @@ TESTS = [
     standby_answers_or_sends_clients_on,
     one_key_makes_one_task_on_any_server,
     each_pool_has_its_own_leader,
+    failed_canary_stops_tasks_of_other_pools,
+    stress_ends_with_the_leadership,
+    loss_of_only_a_jobs_records_is_a_rollback,
+    token_follows_no_redirect_without_tls,
     drain_and_shutdown_hand_over,
     client_outlives_the_leader,
     server_on_sqlite_has_no_standby,

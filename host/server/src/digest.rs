@@ -16,6 +16,10 @@ impl Sha256Writer {
         Self(Context::new(&SHA256))
     }
 
+    pub(crate) fn update(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
     pub(crate) fn finish(self) -> String {
         HEXLOWER.encode(self.0.finish().as_ref())
     }
@@ -23,7 +27,7 @@ impl Sha256Writer {
 
 impl io::Write for Sha256Writer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.update(bytes);
+        self.update(bytes);
         Ok(bytes.len())
     }
 

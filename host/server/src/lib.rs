@@ -52,6 +52,6 @@ mod watchers;
 mod webhook;
 
 pub use digest::{chain_hash, sha256_hex};
-pub use migrate::{Migration, migrate};
+pub use migrate::{Migration, check_is_not_migrated, migrate};
 pub use options::{CommandSource, LogSink, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
 pub use server::Server;

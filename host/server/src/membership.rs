@@ -37,6 +37,11 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
+    /// Returns the subjects of its problems. The rest of each has paths of that machine.
+    fn shortages(&self) -> BTreeSet<&str> {
+        self.report.problems.iter().filter_map(|problem| problem.split(':').next()).collect()
+    }
+
     /// Returns `true` if it would take the pool.
     pub(crate) fn may_lead(&self, fleet: &Fleet, pool: &str) -> bool {
         self.is_alive
@@ -118,8 +123,11 @@ impl Membership {
         lock(&self.heartbeat).peers.clone()
     }
 
-    /// Returns `true` if a server other than `except` would take the pool.
-    pub(crate) fn has_standby(&self, fleet: &Fleet, pool: &str, except: &str) -> bool {
-        lock(&self.heartbeat).peers.iter().any(|it| it.name != except && it.may_lead(fleet, pool))
+    /// Returns `true` if another server would take the pool, and lacks nothing that `leader` has.
+    pub(crate) fn has_standby(&self, fleet: &Fleet, pool: &str, leader: &str) -> bool {
+        let peers = self.peers();
+        let (own, others): (Vec<_>, Vec<_>) = peers.iter().partition(|it| it.name == leader);
+        let known = own.first().map(|it| it.shortages()).unwrap_or_default();
+        others.iter().any(|it| it.may_lead(fleet, pool) && it.shortages().is_subset(&known))
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     problem::Problem,
     state::OpenJournal,
     store::{
-        Writer,
+        Database, Writer,
         postgres_schema::{self, database_error},
     },
 };
@@ -118,4 +118,25 @@ pub async fn migrate(home: Home, database: Postgres) -> Result<Migration, Engine
     let directories = Directories::open(&home).await?;
     let copied = tokio::task::spawn_blocking(move || copy_all(&home, &directories, &database));
     copied.await.map_err(EngineError::unreadable)?
+}
+
+/// Refuses a job that a migration has copied for the servers. Two copies must not both run it.
+///
+/// # Errors
+/// The job is such a one, or the home directory cannot be read.
+pub fn check_is_not_migrated(home: &Home, job: &str) -> Result<(), EngineError> {
+    let server = home.root().join("server");
+    let journal = server.join("server.db");
+    if !server.join("database.json").exists() || !journal.exists() {
+        return Ok(());
+    }
+    let query = sql!("SELECT EXISTS (SELECT 1 FROM task WHERE id = $1)", job);
+    let is_task = Database::sqlite(journal).with(|it| it.query(query)?.value::<bool>());
+    match is_task.map_err(database_error)? {
+        true => {
+            Err(EngineError::not_started(format!("job {job} has moved to the servers' database"))
+                .hint("continue it there: add --server URL"))
+        }
+        false => Ok(()),
+    }
 }

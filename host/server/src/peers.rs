@@ -6,7 +6,7 @@ mod election;
 mod heartbeat;
 mod shortages;
 
-pub(crate) use election::{give_up_pools, take_free_pools};
+pub(crate) use election::{give_up_pools, hand_over, take_free_pools};
 pub(crate) use heartbeat::{announce_leaving, join, leave};
 
 use crate::state::State;

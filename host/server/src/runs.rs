@@ -11,7 +11,7 @@ use crate::{
     state::{Lifecycle, State},
 };
 use quorate_engine::StopRequest;
-use quorate_fleet::{Phase, Record, Task, TaskChange};
+use quorate_fleet::{Fleet, Limits, Phase, Record, Task, TaskChange};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex},
@@ -50,9 +50,7 @@ impl Runs {
             let _ = state
                 .record(move |fleet, now| match *lifecycle.borrow() {
                     Lifecycle::Serving => fleet.advance_queues(now, &limits),
-                    Lifecycle::Draining => {
-                        fleet.tasks.values().filter_map(park_for_shutdown).collect()
-                    }
+                    Lifecycle::Draining => shutdown_records(fleet, now, &limits),
                     Lifecycle::Exiting => Vec::new(),
                 })
                 .await;
@@ -110,7 +108,27 @@ pub(crate) fn delays_shutdown(task: &Task) -> bool {
         && (task.is_stopping() || !task.must_finish)
 }
 
-fn park_for_shutdown(task: &Task) -> Option<Record> {
-    (delays_shutdown(task) && !task.is_stopping())
-        .then(|| Record::task(task, TaskChange::Parking("shutdown".into())))
+/// Returns `true` if a takeover or a crash may have left one of the task's nodes down, and no try
+/// has failed since.
+pub(crate) fn awaits_recovery(task: &Task) -> bool {
+    task.phase == Phase::Waiting
+        && task.is_interrupted
+        && !task.has_failed_recovery
+        && task.needs.is_disruptive
+        && !task.must_finish
+}
+
+/// Returns the records that let the disruptive tasks finish their nodes, and begin no others.
+fn shutdown_records(fleet: &Fleet, now: u64, limits: &Limits) -> Vec<Record> {
+    let park = |task: &Task| Record::task(task, TaskChange::Parking("shutdown".into()));
+    let (due, mut records) = (fleet.advance_queues(now, limits), Vec::new());
+    for task in fleet.tasks.values().filter(|it| fleet.leads_cluster(limits.instance, &it.cluster))
+    {
+        let start = Record::task(task, TaskChange::Started);
+        let starts = awaits_recovery(task) && due.contains(&start);
+        records
+            .extend(((starts || delays_shutdown(task)) && !task.is_stopping()).then(|| park(task)));
+        records.extend(starts.then_some(start));
+    }
+    records
 }

@@ -11,13 +11,13 @@ use crate::{
     peers,
     problem::Problem,
     retention,
-    runs::{Runs, delays_shutdown},
+    runs::{Runs, awaits_recovery, delays_shutdown},
     state::{Change, Lifecycle, State, host_name},
     tokens::{admin_token_path, ensure_admin_token},
     webhook::Webhook,
 };
 use quorate_engine::{EngineError, Session};
-use quorate_fleet::{Fleet, Record};
+use quorate_fleet::{Fleet, Record, TaskChange};
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -172,13 +172,16 @@ impl Server {
     pub async fn drain(&self) {
         peers::announce_leaving(&self.state).await;
         // After a failure, the standby takes over when the heartbeat has expired.
-        let _ = peers::give_up_pools(&self.state, true).await;
+        let _ = peers::hand_over(&self.state).await;
         self.state.lifecycle.send_replace(Lifecycle::Draining);
         self.state.changed.notify_one();
         let waiting = || {
             let fleet = self.state.fleet();
+            let due = fleet.advance_queues(self.state.now(), &self.state.limits);
+            let is_due = |task| due.contains(&Record::task(task, TaskChange::Started));
             let is_own = |name| fleet.clusters.get(name).is_some_and(|it| self.state.leads(it));
-            fleet.tasks.values().filter(|it| delays_shutdown(it) && is_own(&it.cluster)).count()
+            let delays = |task| delays_shutdown(task) || awaits_recovery(task) && is_due(task);
+            fleet.tasks.values().filter(|it| delays(it) && is_own(&it.cluster)).count()
         };
         if let count @ 1.. = waiting() {
             let tasks = quorate_views::counted(count, "task");
@@ -209,7 +212,7 @@ impl Server {
         // A job that is still connecting is abandoned, as in a crash.
         let _ = timeout(EXIT_TIMEOUT, ended).await;
         // After a failure of these, a takeover or the next start only takes longer.
-        let _ = timeout(EXIT_TIMEOUT, peers::give_up_pools(&self.state, false)).await;
+        let _ = timeout(EXIT_TIMEOUT, peers::give_up_pools(&self.state)).await;
         let _ = timeout(SNAPSHOT_TIMEOUT, self.state.snapshot()).await;
         self.loops.shutdown().await;
         let _ = timeout(EXIT_TIMEOUT, peers::leave(&self.state)).await;

@@ -144,6 +144,10 @@ impl Webhook {
             self.state.log(&format!("cannot post event {} to {}: {why}", entry.seq, self.name));
             tokio::time::sleep(pause).await;
             pause = MAX_PAUSE.min(2 * pause);
+            // Another server may have become the sender. The caller then stores no position.
+            if self.position(Some(entry.seq - 1)).await.is_ok_and(|it| it.is_none()) {
+                return;
+            }
         }
         self.state.log(&format!("gave up posting event {} to {}: {line}", entry.seq, self.name));
     }

@@ -28,6 +28,15 @@ const SETTINGS: &str = "
            set_config('synchronous_commit',
                replace(current_setting('synchronous_commit'), 'off', 'on'), true)";
 
+/// Ends this user's sessions whose client has vanished in the middle of a statement. No timeout of
+/// PostgreSQL before 17 covers that, and such a session may hold a lock.
+const END_STUCK_SESSIONS: &str = "
+    SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+    WHERE datname = current_database() AND usename = current_user AND state = 'active'
+      AND wait_event IN ('ClientRead', 'ClientWrite') AND query_start < now() - interval '7 s'
+      AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' OR
+                  relation = to_regclass('pool') AND mode <> 'AccessShareLock')";
+
 /// The first key of quorate's advisory locks: `qrt` as a number.
 const LOCK_SPACE: i64 = 0x71_72_74;
 
@@ -160,6 +169,11 @@ impl PostgresConnection {
             Ok(_) => self.is_clean = ends_clean,
             // The other connections lead to the same server, and each would fail after a wait.
             Err(error) if error.kind == SqlErrorKind::Interrupted => self.pool.0.idle().clear(),
+            // This may have been a lock timeout. If the statement fails too, the next try has it.
+            Err(error) if error.kind == SqlErrorKind::Temporary => {
+                let release = [sql!("ROLLBACK"), sql!(END_STUCK_SESSIONS)];
+                let _ = pipeline::run(&client.inner, name, &release).await;
+            }
             Err(_) => {}
         }
         results

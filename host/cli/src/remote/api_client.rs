@@ -246,9 +246,9 @@ impl ApiClient {
         let Some(url) = url.filter(|_| refusal.code.as_deref() == Some("not-leader")) else {
             return Err(refusal);
         };
-        let leader = self.endpoints.leader(&url, from).map_err(|error| {
+        let leader = self.endpoints.leader(&url).map_err(|error| {
             let text = format!("{}, but {url} cannot be used", refusal.error.message);
-            let hint = "start that server with an --advertise-url that clients can reach";
+            let hint = "add that server's URL to QUORATE_SERVER, or start it with --advertise-url";
             let error = EngineError::unreadable(text).causes([error.message]).hint(hint);
             ApiError { error: Box::new(error), ..refusal.clone() }
         })?;

@@ -1,6 +1,7 @@
 //! Chooses which of several servers gets a request.
 use super::connection_settings::{Credentials, ServerUrl};
 use quorate_engine::EngineError;
+use serde_json::Value;
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc},
     thread,
@@ -59,20 +60,25 @@ impl Endpoint {
         lock(&self.answered_at).is_some_and(|at| at.elapsed() < ANSWER_VALIDITY)
     }
 
-    /// Returns `true` if the server is ready, and `false` if it gives another answer. Sends no
-    /// token.
-    fn probe(&self) -> Result<bool, ureq::Error> {
+    /// Returns the server's problem, or `None` if it is ready. Sends no token.
+    fn probe(&self) -> Result<Option<Value>, ureq::Error> {
         let request = self.agent.get(format!("{}/readyz", self.url.base));
         let mut answer = request.config().timeout_global(Some(PROBE_TIMEOUT)).build().call()?;
-        // The connection is used again only after the whole answer.
-        answer.body_mut().read_to_vec()?;
-        self.set_is_serving(answer.status().is_success());
-        Ok(answer.status().is_success())
+        let (body, is_ready) = (answer.body_mut().read_to_vec()?, answer.status().is_success());
+        self.set_is_serving(is_ready);
+        Ok((!is_ready).then(|| serde_json::from_slice(&body).unwrap_or_default()))
     }
 
-    /// Checks that the server answers.
-    pub(super) fn check(&self) -> Result<(), ureq::Error> {
-        if self.is_serving() { Ok(()) } else { self.probe().map(drop) }
+    /// Checks that the server answers, and has its database.
+    pub(super) fn check(&self) -> Result<(), String> {
+        if self.is_serving() {
+            return Ok(());
+        }
+        match self.probe().map_err(|error| error.to_string())? {
+            Some(problem) if problem["code"] == "storage" => Err("its database is away".into()),
+            // A server that is shutting down still takes instructions.
+            Some(_) | None => Ok(()),
+        }
     }
 }
 
@@ -111,8 +117,8 @@ impl Endpoints {
         let (mut not_ready, mut failures) = (None, Vec::new());
         for (answer, endpoint) in answers {
             match answer {
-                Ok(true) => return Ok(endpoint),
-                Ok(false) => not_ready = Some(endpoint),
+                Ok(None) => return Ok(endpoint),
+                Ok(Some(_)) => not_ready = Some(endpoint),
                 Err(error) => failures.push(format!("{}: {error}", endpoint.url.base)),
             }
         }
@@ -120,19 +126,15 @@ impl Endpoints {
         not_ready.ok_or_else(|| failures.join("; "))
     }
 
-    /// Returns the server at `url`, which `sender` has named as a leader.
-    pub(super) fn leader(
-        &self,
-        url: &str,
-        sender: &Endpoint,
-    ) -> Result<Arc<Endpoint>, EngineError> {
+    /// Returns the server at `url`, which another has named as a leader.
+    pub(super) fn leader(&self, url: &str) -> Result<Arc<Endpoint>, EngineError> {
         let (url, mut leaders) = (ServerUrl::parse(url)?, lock(&self.leaders));
         if let Some(known) = self.named.iter().chain(&*leaders).find(|it| it.url.base == url.base) {
             return Ok(known.clone());
         }
         // The token must not reach whatever listens on that port of this machine.
-        if url.is_loopback && !sender.url.is_loopback {
-            return Err(EngineError::unreadable("it is a loopback address of another machine"));
+        if !url.is_secure {
+            return Err(EngineError::unreadable("without TLS, only a URL that you gave is used"));
         }
         let leader = Endpoint::new(url, &self.tls_files)?;
         leaders.push(leader.clone());

@@ -11,7 +11,12 @@ use quorate_engine::{ContinueRequest, EngineError};
 /// Runs the rest of a job. Returns the exit code.
 pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
     let (options, passwords, show) = read_flags(args);
-    Ok(combined_exit_code(&open_session(show, passwords)?.continue_job(&options).await?))
+    let session = open_session(show, passwords)?;
+    // `continue_job` reports an unknown job.
+    if let Ok(job) = session.store.find(&options.job).await {
+        quorate_server::check_is_not_migrated(&session.home, &job.0)?;
+    }
+    Ok(combined_exit_code(&session.continue_job(&options).await?))
 }
 
 /// Converts the flags, and reports those that have no effect.

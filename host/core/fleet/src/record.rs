@@ -66,6 +66,7 @@ pub enum Record {
     /// A pool has lost its leader.
     LeaderEnded { pool: String, server: String, reason: LeaderEnd },
     /// The database has gone back to an older copy. The records up to number `lost` are missing.
+    /// It is 0 if only jobs have lost records.
     RolledBack { lost: u64 },
     /// A cluster was added or changed.
     ClusterSaved { cluster: String, spec: ClusterSpec, version: u64 },

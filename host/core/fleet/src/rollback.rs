@@ -37,6 +37,11 @@ impl Fleet {
         if self.rolled_back_at.is_some_and(|at| at > lost_at) {
             return Vec::new();
         }
+        self.stop_after_rollback(lost)
+    }
+
+    /// Returns the records that report a rollback, and stop all unfinished tasks.
+    pub fn stop_after_rollback(&self, lost: u64) -> Vec<Record> {
         let of_task = |task| {
             changes_after_rollback(task).into_iter().map(move |change| Record::task(task, change))
         };

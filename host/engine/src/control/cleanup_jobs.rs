@@ -9,9 +9,10 @@ use crate::{
     session::journal_fold::run_blocking,
 };
 use quorate_journal::{ExecutionSite, JobView, JournalEntry, Record};
-use quorate_ports::{JobId, Nonce, StoreError};
+use quorate_ports::{JobId, Nonce, Store, StoreError};
 use quorate_schedule::{JobEnd, Transition};
 use quorate_spec::PasswordSource;
+use quorate_store::SqliteStore;
 use quorate_store::{JobLock, remove_outputs};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -82,7 +83,12 @@ impl Session {
         has_removed_jobs: bool,
     ) -> Result<(), EngineError> {
         if has_removed_jobs {
-            self.components.retain_pinned(&self.store.used_components().await?)?;
+            let mut used = self.store.used_components().await?;
+            // The local jobs of a server's user share the directory.
+            if self.shared_store().is_some() && self.home.database().exists() {
+                used.extend(SqliteStore::open(&self.home)?.used_components().await?);
+            }
+            self.components.retain_pinned(&used)?;
         }
         if let Err(error) = self.components.clean_cache() {
             self.caller.report(&error.message);

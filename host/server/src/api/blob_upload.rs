@@ -2,14 +2,13 @@
 use super::call::{Call, Payload};
 use crate::{
     blobs,
+    digest::Sha256Writer,
     http::{body::BodyReader, reply::Reply},
     live::lock,
     problem::Problem,
 };
-use data_encoding::HEXLOWER;
 use hyper::StatusCode;
 use quorate_fleet::{Record, Refusal, check_digest};
-use ring::digest::{Context, SHA256};
 use std::path::Path;
 use tempfile::NamedTempFile;
 use tokio::io::AsyncWriteExt;
@@ -34,7 +33,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     check_digest(&digest).map_err(|why| Refusal::invalid("digest", why))?;
     let Payload::Stream(body) = &call.payload else { return Err(Problem::internal()) };
     let body = lock(body).take().ok_or_else(Problem::internal)?;
-    let (mut reader, mut hash) = (BodyReader::new(body, MAX_BLOB_BYTES), Context::new(&SHA256));
+    let (mut reader, mut hash) = (BodyReader::new(body, MAX_BLOB_BYTES), Sha256Writer::new());
     // The file is removed if the upload fails.
     let upload = NamedTempFile::new_in(&directory).map_err(Problem::storage)?;
     let mut file = tokio::fs::File::from_std(upload.reopen().map_err(Problem::storage)?);
@@ -44,7 +43,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         file.write_all(&piece).await.map_err(Problem::storage)?;
     }
     file.flush().await.map_err(Problem::storage)?;
-    if HEXLOWER.encode(hash.finish().as_ref()) != digest {
+    if hash.finish() != digest {
         return Err(Refusal::invalid("digest", "it is not the SHA-256 of the body").into());
     }
     let record = Record::BlobStored { digest: digest.clone(), bytes: reader.bytes };

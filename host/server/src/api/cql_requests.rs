@@ -160,6 +160,10 @@ impl Relay {
         }
         let fleet = self.state.fleet();
         let cluster = fleet.cluster_for(&self.token, &self.cluster)?;
+        if !self.state.leads(cluster) {
+            let message = format!("this server no longer leads {}", self.cluster);
+            return Err(Refusal::conflict("leader-changed", message, "see `quorate server list`"));
+        }
         if self.is_change { cluster.check_not_suspended(self.state.now()) } else { Ok(()) }
     }
 

@@ -20,8 +20,10 @@ async fn set_drained(call: Call, is_drained: bool) -> Result<Reply, Problem> {
         let is_led = |pool: &&String| fleet.leader(pool).is_some_and(|it| it.server == server);
         let mut led = fleet.pools.keys().filter(is_led).filter(|_| is_drained);
         if let Some(pool) = led.find(|pool| !own.has_standby(fleet, pool, &server)) {
-            let text = format!("cannot drain {server}: pool {pool} has no standby");
-            let hint = format!("start another server with --pool {pool}");
+            let text = format!("cannot drain {server}: pool {pool} has no standby that is ready");
+            let hint = format!(
+                "start another server with --pool {pool}, or fix the warnings of `quorate server list`"
+            );
             return Err(Refusal::conflict("no-standby", text, &hint).into());
         }
         let changes = fleet.drained.contains(&server) != is_drained;

@@ -157,6 +157,14 @@ fn delivery_word(delivery: InstructionDelivery) -> &'static str {
     }
 }
 
+/// Converts an error that follows the instruction's record. The job may have the instruction.
+fn after_record(error: impl Into<Problem>) -> Problem {
+    match error.into() {
+        Problem { code: "storage", error, .. } => Problem::unknown_outcome(error.text),
+        other => other,
+    }
+}
+
 /// Stops or cancels a task. The record alone has that effect; the job's own instruction adds the
 /// operator's name to its journal, and kills commands if asked.
 async fn halt(
@@ -178,7 +186,7 @@ async fn halt(
         .await?;
     let (job, kills) =
         (JobId(before.id.clone()), instruction == Instruction::Cancel { kill: true });
-    let delivery = match session.store.contains(&job).await? {
+    let delivery = match session.store.contains(&job).await.map_err(after_record)? {
         true => Some(session.instruct(&job, instruction).await),
         false => None,
     };
@@ -186,7 +194,7 @@ async fn halt(
         _ if was_waiting => "dequeued",
         Some(Ok(InstructionDelivery::Unanswered)) => "unanswered",
         // The job may have stopped for the record already, but only its instruction kills.
-        Some(Err(error)) if kills => return Err(error.into()),
+        Some(Err(error)) if kills => return Err(after_record(error)),
         Some(_) | None => "followed",
     };
     Ok(answer(&before, &texts, delivery))
@@ -295,10 +303,10 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
     for (instruction, text) in parse(&call, &session, &task, request).await? {
         // The audit record precedes the effect.
         record(TaskChange::Instructed { text: text.clone(), halt: None }).await?;
-        delivery = session.instruct(&job, instruction.clone()).await?;
+        delivery = session.instruct(&job, instruction.clone()).await.map_err(after_record)?;
         // A parked job reads its instruction only when its window opens.
         if let Instruction::Set(JobSetting::Windows(windows)) = instruction {
-            record(TaskChange::JobWindows(windows)).await?;
+            record(TaskChange::JobWindows(windows)).await.map_err(after_record)?;
         }
         texts.push(text);
     }

@@ -3,13 +3,23 @@ use crate::{
     live::lock,
     membership::Membership,
     problem::Problem,
+    runs::awaits_recovery,
     state::{Change, State},
 };
 use quorate_fleet::{Fleet, Leader, LeaderEnd, Record};
 use std::{
     collections::BTreeSet,
     sync::{Arc, atomic::Ordering},
+    time::Duration,
 };
+use tokio::time::timeout;
+
+/// The time that a standby gets to take the pools of a server that is being stopped.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
+
+fn as_leader(state: &State, own: &Membership) -> Leader {
+    Leader { server: own.name.clone(), instance: own.instance, url: state.url.clone() }
+}
 
 type Decision = fn(&State, &Membership, &Fleet, &str, u64) -> Vec<Record>;
 
@@ -57,9 +67,8 @@ fn usual_decision(
         && !own.is_leaving.load(Ordering::Relaxed)
         // The standby gets the first chance.
         && fleet.blind_handover(pool, &own.name).is_none_or(|at| now >= at + timeout_ms);
-    let (server, url) = (own.name.clone(), state.url.clone());
     match (is_candidate, fleet.leader(pool)) {
-        (true, _) => fleet.elect(pool, Leader { server, instance: own.instance, url }),
+        (true, _) => fleet.elect(pool, as_leader(state, own)),
         (false, Some(_)) => fleet.end_leadership(pool, LeaderEnd::Lost),
         (false, None) => Vec::new(),
     }
@@ -83,25 +92,44 @@ pub(super) async fn run(state: Arc<State>) {
     }
 }
 
-/// Gives up this server's pools for a shutdown: all, or only those that have a standby.
-pub(crate) async fn give_up_pools(state: &Arc<State>, needs_standby: bool) -> Result<(), Problem> {
-    fn any(_: &State, own: &Membership, fleet: &Fleet, pool: &str, _: u64) -> Vec<Record> {
-        match fleet.leads(Some(own.instance), pool) {
-            true => fleet.end_leadership(pool, LeaderEnd::Shutdown),
-            false => Vec::new(),
-        }
+fn shut_down(_: &State, own: &Membership, fleet: &Fleet, pool: &str, _: u64) -> Vec<Record> {
+    match fleet.leads(Some(own.instance), pool) {
+        true => fleet.end_leadership(pool, LeaderEnd::Shutdown),
+        false => Vec::new(),
     }
-    fn with_standby(
-        it: &State,
-        own: &Membership,
-        fleet: &Fleet,
-        pool: &str,
-        now: u64,
-    ) -> Vec<Record> {
+}
+
+/// Gives up all of this server's pools, at the end of a shutdown.
+pub(crate) async fn give_up_pools(state: &Arc<State>) -> Result<(), Problem> {
+    decide_for_pools(state, shut_down).await
+}
+
+/// Returns `true` if the pool has no leader, although one of its nodes may be stopped.
+fn is_abandoned(own: &Membership, fleet: &Fleet, pool: &str) -> bool {
+    let is_in_pool = |name| fleet.clusters.get(name).is_some_and(|it| it.pool() == pool);
+    own.options.pools.contains(pool)
+        && fleet.leader(pool).is_none()
+        && fleet.tasks.values().any(|task| awaits_recovery(task) && is_in_pool(&task.cluster))
+}
+
+/// Gives up the pools that have a standby, at the beginning of a shutdown. If the standby is being
+/// stopped too, takes them back to finish their nodes.
+pub(crate) async fn hand_over(state: &Arc<State>) -> Result<(), Problem> {
+    let (Some(own), mut head) = (&state.membership, state.head.subscribe()) else { return Ok(()) };
+    decide_for_pools(state, |state, own, fleet, pool, now| {
         match own.has_standby(fleet, pool, &own.name) {
-            true => any(it, own, fleet, pool, now),
+            true => shut_down(state, own, fleet, pool, now),
             false => Vec::new(),
         }
-    }
-    decide_for_pools(state, if needs_standby { with_standby } else { any }).await
+    })
+    .await?;
+    let is_waiting =
+        || own.options.pools.iter().any(|pool| is_abandoned(own, &state.fleet(), pool));
+    let taken = async { while is_waiting() && head.changed().await.is_ok() {} };
+    let _ = timeout(HANDOVER_TIMEOUT, taken).await;
+    decide_for_pools(state, |state, own, fleet, pool, _| match is_abandoned(own, fleet, pool) {
+        true => fleet.elect(pool, as_leader(state, own)),
+        false => Vec::new(),
+    })
+    .await
 }

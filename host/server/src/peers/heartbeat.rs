@@ -5,7 +5,7 @@ use crate::{
     membership::{Heartbeat, Membership, Peer, ServerReport},
     problem::Problem,
     state::State,
-    store::postgres_schema::VERSION,
+    store::{Head, postgres_schema::VERSION},
 };
 use quorate_engine::EngineError;
 use quorate_fleet::Instance;
@@ -94,7 +94,7 @@ pub(crate) async fn join(state: &State) -> Result<(), EngineError> {
 pub(super) async fn run(state: Arc<State>) {
     let Some(own) = &state.membership else { return };
     let (database, lifetime) = (own.options.database.separate_pool(1), own.options.leader_timeout);
-    let mut remembered = state.head.borrow().clone();
+    let mut remembered = Head::default();
     loop {
         // A server that cannot follow the journal must lose its pools to one that can.
         if !state.is_unreadable.load(Ordering::Relaxed) {

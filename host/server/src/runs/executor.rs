@@ -41,14 +41,22 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
     let outcome =
         outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error, None));
     state.live.reload_history(&task.cluster, None);
+    let store = state.session.shared_store();
+    let is_rolled_back = store.is_some_and(|it| it.take_rollback(&JobId(task.id.clone())));
     while state.lifecycle() != Lifecycle::Exiting {
         let (started, outcome) = (task.clone(), outcome.clone());
-        let finish = move |fleet: &Fleet, now| match fleet.tasks.get(&started.id) {
-            Some(it) if it.is_in_try_of(&started) => fleet.finish_try(&it.id, outcome.clone(), now),
-            // A takeover has ended the try, or a write that seemed to fail has.
-            Some(_) | None => Vec::new(),
+        let finish = move |fleet: &Fleet, now| {
+            let records = match fleet.tasks.get(&started.id).filter(|it| it.is_in_try_of(&started))
+            {
+                Some(_) if is_rolled_back => fleet.stop_after_rollback(0),
+                Some(it) => fleet.finish_try(&it.id, outcome, now),
+                // A takeover has ended the try, or a write that seemed to fail has.
+                None => Vec::new(),
+            };
+            Ok((records.into(), ()))
         };
-        if state.record(finish).await.is_ok() {
+        // Not `record`: the tasks that follow a canary may be in other pools.
+        if state.commit(None, finish).await.is_ok() {
             return;
         }
         tokio::time::sleep(WRITE_RETRY).await;
@@ -181,6 +189,10 @@ impl Attempt {
         view: &JobView,
         stop: watch::Receiver<StopRequest>,
     ) -> Result<(), EngineError> {
+        if view.job.start_count() == 0 {
+            // The job was parked or interrupted before it touched a node.
+            Box::pin(crate::healing_monitor::confirm(&self.state, &self.task)).await?;
+        }
         let (session, _) = self.open_session(stop).await?;
         let (job, options) = (self.job.0.clone(), self.task.options.clone());
         let common = ContinueRequest {

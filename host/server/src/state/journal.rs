@@ -190,6 +190,9 @@ impl State {
     ) -> Result<(), Problem> {
         let ((older, fleet), now) = (Writer::open(database)?, self.now());
         let records = fleet.roll_back(writer.head.seq, writer.head.at);
+        if records.is_empty() {
+            self.log("the database was rolled back; another server has stopped the tasks");
+        }
         let tasks = fleet.tasks_after(&records, now);
         let Append { statements, entries } = older.prepare((None, now), records, &tasks, None)?;
         database.commit(statements)?;

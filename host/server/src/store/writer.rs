@@ -95,15 +95,20 @@ fn fence_statement(record: &Record) -> Option<Statement> {
 impl Writer {
     /// Folds the journal from the newest snapshot.
     pub(crate) fn open(database: &mut dyn Connection) -> Result<(Self, Fleet), Problem> {
-        let query = "SELECT seq, snapshot.body, hash FROM snapshot LEFT JOIN record USING (seq)
-                     ORDER BY seq DESC LIMIT 1";
-        let snapshot = database.query(sql!(query))?.first::<(u64, String, Option<String>)>()?;
+        let query = "SELECT seq, snapshot.body, hash, record.body
+                     FROM snapshot LEFT JOIN record USING (seq) ORDER BY seq DESC LIMIT 1";
+        let snapshot = database
+            .query(sql!(query))?
+            .first::<(u64, String, Option<String>, Option<String>)>()?;
         let (mut head, mut fleet) = (Head::default(), Fleet::default());
-        if let Some((seq, body, hash)) = snapshot {
+        if let Some((seq, body, hash, entry)) = snapshot {
             let damaged = |why| Problem::storage(format!("the snapshot at record {seq}: {why}"));
             fleet = serde_json::from_str(&body).map_err(damaged)?;
             fleet.restore();
-            head = Head { seq, hash: hash.unwrap_or_default(), at: 0 };
+            // A missing entry is reported below.
+            let entry = entry.map(|it| serde_json::from_str::<EntryBody>(&it)).transpose();
+            let at = entry.map_err(damaged)?.map_or(0, |it| it.at);
+            head = Head { seq, hash: hash.unwrap_or_default(), at };
         }
         let (snapshot_seq, rows) = (head.seq, database.query(head.news_query())?);
         let missing = || Problem::storage(format!("record {snapshot_seq} is missing"));

@@ -32,10 +32,27 @@ impl Drop for Client {
     }
 }
 
+/// The failure of one host; `None` if it has not answered.
+type LoginError = Option<tokio_postgres::Error>;
+
+fn lock(hosts: &Mutex<Vec<Config>>) -> MutexGuard<'_, Vec<Config>> {
+    hosts.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Returns `true` if the password is a new one.
+fn set_password(hosts: &mut [Config], password: &Secret) -> bool {
+    let is_new = hosts.iter().any(|host| host.get_password() != Some(password.expose()));
+    for host in hosts {
+        host.password(password.expose());
+    }
+    is_new
+}
+
 pub(super) struct Connector {
     pub(super) name: String,
     pub(super) handle: Handle,
-    config: Mutex<Config>,
+    /// The settings for each host. The one that last accepted a login is first.
+    hosts: Arc<Mutex<Vec<Config>>>,
     tls: MakeRustlsConnect,
     password: Option<PasswordSource>,
     runtime: Option<Runtime>,
@@ -49,19 +66,15 @@ impl Connector {
         let name = url.to_string();
         let failed = |why: String| SqlError::permanent(&name, why);
         let tls = MakeRustlsConnect::new(tls::client_config(&url.tls).map_err(failed)?);
-        let mut config = *url.config;
+        let mut hosts = url.for_each_host();
         if let Some(read) = &password {
-            config.password(read().map_err(failed)?.expose());
+            set_password(&mut hosts, &read().map_err(failed)?);
         }
         let mut builder = runtime::Builder::new_multi_thread();
         let built = builder.worker_threads(1).thread_name("database").enable_all().build();
         let runtime = built.map_err(|error| failed(error.to_string()))?;
-        let (handle, config) = (runtime.handle().clone(), Mutex::new(config));
-        Ok(Self { name, handle, config, tls, password, runtime: Some(runtime) })
-    }
-
-    fn config(&self) -> MutexGuard<'_, Config> {
-        self.config.lock().unwrap_or_else(PoisonError::into_inner)
+        let (handle, hosts) = (runtime.handle().clone(), Arc::new(Mutex::new(hosts)));
+        Ok(Self { name, handle, hosts, tls, password, runtime: Some(runtime) })
     }
 
     fn failed(&self, why: impl std::fmt::Display) -> SqlError {
@@ -69,16 +82,30 @@ impl Connector {
         SqlError { kind: SqlErrorKind::Temporary, database: self.name.clone(), message }
     }
 
-    async fn log_in(&self) -> Result<Result<Client, tokio_postgres::Error>, SqlError> {
-        let (config, tls) = (self.config().clone(), self.tls.clone());
-        let limit = LOGIN_TIMEOUT * config.get_hosts().len() as u32;
+    /// Tries each host in turn. This goes on if the caller gives up, so that the next call begins
+    /// with a host that works.
+    async fn log_in(&self) -> Result<Result<Client, Vec<LoginError>>, SqlError> {
+        let (hosts, tls) = (self.hosts.clone(), self.tls.clone());
         let connect = async move {
-            let (inner, connection) = config.connect(tls).await?;
-            Ok(Client { inner, driver: tokio::spawn(connection).abort_handle() })
+            let (mut errors, mut order) = (Vec::new(), lock(&hosts).clone());
+            for index in 0..order.len() {
+                match timeout(LOGIN_TIMEOUT, order[index].connect(tls.clone())).await {
+                    Ok(Ok((inner, connection))) => {
+                        if index > 0 {
+                            order.rotate_left(index);
+                            *lock(&hosts) = order;
+                        }
+                        return Ok(Client {
+                            inner,
+                            driver: tokio::spawn(connection).abort_handle(),
+                        });
+                    }
+                    failed => errors.push(failed.ok().and_then(Result::err)),
+                }
+            }
+            Err(errors)
         };
-        let login = self.handle.spawn(async move { timeout(limit, connect).await });
-        let login = login.await.map_err(|error| self.failed(error))?;
-        login.map_err(|_| self.failed(format!("no answer within {} s", limit.as_secs())))
+        self.handle.spawn(connect).await.map_err(|error| self.failed(error))
     }
 
     /// Opens a connection. Every failure is temporary: even a password can be corrected.
@@ -86,20 +113,22 @@ impl Connector {
         let mut client = self.log_in().await?;
         // PgBouncer reports a wrong password as a violation of the protocol.
         let refusals = [SqlState::INVALID_PASSWORD, SqlState::PROTOCOL_VIOLATION];
-        let code = client.as_ref().err().and_then(|error| error.code());
-        let is_refused = code.is_some_and(|code| refusals.contains(code));
+        let errors = client.as_ref().err().into_iter().flatten().flatten();
+        let is_refused = errors.filter_map(|it| it.code()).any(|code| refusals.contains(code));
         if let Some(read) = self.password.clone().filter(|_| is_refused) {
             let password = self.handle.spawn_blocking(move || read()).await;
             let password = password.map_err(|it| self.failed(it))?.map_err(|it| self.failed(it))?;
-            if self.config().get_password() != Some(password.expose()) {
-                self.config().password(password.expose());
+            if set_password(&mut lock(&self.hosts), &password) {
                 client = self.log_in().await?;
             }
         }
-        client.map_err(|error| {
-            let why = convert_error(&self.name, &error).message;
-            self.failed(why.trim_start_matches("error connecting to server: "))
-        })
+        let describe = |error: &LoginError| match error {
+            Some(error) => {
+                convert_error(&self.name, error).message.replace("error connecting to server: ", "")
+            }
+            None => format!("no answer within {} s", LOGIN_TIMEOUT.as_secs()),
+        };
+        client.map_err(|errors| self.failed(Vec::from_iter(errors.iter().map(describe)).join("; ")))
     }
 }
 

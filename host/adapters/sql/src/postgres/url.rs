@@ -84,13 +84,43 @@ impl FromStr for DatabaseUrl {
             identity: certificate.map(PathBuf::from).zip(key.map(PathBuf::from)),
         });
         config.ssl_mode(if tls.is_some() { SslMode::Require } else { SslMode::Disable });
-        // Of several hosts, this chooses the primary.
-        config.target_session_attrs(TargetSessionAttrs::ReadWrite);
         config.connect_timeout(config.get_connect_timeout().copied().unwrap_or(CONNECT_TIMEOUT));
         if config.get_application_name().is_none() {
             config.application_name("quorate");
         }
         Ok(Self { config: Box::new(config), tls })
+    }
+}
+
+impl DatabaseUrl {
+    /// Returns the settings for each host alone. The driver would wait for a frozen host for ever,
+    /// and never try the next.
+    pub(super) fn for_each_host(&self) -> Vec<Config> {
+        let (all, ports) = (&self.config, self.config.get_ports());
+        let for_host = |(index, host): (usize, &Host)| {
+            let mut one = Config::new();
+            match host {
+                Host::Tcp(name) => one.host(name),
+                Host::Unix(directory) => one.host_path(directory),
+            };
+            ports.get(index).or(ports.first()).map(|it| one.port(*it));
+            all.get_hostaddrs().get(index).map(|it| one.hostaddr(*it));
+            all.get_user().map(|it| one.user(it));
+            all.get_dbname().map(|it| one.dbname(it));
+            all.get_options().map(|it| one.options(it));
+            all.get_application_name().map(|it| one.application_name(it));
+            all.get_connect_timeout().map(|it| one.connect_timeout(*it));
+            all.get_tcp_user_timeout().map(|it| one.tcp_user_timeout(*it));
+            all.get_keepalives_interval().map(|it| one.keepalives_interval(it));
+            all.get_keepalives_retries().map(|it| one.keepalives_retries(it));
+            one.keepalives(all.get_keepalives()).keepalives_idle(all.get_keepalives_idle());
+            one.ssl_mode(all.get_ssl_mode()).ssl_negotiation(all.get_ssl_negotiation());
+            one.channel_binding(all.get_channel_binding());
+            // This chooses the primary.
+            one.target_session_attrs(TargetSessionAttrs::ReadWrite);
+            one
+        };
+        all.get_hosts().iter().enumerate().map(for_host).collect()
     }
 }
 

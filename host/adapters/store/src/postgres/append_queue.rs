@@ -5,9 +5,15 @@ use crate::{
     journal_owner::FIRST_EPOCH,
     waiters::{Topic, Waiters},
 };
-use quorate_ports::StoreError;
+use quorate_ports::{JobId, StoreError};
 use quorate_sql::{Postgres, SqlError, SqlErrorKind, Statement, sql};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+};
 use tokio::sync::{mpsc, oneshot};
 
 /// The most appends in one transaction, and the size from which no further one joins it.
@@ -21,8 +27,8 @@ pub(super) struct AppendRequest {
     /// The pool, the leader's instance and its term.
     pub(super) fence: (String, Option<i64>, u64),
     pub(super) writer: WriterIdentity,
-    /// The number of records that the writer knows the journal to have.
-    pub(super) known_length: u64,
+    /// The number of records that the journal is known to have. The queue keeps it current.
+    pub(super) known_length: Arc<AtomicU64>,
     pub(super) append: EncodedAppend,
     /// The digests of the components that the records name.
     pub(super) components: Vec<String>,
@@ -30,14 +36,22 @@ pub(super) struct AppendRequest {
 
 type Queued = (AppendRequest, oneshot::Sender<Outcome>);
 
+/// The jobs whose writers have found fewer records than they had written.
+type RolledBackJobs = Arc<Mutex<BTreeSet<JobId>>>;
+
 /// The queue's handle. Its task ends when this is dropped.
-pub(super) struct AppendQueue(mpsc::UnboundedSender<Queued>);
+pub(super) struct AppendQueue(mpsc::UnboundedSender<Queued>, RolledBackJobs);
 
 impl AppendQueue {
     pub(super) fn start(database: &Postgres, waiters: Arc<Waiters>) -> Self {
         let (sender, receiver) = mpsc::unbounded_channel();
-        database.runtime().spawn(write_loop(database.separate_pool(1), receiver, waiters));
-        Self(sender)
+        let (pool, rolled_back) = (database.separate_pool(1), RolledBackJobs::default());
+        database.runtime().spawn(write_loop(pool, receiver, waiters, rolled_back.clone()));
+        Self(sender, rolled_back)
+    }
+
+    pub(super) fn take_rollback(&self, job: &JobId) -> bool {
+        self.1.lock().unwrap_or_else(PoisonError::into_inner).remove(job)
     }
 
     /// Returns when the append is on disk; `None` if the queue's task is gone.
@@ -52,6 +66,7 @@ async fn write_loop(
     database: Postgres,
     mut queue: mpsc::UnboundedReceiver<Queued>,
     waiters: Arc<Waiters>,
+    rolled_back: RolledBackJobs,
 ) {
     while let Some(first) = queue.recv().await {
         let (mut bytes, mut group) = (first.0.append.size(), vec![first]);
@@ -63,15 +78,16 @@ async fn write_loop(
             group.push(next);
         }
         let (requests, senders): (Vec<_>, Vec<_>) = group.into_iter().unzip();
-        let written = match write_group(&database, &requests).await {
+        let written = match write_group(&database, &requests, &rolled_back).await {
             // Another process has created one of the jobs meanwhile. The next try sees it.
             Err(error) if error.kind == SqlErrorKind::Duplicate => {
-                write_group(&database, &requests).await
+                write_group(&database, &requests, &rolled_back).await
             }
             written => written,
         };
         let outcomes = written.unwrap_or_else(|error| vec![Err(error.into()); requests.len()]);
         for ((request, done), outcome) in requests.iter().zip(senders).zip(outcomes) {
+            request.known_length.fetch_max(*outcome.as_ref().unwrap_or(&0), Ordering::Relaxed);
             waiters.wake(&request.writer.job, Topic::Records);
             // The caller may be gone; the records are written all the same.
             let _ = done.send(outcome);
@@ -102,6 +118,7 @@ struct Group {
 async fn write_group(
     database: &Postgres,
     requests: &[AppendRequest],
+    rolled_back: &RolledBackJobs,
 ) -> Result<Vec<Outcome>, SqlError> {
     let pools = Vec::from_iter(requests.iter().map(|it| it.fence.0.clone()));
     let ids = Vec::from_iter(requests.iter().map(|it| it.writer.job.0.clone()));
@@ -125,9 +142,14 @@ async fn write_group(
             .jobs
             .insert(id, JobRow { epoch, is_removing, length, receipts, created_at, has_changed });
     }
-    let outcomes = requests.iter().map(|request| match leaders.contains(&request.fence) {
-        true => group.add(request),
-        false => Err(StoreError::OwnershipLost(request.writer.job.clone())),
+    let outcomes = requests.iter().map(|request| {
+        let (job, is_leader) = (&request.writer.job, leaders.contains(&request.fence));
+        if is_leader && group.is_older_copy(request) {
+            rolled_back.lock().unwrap_or_else(PoisonError::into_inner).insert(job.clone());
+        } else if is_leader {
+            return group.add(request);
+        }
+        Err(StoreError::OwnershipLost(job.clone()))
     });
     let outcomes = outcomes.collect();
     let statements = group.into_statements();
@@ -138,11 +160,19 @@ async fn write_group(
 }
 
 impl Group {
+    /// Returns `true` if the database lacks something that the request's writer has committed.
+    fn is_older_copy(&self, AppendRequest { writer, known_length, .. }: &AppendRequest) -> bool {
+        let known_length = known_length.load(Ordering::Relaxed);
+        self.jobs.get(&writer.job.0).map_or(known_length > 0, |row| {
+            row.length < known_length || writer.epoch.is_some_and(|epoch| row.epoch < epoch)
+        })
+    }
+
     /// Adds an append, unless it is in the journal already.
     fn add(&mut self, request: &AppendRequest) -> Outcome {
-        let AppendRequest { writer, append, known_length, components, .. } = request;
+        let AppendRequest { writer, append, components, .. } = request;
         let (job, id) = (&writer.job, &writer.job.0);
-        let is_first = writer.epoch.is_none() && *known_length == 0 && append.creates;
+        let is_first = writer.epoch.is_none() && append.creates;
         if is_first && !self.jobs.contains_key(id) {
             let created = JobRow {
                 epoch: FIRST_EPOCH,
@@ -163,8 +193,7 @@ impl Group {
             (None, None) if append.creates => return Err(StoreError::Exists(job.clone())),
             (None, None) => return Err(lost()),
         };
-        // A shorter journal is from an older copy of the database. Its job must be recovered.
-        if row.epoch != epoch || row.is_removing || row.length < *known_length {
+        if row.epoch != epoch || row.is_removing {
             return Err(lost());
         }
         let mut receipts = own.unwrap_or_else(|| AppendReceipts::new(writer.id));

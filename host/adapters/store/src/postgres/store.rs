@@ -59,6 +59,12 @@ impl PostgresStore {
         Self { shared: Arc::new(shared), fence: None }
     }
 
+    /// Returns `true`, once, if an append to the job has failed because the database went back to
+    /// an older copy.
+    pub fn take_rollback(&self, job: &JobId) -> bool {
+        self.shared.appends.take_rollback(job)
+    }
+
     /// Returns the same store, for the jobs of one pool.
     pub fn with_fence(&self, fence: Fence) -> Self {
         Self { shared: self.shared.clone(), fence: Some(fence) }

@@ -78,7 +78,8 @@ async fn writer_notices_a_rolled_back_journal() {
     writer.append(vec![warning(2)]).await.unwrap();
     database.run(sql!("DELETE FROM job_record WHERE seq = 1")).await;
     database.run(sql!("UPDATE job SET length = 1")).await;
-    assert_eq!(writer.append(vec![warning(3)]).await, Err(StoreError::OwnershipLost(job)));
+    assert_eq!(writer.append(vec![warning(3)]).await, Err(StoreError::OwnershipLost(job.clone())));
+    assert_eq!([store.take_rollback(&job), store.take_rollback(&job)], [true, false]);
 }
 
 #[tokio::test]

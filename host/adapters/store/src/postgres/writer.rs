@@ -23,7 +23,7 @@ pub(super) struct PostgresWriter {
     identity: WriterIdentity,
     next_number: AtomicU64,
     /// The number of records that the journal is known to have.
-    length: AtomicU64,
+    length: Arc<AtomicU64>,
 }
 
 impl PostgresWriter {
@@ -39,7 +39,7 @@ impl PostgresWriter {
             store: store.clone(),
             identity: WriterIdentity::new(job, epoch)?,
             next_number: AtomicU64::new(0),
-            length: AtomicU64::new(length.unwrap_or(0)),
+            length: Arc::new(AtomicU64::new(length.unwrap_or(0))),
         }))
     }
 }
@@ -71,15 +71,12 @@ impl JournalWriter for PostgresWriter {
             let request = AppendRequest {
                 fence: (pool, Some(instance), term),
                 writer: identity.clone(),
-                known_length: length.load(Ordering::Relaxed),
+                known_length: length.clone(),
                 append: EncodedAppend::new(&identity.job, append, database)?,
                 components,
             };
             let outcome = store.shared.appends.commit(request).await;
-            let outcome =
-                outcome.ok_or_else(|| store.error(&"the journal's writer has stopped"))?;
-            length.fetch_max(outcome?, Ordering::Relaxed);
-            Ok(())
+            outcome.ok_or_else(|| store.error(&"the journal's writer has stopped"))?.map(drop)
         })
     }
 }
