@@ -15,8 +15,8 @@ export QUORATE_ALL_SHELLS=1
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 trap 'stop_started_tiers; rm -rf "$log" "$log".* "$faults" "$QUORATE_HOME"' EXIT
 
-# A real sshd and sudo for their tier, a registry, rclone and PostgreSQL for theirs, and a BusyBox: one
-# of the shells that the scripts for nodes are tried under.
+# A real sshd and sudo for their tier, a registry, rclone and PostgreSQL for theirs, and a BusyBox:
+# one of the shells that the scripts for nodes are tried under.
 missing=
 for program in /usr/sbin/sshd busybox sudo docker-registry shellcheck rclone /usr/sbin/pgbouncer pg_ctlcluster; do
     command -v "$program" >/dev/null || missing+=" $program"

@@ -676,17 +676,17 @@ GUARDS = [
     Mutation(
         "busy-is-broken",
         "a backup of the database ends jobs in the middle of their nodes",
-        "host/adapters/store/src/database_schema.rs",
-        "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
-        "            ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
+        "host/adapters/sql/src/sqlite.rs",
+        "(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull, _)",
+        "(ErrorCode::DatabaseLocked | ErrorCode::DiskFull, _)",
         by="store/lib",
     ),
     Mutation(
         "full-is-broken",
         "a full disk here ends jobs in the middle of their nodes",
-        "host/adapters/store/src/database_schema.rs",
-        "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
-        "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked => true,",
+        "host/adapters/sql/src/sqlite.rs",
+        "(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull, _)",
+        "(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked, _)",
         by="store/lib",
     ),
     Mutation(

@@ -159,7 +159,9 @@ class PostgresBench(Bench):
         with standby.events("events") as stream, ThreadPoolExecutor() as pool:
             began = time.monotonic()
             drain = f"servers/{'ab'[leader]}/drain"
-            fault = pool.submit(self.servers[leader].kill if kills else lambda: standby.request("PUT", drain).expect(204))
+            fault = pool.submit(
+                self.servers[leader].kill if kills else lambda: standby.request("PUT", drain).expect(204)
+            )
             next(event for event in stream if event.name == "task-started")
             seconds = time.monotonic() - began
         fault.result()
@@ -199,7 +201,9 @@ def main() -> int:
         cql = stack.enter_context(MockCql([cluster.hosts for cluster in mock.clusters]))
         postgres = stack.enter_context(Postgres(directory))
         postgres.create_database("quorate")
-        made = [Server(args.quorate.absolute(), directory / it, *postgres.options("quorate"), "--name", it) for it in "ab"]
+        made = [
+            Server(args.quorate.absolute(), directory / it, *postgres.options("quorate"), "--name", it) for it in "ab"
+        ]
         bench = PostgresBench(args, [stack.enter_context(it) for it in made], mock, cql, postgres)
         bench.add_clusters()
         for name in (it for it in PARTS if it in (args.only or PARTS)):

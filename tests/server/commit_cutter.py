@@ -32,7 +32,8 @@ class CommitCutter(Mock):
         super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
         self.database_port, self.is_open = database_port, True
         self.cuts: list[Cut] = []
-        # While this is clear, the next append stops in the middle of a statement, with its locks held.
+        # While this is clear, the next append stops in the middle of a statement, with its locks
+        # held.
         self.has_hung = threading.Event()
         self.has_hung.set()
 

@@ -50,7 +50,9 @@ def bad_database_is_named_without_its_password(ground: Ground) -> None:
                 expect_refusal(done, text)
                 assert wrong not in done.stdout + done.stderr and postgres.password not in done.stderr
     with ground.server_in(ground.directory, *postgres.options(name)):
-        is_encrypted = f"SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE datname = '{name}'"
+        is_encrypted = (
+            f"SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE datname = '{name}'"
+        )
         assert postgres.sql(is_encrypted) == ["t"]
     # The server's own user cannot rewrite the audit log by a slip.
     assert postgres.sql("SELECT has_table_privilege('quorate', 'record', 'UPDATE, DELETE')", name) == ["f"]
@@ -67,8 +69,11 @@ def frozen_first_host_is_passed_over(ground: Ground) -> None:
 
 def home_is_tied_to_its_database(ground: Ground) -> None:
     postgres, options = ground.postgres, ground.postgres.options(ground.database)
-    with ground.server_in(ground.directory, *options, "--name", "a", "--leader-timeout", "5s") as server:
+    with ground.server_in(ground.directory, *options, "--name", "a") as server:
         twin = ground.server_in(ground.directory / "twin")
+        expect_refusal(serve(twin, *options, "--name", "a", "--leader-timeout", "2s"), "has the name a")
+        # A copy of the home directory is no successor of the running server.
+        shutil.copytree(server.home / "server", twin.home / "server", dirs_exist_ok=True)
         expect_refusal(serve(twin, *options, "--name", "a", "--leader-timeout", "2s"), "has the name a")
     postgres.create_database("another")
     expect_refusal(serve(server), "start the server with --database")

@@ -26,12 +26,15 @@ from mock_clusters import MockClusters, enter_network_namespace, machines
 from postgres import PgBouncer, Postgres
 
 LEADER_TIMEOUT = 4
+FREEZE_SECONDS = 60
 
 ROLLBACKS = ("rollback_repeats_no_finished_work", "rollback_repeats_no_running_work")
 
 
 class Failover(Crashes):
-    def __init__(self, servers: dict[str, Server], mock: MockClusters, seed: int, proxy: CommitCutter, postgres: Postgres):
+    def __init__(
+        self, servers: dict[str, Server], mock: MockClusters, seed: int, proxy: CommitCutter, postgres: Postgres
+    ):
         super().__init__(servers["a"], mock, seed)
         self.servers, self.proxy, self.postgres = servers, proxy, postgres
         self.admin = AnyServer(",".join(it.url for it in servers.values()), self.admin.token)
@@ -116,9 +119,9 @@ class Failover(Crashes):
         self.postgres.send_signal(signal.SIGINT)
         wait_for("PostgreSQL to stop", lambda: not self.postgres.is_running())
 
-    def cut_commits(self) -> None:
+    def cut_commits(self, outages: tuple[bool, ...]) -> None:
         tables = (b"INSERT INTO job_record", b"INSERT INTO record", b"INSERT INTO reply")
-        for statement, is_committed, closes in itertools.product(tables, (True, False), (False, True)):
+        for statement, is_committed, closes in itertools.product(tables, (True, False), outages):
             self.proxy.cuts.append(cut := Cut(statement, is_committed, closes))
             assert cut.done.wait(PATIENCE), f"there was no commit for {cut}"
             if closes:
@@ -145,7 +148,9 @@ class Failover(Crashes):
         wait_for("a node to stop", lambda: any((node / "down").exists() for node in nodes))
         for server in sorted(self.servers.values(), key=lambda it: it is not self.servers[self.leader()]):
             server.send_signal(signal.SIGTERM)
-        wait_for("a server to wait", lambda: any("stopping after the running" in it.log() for it in self.servers.values()))
+        wait_for(
+            "a server to wait", lambda: any("stopping after the running" in it.log() for it in self.servers.values())
+        )
         for node in nodes:
             (node / "held").unlink()
         wait_for("both to exit", lambda: not any(server.is_running() for server in self.servers.values()))
@@ -154,17 +159,17 @@ class Failover(Crashes):
             server.start()
         self.wait_until_idle()
 
-    def survive(self, kills: int, freeze_seconds: float) -> None:
+    def survive(self, kills: int, is_short: bool) -> None:
         for server in self.servers.values():
             self.mock.settings(self.mock.clusters[0], server.home)
         self.prepare()
         faults: dict[str, Callable[[], None]] = {
             "a drain": self.drain_leader,
             "kills": lambda: self.kill_leader(kills),
-            "a freeze": lambda: self.freeze_leader(freeze_seconds),
+            "a freeze": lambda: self.freeze_leader(0 if is_short else FREEZE_SECONDS),
             "a crash of PostgreSQL": lambda: self.stop_database(self.postgres.kill, 0),
             "a stop of PostgreSQL": lambda: self.stop_database(self.shut_down_database, LEADER_TIMEOUT),
-            "cut commits": self.cut_commits,
+            "cut commits": lambda: self.cut_commits((False,) if is_short else (False, True)),
             "a dead connection": self.vanish_in_a_statement,
         }
         with self.fed():
@@ -181,6 +186,9 @@ class Failover(Crashes):
 
     def roll_back(self, ends_work: bool) -> list[dict[str, Any]]:
         """Restores a copy whose running and queued tasks have gone on since. Returns those tasks."""
+        self.admin.request("DELETE", f"clusters/{self.mock.clusters[0].name}/suspension").expect(204, 404, 409)
+        # Nobody follows a task that will be lost.
+        self.followed_share = 0
         with self.fed():
             self.wait_for_work()
             copy = self.postgres.copy()
@@ -226,9 +234,6 @@ class Failover(Crashes):
         self.quorum_was_never_lost()
 
     def rollback_repeats_no_finished_work(self) -> None:
-        self.admin.request("DELETE", f"clusters/{self.mock.clusters[0].name}/suspension").expect(204)
-        # Nobody follows a task that will be lost.
-        self.followed_share = 0
         tasks = self.roll_back(ends_work=True)
         # Not even if an operator continues the jobs: the nodes remember their actions.
         for task in tasks:
@@ -249,7 +254,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quorate", type=Path, required=True)
     parser.add_argument("--kills", type=int, default=100)
-    parser.add_argument("--freeze", type=float, default=60, metavar="SECONDS", help="at least until the takeover")
+    parser.add_argument("--short", action="store_true", help="a short freeze, half of the cuts, and one rollback")
     parser.add_argument("--clusters", type=int, default=20)
     parser.add_argument("--pgbouncer", action="store_true", help="put a transaction pooler before PostgreSQL")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
@@ -271,8 +276,8 @@ def main() -> int:
             server = Server(args.quorate.absolute(), directory / name, *options, "--name", name, listen=listen)
             servers[name] = stack.enter_context(server)
         test = Failover(servers, mock, args.seed, proxy, postgres)
-        if results.attempt("queues_go_on_through_all_faults", test.survive, args.kills, args.freeze):
-            for name in [*(check.__name__ for check in CHECKS), *ROLLBACKS]:
+        if results.attempt("queues_go_on_through_all_faults", test.survive, args.kills, args.short):
+            for name in [*(check.__name__ for check in CHECKS), *ROLLBACKS[args.short :]]:
                 results.attempt(name, getattr(test, name))
     return results.conclude(test.counts, directory)
 

@@ -38,7 +38,10 @@ def quick_verifier(password: str) -> str:
     """Returns a SCRAM verifier with few iterations. With the usual 4,096, a debug build logs in slowly."""
     salt = secrets.token_bytes(16)
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 16)
-    keys = [hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest(), hmac.digest(salted, b"Server Key", "sha256")]
+    keys = [
+        hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest(),
+        hmac.digest(salted, b"Server Key", "sha256"),
+    ]
     return "SCRAM-SHA-256$16:{}${}:{}".format(*(base64.b64encode(it).decode() for it in (salt, *keys)))
 
 

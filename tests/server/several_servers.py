@@ -104,7 +104,9 @@ def one_key_makes_one_task_on_any_server(ground: Ground) -> None:
         add_idle_cluster(it["a"], "idle")
         body = {"cluster": "idle", "request": {"command": "status"}}
         for key in "0123456789":
-            answers = pool.map(lambda name, key=key: it[name].request("POST", "tasks", body, {"Idempotency-Key": key}), "abab")
+            answers = pool.map(
+                lambda name, key=key: it[name].request("POST", "tasks", body, {"Idempotency-Key": key}), "abab"
+            )
             assert len({answer.body for answer in answers if answer.expect(202, 409).status == 202}) == 1
         assert len(it["b"].items("tasks")) == 10
 
@@ -195,7 +197,9 @@ def drain_and_shutdown_hand_over(ground: Ground) -> None:
             assert [(row["server"], row["reason"]) for row in ends] == [("a", "drained"), ("b", "shutdown")], ends
             add_idle_cluster(it["a"], "idle")
             wait_for("the last event", lambda: any(post.json["event"] == "suspended" for post in receiver.posts))
-        elected = {post.json["seq"]: post.json["server"] for post in receiver.posts if post.json["event"] == "leader-elected"}
+        elected = {
+            post.json["seq"]: post.json["server"] for post in receiver.posts if post.json["event"] == "leader-elected"
+        }
         assert list(elected.values()) == ["a", "b", "a"], elected
 
 

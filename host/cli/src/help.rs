@@ -78,8 +78,10 @@ const BRIEF_TASKS: [(&str, &[&str]); 3] = [
 ];
 
 /// The verbs of the server. They share one line too.
-const SERVER_VERBS: [&str; 10] =
-    ["serve", "server", "shell", "schedule", "queue", "suspend", "findings", "check-in", "token", "audit"];
+const SERVER_VERBS: [&str; 10] = [
+    "serve", "server", "shell", "schedule", "queue", "suspend", "findings", "check-in", "token",
+    "audit",
+];
 
 /// The end of the help of each verb that needs a server.
 const SERVER_NOTE: &str = "\nThis command needs a server: add --server URL, or set QUORATE_SERVER.\n\
@@ -248,7 +250,9 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     }
     let needs_server =
         |verb: &String| verb != "serve" && verb != "shell" && is_server_verb(verb, command);
-    if path.get(1).is_some_and(needs_server) && path.get(2).is_none_or(|it| it != "migrate") {
+    let may_be_local = path.get(1).is_some_and(|verb| verb == "server")
+        && path.get(2).is_none_or(|verb| verb == "migrate");
+    if path.get(1).is_some_and(needs_server) && !may_be_local {
         page.push_str(SERVER_NOTE);
     }
     page

@@ -19,6 +19,9 @@ pub(crate) struct DatabaseMarker {
     pub(crate) name: String,
     /// The last process that used this home directory.
     pub(crate) instance: Option<Instance>,
+    /// The lock that this process held. A copy of the home directory has another.
+    #[serde(default)]
+    pub(crate) lock: String,
     /// The newest entry that this server has seen.
     pub(crate) head: Head,
 }

@@ -13,7 +13,7 @@ use quorate_store::Home;
 use std::{
     fs::{self, File, TryLockError},
     io::{self, Write},
-    os::unix::fs::DirBuilderExt,
+    os::unix::fs::{DirBuilderExt, MetadataExt},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -54,6 +54,14 @@ impl Directories {
         }
         Err(EngineError::unreadable(format!("another server is using {}", home.root().display()))
             .hint("stop it first, or set QUORATE_HOME to another directory"))
+    }
+
+    /// Returns a text that is the same only for this directory, until the machine's next boot.
+    pub(crate) fn lock_identity(&self) -> Result<String, EngineError> {
+        let directory = fs::metadata(&self.server).map_err(|it| file_error(&self.server, it))?;
+        // Only Linux has this file.
+        let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+        Ok(format!("{} {}:{}", boot.trim(), directory.dev(), directory.ino()))
     }
 
     /// Returns the path of the journal on SQLite.

@@ -56,6 +56,8 @@ impl Peer {
 pub(crate) struct Heartbeat {
     /// The time from which the others may count this server as lost.
     pub(crate) valid_until: Option<Instant>,
+    /// The end of the time that the others get to reconnect, after an outage of the database.
+    pub(crate) grace_until: Option<Instant>,
     /// All servers, with this one.
     pub(crate) peers: Vec<Peer>,
     /// The pools whose leader had no valid heartbeat, each with that leader's term.

@@ -86,10 +86,12 @@ fn copy_all(
     let is_used = sql!("SELECT EXISTS (SELECT FROM record) OR EXISTS (SELECT FROM job)");
     if to.begin(Lock::ServerJournal, is_used).and_then(|it| it.value()).map_err(database_error)? {
         return Err(EngineError::unreadable(format!(
-            "a server has already used the {}",
+            "a server or a migration has already used the {}",
             pool.name()
         ))
-        .hint("migrate into an empty database, before any server starts on it"));
+        .hint(
+            "create another database; or drop this one and create it again, if you do not need it",
+        ));
     }
     // Reading a large journal may take longer than a server may idle.
     to.query(sql!("SET LOCAL idle_in_transaction_session_timeout = 0")).map_err(database_error)?;
@@ -105,8 +107,14 @@ fn copy_all(
     let uploads = copy_blobs(directories, to)?;
     to.commit(Vec::new()).map_err(database_error)?;
     let audit_head = format!("{}:{}", writer.head.seq, writer.head.hash);
-    DatabaseMarker { id, name: pool.name().into(), instance: None, head: writer.head }
-        .write(directories)?;
+    DatabaseMarker {
+        id,
+        name: pool.name().into(),
+        instance: None,
+        lock: String::new(),
+        head: writer.head,
+    }
+    .write(directories)?;
     Ok(Migration { clusters: fleet.clusters.len(), jobs, job_records, uploads, audit_head })
 }
 
@@ -115,7 +123,10 @@ fn copy_all(
 /// # Errors
 /// The server runs, the database is not empty, or the copy fails. Nothing is copied then.
 pub async fn migrate(home: Home, database: Postgres) -> Result<Migration, EngineError> {
-    let directories = Directories::open(&home).await?;
+    let directories = Directories::open(&home).await.map_err(|mut error| {
+        error.hints = vec!["run this as the server's user, while the server is stopped".into()];
+        error
+    })?;
     let copied = tokio::task::spawn_blocking(move || copy_all(&home, &directories, &database));
     copied.await.map_err(EngineError::unreadable)?
 }

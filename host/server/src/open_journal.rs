@@ -42,11 +42,11 @@ fn check_is_migrated(
     }
     let path = directories.journal();
     Err(EngineError::unreadable(format!(
-        "{} has clusters that are not in the {}",
+        "{} has clusters or changes that are not in the {}",
         path.display(),
         to.name()
     ))
-    .hint("copy them with `quorate server migrate --database URL`")
+    .hint("copy them into an empty database with `quorate server migrate --database URL`")
     .hint("to leave them behind, move that file away"))
 }
 
@@ -66,7 +66,13 @@ fn open_postgres(
         }
         None => {
             check_is_migrated(directories, &mut connection)?;
-            DatabaseMarker { id, name: String::new(), instance: None, head: Head::default() }
+            DatabaseMarker {
+                id,
+                name: String::new(),
+                instance: None,
+                lock: String::new(),
+                head: Head::default(),
+            }
         }
     };
     let unreadable = |problem: Problem| {
@@ -82,7 +88,10 @@ fn open_postgres(
         (options.log)(&format!("warning: {warning}"));
     }
     let name = shared.name.clone().unwrap_or_else(host_name);
-    let marker = DatabaseMarker { name: pool.name().into(), ..marker };
+    let lock = directories.lock_identity()?;
+    // The process that wrote a copied marker may still run.
+    let predecessor = marker.instance.filter(|_| marker.lock == lock);
+    let marker = DatabaseMarker { name: pool.name().into(), instance: predecessor, lock, ..marker };
     let instance = Instance(new_nonce()?.0.cast_signed());
     let membership = Some(Membership::new(shared.clone(), name, instance, marker));
     Ok(OpenJournal {

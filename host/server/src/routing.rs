@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 impl State {
     /// Fails if the fleet may be far behind the database. A short outage does not stop reads. After
-    /// a long one, a revoked token must no longer work here, and a client should try another server.
+    /// a long one, a revoked token must no longer work here, and a client should try another
+    /// server.
     pub(crate) fn check_is_current(&self) -> Result<(), Problem> {
         let is_expired = self.membership.as_ref().is_some_and(|own| !own.is_alive());
         // The caller may have no token, so the cause is only in the log.
         match is_expired && self.stall().is_some() {
-            true => Err(Problem::storage("its database is away")),
+            true => Err(Problem::storage("its database is away, or another server has its name")),
             false => Ok(()),
         }
     }

@@ -27,7 +27,7 @@ pub(crate) enum ServersVerb {
         #[arg(long)]
         end: bool,
     },
-    /// Copy this machine's stopped server from SQLite to an empty PostgreSQL database
+    /// Copy this machine's stopped server from SQLite to PostgreSQL
     #[command(mut_arg("database", |arg| arg.required(true)))]
     Migrate {
         #[command(flatten)]

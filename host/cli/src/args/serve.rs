@@ -44,7 +44,7 @@ pub(crate) struct ServeArgs {
     /// Replace the token `admin`, if its secret is lost
     #[arg(long)]
     pub(crate) reset_admin_token: bool,
-    #[command(flatten, next_help_heading = "Several servers")]
+    #[command(flatten)]
     pub(crate) database: DatabaseArgs,
     /// Name of this server [default: that of the machine]
     #[arg(long, value_name = "NAME", requires = "database", value_parser = parse_name)]

@@ -28,7 +28,7 @@ pub(crate) enum ServerVerb {
     Token(TokenVerb),
     /// Show or verify a server's audit log
     Audit(AuditArgs),
-    /// List and drain the servers of a database, or move a server to PostgreSQL
+    /// List and drain the servers of a database, or move one to PostgreSQL
     #[command(subcommand)]
     Server(ServersVerb),
 }

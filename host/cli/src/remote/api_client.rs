@@ -154,7 +154,8 @@ fn problem(url: &str, mut response: Response<Body>) -> ApiError {
     }
 }
 
-/// A server or several of one database, with the caller's credentials. Paths are relative to `/api/v1`.
+/// A server or several of one database, with the caller's credentials. Paths are relative to
+/// `/api/v1`.
 #[derive(Clone)]
 pub(crate) struct ApiClient {
     endpoints: Arc<Endpoints>,
@@ -247,9 +248,10 @@ impl ApiClient {
             return Err(refusal);
         };
         let leader = self.endpoints.leader(&url).map_err(|error| {
-            let text = format!("{}, but {url} cannot be used", refusal.error.message);
-            let hint = "add that server's URL to QUORATE_SERVER, or start it with --advertise-url";
-            let error = EngineError::unreadable(text).causes([error.message]).hint(hint);
+            let text =
+                format!("{}, but {url} cannot be used: {}", refusal.error.message, error.message);
+            let hint = "add that server's URL to QUORATE_SERVER, after a comma";
+            let error = EngineError::unreadable(text).hint(hint);
             ApiError { error: Box::new(error), ..refusal.clone() }
         })?;
         leader.check().map_err(|cause| {

@@ -75,7 +75,9 @@ impl Endpoint {
             return Ok(());
         }
         match self.probe().map_err(|error| error.to_string())? {
-            Some(problem) if problem["code"] == "storage" => Err("its database is away".into()),
+            Some(problem) if problem["code"] == "storage" => {
+                Err("it cannot use its database".into())
+            }
             // A server that is shutting down still takes instructions.
             Some(_) | None => Ok(()),
         }

@@ -32,6 +32,7 @@ pub(crate) fn servers_json(state: &State, caller: &Token) -> Value {
     for pool in peers.iter().flat_map(|peer| &peer.report.pools) {
         counts.entry(pool.clone()).or_default();
     }
+    let own_stall = state.stall().map(|it| format!("this list may be old: {}", it.error.text));
     let server = |peer: &Peer| {
         let led = Vec::from_iter(counts.keys().filter(|pool| leads(peer, pool)));
         let state = match () {
@@ -41,6 +42,8 @@ pub(crate) fn servers_json(state: &State, caller: &Token) -> Value {
             () => "standby",
         };
         let ServerReport { url, version, pools, problems, .. } = &peer.report;
+        let stall = own_stall.as_ref().filter(|_| peer.name == *name);
+        let problems = Vec::from_iter(stall.into_iter().chain(problems));
         json!({
             "name": peer.name,
             "url": url,

@@ -64,8 +64,12 @@ async fn beat(state: &State, own: &Membership, database: &Postgres) -> Result<bo
     let lost = pools
         .into_iter()
         .filter(|(_, it)| it.leader.as_ref().is_some_and(|it| !is_alive(it.instance)));
+    let mut heartbeat = lock(&own.heartbeat);
+    let had_outage = heartbeat.valid_until.is_some_and(|until| until < began + lifetime / 2);
+    let grace_until = had_outage.then(|| Instant::now() + lifetime / 5).or(heartbeat.grace_until);
+    let lost = lost.filter(|_| grace_until.is_none_or(|until| until < began));
     let lost_terms = lost.map(|(name, pool)| (name, pool.term)).collect();
-    *lock(&own.heartbeat) = Heartbeat { valid_until: Some(began + lifetime), peers, lost_terms };
+    *heartbeat = Heartbeat { valid_until: Some(began + lifetime), grace_until, peers, lost_terms };
     own.beaten.notify_one();
     Ok(true)
 }
@@ -79,8 +83,11 @@ fn remember_head(state: &State, own: &Membership) -> Result<(), EngineError> {
 /// Makes the first heartbeat. Waits for the heartbeat of a dead server with this name to expire.
 pub(crate) async fn join(state: &State) -> Result<(), EngineError> {
     let Some(own) = &state.membership else { return Ok(()) };
-    let began = Instant::now();
+    let (began, mut is_first) = (Instant::now(), true);
     while !beat(state, own, &own.options.database).await? {
+        if std::mem::take(&mut is_first) {
+            state.log(&format!("waiting for the heartbeat of another server {} to end", own.name));
+        }
         if began.elapsed() > own.options.leader_timeout {
             let what = format!("another running server has the name {}", own.name);
             return Err(EngineError::unreadable(what).hint("give this one another --name"));

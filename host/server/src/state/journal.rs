@@ -236,12 +236,11 @@ impl State {
         drop(recent);
         self.head.send_replace(writer.head.clone());
         for EntryBody { record, .. } in &bodies {
-            let id = match record {
-                Record::TaskQueued(task) => &task.id,
-                Record::TaskChanged { task, .. } => task,
-                _ => continue,
-            };
-            self.live.watchers().publish(id, || LiveEvent::Changed);
+            if let Record::TaskChanged { task, .. } = record {
+                self.live.watchers().publish(task, || LiveEvent::Changed);
+            } else if let Record::TaskQueued(task) = record {
+                self.live.watchers().publish(&task.id, || LiveEvent::Changed);
+            }
         }
         self.changed.notify_one();
     }

@@ -21,8 +21,11 @@ pub(crate) fn database_error(error: SqlError) -> EngineError {
              has signed"
         }
         _ if has(&["certificate"]) => {
-            "add sslrootcert=FILE with the database's CA to the URL, and use a host name from its \
-             certificate"
+            "sslrootcert=FILE in the URL must name the database's CA, and the host must be a name \
+             from the database's certificate"
+        }
+        _ if has(&["no encryption", "SSL off"]) => {
+            "on loopback, quorate uses TLS only if you add ?sslrootcert=FILE to the URL"
         }
         _ if has(&["does not support TLS"]) => {
             "turn on TLS in PostgreSQL; on a network that you trust, add sslmode=disable to the URL"

@@ -31,8 +31,8 @@ impl Fleet {
         Some(Hold::new(HoldKind::Breaker, text))
     }
 
-    /// Returns the record that trips the breaker, if other clusters failed together with a finding's
-    /// node.
+    /// Returns the record that trips the breaker, if other clusters failed together with a
+    /// finding's node.
     pub(super) fn trip_record(&self, finding: &Finding) -> Option<Record> {
         let healing = &self.healing;
         // An admin has seen the failures from before the reset.
