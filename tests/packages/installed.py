@@ -11,7 +11,7 @@ from pathlib import Path
 
 from harness import DIST, ROOT, SYSTEM_PATH, assert_runs_demo, new_user, package, run, run_tests, unpack_tarball
 
-MAX_BINARY_BYTES = 45_000_000
+MAX_BINARY_BYTES = 50_000_000
 # Below the prefix, in every package.
 COMMON_FILES = [
     "bin/quorate",

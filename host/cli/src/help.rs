@@ -250,9 +250,7 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     }
     let needs_server =
         |verb: &String| verb != "serve" && verb != "shell" && is_server_verb(verb, command);
-    let may_be_local = path.get(1).is_some_and(|verb| verb == "server")
-        && path.get(2).is_none_or(|verb| verb == "migrate");
-    if path.get(1).is_some_and(needs_server) && !may_be_local {
+    if path.get(1).is_some_and(needs_server) && path.get(2).is_none_or(|verb| verb != "migrate") {
         page.push_str(SERVER_NOTE);
     }
     page

@@ -143,7 +143,6 @@ pub(super) const EXAMPLES: &[&str] = &[
     "serve",
     "serve --demo",
     "serve --listen 0.0.0.0:8742 --tls-cert cert.pem --tls-key key.pem",
-    "serve --database postgres://quorate@db.example.com/quorate --pool eu",
     "shell",
     "shell --server eu -c prod",
     "shell --confirm prod -e 'use prod' -e 'flush' -e 'jobs | grep flush'",
