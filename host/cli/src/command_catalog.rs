@@ -21,8 +21,8 @@ const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
 /// Verbs that quorate got after users could give these names to their own commands. Without a
 /// server, the user's command wins.
 pub(crate) const LATER_VERBS: [&str; 14] = [
-    "audit", "check-in", "cql", "findings", "machines", "queue", "repairs", "schedule", "serve", "server",
-    "shell", "stress", "suspend", "token",
+    "audit", "check-in", "cql", "findings", "machines", "queue", "repairs", "schedule", "serve",
+    "server", "shell", "stress", "suspend", "token",
 ];
 
 /// The later verb that does not work through a server, so that a command of the server wins too.

@@ -1,6 +1,7 @@
 //! The verbs that need a server, with the arguments of `queue`, `suspend` and `audit`.
 use super::{
-    FormatArg, database::ServersVerb,
+    FormatArg,
+    database::ServersVerb,
     findings::{CheckInVerb, FindingsArgs},
     schedule::ScheduleVerb,
     token::TokenVerb,

@@ -1,5 +1,7 @@
 //! Dispatches the verbs that exist only with a server.
-use super::{api_client::ApiClient, audit, check_in, findings, queue, schedule, servers, suspend, token};
+use super::{
+    api_client::ApiClient, audit, check_in, findings, queue, schedule, servers, suspend, token,
+};
 pub(crate) use crate::args::ServerVerb;
 use quorate_engine::EngineError;
 

@@ -151,9 +151,9 @@ impl<'a> Call<'a> {
             ["schedule", "add" | "run" | "pause" | "resume" | "remove"] => {
                 change_of("name", Subject::Schedule)
             }
-            ["token" | "plugin" | "server", _] | ["jobs", "import"] | ["cleanup-jobs" | "serve"] => {
-                Effect::Change(Vec::new())
-            }
+            ["token" | "plugin" | "server", _]
+            | ["jobs", "import"]
+            | ["cleanup-jobs" | "serve"] => Effect::Change(Vec::new()),
             _ => Effect::Change(self.targets(selected)),
         }
     }

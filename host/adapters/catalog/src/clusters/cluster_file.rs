@@ -199,6 +199,12 @@ mod tests {
     }
 
     #[test]
+    fn label_may_have_the_name_of_a_later_setting() {
+        let spec = spec(b"seed-host = \"n1\"\n[labels]\npool = \"a\"\nheal = \"b\"\n").unwrap();
+        assert_eq!((spec.labels.len(), spec.settings.len()), (2, 1));
+    }
+
+    #[test]
     fn line_endings_and_byte_order_mark_do_not_matter() {
         let clean = "# ours\nseed-host = [\"n1\"]\nsudo = true\n\n[labels]\nteam = \"db\"\n";
         let expected = spec(clean.as_bytes()).unwrap();

@@ -17,6 +17,12 @@ pub(super) const FORMAT: i64 = 1;
 /// is misplaced, its `provider-tag` usually is too, and that is refused.
 const COMMON_NAME: &str = "provider";
 
+/// Returns `true` if a key in a table is taken for a setting. `pool` and `heal` became settings
+/// when labels, arguments and providers could already have these names.
+fn is_setting(key: &str) -> bool {
+    find_setting(key).is_some() && !["pool", "heal"].contains(&key)
+}
+
 /// Reads values from the tables of one file, and names the line in each error.
 pub(super) struct TableReader<'a> {
     pub(super) path: &'a Path,
@@ -107,9 +113,7 @@ impl TableReader<'_> {
         table: &dyn TableLike,
     ) -> Result<BTreeMap<String, String>, CatalogError> {
         let label = |(key, value): (String, SettingValue)| match value {
-            SettingValue::Text(text) if key == COMMON_NAME || find_setting(&key).is_none() => {
-                Ok((key, text))
-            }
+            SettingValue::Text(text) if key == COMMON_NAME || !is_setting(&key) => Ok((key, text)),
             SettingValue::Text(_) => Err(self.misplaced(table, &key)),
             _ => Err(self.error(table, &key, "expected a string")),
         };
@@ -122,7 +126,7 @@ impl TableReader<'_> {
         table: &dyn TableLike,
         key: &str,
     ) -> Result<(), CatalogError> {
-        match find_setting(key).is_some() && !quorate_spec::SHARED_ARGUMENTS.contains(&key) {
+        match is_setting(key) && !quorate_spec::SHARED_ARGUMENTS.contains(&key) {
             true => Err(self.misplaced(table, key)),
             false => Ok(()),
         }
