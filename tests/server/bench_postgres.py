@@ -73,7 +73,9 @@ class PostgresBench(Bench):
                 url = f"postgres://postgres@127.0.0.1:{self.postgres.port}/appends"
                 program = self.server.quorate.parent / "examples/append_rate"
                 rates.append(float(subprocess.check_output([program, url, str(jobs), "5"])))
-                report = self.postgres.run("pgbench", *self.postgres.login, "-n", f"-c{jobs}", "-T5", "-f", script)
+                report = self.postgres.run(
+                    "pgbench", *self.postgres.login, "-n", f"-c{jobs}", "-T5", "-f", script, "postgres"
+                )
                 floors.append(float(re.findall(r"tps = ([\d.]+)", report)[0]))
             self.report(f"{jobs} writers", rates, "appends a second")
             self.report("floor: pgbench", floors, "transactions a second")
@@ -135,12 +137,12 @@ class PostgresBench(Bench):
         self.client(0).request("DELETE", f"clusters/{self.names[-1]}/suspension").expect(204)
 
     def storage(self) -> None:
-        """The growth of the tables for each rolling restart of six nodes."""
+        """The growth of the tables for each job that runs `true` on six nodes."""
         size = "SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relowner = 'quorate'::regrole AND relkind = 'r'"
         names, admin = self.names[:20], self.client(0)
         before = self.number(size), self.number("SELECT count(*) FROM job_record"), cpu_seconds(self.pid)
-        for task in [admin.submit(name, "restart") for name in names]:
-            admin.wait_for_task(task, seconds=600)
+        for task in [admin.submit(name, "run", arguments={"command": "true"}) for name in names]:
+            admin.wait_for_task(task)
         after = self.number(size), self.number("SELECT count(*) FROM job_record"), cpu_seconds(self.pid)
         for unit, old, new in zip(("bytes", "records", "s of the leader's CPU"), before, after, strict=True):
             self.report("per job", [(new - old) / len(names)], unit)
@@ -181,7 +183,7 @@ class PostgresBench(Bench):
         print("  floor: --leader-timeout, 15 s")
 
 
-PARTS = ("idle", "appends", "events", "storage", "handover")
+PARTS = ("idle", "appends", "events", "handover", "storage")
 
 
 def main() -> int:

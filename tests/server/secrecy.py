@@ -45,6 +45,8 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
             settings[f"{name}-password-file"] = server.write_secret(name, secrets[name] + "\n").name
         notify_url = f"http://127.0.0.1:{notified.port}/{secrets['notify']}"
         settings["notify-url-file"] = server.write_secret("notify", notify_url).name
+        # A simulated cluster has too few seeds, so this gives a finding.
+        settings |= {"heal": "seeds-drift=propose", "heal-wait": "seeds-drift=0s"}
         admin.request("PUT", "clusters/test", {"settings": settings}).expect(201)
         admin.request("PUT", "schedules/yearly", yearly("test")).expect(201)
         task = admin.wait_for_task(admin.submit("test", "status"))["id"]
@@ -68,6 +70,7 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         admin.with_token(None).request("GET", "me", headers={"Authorization": token}).expect_problem(401)
 
         names = {"cluster": "test", "task": task, "node": ground.test.seed, "schedule": "yearly"}
+        names["finding"] = wait_for("a finding", lambda: admin.items("findings"))[0]["id"]
         read_everything(admin, names)
         # The node refuses the CQL password, so that errors about it are written.
         node = stack.enter_context(CqlPort(ground.test.seed, port, "another"))

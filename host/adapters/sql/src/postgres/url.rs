@@ -175,7 +175,7 @@ mod tests {
         for (url, message) in [
             ("postgres://q:hunter2@db/q", "--database-password-from"),
             ("postgres://q@db/q?password=hunter2", "--database-password-from"),
-            ("postgres://q:a?hunter2=b@db/q", "expected postgres://"),
+            ("postgres://q:a?hunter2=b@db/q", "--database-password-from"),
             ("host=db password=hunter2", "expected postgres://"),
             ("postgres://q@db", "expected postgres://"),
             ("postgres://q@db/q?sslmode=prefer", "expected verify-full"),
