@@ -48,6 +48,7 @@ def own_certificate_outside_loopback(ground: Ground) -> None:
         server.restart()
         assert certificate.read_text() == first and trusting(server, certificate).get("me")
         server.options.append("--behind-proxy")
+        server.options += ["--advertise-url", "https://proxy.example"] if ground.is_on_postgres else []
         server.restart()
         replace(server.admin, url=f"http://127.0.0.1:{server.url.rpartition(':')[2]}").get("me")
 

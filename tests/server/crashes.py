@@ -56,6 +56,7 @@ def job_of(action: str) -> str:
 class Crashes:
     # The share of tasks whose stream a client follows.
     followed_share = 0.5
+    slot_outcomes: tuple[str, ...] = ("queued", "coalesced")
 
     def __init__(self, server: Server, mock: MockClusters, seed: int):
         self.server, self.mock, self.seed = server, mock, seed
@@ -257,7 +258,7 @@ class Crashes:
         assert all(old["last"] < new["first"] for old, new in itertools.pairwise(slots)), slots
         queued = [slot["task"] for slot in slots if slot["outcome"] == "queued"]
         assert queued and queued == [task["id"] for task in self.tasks if task["schedule"]], slots
-        assert all(slot["outcome"] in ("queued", "coalesced") for slot in slots), slots
+        assert all(slot["outcome"] in self.slot_outcomes for slot in slots), slots
 
     def every_task_is_done(self) -> None:
         others = [task for task in self.tasks if task["state"] != "done"]

@@ -32,6 +32,9 @@ ROLLBACKS = ("rollback_repeats_no_finished_work", "rollback_repeats_no_running_w
 
 
 class Failover(Crashes):
+    # An outage may last for two slots, of which only the newer runs.
+    slot_outcomes = ("queued", "coalesced", "missed")
+
     def __init__(
         self, servers: dict[str, Server], mock: MockClusters, seed: int, proxy: CommitCutter, postgres: Postgres
     ):
@@ -207,7 +210,7 @@ class Failover(Crashes):
         assert len(after) < len(events) and all(it["event"] != "task-queued" for it in after), after
         tasks = [self.admin.get(f"tasks/{id}") for id in {it["task"] for it in after if it.get("task")}]
         self.counts.update(f"{task['state']} after a rollback" for task in tasks)
-        assert any(task["state"] == "stopped" and not task["job"] for task in tasks), tasks
+        assert tasks and all(task["job"] or task["state"] == "stopped" for task in tasks), tasks
         return tasks
 
     def wait_until_settled(self) -> None:

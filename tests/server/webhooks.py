@@ -24,7 +24,7 @@ def delivery_survives_failures_and_restart(ground: Ground) -> None:
         options = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", key)
 
         def accepted() -> list[str]:
-            return [it.json["event"] for it in receiver.posts if it.status == 200]
+            return [it.json["event"] for it in receiver.posts if it.status == 200 and "pool" not in it.json]
 
         with ground.server(*options) as server:
             add_idle_cluster(server.admin, "idle")
@@ -47,7 +47,7 @@ def delivery_survives_failures_and_restart(ground: Ground) -> None:
         assert post.path == "/hook" and abs(time.time() - int(seconds)) < 300
         assert post.json["audit_head"] == f"{seq}:{hashes[seq]}"
     # A repeat has the id and the body of the first try.
-    tries = {(it.headers["webhook-id"], it.body) for it in receiver.posts}
+    tries = {(it.headers["webhook-id"], it.body) for it in receiver.posts if "pool" not in it.json}
     assert len(tries) == len(dict(tries)) == 4, tries
 
 

@@ -87,6 +87,7 @@ impl Attempt {
             // A journal that cannot be read may hide a node that is down.
             Err(error) => return RunOutcome::Interrupted(task_error(&error), None),
         };
+        let last_request = stop.clone();
         let result = match &before {
             // The run ended, and the last server died before it recorded that.
             Some(view) if self.has_new_end(view) => return RunOutcome::Ended(report(view)),
@@ -108,6 +109,10 @@ impl Attempt {
                     result.err().unwrap_or_else(|| EngineError::lost("the job did not end"));
                 match view.filter(has_unfinished_run).map(|view| view.job.run_number()) {
                     Some(run) => RunOutcome::Interrupted(task_error(&error), Some(run)),
+                    // The heartbeat expired for a moment, just as the job began.
+                    None if *last_request.borrow() == StopRequest::Detach => {
+                        RunOutcome::Interrupted(task_error(&error), None)
+                    }
                     None => refused(&error),
                 }
             }
