@@ -187,8 +187,8 @@ def audit_chain_is_unbroken(ground: Ground) -> None:
             previous = hashlib.sha256(f"{previous}\n{entry['body']}".encode()).hexdigest()
             assert (entry["seq"], json.loads(entry["body"])["seq"], entry["hash"]) == (seq, seq, previous)
         # On PostgreSQL, a start also changes the leader.
-        entries = [it for it in entries if not it["event"]["event"].startswith("leader-")]
-        assert [(it["event"]["event"], it["event"]["by"]) for it in entries[-3:]] == [
+        others = [it for it in entries if not it["event"]["event"].startswith("leader-")]
+        assert [(it["event"]["event"], it["event"]["by"]) for it in others[-3:]] == [
             ("server-started", None),
             ("token-created", "admin"),
             ("refused", "viewer"),
