@@ -195,7 +195,9 @@ def audit_chain_is_unbroken(ground: Ground) -> None:
         ]
         assert server.admin.get("audit?tail=true&limit=2")["items"] == entries[-2:]
         assert server.stop() == 0
-        assert f"audit head {len(entries)}:{previous}" in server.log()
+        # On PostgreSQL, the end of the leadership is one more entry.
+        head = f"{len(entries) + 1}:" if ground.is_on_postgres else f"{len(entries)}:{previous}"
+        assert f"audit head {head}" in server.log()
 
 
 TESTS = [

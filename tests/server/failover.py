@@ -94,6 +94,8 @@ class Failover(Crashes):
         server, end = self.servers[name := self.leader()], time.monotonic() + seconds
         server.send_signal(signal.SIGSTOP)
         try:
+            # A signal takes a moment. A request that slipped in would never be answered.
+            wait_for("the freeze", lambda: not is_ready(server.url))
             self.wait_for_takeover(name)
             self.wait_for_work()
             time.sleep(max(0, end - time.monotonic()))
