@@ -43,6 +43,16 @@ impl CommandCatalog {
     pub(crate) fn find(&self, name: &str) -> Option<&Manifest> {
         self.manifests.iter().find(|manifest| manifest.name == name)
     }
+
+    /// Drops the other commands if the command line names one. Building the flags of all takes most
+    /// of the program's start.
+    pub(crate) fn keep_named(&mut self, words: &[OsString]) {
+        let position = if words.get(1).is_some_and(|word| word == "plan") { 2 } else { 1 };
+        let is_named = |it: &Manifest| words.get(position).is_some_and(|word| *word == *it.name);
+        if self.manifests.iter().any(is_named) {
+            self.manifests.retain(is_named);
+        }
+    }
 }
 
 /// Loads all bundled commands, installed commands and scripts. `words` is the command line: an

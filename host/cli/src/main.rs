@@ -110,6 +110,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     if verb == SERVE_ALIAS && plugins.find(SERVE_ALIAS).is_none() {
         (words[1], plugins) = ("serve".into(), CommandCatalog::default());
     }
+    plugins.keep_named(&words);
     let tree = with_commands(Cli::command(), program, &plugins);
     let matches = match command_line::parse_or_report(&tree, &words)? {
         ControlFlow::Continue(matches) => matches,

@@ -147,9 +147,9 @@ pub(crate) fn without_required_arguments(tree: Command) -> Command {
 /// Gives a command's argument priority over a quorate flag of the same name. cstar has no such
 /// flag, and its command lines must mean the same here. quorate's flag becomes `--quorate-NAME`.
 fn rename_conflicting_flag(mut command: Command, argument: &Argument) -> Command {
-    let name = argument.name.as_str();
+    let (name, own_id) = (argument.name.as_str(), arg_id(&argument.name));
     let find_id = |known: fn(&Arg, &str) -> bool| {
-        let mut own = command.get_arguments().filter(|arg| *arg.get_id() != arg_id(name));
+        let mut own = command.get_arguments().filter(|arg| *arg.get_id() != own_id);
         own.find(|arg| known(arg, name)).map(|arg| arg.get_id().clone())
     };
     let long = find_id(|arg, name| arg.get_long() == Some(name));

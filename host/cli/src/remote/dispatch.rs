@@ -26,7 +26,8 @@ use std::{ffi::OsString, ops::ControlFlow};
 /// Runs a command line on a server. Returns the exit code.
 pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineError> {
     let (program, words) = command_line::normalize(words);
-    let commands = commands_for(url, &words)?;
+    let mut commands = commands_for(url, &words)?;
+    commands.keep_named(&words);
     let tree = with_commands(Cli::command(), program, &commands);
     let matches = match command_line::parse_or_report(&tree, &words)? {
         ControlFlow::Continue(matches) => matches,
