@@ -4,9 +4,7 @@
 //! probes have raised an alarm, and its seed lists once an hour and after its ring changes.
 use crate::{clients::ServerClient, state::State};
 use quorate_engine::{EngineError, collect_evidence};
-use quorate_fleet::{
-    CheckInRecord, Cluster, ClusterNode, FaultTimes, Fleet, Placement, Record, Task,
-};
+use quorate_fleet::{Cluster, ClusterNode, FaultTimes, Fleet, Task};
 use quorate_schedule::{ClusterEvidence, EvidenceRequest};
 use quorate_spec::{ClusterSelection, HEAL_SETTING, HealRule, HealSettings, Spec, Targets};
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -76,7 +74,7 @@ pub(crate) async fn confirm(state: &Arc<State>, task: &Task) -> Result<(), Engin
 /// A reading that has ended: the cluster as it was read, the request and the result.
 type Reading = (Cluster, EvidenceRequest, Result<ClusterEvidence, String>);
 
-/// What the monitor knows of one cluster that has a rule.
+/// The monitor's state for one cluster that has a rule.
 struct Watch {
     /// The version of the cluster's settings.
     version: u64,
@@ -113,7 +111,7 @@ impl Watch {
         may_read_seeds: bool,
     ) -> Option<EvidenceRequest> {
         let now = Instant::now();
-        self.faults.keep_only(&nodes.suspects);
+        self.faults.keep_only(&nodes.suspects, may_read_seeds);
         if self.version != cluster.version {
             (self.version, self.nodes_due, self.seeds_due) = (cluster.version, now, now);
         }
@@ -159,19 +157,16 @@ struct Monitor {
     /// By cluster.
     watches: HashMap<String, Watch>,
     readings: JoinSet<Reading>,
-    /// The time of the ring whose racks were last compared with the recorded ones, by cluster.
-    placed: HashMap<String, u64>,
 }
 
 /// Runs until it is dropped.
 pub(crate) async fn run(state: Arc<State>) {
     let mut ticks = tokio::time::interval(MAX_TICK.min(state.options.probe_interval / 3));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (watches, readings, placed) = (HashMap::new(), JoinSet::new(), HashMap::new());
-    let mut monitor = Monitor { state, watches, readings, placed };
+    let mut monitor = Monitor { state, watches: HashMap::new(), readings: JoinSet::new() };
     loop {
         tokio::select! {
-            _ = ticks.tick() => monitor.record_placements().await,
+            _ = ticks.tick() => {}
             Some(ended) = monitor.readings.join_next_with_id() => {
                 let id = ended.as_ref().map_or_else(|panic| panic.id(), |(id, _)| *id);
                 let watch = monitor.watches.values_mut().find(|watch| watch.reading == Some(id));
@@ -230,35 +225,6 @@ impl Monitor {
         // A failed write is logged, and the next reading decides again.
         if state.record(move |fleet, now| fleet.record_review(&copy, now)).await.is_ok() {
             let _ = state.record(move |fleet, now| fleet.act(&review, now)).await;
-        }
-    }
-
-    /// Records the racks of the clusters whose machines check in, so that any server can answer.
-    async fn record_placements(&mut self) {
-        let (mut records, mut compared) = (Vec::new(), Vec::new());
-        {
-            let fleet = self.state.fleet();
-            self.placed.retain(|name, _| fleet.check_ins.clusters.contains_key(name));
-            for (cluster, known) in &fleet.check_ins.clusters {
-                let ring = self.state.live.ring(cluster);
-                let is_new = |at| self.placed.get(cluster) != Some(&at);
-                let Some(ring) = ring.filter(|ring| is_new(ring.read_at)) else { continue };
-                let nodes = ring.overview.topology.nodes.iter();
-                let placement = Placement::from_iter(nodes.map(|node| {
-                    (
-                        node.address.to_string(),
-                        (node.data_center.to_string(), node.rack.to_string()),
-                    )
-                }));
-                compared.push((cluster.clone(), ring.read_at));
-                if placement != known.placement {
-                    let cluster = cluster.clone();
-                    records.push(Record::CheckIn(CheckInRecord::Placed { cluster, placement }));
-                }
-            }
-        }
-        if records.is_empty() || self.state.record(move |_, _| records.clone()).await.is_ok() {
-            self.placed.extend(compared);
         }
     }
 }

@@ -38,6 +38,7 @@ mod open_journal;
 mod options;
 mod output_files;
 mod peers;
+mod placement_monitor;
 mod problem;
 mod retention;
 mod ring_snapshot;

@@ -13,6 +13,7 @@ use crate::{
 use quorate_engine::StopRequest;
 use quorate_fleet::{Fleet, Limits, Phase, Record, Task, TaskChange};
 use std::{
+    cell::LazyCell,
     collections::BTreeMap,
     sync::{Arc, Mutex},
     time::Duration,
@@ -102,7 +103,7 @@ impl Runs {
 }
 
 /// Returns `true` if a shutdown should wait for the task, so that it leaves no node down.
-pub(crate) fn delays_shutdown(task: &Task) -> bool {
+fn delays_shutdown(task: &Task) -> bool {
     task.phase == Phase::Running
         && task.needs.is_disruptive
         && (task.is_stopping() || !task.must_finish)
@@ -118,17 +119,21 @@ pub(crate) fn awaits_recovery(task: &Task) -> bool {
         && !task.must_finish
 }
 
+/// Returns the tasks of this server that a shutdown waits for. Those that are still waiting have a
+/// node to bring back, and may begin now.
+pub(crate) fn awaited_tasks<'a>(fleet: &'a Fleet, now: u64, limits: &Limits) -> Vec<&'a Task> {
+    let due = LazyCell::new(|| fleet.advance_queues(now, limits));
+    let is_due = |task| due.contains(&Record::task(task, TaskChange::Started));
+    let own = fleet.tasks.values().filter(|it| fleet.leads_cluster(limits.instance, &it.cluster));
+    own.filter(|task| delays_shutdown(task) || awaits_recovery(task) && is_due(task)).collect()
+}
+
 /// Returns the records that let the disruptive tasks finish their nodes, and begin no others.
 fn shutdown_records(fleet: &Fleet, now: u64, limits: &Limits) -> Vec<Record> {
-    let park = |task: &Task| Record::task(task, TaskChange::Parking("shutdown".into()));
-    let (due, mut records) = (fleet.advance_queues(now, limits), Vec::new());
-    for task in fleet.tasks.values().filter(|it| fleet.leads_cluster(limits.instance, &it.cluster))
-    {
-        let start = Record::task(task, TaskChange::Started);
-        let starts = awaits_recovery(task) && due.contains(&start);
-        records
-            .extend(((starts || delays_shutdown(task)) && !task.is_stopping()).then(|| park(task)));
-        records.extend(starts.then_some(start));
-    }
-    records
+    let of_task = |task: &Task| {
+        let park = (!task.is_stopping()).then(|| TaskChange::Parking("shutdown".into()));
+        let start = (task.phase == Phase::Waiting).then_some(TaskChange::Started);
+        Vec::from_iter(park.into_iter().chain(start).map(|change| Record::task(task, change)))
+    };
+    awaited_tasks(fleet, now, limits).into_iter().flat_map(of_task).collect()
 }

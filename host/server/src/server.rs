@@ -8,16 +8,16 @@ use crate::{
     http::{listener, tls::Tls},
     notifications, open_journal,
     options::ServerOptions,
-    peers,
+    peers, placement_monitor,
     problem::Problem,
     retention,
-    runs::{Runs, awaits_recovery, delays_shutdown},
+    runs::{Runs, awaited_tasks},
     state::{Change, Lifecycle, State, host_name},
     tokens::{admin_token_path, ensure_admin_token},
     webhook::Webhook,
 };
 use quorate_engine::{EngineError, Session};
-use quorate_fleet::{Fleet, Record, TaskChange};
+use quorate_fleet::{Fleet, Record};
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -95,8 +95,10 @@ impl Server {
             Ok::<_, EngineError>(State::new((session, directories, options), url, journal))
         });
         let state = Arc::new(opened.await.map_err(EngineError::unreadable)??);
-        // This handles a rollback, before anything relies on the journal's head.
-        state.commit(None, |_, _| Ok((Change::default(), ()))).await?;
+        if state.is_shared() {
+            // An empty change handles a rollback, before anything relies on the journal's head.
+            state.commit(None, |_, _| Ok((Change::default(), ()))).await?;
+        }
         peers::join(&state).await?;
         let mut loops = JoinSet::new();
         let mut webhooks = Vec::new();
@@ -120,6 +122,7 @@ impl Server {
         loops.spawn_on(health_monitor::run(state.clone(), Handle::current()), probes.handle());
         loops.spawn(coverage_monitor::run(state.clone()));
         loops.spawn(healing_monitor::run(state.clone()));
+        loops.spawn(placement_monitor::run(state.clone()));
         loops.spawn(retention::run(state.clone()));
         let dashboard = Dashboard::new(state.clone(), Api::new(state.clone()), tls.is_some());
         loops.spawn(listener::run(socket, tls.clone(), Arc::new(dashboard)));
@@ -136,8 +139,8 @@ impl Server {
         let (own, fleet) = (self.state.membership.as_ref()?, self.state.fleet());
         let of_pool = |pool: &String| match fleet.leader(pool) {
             Some(leader) if leader.instance == own.instance => format!("leads pool {pool}"),
-            Some(leader) => format!("stands by for {} in pool {pool}", leader.server),
-            None => format!("stands by for pool {pool}"),
+            Some(leader) => format!("is a standby in pool {pool} (leader: {})", leader.server),
+            None => format!("is a standby in pool {pool} (no leader yet)"),
         };
         let roles = Vec::from_iter(own.options.pools.iter().map(of_pool)).join(", ");
         Some(format!("{} uses the {}, and {roles}", own.name, own.options.database.name()))
@@ -177,11 +180,9 @@ impl Server {
         self.state.changed.notify_one();
         let waiting = || {
             let fleet = self.state.fleet();
-            let due = fleet.advance_queues(self.state.now(), &self.state.limits);
-            let is_due = |task| due.contains(&Record::task(task, TaskChange::Started));
             let is_own = |name| fleet.clusters.get(name).is_some_and(|it| self.state.leads(it));
-            let delays = |task| delays_shutdown(task) || awaits_recovery(task) && is_due(task);
-            fleet.tasks.values().filter(|it| delays(it) && is_own(&it.cluster)).count()
+            let tasks = awaited_tasks(&fleet, self.state.now(), &self.state.limits);
+            tasks.into_iter().filter(|task| is_own(&task.cluster)).count()
         };
         if let count @ 1.. = waiting() {
             let tasks = quorate_views::counted(count, "task");

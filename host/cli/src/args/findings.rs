@@ -24,7 +24,13 @@ pub(crate) enum FindingsVerb {
     /// Show a finding's evidence, its command, and why the server waits
     Show(FindingArg),
     /// Queue a finding's command
-    Accept(FindingArg),
+    Accept {
+        #[command(flatten)]
+        finding: FindingArg,
+        /// Refuse if it has changed since; `findings show` prints this value
+        #[arg(long, value_name = "TIME")]
+        diagnosed: Option<String>,
+    },
     /// Keep the server from acting on a finding while its fault lasts
     Decline(FindingArg),
     /// Let the server act again after its breaker has tripped

@@ -10,15 +10,18 @@ use serde_json::{Value, json};
 
 pub(super) fn run(args: FindingsArgs, client: &ApiClient) -> Result<(), EngineError> {
     let path = |it: &FindingArg| format!("/findings/{}", encoded(&it.finding));
-    let decide = |it: &FindingArg, decision: &str| {
-        client.post(&format!("{}/decision", path(it)), &json!({ "decision": decision }))
+    let decide = |it: &FindingArg, decision: &str, diagnosed: Option<&String>| {
+        let body = json!({ "decision": decision, "diagnosed": diagnosed });
+        client.post(&format!("{}/decision", path(it)), &body)
     };
     let (format, finding, describe): (_, _, fn(&Value) -> String) = match &args.verb {
         None => return list(&args, client),
         Some(FindingsVerb::Reset { name }) => return reset(name.as_deref(), client),
         Some(FindingsVerb::Show(it)) => (it.format, client.get(&path(it))?, details_text),
-        Some(FindingsVerb::Accept(it)) => (it.format, decide(it, "accept")?, accepted_text),
-        Some(FindingsVerb::Decline(it)) => (it.format, decide(it, "decline")?, declined_text),
+        Some(FindingsVerb::Accept { finding: it, diagnosed }) => {
+            (it.format, decide(it, "accept", diagnosed.as_ref())?, accepted_text)
+        }
+        Some(FindingsVerb::Decline(it)) => (it.format, decide(it, "decline", None)?, declined_text),
     };
     print_as(format, &describe(&finding), json!({ "finding": finding }));
     Ok(())
@@ -28,7 +31,7 @@ fn reset(cluster: Option<&str>, client: &ApiClient) -> Result<(), EngineError> {
     client.post("/healing/reset", &json!({ "cluster": cluster }))?;
     print_text(&match cluster {
         Some(name) => format!("the rules of {name} may act again"),
-        None => "the breaker is reset; the server may now act on `quorate findings`".into(),
+        None => "the breaker is reset, and the server may act again; see `quorate findings`".into(),
     });
     Ok(())
 }
@@ -91,8 +94,8 @@ fn list_text(findings: &[Value], status: &Value) -> String {
 }
 
 fn details_text(finding: &Value) -> String {
-    let [id, cluster, rule, summary] =
-        ["id", "cluster", "rule", "summary"].map(|it| cell(&finding[it]));
+    let [id, cluster, rule, summary, at] =
+        ["id", "cluster", "rule", "summary", "diagnosed"].map(|it| cell(&finding[it]));
     let mut lines = vec![
         format!("finding {id} in {cluster}: {summary}"),
         format!("rule {rule}, {}; first seen {} UTC", state(finding), time_cell(&finding["since"])),
@@ -112,8 +115,9 @@ fn details_text(finding: &Value) -> String {
             .map(|task| format!("its task is {task}; see `quorate show {task}`")),
         (is_open && holds.is_empty())
             .then(|| "the server acts after its next reading of the cluster".into()),
-        (!finding["line"].is_null() && finding["task"].is_null() && finding["end"].is_null())
-            .then(|| format!("to queue the command, run `quorate findings accept {id}`")),
+        (!finding["line"].is_null() && finding["task"].is_null() && finding["end"].is_null()).then(
+            || format!("to queue the command, run `quorate findings accept {id} --diagnosed {at}`"),
+        ),
         is_open.then(|| {
             format!("to keep the server from acting, run `quorate findings decline {id}`")
         }),

@@ -27,6 +27,7 @@ pub(super) enum Subject {
     Job(String),
     Schedule(String),
     Finding(String),
+    AllClusters,
 }
 
 /// The consequence of a line.
@@ -141,6 +142,9 @@ impl<'a> Call<'a> {
             [CQL_VERB] if statement.is_some_and(is_read_only_cql) => Effect::Read,
             ["pause" | "stop"] | ["findings", "decline"] => Effect::Halt,
             ["findings", "accept"] => change_of("finding", Subject::Finding),
+            ["findings", "reset"] if self.texts("name").is_empty() => {
+                Effect::Change(vec![Subject::AllClusters])
+            }
             ["findings", "reset"] => change_of("name", Subject::Cluster),
             ["check-in", "forget"] | ["check-in", "token", "revoke"] => Effect::Change(Vec::new()),
             ["continue" | "resume" | "set" | "skip" | "cancel"]
@@ -195,6 +199,7 @@ mod tests {
             ("queue approve k1", Subject::Job("k1".into())),
             ("schedule run s", Subject::Schedule("s".into())),
             ("findings accept f1", Subject::Finding("f1".into())),
+            ("findings reset", Subject::AllClusters),
         ] {
             assert_eq!(effect(&commands, line), Effect::Change(vec![subject]), "{line}");
         }

@@ -40,6 +40,7 @@ fn may_mean(
         (Subject::Hosts(hosts), _) => hosts.iter().any(|host| {
             is_unreadable || cluster.nodes.contains(host) || cluster.seeds.contains(host)
         }),
+        (Subject::AllClusters, _) => true,
         (Subject::HostFile | Subject::Job(_) | Subject::Schedule(_) | Subject::Finding(_), _) => {
             true
         }
@@ -93,7 +94,7 @@ impl ProductionChange {
                     change.details.push(text.into());
                     subject = Subject::HostFile;
                 }
-                Subject::Cluster(_) | Subject::Hosts(_) => {}
+                Subject::Cluster(_) | Subject::Hosts(_) | Subject::AllClusters => {}
             }
             for cluster in &clusters {
                 if may_mean(&subject, job.as_ref(), cluster)?

@@ -87,7 +87,7 @@ impl ServerDemo {
                 "stable": "2s",
             });
             if name == CLUSTERS[1].0 {
-                // A simulated cluster has one seed, which leaves its second data center without.
+                // A simulated cluster has only one seed, so its second data center has none.
                 (settings["heal"], settings["heal-wait"]) =
                     (json!(["all=propose"]), json!(["seeds-drift=0s"]));
             }
@@ -118,7 +118,7 @@ impl ServerDemo {
             ));
         }
         print_line("A schedule runs `status` every minute, and another one a repair every Sunday.");
-        print_line("Self-healing has found that the seed lists of demo-west lack seeds.");
+        print_line("Self-healing has found that a data center of demo-west has no seed.");
         print_line("In another terminal, paste the export lines above. Then try:");
         let program = quoted(&invoked_path());
         SUGGESTIONS.iter().for_each(|words| print_line(&format!("  {program} {words}")));

@@ -91,6 +91,8 @@ pub struct MachineFacts {
     pub has_process: Option<bool>,
     /// A data directory has an SSTable.
     pub has_data: Option<bool>,
+    /// A data directory has no SSTable, or the commit log's directory is missing.
+    pub lacks_a_directory: bool,
     /// The fullest file system of the data and the commit log.
     pub disk: Option<FreeSpace>,
     /// The memory.
@@ -106,6 +108,18 @@ pub struct FreeSpace {
     pub total_kib: u64,
 }
 
+impl FreeSpace {
+    /// Returns the available share.
+    pub fn percent(self) -> u64 {
+        self.free_kib.saturating_mul(100) / self.total_kib.max(1)
+    }
+
+    /// Returns `true` with less than both 5 % and 20 GiB free.
+    pub fn is_full_disk(self) -> bool {
+        self.percent() < 5 && self.free_kib < 20 << 20
+    }
+}
+
 /// The answers of a node's own nodetool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodetoolResult {
@@ -117,7 +131,7 @@ pub enum NodetoolResult {
     Failed(String),
 }
 
-/// What a running Cassandra does.
+/// The activity of a running Cassandra.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeActivity {
     /// The mode of `netstats`, such as `NORMAL` or `DRAINED`.

@@ -285,6 +285,12 @@ impl Job {
         self.state.runs
     }
 
+    /// Returns `true` if any run has started a node, in any stage.
+    pub fn has_started_a_node(&self) -> bool {
+        self.state.nodes.values().any(|run| run.attempt > 0)
+            || self.state.stages.iter().any(|it| it.ended_at.is_some() && !it.nodes.is_empty())
+    }
+
     /// How many starts of this run of the job `--stop-after` has counted.
     pub fn start_count(&self) -> u32 {
         self.state.started

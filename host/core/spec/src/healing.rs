@@ -51,7 +51,7 @@ impl fmt::Display for HealRule {
     }
 }
 
-/// What a server does about one rule.
+/// The mode of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HealMode {

@@ -1,11 +1,13 @@
 //! Collects the evidence from which a server diagnoses a cluster's faults. It changes nothing.
 pub(crate) mod node_facts;
+mod power;
 
 use crate::{
     Caller, ClusterSurvey, EngineError, PortProber,
     preflight::lease_check::{lease_hosts, shared_directory},
 };
 use node_facts::FactReader;
+use power::power_state;
 use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, Gauge, NodeHost, NodeKey};
 use quorate_ring::{NodeId, RingMember, Topology};
@@ -191,35 +193,11 @@ impl Collector<'_> {
         let Some(provider) = &self.survey.provider else {
             return PowerState::Unknown("the cluster has no provider".into());
         };
-        let machines = match provider.list().await {
-            Ok(machines) => machines,
-            Err(error) => return PowerState::Unknown(error.message),
-        };
-        let at = |id: NodeId| {
-            let address = Some(self.topology.node(id).address);
-            machines.iter().filter(move |machine| machine.address == address)
-        };
-        let is_unlisted = |id: &NodeId| *id != node && at(*id).next().is_none();
-        match (at(node).map(|it| it.is_running).max(), self.topology.ids().find(is_unlisted)) {
-            (Some(true), _) => PowerState::Running,
-            (Some(false), _) => PowerState::Stopped,
-            (None, None) => self.power_of_unlisted(node),
-            // The machine may exist without the cluster's tag.
-            (None, Some(other)) => {
-                PowerState::Unknown(format!("the provider does not list {}", self.address(other)))
-            }
-        }
-    }
-
-    /// A machine that somebody added by hand, without the cluster's tag, was never in the list.
-    fn power_of_unlisted(&self, node: NodeId) -> PowerState {
-        let address = self.topology.node(node).address.0;
-        match self.provider_files.as_ref().map_or(Ok(false), |it| it.has_machine_at(address)) {
-            Ok(true) => PowerState::Gone,
-            Ok(false) => {
-                PowerState::Unknown("the provider neither lists nor has created it".into())
-            }
-            Err(error) => PowerState::Unknown(error.to_string()),
+        let members = Vec::from_iter(self.topology.nodes.iter().map(|it| it.address));
+        let (address, files) = (self.topology.node(node).address, self.provider_files.as_ref());
+        match provider.list().await {
+            Ok(machines) => power_state(address, &members, &machines, files),
+            Err(error) => PowerState::Unknown(error.message),
         }
     }
 

@@ -5,7 +5,8 @@ use crate::{
     json::findings::{finding_json, healing_json},
     problem::Problem,
 };
-use quorate_fleet::{Finding, FindingTask, Record};
+use quorate_fleet::{Finding, FindingTask, Record, Refusal};
+use quorate_views::timestamp;
 use serde::Deserialize;
 
 #[derive(Clone, Copy, Deserialize)]
@@ -19,6 +20,8 @@ enum Decision {
 #[serde(deny_unknown_fields)]
 struct DecisionRequest {
     decision: Decision,
+    /// The finding's `diagnosed`, as the operator saw it.
+    diagnosed: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -50,14 +53,19 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn decide(call: Call) -> Result<Reply, Problem> {
-    let (DecisionRequest { decision }, id) = (call.json()?, call.name().to_owned());
+    let (DecisionRequest { decision, diagnosed }, id) = (call.json()?, call.name().to_owned());
     call.commit(move |fleet, token, now| {
         let mut finding = fleet.finding_for(token, &id)?.clone();
+        if diagnosed.is_some_and(|seen| seen != timestamp(finding.diagnosed_at)) {
+            let message = format!("finding {id} has changed since it was shown");
+            let hint = format!("read it again with `quorate findings show {id}`");
+            return Err(Refusal::conflict("wrong-state", message, &hint).into());
+        }
         let records = match decision {
             Decision::Accept => fleet.accept(token, &id, now)?,
             Decision::Decline => vec![fleet.decline(token, &id)?],
         };
-        finding.is_declined = matches!(decision, Decision::Decline);
+        finding.is_declined |= matches!(decision, Decision::Decline);
         if let Some(Record::TaskQueued(task)) = records.first() {
             let accepted_by = Some(token.name.clone());
             finding.task = Some(FindingTask { id: task.id.clone(), accepted_by, result: None });

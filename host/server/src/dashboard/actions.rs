@@ -103,7 +103,8 @@ async fn decide_finding(it: &Submission<'_>, id: &str, verb: &str) -> Result<Out
         return Err(unknown_verb());
     }
     let request = api_request("POST", &["findings", id, "decision"], "");
-    Ok(match it.call(request, &json!({ "decision": verb })).await?["task"].as_str() {
+    let decision = json!({ "decision": verb, "diagnosed": it.context.query.trimmed("diagnosed") });
+    Ok(match it.call(request, &decision).await?["task"].as_str() {
         Some(task) => go_to(&["jobs", task]),
         None => done(format!("Finding {id} is declined.")),
     })

@@ -22,7 +22,7 @@ fn changed(id: &str, change: &FindingChange) -> Parts {
             ("finding-queued", Webhook, format!("{how}, with task {task}"))
         }
         FindingChange::Withdrawn(why) => {
-            ("finding-withdrawn", Log, format!("has its task cancelled before it begins: {why}"))
+            ("finding-withdrawn", Log, format!("is not acted on, and its task is cancelled: {why}"))
         }
         FindingChange::TaskFailed => {
             ("finding-failed", Webhook, "is not repaired: its task has failed".into())

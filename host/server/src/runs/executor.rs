@@ -74,6 +74,15 @@ fn refused(error: &EngineError) -> RunOutcome {
     RunOutcome::Refused(cause, task_error(error))
 }
 
+/// Returns the outcome of a try whose job has no new end. `run` is the job's unfinished run.
+fn outcome_without_end(error: &EngineError, run: Option<u32>, stop: StopRequest) -> RunOutcome {
+    // Without a run, the heartbeat has expired for a moment just as the job began.
+    match run.is_some() || stop == StopRequest::Detach {
+        true => RunOutcome::Interrupted(task_error(error), run),
+        false => refused(error),
+    }
+}
+
 struct Attempt {
     state: Arc<State>,
     task: Task,
@@ -107,14 +116,8 @@ impl Attempt {
             (Ok(view), result) => {
                 let error =
                     result.err().unwrap_or_else(|| EngineError::lost("the job did not end"));
-                match view.filter(has_unfinished_run).map(|view| view.job.run_number()) {
-                    Some(run) => RunOutcome::Interrupted(task_error(&error), Some(run)),
-                    // The heartbeat expired for a moment, just as the job began.
-                    None if *last_request.borrow() == StopRequest::Detach => {
-                        RunOutcome::Interrupted(task_error(&error), None)
-                    }
-                    None => refused(&error),
-                }
+                let run = view.filter(has_unfinished_run).map(|view| view.job.run_number());
+                outcome_without_end(&error, run, *last_request.borrow())
             }
         }
     }
@@ -194,7 +197,7 @@ impl Attempt {
         view: &JobView,
         stop: watch::Receiver<StopRequest>,
     ) -> Result<(), EngineError> {
-        if view.job.start_count() == 0 {
+        if !view.job.has_started_a_node() {
             // The job was parked or interrupted before it touched a node.
             Box::pin(crate::healing_monitor::confirm(&self.state, &self.task)).await?;
         }
@@ -227,5 +230,17 @@ impl Attempt {
             ..common
         };
         session.continue_job(&request).await.map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn job_that_is_detached_before_its_first_run_is_tried_again() {
+        let outcome = |stop| outcome_without_end(&EngineError::lost("no end"), None, stop);
+        assert!(matches!(outcome(StopRequest::Detach), RunOutcome::Interrupted(_, None)));
+        assert!(matches!(outcome(StopRequest::Continue), RunOutcome::Refused(..)));
     }
 }

@@ -17,8 +17,8 @@ pub(super) const FORMAT: i64 = 1;
 /// is misplaced, its `provider-tag` usually is too, and that is refused.
 const COMMON_NAME: &str = "provider";
 
-/// Returns `true` if a key in a table is taken for a setting. `pool` and `heal` became settings
-/// when labels, arguments and providers could already have these names.
+/// Returns `true` if a key in a table is a misplaced setting. Released files may use `pool` and
+/// `heal` as names of labels and arguments, so these are allowed.
 fn is_setting(key: &str) -> bool {
     find_setting(key).is_some() && !["pool", "heal"].contains(&key)
 }

@@ -68,7 +68,7 @@ impl HostKeyVerifier {
             );
             return Err(TransportFault::new(TransportErrorKind::HostKey, what).hint(format!(
                 "if the host was reinstalled, run `quorate check-in forget {machine}`, and let it \
-                 check in again"
+                 check in with a new join token"
             )));
         }
         let what = format!(

@@ -21,9 +21,9 @@ const ID_DIGITS: usize = 12;
 /// The digests of the secrets that come with a check-in.
 #[derive(Clone, Debug)]
 pub struct MachineCredentials {
-    /// That of the key which the machine has made itself.
+    /// The digest of the key that the machine has made.
     pub key_digest: String,
-    /// That of the join token, which only the first check-in needs.
+    /// The digest of the join token, which only the first check-in needs.
     pub token_digest: Option<String>,
 }
 

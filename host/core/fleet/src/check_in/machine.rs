@@ -32,7 +32,7 @@ pub struct JoinToken {
     pub expires_at: u64,
 }
 
-/// What a machine says about itself. An empty text stands for a fact that it does not know.
+/// A machine's report about itself. An empty text stands for a fact that it does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MachineReport {
     /// Its addresses.

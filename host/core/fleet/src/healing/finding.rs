@@ -74,7 +74,7 @@ impl Hold {
     }
 }
 
-/// What a rule concludes from one reading of a cluster.
+/// A rule's conclusion from one reading of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diagnosis {
     /// The facts, one sentence each.
@@ -192,6 +192,9 @@ impl Finding {
             HealRule::StartStopped => format!("Cassandra is not running on {node}"),
             HealRule::RestartWedged => format!("{node} is up, but its CQL port is dead"),
             HealRule::ReplaceDead => format!("{node} has lost its machine or its data"),
+            HealRule::SeedsDrift if self.diagnosis.request.is_none() => {
+                "the seed lists cannot be checked".into()
+            }
             HealRule::SeedsDrift => "the seed lists do not fit the ring".into(),
         }
     }

@@ -77,7 +77,7 @@ impl Fleet {
         self.healing.is_demoted(cluster, *rule).then(|| Hold::new(HoldKind::Failures, text))
     }
 
-    /// An operator who works on a node has not agreed to another rule's command there either.
+    /// A declined finding holds back every rule on its node, where an operator may be working.
     fn declined_hold(&self, finding: &Finding) -> Option<Hold> {
         let is_same = |it: &&Finding| (&it.cluster, &it.node) == (&finding.cluster, &finding.node);
         let declined = self.healing.findings().filter(is_same).find(|it| it.is_declined)?;
@@ -105,7 +105,7 @@ impl Fleet {
         let pool = cluster.pool();
         let sighted_since = self.pools.get(&pool).map_or(0, |it| it.sighted_since);
         let since = self.leader_since(&pool).max(sighted_since);
-        let text = "the server has only just begun to watch the cluster";
+        let text = "the server began to watch the cluster only a short time ago";
         hold_until(HoldKind::Quiet, text, since + settings.quiet_ms, now)
     }
 
@@ -131,7 +131,7 @@ impl Fleet {
         [
             hold(
                 HoldKind::NodeBudget,
-                "a finding led to a task here less than 6 hours ago",
+                "a finding has led to a task there in the last 6 hours",
                 (1, NODE_PAUSE_MS),
                 &|it| in_cluster(it) && it.node == finding.node,
             ),

@@ -62,9 +62,11 @@ pub struct FaultTimes {
 }
 
 impl FaultTimes {
-    /// Forgets the faults of all nodes but these.
-    pub fn keep_only(&mut self, suspects: &[String]) {
-        self.since.retain(|(_, node), _| node.as_ref().is_none_or(|it| suspects.contains(it)));
+    /// Forgets the faults that are no longer read: of all nodes but these, and of the seed lists
+    /// unless `reads_seeds`.
+    pub fn keep_only(&mut self, suspects: &[String], reads_seeds: bool) {
+        self.since
+            .retain(|(_, node), _| node.as_ref().map_or(reads_seeds, |it| suspects.contains(it)));
     }
 
     /// Returns `true` if the last reading of the seed lists showed a fault.

@@ -17,9 +17,7 @@ use quorate_spec::{HealRule, HealSettings};
 /// The number of peers from which a CQL port must be dead.
 const MIN_PEER_PROBES: usize = 2;
 
-/// A disk is full with less than both 5 % and 20 GiB free.
-const MIN_DISK_PERCENT: u64 = 5;
-const ENOUGH_DISK_KIB: u64 = 20 << 20;
+const MAY_BE_UNMOUNTED: &str = "its data may be on a disk that is not mounted";
 
 /// A stopped Cassandra has freed its heap, so less than this means that something else has it.
 const MIN_MEMORY_PERCENT: u64 = 10;
@@ -52,10 +50,6 @@ impl Diagnosis {
     }
 }
 
-fn percent(space: FreeSpace) -> u64 {
-    space.free_kib.saturating_mul(100) / space.total_kib.max(1)
-}
-
 fn names<'a>(addresses: impl IntoIterator<Item = &'a String>) -> String {
     Vec::from_iter(addresses.into_iter().map(String::as_str)).join(", ")
 }
@@ -63,12 +57,12 @@ fn names<'a>(addresses: impl IntoIterator<Item = &'a String>) -> String {
 fn check_resources(facts: &MachineFacts, diagnosis: &mut Diagnosis) {
     match facts.disk {
         None => diagnosis.doubt("cannot read the free space of the data directories"),
-        Some(disk) if percent(disk) < MIN_DISK_PERCENT && disk.free_kib < ENOUGH_DISK_KIB => {
-            diagnosis.doubt(format!("a disk has only {} % free", percent(disk)));
+        Some(disk) if disk.is_full_disk() => {
+            diagnosis.doubt(format!("a disk has only {} % free", disk.percent()));
         }
-        Some(disk) => diagnosis.note(format!("the fullest disk has {} % free", percent(disk))),
+        Some(disk) => diagnosis.note(format!("the fullest disk has {} % free", disk.percent())),
     }
-    match facts.memory.map(percent) {
+    match facts.memory.map(FreeSpace::percent) {
         None => diagnosis.doubt("cannot read the free memory"),
         Some(free @ ..MIN_MEMORY_PERCENT) => {
             diagnosis.doubt(format!("only {free} % of the memory is available"));
@@ -137,6 +131,9 @@ impl Suspect<'_> {
         let facts = self.stopped_machine(&mut diagnosis)?;
         // Without its data, a seed would start as a new node and own ranges that it does not have.
         match facts.has_data {
+            Some(true) if facts.lacks_a_directory => {
+                diagnosis.doubt("one of its directories is empty, or not mounted");
+            }
             Some(true) => diagnosis.note("its data is there"),
             Some(false) => diagnosis.doubt("its data directories are empty, or not mounted"),
             None => diagnosis.doubt("cannot read its data directories; check conf-dir and sudo"),
@@ -194,6 +191,7 @@ impl Suspect<'_> {
                 diagnosis.doubt(format!(
                     "only an admin may replace its host keys with those of machine {machine}"
                 ));
+                diagnosis.doubt(MAY_BE_UNMOUNTED);
                 for key in &report.host_keys {
                     diagnosis.note(format!("it reported the host key {key}"));
                 }
@@ -204,7 +202,7 @@ impl Suspect<'_> {
             LoginResult::Answered(_) => {
                 self.stopped_machine(&mut diagnosis).filter(|it| it.has_data == Some(false))?;
                 diagnosis.note("its data directories are empty");
-                diagnosis.doubt("its data may be on a disk that is not mounted");
+                diagnosis.doubt(MAY_BE_UNMOUNTED);
                 diagnosis.request = Some(self.replace(None));
             }
             LoginResult::Failed(_) => return None,

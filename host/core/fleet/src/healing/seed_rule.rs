@@ -46,7 +46,7 @@ fn faults(list: &[SeedEntry], members: &[MemberEvidence], wants_racks: bool) -> 
     faults
 }
 
-/// Returns the diagnosis if a member's seed list does not fit the ring.
+/// Returns the diagnosis if a member's seed list does not fit the ring, or cannot be read.
 pub(super) fn seeds_drift(evidence: &ClusterEvidence, cluster: &ClusterSpec) -> Option<Diagnosis> {
     let saved = cluster.arguments.get("seeds");
     let wants_racks = saved.is_none_or(|it| !it.contains_key("seed") && !it.contains_key("per-dc"));
@@ -56,18 +56,17 @@ pub(super) fn seeds_drift(evidence: &ClusterEvidence, cluster: &ClusterSpec) -> 
             Ok(list) => faults(list, &evidence.members, wants_racks)
                 .into_iter()
                 .for_each(|fault| nodes_by_fault.entry(fault).or_default().push(node)),
-            Err(why) => unreadable = Some(format!("cannot read the list of {node}: {why}")),
+            Err(why) => unreadable = Some(format!("cannot read the seed list of {node}: {why}")),
         }
     }
     let sentence = |(fault, nodes): (String, Vec<&String>)| match nodes.len() {
-        1 => format!("the list of {} {fault}", nodes[0]),
-        count => format!("the list of {} and of {} more {fault}", nodes[0], count - 1),
+        1 => format!("the seed list of {} {fault}", nodes[0]),
+        count => format!("the seed list of {} {fault} ({count} nodes in all)", nodes[0]),
     };
-    let mut diagnosis = Diagnosis {
-        evidence: nodes_by_fault.into_iter().take(MAX_FACTS).map(sentence).collect(),
-        request: Some(TaskRequest { command: "seeds".into(), ..TaskRequest::default() }),
-        ..Diagnosis::default()
-    };
+    let evidence = Vec::from_iter(nodes_by_fault.into_iter().take(MAX_FACTS).map(sentence));
+    let request = TaskRequest { command: "seeds".into(), ..TaskRequest::default() };
+    let request = (!evidence.is_empty()).then_some(request);
+    let mut diagnosis = Diagnosis { evidence, request, ..Diagnosis::default() };
     unreadable.into_iter().for_each(|text| diagnosis.doubt(text));
-    (!diagnosis.evidence.is_empty()).then_some(diagnosis)
+    (diagnosis != Diagnosis::default()).then_some(diagnosis)
 }

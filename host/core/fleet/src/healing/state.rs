@@ -30,7 +30,7 @@ pub(super) struct PastAction {
     pub(super) is_automatic: bool,
 }
 
-/// What self-healing remembers of one cluster.
+/// The failures and job ends of one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct ClusterHistory {
@@ -136,7 +136,8 @@ impl Healing {
                     task: task.id.clone(),
                     is_automatic: task.accepted_by.is_none(),
                 });
-                (finding.task, finding.is_declined) = (Some(task.clone()), false);
+                // A decline stays, for the case that the task is withdrawn or fails.
+                finding.task = Some(task.clone());
             }
             FindingChange::Withdrawn(_) => {
                 let task = finding.task.take().map(|task| task.id);

@@ -123,6 +123,10 @@ fn only_an_admin_approves_new_keys_at_a_dead_nodes_address() {
     let refused = world.fleet.accept(&token("ann", Role::Operator), "f1", world.now);
     assert_eq!((refused.unwrap_err().code, world.key_at(1)), ("admin-needed", Some(host_key("a"))));
     world.apply(world.fleet.accept(&admin(), "f1", world.now).unwrap());
+    // The login works with the new keys.
+    details(&mut evidence).login = LoginResult::Answered(EMPTY);
+    let (review, task) = (world.review(0, Ok(evidence)), world.fleet.tasks.keys().next().unwrap());
+    assert_eq!(world.fleet.confirm(task, &review, world.now), []);
     let key_use = |it: &World| it.fleet.machine_at("c0", "10.0.0.1").unwrap().key_use;
     assert_eq!((world.key_at(1), key_use(&world)), (Some(host_key("b")), KeyUse::Approved));
     assert_eq!((world.check_in("a", 1, true), world.key_at(1)), (Stranger, Some(host_key("b"))));

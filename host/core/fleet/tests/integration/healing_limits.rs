@@ -361,6 +361,18 @@ fn declined_finding_holds_its_node_until_that_recovers() {
 }
 
 #[test]
+fn decline_outlasts_an_accepted_task_that_is_withdrawn() {
+    let mut world = World::new(1);
+    world.apply([suspension(START + HOUR)]);
+    world.stop(0, 1);
+    world.apply([world.fleet.decline(&admin(), "f1").unwrap()]);
+    world.apply(world.fleet.accept(&admin(), "f1", world.now).unwrap());
+    let task = world.finding(0).unwrap().task.clone().unwrap().id;
+    assert!(!world.confirm(&task, Err("no route".into())));
+    assert_eq!((world.read_for(DAY, 0, &stopped(0, 1)), world.holds(0)), (None, vec![Declined]));
+}
+
+#[test]
 fn stopping_the_task_declines_the_finding() {
     let mut world = World::new(1);
     let task = world.stop(0, 1).unwrap();

@@ -87,6 +87,7 @@ fn start_stopped_needs_no_process_but_data_disk_and_memory() {
     assert_eq!(with(MachineFacts { has_process: None, ..STOPPED }), Some(String::new()));
     assert_doubt(with(MachineFacts { disk: scarce, ..STOPPED }), "disk has only 4 %");
     assert_doubt(with(MachineFacts { memory: scarce, ..STOPPED }), "4 % of the memory");
+    assert_doubt(with(MachineFacts { lacks_a_directory: true, ..STOPPED }), "not mounted");
     assert_doubt(with(MachineFacts { has_data: None, ..STOPPED }), "cannot read its data");
 }
 
@@ -153,9 +154,28 @@ fn seeds_drift_reports_what_seeds_would_change() {
         let mut world = World::new(1);
         let task = world.read_for(10 * MINUTE, 0, &with_seeds(hosts));
         assert_eq!(task.map(|task| world.line(&task)), fault.map(|_| "seeds".into()));
-        let sentence = fault.map(|it| vec![format!("the list of 10.0.0.1 and of 1 more {it}")]);
+        let sentence =
+            fault.map(|it| vec![format!("the seed list of 10.0.0.1 {it} (2 nodes in all)")]);
         assert_eq!(world.finding(0).map(|it| it.diagnosis.evidence.clone()), sentence);
     }
+}
+
+#[test]
+fn unreadable_seed_list_is_a_finding_without_a_command() {
+    let lists = [(address(0, 1), Err("no permission".into()))];
+    let evidence = ClusterEvidence { seed_lists: Some(lists.into()), ..healthy(0) };
+    let mut world = World::new(1);
+    assert_eq!(world.read_for(HOUR, 0, &evidence), None);
+    assert_eq!(world.finding(0).unwrap().summary(), "the seed lists cannot be checked");
+}
+
+#[test]
+fn seed_fault_waits_again_after_a_time_without_readings() {
+    let (mut world, evidence) = (World::new(1), with_seeds(&["unresolved"]));
+    world.read(0, &evidence);
+    world.faults.get_mut(&0).unwrap().keep_only(&[], false);
+    world.pass(HOUR);
+    assert!(world.read_for(10 * MINUTE, 0, &evidence).is_some());
 }
 
 fn proposing() -> World {

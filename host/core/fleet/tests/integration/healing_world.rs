@@ -20,6 +20,7 @@ const HALF_FREE: Option<FreeSpace> = Some(FreeSpace { free_kib: 500, total_kib: 
 pub(crate) const STOPPED: MachineFacts = MachineFacts {
     has_process: Some(false),
     has_data: Some(true),
+    lacks_a_directory: false,
     disk: HALF_FREE,
     memory: HALF_FREE,
 };
@@ -119,7 +120,7 @@ pub(crate) fn credentials(machine: &str, cluster: usize) -> MachineCredentials {
 pub(crate) struct World {
     pub(crate) fleet: Fleet,
     pub(crate) now: u64,
-    faults: BTreeMap<usize, FaultTimes>,
+    pub(crate) faults: BTreeMap<usize, FaultTimes>,
 }
 
 impl World {

@@ -39,6 +39,15 @@ fn stop_kind(world: &World) -> Option<&str> {
 }
 
 #[test]
+fn start_in_a_harmless_stage_is_remembered() {
+    let later = json!({"name": "roll", "pause": "look"});
+    let mut world = world(json!([read_only_stage(), later]));
+    assert!(!world.job.has_started_a_node());
+    world.run(HOUR);
+    assert_eq!((world.job.start_count(), world.job.has_started_a_node()), (0, true));
+}
+
+#[test]
 fn canary_has_work_and_continue_passes_pause() {
     let mut world = world(json!([
         read_only_stage(),

@@ -14,6 +14,12 @@ machine() {
     echo "fact process no"
   fi
   echo "fact data $(has_data)"
+  data_directories | while IFS= read -r directory; do
+    find -L "$directory/" -name '*-Data.db' 2>/dev/null | grep -q . || echo "fact lacks-directory"
+  done
+  setting commitlog_directory | while IFS= read -r directory; do
+    [ -d "$directory" ] || echo "fact lacks-directory"
+  done
   { data_directories && setting commitlog_directory; } | while IFS= read -r directory; do
     # The names of the device and of its mount point may hold blanks.
     df -Pk "$directory" 2>/dev/null |

@@ -66,10 +66,11 @@ fn parse_machine(output: &str) -> Result<MachineFacts, String> {
         match fact[..] {
             ["process", answer] => machine.has_process = Some(answer == "yes"),
             ["data", answer] => machine.has_data = Some(answer == "yes"),
+            ["lacks-directory"] => machine.lacks_a_directory = true,
             ["memory", free, total] => machine.memory = space(free, total),
             ["disk", free, total] => {
                 let both = machine.disk.into_iter().chain(space(free, total));
-                machine.disk = both.min_by_key(|disk| disk.free_kib);
+                machine.disk = both.min_by_key(|disk| (!disk.is_full_disk(), disk.percent()));
             }
             _ => {}
         }
@@ -131,6 +132,37 @@ mod tests {
         assert_eq!(has_data("# data_file_directories:\n"), Some(false));
         create(&root.join("data/data/system/local-1/nb-1-big-Data.db"), "");
         assert_eq!(has_data("# data_file_directories:\n"), Some(true));
+    }
+
+    #[test]
+    fn notices_one_missing_directory_of_several() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        create(&root.join("a/nb-1-big-Data.db"), "");
+        let lacks = |yaml: &str| {
+            let yaml = yaml.replace("ROOT", root.to_str().unwrap());
+            parse_machine(&run(root, "machine", &yaml)).unwrap().lacks_a_directory
+        };
+        assert!(!lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT\n"));
+        assert!(lacks("data_file_directories: [ROOT/a, ROOT/conf]\n"));
+        assert!(lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT/b\n"));
+    }
+
+    #[test]
+    fn full_disk_is_reported_beside_a_smaller_one() {
+        let output = "fact disk 7000 8000\nfact disk 10000 2000000\nfact end";
+        assert_eq!(parse_machine(output).unwrap().disk.unwrap().total_kib, 2_000_000);
+    }
+
+    #[test]
+    fn empty_default_directory_proves_nothing_without_a_configuration() {
+        let home = tempfile::tempdir().unwrap();
+        for conf in ["", "/nowhere"] {
+            let script = format!("{INSTALLATION_FUNCTIONS} conf={conf} home=$1; has_data");
+            let output = Command::new("sh").args(["-c", &script, "sh"]).arg(home.path()).output();
+            let output = output.unwrap();
+            assert!(output.status.success() && output.stdout.trim_ascii().is_empty(), "{output:?}");
+        }
     }
 
     #[test]

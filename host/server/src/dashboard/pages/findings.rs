@@ -1,7 +1,7 @@
 //! The findings of self-healing, with their evidence and their buttons.
 use crate::{
     dashboard::{
-        fields::path,
+        fields::{path, query_string},
         page::{Page, PageContext},
         widgets::{
             Action, Badge, Tone, card, cluster_link, copyable, empty, job_link, notice, paginate,
@@ -13,7 +13,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_fleet::{Finding, FindingEnd, Fleet, HoldKind, command_of};
 use quorate_spec::HealRule;
-use quorate_views::counted;
+use quorate_views::{counted, timestamp};
 
 const FINDINGS_PER_PAGE: usize = 20;
 
@@ -72,8 +72,10 @@ fn demotion_notices(context: &PageContext, fleet: &Fleet) -> Markup {
 
 fn buttons(context: &PageContext, finding: &Finding) -> Markup {
     let id = finding.id();
-    let action =
-        |verb, label| Action::new(format!("{verb}-{id}"), label, path(&["findings", &id, verb]));
+    let action = |verb, label, query: &str| {
+        Action::new(format!("{verb}-{id}"), label, path(&["findings", &id, verb]) + query)
+    };
+    let as_shown = query_string([("diagnosed", &*timestamp(finding.diagnosed_at))]);
     let doubts = finding.diagnosis.holds.iter().filter(|hold| hold.kind == HoldKind::Doubt);
     let doubts = String::from_iter(doubts.map(|hold| format!(" Note that {}.", hold.text)));
     let may_trust = finding.diagnosis.needs_keys_of.is_none() || context.rights.is_full_admin();
@@ -81,9 +83,9 @@ fn buttons(context: &PageContext, finding: &Finding) -> Markup {
         @if finding.task.is_none() && context.may_run(command_of(finding.rule)) {
             .buttons {
                 @if let Some(line) = repair_line(finding).filter(|_| may_trust) {
-                    (action("accept", "Accept").primary().confirmed(format!("This queues `{line}`.{doubts}")))
+                    (action("accept", "Accept", &as_shown).primary().confirmed(format!("This queues `{line}`.{doubts}")))
                 }
-                @if !finding.is_declined { (action("decline", "Decline")) }
+                @if !finding.is_declined { (action("decline", "Decline", "")) }
             }
         }
     }
