@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
 import secrets
 import shutil
 import socket
 import subprocess
 from typing import Any
 
-from client import Client
+from client import Client, wait_for
 from ground import Failures, Ground, add_idle_cluster, past_events, upload, yearly
 from harness import ROOT, Server
 from key_pairs import make_pair
@@ -28,7 +29,10 @@ def bad_database_is_named_without_its_password(ground: Ground) -> None:
     url, login = postgres.options(name)[1], postgres.options(name)[2:]
     wrong, other_ca = secrets.token_hex(), make_pair(ground.directory, "other").certificate
     postgres.create_database("latin", "ENCODING LATIN1 TEMPLATE template0")
+    (utf16 := ground.directory / "utf16").touch(mode=0o600)
+    utf16.write_text(wrong, encoding="utf-16")
     cases = [
+        (["--database", url, "--database-password-from", f"file:{utf16}"], "save it as UTF-8"),
         (["--database", url.replace("@", f":{wrong}@")], "use --database-password-from"),
         (["--database", f"{url}&password={wrong}"], "use --database-password-from"),
         (["--database", f"mysql://q:{wrong}@127.0.0.1/q"], "expected postgres://"),
@@ -77,7 +81,7 @@ def home_is_tied_to_its_database(ground: Ground) -> None:
         expect_refusal(serve(twin, *options, "--name", "a", "--leader-timeout", "2s"), "has the name a")
     postgres.create_database("another")
     expect_refusal(serve(server), "start the server with --database")
-    expect_refusal(serve(server, *postgres.options("another")), "is another one")
+    expect_refusal(serve(server, *postgres.options("another")), "does not have that state")
     postgres.sql("UPDATE quorate SET version = version + 1", ground.database)
     expect_refusal(serve(server, *options), "newer")
 
@@ -109,6 +113,8 @@ def migration_keeps_everything(ground: Ground) -> None:
         assert before["output"] == ["größe\n".encode()] * 3, before
         expect_refusal(old.run(*migrate), "server")
         assert old.stop() == 0
+    local = old.run("status", "--seed-host", ground.prod.seed, "-F", ground.prod.ssh_config)
+    assert local.returncode == 0, local
     expect_refusal(serve(old, *options), "quorate server migrate")
     # A selected server does not matter.
     done = old.run(*migrate, "--output", "json", QUORATE_SERVER="http://127.0.0.1:1")
@@ -125,6 +131,24 @@ def migration_keeps_everything(ground: Ground) -> None:
         assert admin.request("POST", "tasks", waiting, {"Idempotency-Key": "k"}).body == first.body
     (old.home / "server/database.json").unlink()
     expect_refusal(old.run(*migrate), "already used")
+
+
+def cleanup_keeps_the_plugins_of_local_jobs(ground: Ground) -> None:
+    server = ground.server_in(ground.directory, *ground.postgres.options(ground.database), "--keep-jobs", "1s")
+    ground.prod.wait_until_ready()
+    access = ["--seed-host", ground.prod.seed, "-F", ground.prod.ssh_config]
+    done = server.run("run", *access, "--impact", "none", "--", "true")
+    assert done.returncode == 0, done
+    (used,) = (server.home / "components").iterdir()
+    (unused := used.with_stem("0" * 64)).touch()
+    for file in (used, unused):
+        os.utime(file, (0, 0))
+    with server:
+        server.add_cluster(ground.prod)
+        server.admin.submit("prod", "status")
+        wait_for("the cleanup", lambda: not unused.exists())
+        assert server.stop() == 0
+    assert used.exists()
 
 
 def released_database_opens_whole(ground: Ground) -> None:
@@ -155,5 +179,6 @@ TESTS = [
     frozen_first_host_is_passed_over,
     home_is_tied_to_its_database,
     migration_keeps_everything,
+    cleanup_keeps_the_plugins_of_local_jobs,
     released_database_opens_whole,
 ]

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from client import Client, wait_for
+from commit_cutter import CommitCutter, Cut
 from ground import NO_NODE, Ground, add_idle_cluster
 from harness import Server, SimulatedCluster, free_port
 from mocks import Receiver
@@ -74,7 +75,7 @@ def group(ground: Ground, **options: list[str | Path]) -> Iterator[Group]:
 
 def standby_answers_or_sends_clients_on(ground: Ground) -> None:
     with group(ground, a=[], b=[]) as it:
-        assert "stands by for a in pool default" in it.servers["b"].log()
+        assert "is a standby in pool default (leader: a)" in it.servers["b"].log()
         assert not (it.servers["b"].home / "server/admin-token").exists()
         it.add_cluster("a", ground.prod)
         # A change on one server is visible on the other at once.
@@ -97,6 +98,10 @@ def standby_answers_or_sends_clients_on(ground: Ground) -> None:
             metrics = it[name].request("GET", "/metrics").body.decode()
             assert f'quorate_pool_leader{{pool="default"}} {leads}' in metrics, metrics
             assert ('cluster="prod"' in metrics) == (name == "a"), metrics
+            form = {"Origin": it[name].url, "Content-Type": "application/x-www-form-urlencoded"}
+            login = it[name].request("POST", "/login", f"token={it.token}".encode(), form).expect(303)
+            page = it[name].request("GET", "/", headers={"Cookie": login.headers["set-cookie"].partition(";")[0]})
+            assert (b"on another server" in page.expect(200).body) == (name == "b")
 
 
 def one_key_makes_one_task_on_any_server(ground: Ground) -> None:
@@ -124,11 +129,28 @@ def each_pool_has_its_own_leader(ground: Ground) -> None:
             task = it[other].wait_for_task(it[other].submit("prod", "run", words=["true"], impact="none"))["id"]
             has_files = {name: any(server.home.rglob(f"*{task}*")) for name, server in it.servers.items()}
             assert has_files == {leader: True, other: False}, has_files
+        assert it.output("a", "cluster", "list").split()[2] == "POOL"
         # A server says what it lacks before it has to take over.
         (it.servers["b"].secrets / settings["ssh-config"]).unlink()
         it.servers["b"].restart()
         wait_for("the warning", lambda: "ssh-config" in it.output("a", "server", "list").partition("warning: b: ")[2])
         it["a"].request("PUT", "servers/a/drain").expect_problem(409, "no-standby")
+
+
+def standby_that_has_the_secrets_takes_over(ground: Ground) -> None:
+    with group(ground, a=["--pool", "eu"], b=["--pool", "eu"], c=["--pool", "eu,us"]) as it:
+        it.add_cluster("a", ground.prod, pool="eu")
+        it.add_cluster("c", ground.test, pool="us")
+        for name, cluster in (("b", "prod"), ("c", "test")):
+            (it.servers[name].secrets / cluster / "ssh_config").unlink()
+        wait_for("the warnings", lambda: all(row["problems"] for row in it["a"].get("servers")["servers"][1:]))
+        wait_for("b to see them", lambda: all(row["problems"] for row in it["b"].get("servers")["servers"][1:]))
+        # This gives b time to take the pool.
+        it.servers["c"].send_signal(signal.SIGSTOP)
+        it["a"].request("PUT", "servers/a/drain").expect(204)
+        wait_for("the end of a's term", lambda: it.leaders("b")["eu"] != "a")
+        it.servers["c"].send_signal(signal.SIGCONT)
+        assert wait_for("a leader", lambda: it.leaders("b")["eu"]) == "c"
 
 
 def failed_canary_stops_tasks_of_other_pools(ground: Ground) -> None:
@@ -203,6 +225,38 @@ def drain_and_shutdown_hand_over(ground: Ground) -> None:
         assert list(elected.values()) == ["a", "b", "a"], elected
 
 
+def replaced_webhook_sender_stops_its_retries(ground: Ground) -> None:
+    with Receiver(status=500) as receiver:
+        hook = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", bytes(32))
+        with group(ground, a=hook) as it:
+            wait_for("a failed post", lambda: receiver.posts)
+            # Another server has delivered all events so far, and has ended since.
+            ground.postgres.sql("UPDATE webhook SET sender = 0, seq = (SELECT max(seq) FROM record)", ground.database)
+            add_idle_cluster(it["a"], "idle")
+            wait_for("a later event", lambda: receiver.posts[-1].json["seq"] > receiver.posts[0].json["seq"])
+
+
+def retry_whose_commit_is_cut_is_not_repeated(ground: Ground) -> None:
+    gate, failed = ground.directory / "gate", ground.directory / "failed"
+    command = f"test -e {failed} || ! echo $QUORATE_ACTION >{failed} || exit 1"
+    command += f"; touch {gate}; while test -e {gate}; do sleep 0.1; done"
+    with (
+        CommitCutter(ground.postgres.port) as proxy,
+        ground.server_in(ground.directory, *ground.postgres.options(ground.database, proxy.port)) as server,
+    ):
+        server.add_cluster(ground.prod)
+        order = {"impact": "none", "strategy": "one", "max_failures": "2"}
+        task = server.admin.submit("prod", "run", arguments={"command": command}, **order)
+        wait_for("the second node", gate.exists)
+        body = {"instruction": "retry", "node": failed.read_text().split("/")[1]}
+        proxy.cuts.append(Cut(b"INSERT INTO instruction", is_committed=True, closes=False))
+        for _ in range(2):
+            answer = server.admin.request("POST", f"tasks/{task}/instructions", body, {"Idempotency-Key": "k"})
+            assert answer.expect(503).json["code"] == "unknown-outcome", answer
+        assert ground.postgres.sql("SELECT count(*) FROM instruction", ground.database) == ["1"]
+    gate.unlink()
+
+
 def client_outlives_the_leader(ground: Ground) -> None:
     with group(ground, a=["--leader-timeout", "20s"], b=[]) as it, ThreadPoolExecutor() as pool:
         it.add_cluster("a", ground.prod)
@@ -239,11 +293,14 @@ TESTS = [
     standby_answers_or_sends_clients_on,
     one_key_makes_one_task_on_any_server,
     each_pool_has_its_own_leader,
+    standby_that_has_the_secrets_takes_over,
     failed_canary_stops_tasks_of_other_pools,
     stress_ends_with_the_leadership,
     loss_of_only_a_jobs_records_is_a_rollback,
     token_follows_no_redirect_without_tls,
     drain_and_shutdown_hand_over,
+    replaced_webhook_sender_stops_its_retries,
+    retry_whose_commit_is_cut_is_not_repeated,
     client_outlives_the_leader,
     server_on_sqlite_has_no_standby,
 ]

@@ -87,7 +87,7 @@ impl Handler for Api {
                 Ok(found) => found,
                 Err(reply) => return reply,
             };
-            // A monitor must get its metrics while the database is away.
+            // A monitor must get its metrics while the database is down.
             if route.path.starts_with("/api/")
                 && let Err(problem) = self.state.refresh().await
             {

@@ -27,6 +27,11 @@ pub(crate) struct DatabaseMarker {
 }
 
 impl DatabaseMarker {
+    /// Creates the marker of a home directory in which no server has used this database yet.
+    pub(crate) fn new(id: String, name: &str, head: Head) -> Self {
+        Self { id, name: name.into(), instance: None, lock: String::new(), head }
+    }
+
     pub(crate) fn path(directories: &Directories) -> PathBuf {
         directories.server.join("database.json")
     }
@@ -50,6 +55,6 @@ impl DatabaseMarker {
         let path = Self::path(directories);
         EngineError::unreadable(format!("this server's state is in the {}", self.name))
             .hint(hint)
-            .hint(format!("to leave that state behind, delete {}", path.display()))
+            .hint(format!("to stop using that database, delete {}", path.display()))
     }
 }

@@ -5,8 +5,9 @@ use quorate_store::Fence;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::{Mutex, atomic::AtomicBool},
-    time::Instant,
+    time::{Duration, Instant},
 };
 use tokio::sync::Notify;
 
@@ -37,9 +38,12 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    /// Returns the subjects of its problems. The rest of each has paths of that machine.
-    fn shortages(&self) -> BTreeSet<&str> {
-        self.report.problems.iter().filter_map(|problem| problem.split(':').next()).collect()
+    /// Returns the subjects of its problems that concern a pool. The rest of each has paths of that
+    /// machine.
+    fn shortages(&self, fleet: &Fleet, pool: &str) -> BTreeSet<&str> {
+        let subjects = self.report.problems.iter().filter_map(|problem| problem.split(':').next());
+        let cluster_of = |subject: &str| fleet.clusters.get(subject.strip_prefix("cluster ")?);
+        subjects.filter(|subject| cluster_of(subject).is_none_or(|it| it.pool() == pool)).collect()
     }
 
     /// Returns `true` if it would take the pool.
@@ -55,13 +59,31 @@ impl Peer {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Heartbeat {
     /// The time from which the others may count this server as lost.
-    pub(crate) valid_until: Option<Instant>,
+    valid_until: Option<Instant>,
     /// The end of the time that the others get to reconnect, after an outage of the database.
-    pub(crate) grace_until: Option<Instant>,
+    grace_until: Option<Instant>,
     /// All servers, with this one.
     pub(crate) peers: Vec<Peer>,
     /// The pools whose leader had no valid heartbeat, each with that leader's term.
     pub(crate) lost_terms: BTreeMap<String, u64>,
+}
+
+impl Heartbeat {
+    /// Notes a heartbeat that was written during `written`. After an outage of the database, all
+    /// heartbeats have expired, so no leader counts as lost before it has had time to reconnect.
+    pub(crate) fn renew(
+        &mut self,
+        written: Range<Instant>,
+        lifetime: Duration,
+        lost_terms: BTreeMap<String, u64>,
+    ) {
+        if self.valid_until.is_some_and(|until| until < written.start + lifetime / 2) {
+            self.grace_until = Some(written.end + lifetime / 5);
+        }
+        let is_in_grace = self.grace_until.is_some_and(|until| written.start <= until);
+        self.lost_terms = if is_in_grace { BTreeMap::new() } else { lost_terms };
+        self.valid_until = Some(written.start + lifetime);
+    }
 }
 
 pub(crate) struct Membership {
@@ -129,7 +151,34 @@ impl Membership {
     pub(crate) fn has_standby(&self, fleet: &Fleet, pool: &str, leader: &str) -> bool {
         let peers = self.peers();
         let (own, others): (Vec<_>, Vec<_>) = peers.iter().partition(|it| it.name == leader);
-        let known = own.first().map(|it| it.shortages()).unwrap_or_default();
-        others.iter().any(|it| it.may_lead(fleet, pool) && it.shortages().is_subset(&known))
+        let known = own.first().map(|it| it.shortages(fleet, pool)).unwrap_or_default();
+        others
+            .iter()
+            .any(|it| it.may_lead(fleet, pool) && it.shortages(fleet, pool).is_subset(&known))
+    }
+
+    /// Returns `true` if this server lacks something for the pool, and another one that would take
+    /// it lacks nothing.
+    pub(crate) fn has_better_candidate(&self, fleet: &Fleet, pool: &str) -> bool {
+        let (peers, is_complete) = (self.peers(), |it: &Peer| it.shortages(fleet, pool).is_empty());
+        peers.iter().any(|it| it.name == self.name && !is_complete(it))
+            && peers.iter().any(|it| it.may_lead(fleet, pool) && is_complete(it))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn leader_gets_time_to_reconnect_after_an_outage() {
+        let (start, mut heartbeat) = (Instant::now(), Heartbeat::default());
+        let mut counts_as_lost = |second| {
+            let at = start + Duration::from_secs(second);
+            heartbeat.renew(at..at, Duration::from_secs(15), [("eu".into(), 7)].into());
+            heartbeat.lost_terms.contains_key("eu")
+        };
+        assert_eq!([0, 1, 5].map(&mut counts_as_lost), [true; 3]);
+        assert_eq!([60, 61, 63, 64].map(counts_as_lost), [false, false, false, true]);
     }
 }

@@ -17,7 +17,7 @@ use crate::{
 use quorate_engine::EngineError;
 use quorate_fleet::check_digest;
 use quorate_sql::{Connection, Lock, Postgres, TableCopy, sql};
-use quorate_store::{Home, copy_jobs};
+use quorate_store::{HistoryStore, Home, SqliteStore, copy_jobs};
 use std::fs;
 
 /// Each table of `server.db`, with its key and its other columns.
@@ -101,20 +101,15 @@ fn copy_all(
     }
     let (copied_writer, copied_fleet) = Writer::open(to)?;
     if (&copied_writer.head, &copied_fleet) != (&writer.head, &fleet) {
-        return Err(Problem::storage("the copy of the journal gives another state").into());
+        return Err(Problem::storage("the copied journal does not match the original").into());
     }
-    let (jobs, job_records) = copy_jobs(home, to)?;
+    // A local job stays here. With a copy of it, a server would take its cluster lock.
+    let tasks = to.query(sql!("SELECT id FROM task")).and_then(|it| it.column());
+    let (jobs, job_records) = copy_jobs(home, &tasks.map_err(database_error)?, to)?;
     let uploads = copy_blobs(directories, to)?;
     to.commit(Vec::new()).map_err(database_error)?;
     let audit_head = format!("{}:{}", writer.head.seq, writer.head.hash);
-    DatabaseMarker {
-        id,
-        name: pool.name().into(),
-        instance: None,
-        lock: String::new(),
-        head: writer.head,
-    }
-    .write(directories)?;
+    DatabaseMarker::new(id, pool.name(), writer.head).write(directories)?;
     Ok(Migration { clusters: fleet.clusters.len(), jobs, job_records, uploads, audit_head })
 }
 
@@ -127,6 +122,10 @@ pub async fn migrate(home: Home, database: Postgres) -> Result<Migration, Engine
         error.hints = vec!["run this as the server's user, while the server is stopped".into()];
         error
     })?;
+    if home.database().exists() {
+        // The histories keep the repairs and backups of local jobs. An unreadable journal has none.
+        SqliteStore::open(&home)?.update_histories().await?;
+    }
     let copied = tokio::task::spawn_blocking(move || copy_all(&home, &directories, &database));
     copied.await.map_err(EngineError::unreadable)?
 }
@@ -134,7 +133,7 @@ pub async fn migrate(home: Home, database: Postgres) -> Result<Migration, Engine
 /// Refuses a job that a migration has copied for the servers. Two copies must not both run it.
 ///
 /// # Errors
-/// The job is such a one, or the home directory cannot be read.
+/// The job was migrated, or the home directory cannot be read.
 pub fn check_is_not_migrated(home: &Home, job: &str) -> Result<(), EngineError> {
     let server = home.root().join("server");
     let journal = server.join("server.db");

@@ -47,7 +47,7 @@ fn check_is_migrated(
         to.name()
     ))
     .hint("copy them into an empty database with `quorate server migrate --database URL`")
-    .hint("to leave them behind, move that file away"))
+    .hint("to start without them, move that file away"))
 }
 
 fn open_postgres(
@@ -61,18 +61,12 @@ fn open_postgres(
     let marker = match marker {
         Some(marker) if marker.id == id => marker,
         Some(other) => {
-            let hint = format!("the {} is another one; check --database", pool.name());
+            let hint = format!("check --database: the {} does not have that state", pool.name());
             return Err(other.refusal(directories, &hint));
         }
         None => {
             check_is_migrated(directories, &mut connection)?;
-            DatabaseMarker {
-                id,
-                name: String::new(),
-                instance: None,
-                lock: String::new(),
-                head: Head::default(),
-            }
+            DatabaseMarker::new(id, pool.name(), Head::default())
         }
     };
     let unreadable = |problem: Problem| {

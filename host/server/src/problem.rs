@@ -42,7 +42,8 @@ impl Problem {
     /// Creates the error for a commit whose answer was lost.
     pub(crate) fn unknown_outcome(cause: impl Display) -> Self {
         let text = format!("the change may have been made: {cause}");
-        let hint = "when the database is back, check for it; a POST can be repeated with its key";
+        let hint = "when the database is back, check whether it was made, or repeat a POST with \
+                    the same Idempotency-Key";
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "unknown-outcome", text, hint)
     }
 

@@ -13,7 +13,9 @@ impl State {
         let is_expired = self.membership.as_ref().is_some_and(|own| !own.is_alive());
         // The caller may have no token, so the cause is only in the log.
         match is_expired && self.stall().is_some() {
-            true => Err(Problem::storage("its database is away, or another server has its name")),
+            true => {
+                Err(Problem::storage("its database is unreachable, or another server has its name"))
+            }
             false => Ok(()),
         }
     }

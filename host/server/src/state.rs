@@ -171,7 +171,7 @@ impl State {
         }
     }
 
-    /// Fails at once while a shared database is away. The heartbeat finds out when it is back.
+    /// Fails at once while a shared database is down. The heartbeat finds out when it is back.
     pub(crate) fn check_database(&self) -> Result<(), Problem> {
         match self.stall().filter(|_| self.is_shared()) {
             Some(problem) => Err(Problem { code: "storage", ..problem }),

@@ -115,19 +115,6 @@ impl Postgres {
         Ok(rows)
     }
 
-    /// Runs statements that only read, on one snapshot.
-    ///
-    /// # Errors
-    /// The connection or a statement fails.
-    pub async fn read<const N: usize>(
-        &self,
-        statements: [Statement; N],
-    ) -> Result<[Rows; N], SqlError> {
-        let begin = sql!("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
-        let all = [begin].into_iter().chain(statements).chain([sql!("COMMIT")]).collect();
-        Ok(take_rows(self.connect().await?.send(all, true).await?, 1))
-    }
-
     /// Runs statements in one transaction and one round trip. Returns the rows of the last.
     ///
     /// # Errors

@@ -277,9 +277,11 @@ impl ApiClient {
                 answer => return Err(problem(&server.url.base, answer)),
             };
         }
-        let error =
-            EngineError::unreadable(format!("{} does not lead to the leader", server.url.base))
-                .hint("give each server an --advertise-url that reaches it, and no other server");
+        let error = EngineError::unreadable(format!(
+            "too many redirects; the last was to {}",
+            server.url.base
+        ))
+        .hint("give each server an --advertise-url that reaches it, and no other server");
         Err(ApiError {
             code: Some("not-leader".into()),
             is_temporary: true,

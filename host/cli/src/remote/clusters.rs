@@ -11,6 +11,7 @@ use crate::{
     verbs::cluster::change,
 };
 use quorate_engine::{ClusterChange, EngineError};
+use quorate_fleet::DEFAULT_POOL;
 use quorate_spec::{ClusterSpec, check_cluster_name};
 use quorate_views::{counted, date_time, parse_date_time, table};
 use serde_json::{Value, json};
@@ -151,6 +152,15 @@ fn list(clusters: &[Value], output: OutputFormat) {
         OutputFormat::Text if clusters.is_empty() => print_line(&with_invoked_name(
             "the server has no clusters; add one with `quorate cluster add NAME --seed-host HOST`",
         )),
+        OutputFormat::Text if clusters.iter().any(|it| it["settings"]["pool"].is_string()) => {
+            let with_pool = |it: &Value| {
+                let [name, ring, labels, health, suspension] = row(it);
+                let pool = it["settings"]["pool"].as_str().unwrap_or(DEFAULT_POOL);
+                [name, ring, pool.into(), labels, health, suspension]
+            };
+            let heading = ["NAME", "CLUSTER", "POOL", "LABELS", "HEALTH", "SUSPENDED"];
+            print_table(heading, clusters.iter().map(with_pool));
+        }
         OutputFormat::Text => {
             print_table(
                 ["NAME", "CLUSTER", "LABELS", "HEALTH", "SUSPENDED"],

@@ -87,6 +87,8 @@ impl Endpoint {
 /// The servers that the user has named, and those to which they have sent the client.
 pub(super) struct Endpoints {
     named: Vec<Arc<Endpoint>>,
+    /// The one that got the last request.
+    chosen: Mutex<Option<Arc<Endpoint>>>,
     leaders: Mutex<Vec<Arc<Endpoint>>>,
     tls_files: Credentials,
 }
@@ -96,12 +98,25 @@ impl Endpoints {
     pub(super) fn new(urls: Vec<ServerUrl>, tls_files: &Credentials) -> Result<Self, EngineError> {
         let named = urls.into_iter().map(|url| Endpoint::new(url, tls_files));
         let named = named.collect::<Result<_, _>>()?;
-        Ok(Self { named, leaders: Mutex::default(), tls_files: tls_files.clone() })
+        let (chosen, leaders) = Default::default();
+        Ok(Self { named, chosen, leaders, tls_files: tls_files.clone() })
     }
 
-    /// Returns the first server that says it is ready, or else one that answers at all. The error
-    /// has each server's failure.
+    /// Returns the server for a request. It stays the same until it fails, because the offsets in a
+    /// long output differ between servers. The error has each server's failure.
     pub(super) fn choose(&self) -> Result<Arc<Endpoint>, String> {
+        let still_serves = |it: &Arc<Endpoint>| {
+            let has_served = lock(&it.answered_at).is_some();
+            it.is_serving() || has_served && self.named.len() > 1 && matches!(it.probe(), Ok(None))
+        };
+        let last = lock(&self.chosen).take();
+        let chosen = last.filter(still_serves).map_or_else(|| self.find_ready(), Ok)?;
+        *lock(&self.chosen) = Some(chosen.clone());
+        Ok(chosen)
+    }
+
+    /// Returns the first server that says it is ready, or else one that answers at all.
+    fn find_ready(&self) -> Result<Arc<Endpoint>, String> {
         let is_alone = self.named.len() == 1;
         if let Some(known) = self.named.iter().find(|it| is_alone || it.is_serving()) {
             return Ok(known.clone());
@@ -141,5 +156,21 @@ impl Endpoints {
         let leader = Endpoint::new(url, &self.tls_files)?;
         leaders.push(leader.clone());
         Ok(leader)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stays_with_one_server_until_it_fails() {
+        let urls = ServerUrl::parse_list("http://127.0.0.1:1,http://127.0.0.1:2").unwrap();
+        let all = Endpoints::new(urls, &Credentials::Environment).unwrap();
+        let chosen_after = |(index, is_serving): (usize, bool)| {
+            all.named[index].set_is_serving(is_serving);
+            all.choose().unwrap().url.base.chars().last().unwrap()
+        };
+        assert_eq!([(1, true), (0, true), (1, false)].map(chosen_after), ['2', '2', '1']);
     }
 }

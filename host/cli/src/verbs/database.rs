@@ -43,7 +43,7 @@ pub(crate) async fn migrate(args: &DatabaseArgs, format: FormatArg) -> Result<u8
         .to_string(),
         OutputFormat::Text => format!(
             "copied {}, {} with {}, and {} to the {name}\n\
-             read all of it back: it equals the original\n\
+             the copied journals, tasks and uploads equal the originals\n\
              the audit log ends at {audit_head}\n\
              from now on, start the server with the same --database",
             counted(clusters, "cluster"),

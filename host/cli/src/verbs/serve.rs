@@ -64,7 +64,7 @@ fn shared_options(args: &ServeArgs) -> Result<Option<SharedOptions>, EngineError
     let url = url.map_err(|error| error.at("--advertise-url"))?.map(|url| url.base);
     if args.behind_proxy && url.is_none() {
         return Err(EngineError::usage("--behind-proxy with --database needs --advertise-url")
-            .hint("give the URL at which the proxy leads to this server, and to no other"));
+            .hint("give a URL that the proxy forwards only to this server"));
     }
     let default_pool = args.pool.is_empty().then(|| DEFAULT_POOL.into());
     Ok(Some(SharedOptions {

@@ -80,9 +80,14 @@ pub(crate) fn read_password_file(flag: &str, path: &Path) -> Result<Secret, Engi
             .hint(format!("chmod 600 {}", path.display())));
     }
     let mut text = Zeroizing::new(String::with_capacity(MAX_FILE_BYTES as usize + 1));
-    file.take(MAX_FILE_BYTES + 1)
-        .read_to_string(&mut text)
-        .map_err(|error| wrong(error.to_string()))?;
+    file.take(MAX_FILE_BYTES + 1).read_to_string(&mut text).map_err(|error| {
+        match error.kind() {
+            std::io::ErrorKind::InvalidData => {
+                wrong("it is not UTF-8 text".into()).hint("save it as UTF-8")
+            }
+            _ => wrong(error.to_string()),
+        }
+    })?;
     let line = text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default();
     if line.is_empty() || text.len() as u64 > MAX_FILE_BYTES {
         return Err(wrong("expected a password on the first line, and at most 4 kB".into()));

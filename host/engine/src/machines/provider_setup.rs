@@ -91,18 +91,39 @@ fn build_provider(
         tag,
         settings: spec.provider.merged_settings(),
         directory: files.directory.clone(),
-        hidden_variables: password_variables(spec),
+        hidden_variables: password_variables(spec.to_words().into_iter().chain(own_arguments())),
         limits: ProviderLimits::default(),
     };
     let (path, shared) = (spec.provider.path().map(Into::into), shared.cloned());
     Ok(Some(Arc::new(PinningProvider { inner, files, path, shared })))
 }
 
+/// Returns this process's command line, in which a server names its database's password.
+fn own_arguments() -> impl Iterator<Item = String> {
+    std::env::args_os().filter_map(|word| word.into_string().ok())
+}
+
 /// Returns quorate's own secret variables, and those that a flag or an argument names as `env:`.
-fn password_variables(spec: &Spec) -> Vec<String> {
-    let named = spec.to_words().into_iter().filter_map(|word| match word.parse().ok()? {
+fn password_variables(words: impl Iterator<Item = String>) -> Vec<String> {
+    let reference =
+        |word: &str| word.parse().or_else(|_| word.rsplit('=').next().unwrap_or(word).parse()).ok();
+    let named = words.filter_map(|word| match reference(&word)? {
         SecretReference::Env(name) => Some(name),
         SecretReference::File(_) | SecretReference::Exec(_) => None,
     });
     named.chain([CQL_PASSWORD_VARIABLE, TOKEN_VARIABLE].map(String::from)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hides_the_variables_that_flags_name() {
+        let words = ["serve", "--database-password-from=env:A", "--other", "env:B", "file:C"];
+        assert_eq!(
+            password_variables(words.map(String::from).into_iter())[..3],
+            ["A", "B", CQL_PASSWORD_VARIABLE]
+        );
+    }
 }

@@ -1,7 +1,15 @@
 //! Routes that change a task: instructions, `continue`, approval and the move to the front.
-use super::{call::Call, tasks::enqueue};
+use super::{
+    call::{Call, to_stored},
+    tasks::enqueue,
+};
 use crate::{
-    clients::ServerClient, http::reply::Reply, json::task_json, problem::Problem, state::State,
+    clients::ServerClient,
+    http::reply::Reply,
+    json::task_json,
+    problem::Problem,
+    state::{Change, State},
+    store::StoredReply,
 };
 use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
@@ -165,6 +173,14 @@ fn after_record(error: impl Into<Problem>) -> Problem {
     }
 }
 
+/// Returns the answer that a repeat gets until a `retry` is known to have arrived. A second one
+/// could run the command again.
+fn provisional_reply(call: &Call, job: &JobId) -> Option<StoredReply> {
+    let mut problem = Problem::unknown_outcome("the node may have been retried");
+    problem.error.hints = vec![format!("check with `quorate show {job}`")];
+    to_stored(call.reply_key.clone()?, &problem.into())
+}
+
 /// Stops or cancels a task. The record alone has that effect; the job's own instruction adds the
 /// operator's name to its journal, and kills commands if asked.
 async fn halt(
@@ -295,18 +311,20 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
         );
         return Err(Refusal::conflict("no-job", message, &hint).into());
     }
-    let record = async |change: TaskChange| {
+    let record = async |change: TaskChange, reply| {
         let records = vec![Record::task(&task, change)];
-        state.commit(Some(by.clone()), |_, _| Ok((records.into(), ()))).await
+        state.commit(Some(by.clone()), |_, _| Ok((Change { records, reply }, ()))).await
     };
     let (mut texts, mut delivery) = (Vec::new(), InstructionDelivery::Followed);
     for (instruction, text) in parse(&call, &session, &task, request).await? {
         // The audit record precedes the effect.
-        record(TaskChange::Instructed { text: text.clone(), halt: None }).await?;
+        let reply =
+            provisional_reply(&call, &job).filter(|_| matches!(instruction, Instruction::Retry(_)));
+        record(TaskChange::Instructed { text: text.clone(), halt: None }, reply).await?;
         delivery = session.instruct(&job, instruction.clone()).await.map_err(after_record)?;
         // A parked job reads its instruction only when its window opens.
         if let Instruction::Set(JobSetting::Windows(windows)) = instruction {
-            record(TaskChange::JobWindows(windows)).await.map_err(after_record)?;
+            record(TaskChange::JobWindows(windows), None).await.map_err(after_record)?;
         }
         texts.push(text);
     }

@@ -30,6 +30,8 @@ pub(super) enum Condition {
     Working,
     Suspended,
     Checking,
+    /// Another server leads it, and only that one has its ring.
+    Elsewhere,
     Healthy,
 }
 
@@ -48,6 +50,7 @@ impl Condition {
             Self::Working => Badge(Tone::Busy, "job running"),
             Self::Suspended => Badge(Tone::Pause, "suspended"),
             Self::Checking => Badge(Tone::Idle, "checking"),
+            Self::Elsewhere => Badge(Tone::Idle, "on another server"),
             Self::Healthy => Badge(Tone::Ok, "healthy"),
         }
     }
@@ -192,6 +195,7 @@ impl<'a> ClusterStatus<'a> {
             (has_task(|it| it.phase == Phase::Running), Condition::Working),
             (cluster.suspension.is_some(), Condition::Suspended),
             (nodes.is_empty(), Condition::Checking),
+            (!state.leads(cluster), Condition::Elsewhere),
         ];
         let own = own.into_iter().filter_map(|(applies, condition)| applies.then_some(condition));
         let condition = own.chain(nodes.values().map(|node| node.judge().0)).min();

@@ -178,10 +178,13 @@ impl Event {
             }
             Record::LeaderEnded { pool, server, reason } => leader_ended(pool, server, *reason),
             Record::RolledBack { lost } => {
-                let what = if *lost == 0 { "of jobs".into() } else { format!("up to {lost}") };
+                let what = match lost {
+                    0 => "job records".into(),
+                    _ => format!("records up to number {lost}"),
+                };
                 let text = format!(
-                    "the database was rolled back, and lacks records {what}; all unfinished tasks \
-                     are stopped"
+                    "the database was rolled back and has lost {what}; all unfinished tasks are \
+                     stopped"
                 );
                 event("rolled-back", Webhook, text, json!({ "lost": lost }))
             }

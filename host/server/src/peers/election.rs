@@ -65,6 +65,7 @@ fn usual_decision(
         && own.is_alive()
         && !is_drained
         && !own.is_leaving.load(Ordering::Relaxed)
+        && !own.has_better_candidate(fleet, pool)
         // The standby gets the first chance.
         && fleet.blind_handover(pool, &own.name).is_none_or(|at| now >= at + timeout_ms);
     match (is_candidate, fleet.leader(pool)) {

@@ -2,7 +2,7 @@
 use crate::{
     database_marker::DatabaseMarker,
     live::lock,
-    membership::{Heartbeat, Membership, Peer, ServerReport},
+    membership::{Membership, Peer, ServerReport},
     problem::Problem,
     state::State,
     store::{Head, postgres_schema::VERSION},
@@ -64,12 +64,10 @@ async fn beat(state: &State, own: &Membership, database: &Postgres) -> Result<bo
     let lost = pools
         .into_iter()
         .filter(|(_, it)| it.leader.as_ref().is_some_and(|it| !is_alive(it.instance)));
-    let mut heartbeat = lock(&own.heartbeat);
-    let had_outage = heartbeat.valid_until.is_some_and(|until| until < began + lifetime / 2);
-    let grace_until = had_outage.then(|| Instant::now() + lifetime / 5).or(heartbeat.grace_until);
-    let lost = lost.filter(|_| grace_until.is_none_or(|until| until < began));
     let lost_terms = lost.map(|(name, pool)| (name, pool.term)).collect();
-    *heartbeat = Heartbeat { valid_until: Some(began + lifetime), grace_until, peers, lost_terms };
+    let mut heartbeat = lock(&own.heartbeat);
+    heartbeat.renew(began..Instant::now(), lifetime, lost_terms);
+    heartbeat.peers = peers;
     own.beaten.notify_one();
     Ok(true)
 }
@@ -86,7 +84,10 @@ pub(crate) async fn join(state: &State) -> Result<(), EngineError> {
     let (began, mut is_first) = (Instant::now(), true);
     while !beat(state, own, &own.options.database).await? {
         if std::mem::take(&mut is_first) {
-            state.log(&format!("waiting for the heartbeat of another server {} to end", own.name));
+            state.log(&format!(
+                "the name {} is in use; waiting until its heartbeat expires",
+                own.name
+            ));
         }
         if began.elapsed() > own.options.leader_timeout {
             let what = format!("another running server has the name {}", own.name);

@@ -76,7 +76,11 @@ impl State {
                 Err(CommitError::InDoubt(head, error)) => match state.was_written(writer, &head) {
                     Ok(true) => return value.ok_or_else(Problem::internal),
                     Ok(false) => error.into(),
-                    Err(_) => Problem::unknown_outcome(error),
+                    Err(_) => {
+                        // Later requests get the stall as their error, and change nothing.
+                        state.set_stalled(Some(&error.clone().into()));
+                        return Err(Problem::unknown_outcome(error));
+                    }
                 },
             };
             state.set_stalled(Some(&problem));

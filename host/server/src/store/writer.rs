@@ -154,6 +154,9 @@ impl Writer {
         if let Some(StoredReply { key, status, body }) = reply {
             let expired = at.saturating_sub(REPLY_LIFETIME_MS);
             statements.push(sql!("DELETE FROM reply WHERE at < $1", expired));
+            // An answer replaces a provisional one, which says that the outcome is unknown.
+            let provisional = "DELETE FROM reply WHERE token = $1 AND key = $2 AND status = 503";
+            statements.extend((status != 503).then(|| sql!(provisional, &key.token, &key.key)));
             // This fails if another server has answered the same key meanwhile.
             let insert = "INSERT INTO reply VALUES ($1, $2, $3, $4, $5, $6)";
             statements.push(sql!(

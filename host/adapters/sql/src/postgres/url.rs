@@ -47,6 +47,9 @@ impl FromStr for DatabaseUrl {
             return Err(FORM.into());
         }
         let mut pairs: Vec<&str> = query.split('&').filter(|pair| !pair.is_empty()).collect();
+        if pairs.iter().any(|pair| pair.starts_with("ssl=")) {
+            return Err("there is no key ssl; use sslmode=verify-full or sslmode=disable".into());
+        }
         let [mode, roots, certificate, key] = ["sslmode=", "sslrootcert=", "sslcert=", "sslkey="]
             .map(|name| {
                 let pair = pairs.extract_if(.., |pair| pair.starts_with(name)).last()?;
@@ -72,6 +75,10 @@ impl FromStr for DatabaseUrl {
             None if is_local && !has_files => None,
             Some("disable") => None,
             None | Some("require" | "verify-full") => Some(true),
+            // Without the name, any certificate of any public CA would do.
+            Some("verify-ca") if roots.as_ref().is_none_or(|it| it == "system") => {
+                return Err("sslmode=verify-ca needs sslrootcert=FILE".into());
+            }
             Some("verify-ca") => Some(false),
             Some(_) => return Err("sslmode: expected verify-full, verify-ca or disable".into()),
         };
@@ -160,7 +167,7 @@ mod tests {
             ("postgres://q@localhost,db.example.com/q", Some(true)),
             ("postgres://q@localhost/q?hostaddr=192.0.2.1", Some(true)),
             ("postgresql://q@db.example.com/q?sslmode=require", Some(true)),
-            ("postgres://q@db.example.com/q?sslmode=verify-ca", Some(false)),
+            ("postgres://q@db.example.com/q?sslmode=verify-ca&sslrootcert=ca.pem", Some(false)),
             ("postgres://q@db.example.com/q?sslmode=disable", None),
             ("postgres://q@127.0.0.1:5433/q", None),
             ("postgres://q@127.0.0.1/q?sslrootcert=ca.pem", Some(true)),
@@ -179,6 +186,8 @@ mod tests {
             ("host=db password=hunter2", "expected postgres://"),
             ("postgres://q@db", "expected postgres://"),
             ("postgres://q@db/q?sslmode=prefer", "expected verify-full"),
+            ("postgres://q@db/q?sslmode=verify-ca", "needs sslrootcert"),
+            ("postgres://q@db/q?ssl=true", "use sslmode="),
             ("postgres://q@db/q?sslcert=a.pem", "both sslcert and sslkey"),
         ] {
             let error = url.parse::<DatabaseUrl>().unwrap_err();

@@ -6,24 +6,32 @@ use quorate_ports::{JobId, StoreError};
 use quorate_sql::{Connection, SqliteConnection, TableCopy, sql};
 use std::fs;
 
-/// The jobs that are copied: all but those that are being removed.
-const JOBS: &str =
-    "(SELECT id FROM job WHERE id NOT IN (SELECT job FROM owner WHERE removing = 1))";
+/// The jobs that are copied: the wanted ones that are not being removed.
+const JOBS: &str = "(SELECT id FROM job WHERE id IN (SELECT id FROM temp.wanted)
+                     AND id NOT IN (SELECT job FROM owner WHERE removing = 1))";
 
-/// Copies all journals verbatim, with their instructions, components and outputs, the clusters'
-/// histories and the pinned host keys. Reads each table back and compares it. Returns the numbers
-/// of jobs and of records. Blocks.
+/// Copies the wanted journals verbatim, with their instructions, components and outputs, the
+/// clusters' histories and the pinned host keys. Reads the journals and the histories back and
+/// compares them. Returns the numbers of jobs and of records. Blocks.
 ///
 /// The caller has an open transaction in `to`, whose tables are empty.
 ///
 /// # Errors
 /// Something cannot be read or written, or the copy differs.
-pub fn copy_jobs(home: &Home, to: &mut dyn Connection) -> Result<(u64, u64), StoreError> {
+pub fn copy_jobs(
+    home: &Home,
+    wanted: &[String],
+    to: &mut dyn Connection,
+) -> Result<(u64, u64), StoreError> {
     let store = SqliteStore::open(home)?;
     let connection = store.connect()?;
     let from = &mut SqliteConnection(&connection, &store.path);
     // One snapshot for all tables.
     from.query(sql!("BEGIN"))?;
+    from.query(sql!("CREATE TEMP TABLE wanted (id TEXT PRIMARY KEY)"))?;
+    for id in wanted {
+        from.query(sql!("INSERT INTO temp.wanted VALUES ($1)", id))?;
+    }
     let jobs = format!(
         "(SELECT id, created_at, coalesce((SELECT epoch FROM owner WHERE job = id), 0) AS epoch,
                  (SELECT max(seq) + 1 FROM record WHERE record.job = job.id) AS length,

@@ -6,7 +6,21 @@ use super::{
 use crate::home::storage_error;
 use quorate_ports::StoreError;
 use quorate_sql::sql;
-use std::{fs, io::Write, path::Path};
+use std::{fs, io::Write, path::Path, time::Duration};
+
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+/// Repeats a step for as long as the database is unavailable.
+async fn through_outages<F: Future<Output = Result<(), StoreError>>>(
+    step: impl Fn() -> F,
+) -> Result<(), StoreError> {
+    loop {
+        match step().await {
+            Err(StoreError::Unavailable { .. }) => tokio::time::sleep(RETRY_PAUSE).await,
+            result => return result,
+        }
+    }
+}
 
 impl PostgresStore {
     async fn download_keys(&self, tag: &str, path: &Path) -> Result<(), StoreError> {
@@ -33,7 +47,8 @@ impl PostgresStore {
         self.download_keys(tag, path).await
     }
 
-    /// Fetches the file, lets `change` edit it, and stores the result.
+    /// Fetches the file, lets `change` edit it, and stores the result. Waits out an outage of the
+    /// database, because the machine has been created or deleted already.
     ///
     /// # Errors
     /// `change` fails, or the keys cannot be read or stored.
@@ -44,13 +59,15 @@ impl PostgresStore {
         change: impl Future<Output = Result<(), E>>,
     ) -> Result<(), E> {
         let _turn = self.shared.host_keys.lock().await;
-        self.download_keys(tag, path).await?;
+        through_outages(|| self.download_keys(tag, path)).await?;
         change.await?;
         let keys = fs::read(path).map_err(|error| storage_error(path, &error))?;
         let upsert = "INSERT INTO host_keys VALUES ($1, $2)
                       ON CONFLICT (tag) DO UPDATE SET known_hosts = $2";
-        let written =
-            self.shared.queries.write(vec![self.check_leader()?, sql!(upsert, tag, keys)]);
-        Ok(written.await.map(drop).map_err(StoreError::from)?)
+        let upload = || async {
+            let statements = vec![self.check_leader()?, sql!(upsert, tag, keys.clone())];
+            Ok(self.shared.queries.write(statements).await.map(drop)?)
+        };
+        Ok(through_outages(upload).await?)
     }
 }

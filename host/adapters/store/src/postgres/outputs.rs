@@ -28,7 +28,7 @@ use std::{
 /// The size of the beginning, and of the end, that the database keeps of a file.
 const KEPT_BYTES: u64 = 256 << 10;
 
-/// The number of tries to store an output while the database is away, and the pause between them.
+/// The number of tries to store an output while the database is down, and the pause between them.
 const UPLOAD_TRIES: usize = 5;
 const UPLOAD_PAUSE: Duration = Duration::from_secs(1);
 

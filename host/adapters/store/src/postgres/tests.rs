@@ -134,6 +134,15 @@ async fn successor_continues_a_long_output() {
 #[ignore = "needs PostgreSQL"]
 async fn host_keys_are_changed_from_the_stored_ones() {
     let (database, [store, other]) = two_stores();
+    // The first write meets a database that is shutting down.
+    for statement in [
+        "CREATE SEQUENCE tries",
+        "CREATE FUNCTION fail_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+             IF nextval('tries') = 1 THEN RAISE admin_shutdown; END IF; RETURN NEW; END $$",
+        "CREATE TRIGGER outage BEFORE INSERT ON host_keys FOR EACH ROW EXECUTE FUNCTION fail_once()",
+    ] {
+        database.run(sql!(statement)).await;
+    }
     let paths = ["one", "other"].map(|home| database.1.path().join(home).join("known_hosts"));
     for (store, path, line) in [(&store, &paths[0], "a\n"), (&other, &paths[1], "b\n")] {
         let add = async {
