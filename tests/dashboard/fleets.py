@@ -45,9 +45,8 @@ class Setup:
 def for_tests(setup: Setup) -> Server:
     clusters = {"shop": "test", "bank": "prod", "lab": "test"}
     simulated = [setup.simulate(name) for name in clusters]
-    cache = compile_commands(setup.quorate, setup.directory / "compiler")
+    compile_commands(setup.quorate, setup.directory / "compiler")
     server = setup.server("--probe-interval", "500ms")
-    shutil.copytree(cache, server.home / "cache", dirs_exist_ok=True)
     (server.home / "commands").mkdir(mode=0o700, exist_ok=True)
     (server.home / "commands/greet.sh").write_text(SCRIPT)
     for cluster in simulated:

@@ -85,10 +85,10 @@ def main() -> int:
     quorate, processes = args.quorate.resolve(), []
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-api-")))
-        cache = compile_commands(quorate, directory / "compiler")
+        compile_commands(quorate, directory / "compiler")
         clusters = [stack.enter_context(SimulatedCluster(quorate, directory, name)) for name in ("prod", "test")]
         postgres = stack.enter_context(Postgres(directory, "fsync=off"))
-        ground = Ground(quorate, directory, cache, *clusters, args.long, postgres, args.postgres)
+        ground = Ground(quorate, directory, *clusters, args.long, postgres, args.postgres)
         for name in names:
             own = replace(ground, directory=directory / name)
             if args.postgres or name.startswith(("databases.", "several_servers.")):

@@ -287,8 +287,10 @@ class Crashes:
     def quorum_was_never_lost(self) -> None:
         for cluster in self.mock.clusters:
             changes = (cluster.tools / "happened").read_text().splitlines()
-            down = itertools.accumulate(1 if line.startswith("down") else -1 for line in changes)
-            assert max(down, default=0) <= 1, f"{cluster.name}: {changes}"
+            states = {}
+            for state, node in map(str.split, changes):
+                states[node] = state
+                assert list(states.values()).count("down") <= 1, f"{cluster.name}: {changes}"
 
     def streams_missed_and_repeated_nothing(self) -> None:
         for follower in self.followers:

@@ -234,7 +234,11 @@ class Failover(Crashes):
 
     def check_nothing_ran_twice(self) -> None:
         for node in self.nodes:
-            ran = collections.Counter((job_of(action), step) for action, step in machines.ran(node))
+            # A lost stop or start of the service is tried again, as a new action.
+            ran = collections.Counter(
+                (action if step.startswith("cassandra ") else job_of(action), step)
+                for action, step in machines.ran(node)
+            )
             assert max(ran.values()) == 1, f"{node.name} repeated {[it for it, count in ran.items() if count > 1]}"
         self.quorum_was_never_lost()
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ctypes
 import hashlib
 import os
-import shutil
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -50,7 +49,6 @@ class Ground:
     quorate: Path
     directory: Path
     # The compiled commands.
-    cache: Path
     prod: SimulatedCluster
     test: SimulatedCluster
     is_long: bool
@@ -73,17 +71,16 @@ class Ground:
         if "--database" in options and "--leader-timeout" not in options:
             options = (*options, "--leader-timeout", "2m")
         server = Server(self.quorate, directory, *options, listen=listen)
-        shutil.copytree(self.cache, server.home / "cache", dirs_exist_ok=True)
+        server.make_home()
         return server
 
 
-def compile_commands(quorate: Path, directory: Path) -> Path:
-    """Compiles the tests' commands, which takes each new home seconds. Returns the cache."""
+def compile_commands(quorate: Path, directory: Path) -> None:
+    """Fills the shared cache, so that tests which start together do not each compile."""
     requests = {"configure": {"arguments": {"set": "a=1"}}, "restart": {}, "run": {"words": ["true"]}, "status": {}}
     with Server(quorate, directory) as server, ThreadPoolExecutor() as pool:
         add_idle_cluster(server.admin, "idle")
         list(pool.map(lambda command: server.admin.submit("idle", command, **requests[command]), requests))
-    return server.home / "cache"
 
 
 def suspend(admin: Client, cluster: str) -> None:

@@ -15,6 +15,8 @@ from typing import Any, Self
 from client import PATIENCE, Answer, Client, wait_for
 
 ROOT = Path(__file__).resolve().parents[2]
+# The scenarios' cache of compiled commands. Each new home would compile for seconds.
+COMPILED = ROOT / "target/tmp/compiled"
 
 
 def environment(home: Path) -> dict[str, str]:
@@ -113,8 +115,14 @@ class Server(Process):
         token = (self.home / "server/admin-token").read_text().strip()
         return Client(self.url, token, transcript=self.transcript)
 
+    def make_home(self) -> None:
+        for directory in (self.home, COMPILED):
+            directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if not (self.home / "cache").exists():
+            (self.home / "cache").symlink_to(COMPILED)
+
     def start(self) -> None:
-        self.home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.make_home()
         self.spawn([self.quorate, "serve", "--listen", self.listen, *self.options], environment(self.home))
         try:
             self.url = self.wait_for_log(r"listening on (\S+)\n")[1]
@@ -124,7 +132,7 @@ class Server(Process):
 
     def run(self, *words: str | Path, **variables: str) -> subprocess.CompletedProcess[str]:
         """Runs another verb in this server's home, to its end."""
-        self.home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.make_home()
         env = environment(self.home) | variables
         line = [self.quorate, *words]
         return subprocess.run(line, env=env, capture_output=True, text=True, timeout=PATIENCE, check=False)

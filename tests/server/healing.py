@@ -8,6 +8,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import shutil
 import signal
 import ssl
@@ -22,7 +23,7 @@ from pathlib import Path
 from typing import Any
 
 import mock_clusters
-from client import Client, wait_for
+from client import PATIENCE, Client, wait_for
 from faulty_clusters import FaultyClusters, Node
 from ground import past_events, suspend
 from harness import ROOT, Server, environment
@@ -73,7 +74,8 @@ class World:
         def find() -> dict[str, Any] | None:
             return next((it for it in self.admin.items("findings") if wanted.items() <= it.items()), None)
 
-        return wait_for(f"a finding with {wanted}", find)
+        # The restart of a wedged node alone waits for a minute.
+        return wait_for(f"a finding with {wanted}", find, 3 * PATIENCE)
 
     def events(self, name: str) -> list[Any]:
         return [it.data for it in past_events(self.admin) if it.name == name]
@@ -134,7 +136,9 @@ def operator_declines_and_accepts(world: World) -> None:
     world.cli("cluster", "set", "c0000", "--heal", "start-stopped=act")
     world.assert_idle()
     assert "declined" in world.cli("findings")
-    world.cli("findings", "accept", finding["id"])
+    line = re.findall(r"`quorate (findings accept .*)`", world.cli("findings", "show", finding["id"]))[0].split()
+    assert "has changed since" in world.cli(*line[:-1], "2001-02-03T04:05:06.000Z", code=3)
+    world.cli(*line)
     assert world.finding(node, end="repaired")["accepted_by"] == "admin" and node.starts == 1
 
 
@@ -150,6 +154,19 @@ def finding_is_checked_before_its_task_begins(world: World) -> None:
     world.admin.request("DELETE", "clusters/c0000/suspension").expect(204)
     world.admin.wait_for_task(task, "cancelled")
     assert not world.mock.commands_run() and world.events("finding-withdrawn")
+
+
+def finding_is_checked_again_after_an_interruption(world: World) -> None:
+    world.add(1, ACT)
+    node = world.mock.nodes[0][0]
+    node.wedge()
+    task = world.finding(node, state="acting")["task"]
+    wait_for("its job", lambda: world.admin.get(f"tasks/{task}")["job"])
+    world.server.kill()
+    node.recover()
+    world.server.start()
+    replace(world.admin, url=world.server.url).wait_for_task(task, "cancelled")
+    assert not world.mock.commands_run()
 
 
 def partition_leads_to_no_action(world: World) -> None:
@@ -281,6 +298,7 @@ TESTS = [
     healthy_cluster_costs_no_login,
     operator_declines_and_accepts,
     finding_is_checked_before_its_task_begins,
+    finding_is_checked_again_after_an_interruption,
     partition_leads_to_no_action,
     outage_in_three_clusters_leads_to_no_action,
     script_pins_the_ca_and_hides_its_secrets,
@@ -288,14 +306,13 @@ TESTS = [
 ]
 
 
-def run(test: Callable[[World], None], quorate: Path, directory: Path, cache: Path) -> None:
+def run(test: Callable[[World], None], quorate: Path, directory: Path) -> None:
     authority = make_pair(directory, "ca")
     own = make_pair(directory, "own", authority)
     with FaultyClusters(directory, 4) as mock, Receiver() as receiver:
         options = webhook_options(directory, f"http://127.0.0.1:{receiver.port}/", os.urandom(32))
         options += ["--probe-interval", f"{PROBE_INTERVAL * 1000:.0f}ms"]
         server = Server(quorate, directory, *options, "--tls-cert", own.certificate, "--tls-key", own.key)
-        shutil.copytree(cache, server.home / "cache")
         with server:
             admin = replace(server.admin, tls=ssl.create_default_context(cafile=authority.certificate))
             world = World(directory, mock, server, admin, receiver)
@@ -304,7 +321,6 @@ def run(test: Callable[[World], None], quorate: Path, directory: Path, cache: Pa
             except AssertionError:
                 print(json.dumps(world.admin.items("findings")), server.log()[-3000:], sep="\n")
                 raise
-        shutil.copytree(server.home / "cache", cache, dirs_exist_ok=True)
 
 
 def main() -> int:
@@ -321,17 +337,16 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     os.umask(0o077)
     passed = 0
-    with tempfile.TemporaryDirectory(prefix="quorate-healing-") as cache:
-        for test in tests:
-            begun = time.monotonic()
-            try:
-                with tempfile.TemporaryDirectory(prefix="quorate-healing-") as directory:
-                    run(test, args.quorate.resolve(), Path(directory), Path(cache))
-            except Exception:  # noqa: BLE001
-                print(f"FAILED {test.__name__}\n{traceback.format_exc()[-4000:]}", flush=True)
-            else:
-                print(f"ok {test.__name__} ({time.monotonic() - begun:.0f} s)", flush=True)
-                passed += 1
+    for test in tests:
+        begun = time.monotonic()
+        try:
+            with tempfile.TemporaryDirectory(prefix="quorate-healing-") as directory:
+                run(test, args.quorate.resolve(), Path(directory))
+        except Exception:  # noqa: BLE001
+            print(f"FAILED {test.__name__}\n{traceback.format_exc()[-4000:]}", flush=True)
+        else:
+            print(f"ok {test.__name__} ({time.monotonic() - begun:.0f} s)", flush=True)
+            passed += 1
     print(f"{passed} passed, {len(tests) - passed} failed")
     return int(passed < len(tests))
 
