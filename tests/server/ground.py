@@ -48,7 +48,6 @@ class Ground:
 
     quorate: Path
     directory: Path
-    # The compiled commands.
     prod: SimulatedCluster
     test: SimulatedCluster
     is_long: bool

@@ -98,10 +98,10 @@ def standby_answers_or_sends_clients_on(ground: Ground) -> None:
             metrics = it[name].request("GET", "/metrics").body.decode()
             assert f'quorate_pool_leader{{pool="default"}} {leads}' in metrics, metrics
             assert ('cluster="prod"' in metrics) == (name == "a"), metrics
-            form = {"Origin": it[name].url, "Content-Type": "application/x-www-form-urlencoded"}
-            login = it[name].request("POST", "/login", f"token={it.token}".encode(), form).expect(303)
-            page = it[name].request("GET", "/", headers={"Cookie": login.headers["set-cookie"].partition(";")[0]})
-            assert (b"on another server" in page.expect(200).body) == (name == "b")
+        form = {"Origin": it["b"].url, "Content-Type": "application/x-www-form-urlencoded"}
+        login = it["b"].request("POST", "/login", f"token={it.token}".encode(), form).expect(303)
+        cookie = {"Cookie": login.headers["set-cookie"].partition(";")[0]}
+        wait_for("the fleet's page", lambda: b"on another server" in it["b"].request("GET", "/", headers=cookie).body)
 
 
 def one_key_makes_one_task_on_any_server(ground: Ground) -> None:
@@ -141,14 +141,21 @@ def standby_that_has_the_secrets_takes_over(ground: Ground) -> None:
     with group(ground, a=["--pool", "eu"], b=["--pool", "eu"], c=["--pool", "eu,us"]) as it:
         it.add_cluster("a", ground.prod, pool="eu")
         it.add_cluster("c", ground.test, pool="us")
+        # No server has the files of this one.
+        idle = {"settings": {"seed-host": NO_NODE, "pool": "eu"}}
+        it["a"].request("PUT", "clusters/idle?check=false", idle).expect(201)
         for name, cluster in (("b", "prod"), ("c", "test")):
             (it.servers[name].secrets / cluster / "ssh_config").unlink()
-        wait_for("the warnings", lambda: all(row["problems"] for row in it["a"].get("servers")["servers"][1:]))
-        wait_for("b to see them", lambda: all(row["problems"] for row in it["b"].get("servers")["servers"][1:]))
+
+        def knows_all(asked: str) -> bool:
+            return [len(row["problems"]) for row in it[asked].get("servers")["servers"]] == [1, 2, 2]
+
+        wait_for("the warnings", lambda: knows_all("a") and knows_all("b"))
         # This gives b time to take the pool.
         it.servers["c"].send_signal(signal.SIGSTOP)
         it["a"].request("PUT", "servers/a/drain").expect(204)
         wait_for("the end of a's term", lambda: it.leaders("b")["eu"] != "a")
+        it.servers["b"].restart()
         it.servers["c"].send_signal(signal.SIGCONT)
         assert wait_for("a leader", lambda: it.leaders("b")["eu"]) == "c"
 
@@ -254,6 +261,9 @@ def retry_whose_commit_is_cut_is_not_repeated(ground: Ground) -> None:
             answer = server.admin.request("POST", f"tasks/{task}/instructions", body, {"Idempotency-Key": "k"})
             assert answer.expect(503).json["code"] == "unknown-outcome", answer
         assert ground.postgres.sql("SELECT count(*) FROM instruction", ground.database) == ["1"]
+        # The node no longer counts as failed. This refusal is certain, and so is its repeat.
+        for _ in range(2):
+            server.admin.request("POST", f"tasks/{task}/instructions", body, {"Idempotency-Key": "l"}).expect(409)
     gate.unlink()
 
 

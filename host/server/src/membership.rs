@@ -157,12 +157,15 @@ impl Membership {
             .any(|it| it.may_lead(fleet, pool) && it.shortages(fleet, pool).is_subset(&known))
     }
 
-    /// Returns `true` if this server lacks something for the pool, and another one that would take
-    /// it lacks nothing.
+    /// Returns `true` if another server would take the pool, and lacks only a part of what this one
+    /// lacks for it.
     pub(crate) fn has_better_candidate(&self, fleet: &Fleet, pool: &str) -> bool {
-        let (peers, is_complete) = (self.peers(), |it: &Peer| it.shortages(fleet, pool).is_empty());
-        peers.iter().any(|it| it.name == self.name && !is_complete(it))
-            && peers.iter().any(|it| it.may_lead(fleet, pool) && is_complete(it))
+        let peers = self.peers();
+        let own = peers.iter().find(|it| it.name == self.name);
+        let own = own.map(|it| it.shortages(fleet, pool)).unwrap_or_default();
+        let mut others =
+            peers.iter().filter(|it| it.may_lead(fleet, pool)).map(|it| it.shortages(fleet, pool));
+        others.any(|it| it.len() < own.len() && it.is_subset(&own))
     }
 }
 

@@ -42,6 +42,8 @@ pub struct Migration {
     pub uploads: u64,
     /// The last entry of the audit log, as `SEQ:HASH`.
     pub audit_head: String,
+    /// A message for each journal whose repairs and backups cannot be read.
+    pub warnings: Vec<String>,
 }
 
 /// Copies the uploaded files, and checks each against its digest. Returns their number.
@@ -103,6 +105,8 @@ fn copy_all(
     if (&copied_writer.head, &copied_fleet) != (&writer.head, &fleet) {
         return Err(Problem::storage("the copied journal does not match the original").into());
     }
+    // The histories keep the repairs and backups of local jobs.
+    let warnings = pool.block_on(SqliteStore::open(home)?.update_histories())?;
     // A local job stays here. With a copy of it, a server would take its cluster lock.
     let tasks = to.query(sql!("SELECT id FROM task")).and_then(|it| it.column());
     let (jobs, job_records) = copy_jobs(home, &tasks.map_err(database_error)?, to)?;
@@ -110,10 +114,17 @@ fn copy_all(
     to.commit(Vec::new()).map_err(database_error)?;
     let audit_head = format!("{}:{}", writer.head.seq, writer.head.hash);
     DatabaseMarker::new(id, pool.name(), writer.head).write(directories)?;
-    Ok(Migration { clusters: fleet.clusters.len(), jobs, job_records, uploads, audit_head })
+    Ok(Migration {
+        clusters: fleet.clusters.len(),
+        jobs,
+        job_records,
+        uploads,
+        audit_head,
+        warnings,
+    })
 }
 
-/// Copies the state of the stopped server in `home`. Its files stay as they are.
+/// Copies the state of the stopped server in `home`. That state stays usable.
 ///
 /// # Errors
 /// The server runs, the database is not empty, or the copy fails. Nothing is copied then.
@@ -122,10 +133,6 @@ pub async fn migrate(home: Home, database: Postgres) -> Result<Migration, Engine
         error.hints = vec!["run this as the server's user, while the server is stopped".into()];
         error
     })?;
-    if home.database().exists() {
-        // The histories keep the repairs and backups of local jobs. An unreadable journal has none.
-        SqliteStore::open(&home)?.update_histories().await?;
-    }
     let copied = tokio::task::spawn_blocking(move || copy_all(&home, &directories, &database));
     copied.await.map_err(EngineError::unreadable)?
 }

@@ -14,7 +14,7 @@ pub(crate) async fn run(state: Arc<State>) {
     }
 }
 
-/// `placed` has the time of the ring that was last compared with the record, by cluster.
+/// Records the racks that have changed. `placed` has the time of each cluster's last compared ring.
 async fn record_placements(state: &Arc<State>, placed: &mut HashMap<String, u64>) {
     let (mut records, mut compared) = (Vec::new(), Vec::new());
     {

@@ -109,7 +109,7 @@ impl Endpoints {
             let has_served = lock(&it.answered_at).is_some();
             it.is_serving() || has_served && self.named.len() > 1 && matches!(it.probe(), Ok(None))
         };
-        let last = lock(&self.chosen).take();
+        let last = lock(&self.chosen).clone();
         let chosen = last.filter(still_serves).map_or_else(|| self.find_ready(), Ok)?;
         *lock(&self.chosen) = Some(chosen.clone());
         Ok(chosen)

@@ -2,7 +2,7 @@
 use crate::{
     args::{DatabaseArgs, FormatArg, OutputFormat},
     terminal_client::home,
-    ui::stdout_stderr::print_line,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{EngineError, read_reference};
 use quorate_server::Migration;
@@ -29,8 +29,9 @@ pub(super) fn open(args: &DatabaseArgs) -> Result<Option<Postgres>, EngineError>
 pub(crate) async fn migrate(args: &DatabaseArgs, format: FormatArg) -> Result<u8, EngineError> {
     let database = open(args)?.ok_or_else(|| EngineError::usage("--database is missing"))?;
     let name = database.name().to_owned();
-    let Migration { clusters, jobs, job_records, uploads, audit_head } =
+    let Migration { clusters, jobs, job_records, uploads, audit_head, warnings } =
         quorate_server::migrate(home()?, database).await?;
+    warnings.iter().for_each(|it| eprint_line(&format!("warning: {it}")));
     print_line(&match format.output {
         OutputFormat::Json => json!({
             "format": 1,

@@ -91,7 +91,7 @@ pub struct MachineFacts {
     pub has_process: Option<bool>,
     /// A data directory has an SSTable.
     pub has_data: Option<bool>,
-    /// A data directory has no SSTable, or the commit log's directory is missing.
+    /// A data directory has no SSTable, or the commit log's directory has no segment.
     pub lacks_a_directory: bool,
     /// The fullest file system of the data and the commit log.
     pub disk: Option<FreeSpace>,
@@ -109,12 +109,12 @@ pub struct FreeSpace {
 }
 
 impl FreeSpace {
-    /// Returns the available share.
+    /// Returns the free space in percent.
     pub fn percent(self) -> u64 {
         self.free_kib.saturating_mul(100) / self.total_kib.max(1)
     }
 
-    /// Returns `true` with less than both 5 % and 20 GiB free.
+    /// Returns `true` if the free space is below both 5 % and 20 GiB.
     pub fn is_full_disk(self) -> bool {
         self.percent() < 5 && self.free_kib < 20 << 20
     }

@@ -105,9 +105,11 @@ fn own_arguments() -> impl Iterator<Item = String> {
 
 /// Returns quorate's own secret variables, and those that a flag or an argument names as `env:`.
 fn password_variables(words: impl Iterator<Item = String>) -> Vec<String> {
-    let reference =
-        |word: &str| word.parse().or_else(|_| word.rsplit('=').next().unwrap_or(word).parse()).ok();
-    let named = words.filter_map(|word| match reference(&word)? {
+    let value = |word: String| match word.split_once('=') {
+        Some((flag, value)) if flag.starts_with("--") => value.to_owned(),
+        Some(_) | None => word,
+    };
+    let named = words.map(value).filter_map(|word| match word.parse().ok()? {
         SecretReference::Env(name) => Some(name),
         SecretReference::File(_) | SecretReference::Exec(_) => None,
     });
@@ -120,7 +122,7 @@ mod tests {
 
     #[test]
     fn hides_the_variables_that_flags_name() {
-        let words = ["serve", "--database-password-from=env:A", "--other", "env:B", "file:C"];
+        let words = ["serve", "--database-password-from=env:A", "--other", "env:B", "token=env:C"];
         assert_eq!(
             password_variables(words.map(String::from).into_iter())[..3],
             ["A", "B", CQL_PASSWORD_VARIABLE]

@@ -9,7 +9,6 @@ use crate::{
     json::task_json,
     problem::Problem,
     state::{Change, State},
-    store::StoredReply,
 };
 use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
@@ -173,12 +172,12 @@ fn after_record(error: impl Into<Problem>) -> Problem {
     }
 }
 
-/// Returns the answer that a repeat gets until a `retry` is known to have arrived. A second one
-/// could run the command again.
-fn provisional_reply(call: &Call, job: &JobId) -> Option<StoredReply> {
+/// Returns the provisional answer that a repeated request gets until the result of its `retry` is
+/// known. A second one could run the command again.
+fn retry_in_doubt(job: &JobId) -> Problem {
     let mut problem = Problem::unknown_outcome("the node may have been retried");
     problem.error.hints = vec![format!("check with `quorate show {job}`")];
-    to_stored(call.reply_key.clone()?, &problem.into())
+    problem
 }
 
 /// Stops or cancels a task. The record alone has that effect; the job's own instruction adds the
@@ -318,10 +317,21 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
     let (mut texts, mut delivery) = (Vec::new(), InstructionDelivery::Followed);
     for (instruction, text) in parse(&call, &session, &task, request).await? {
         // The audit record precedes the effect.
-        let reply =
-            provisional_reply(&call, &job).filter(|_| matches!(instruction, Instruction::Retry(_)));
-        record(TaskChange::Instructed { text: text.clone(), halt: None }, reply).await?;
-        delivery = session.instruct(&job, instruction.clone()).await.map_err(after_record)?;
+        let is_retry = matches!(instruction, Instruction::Retry(_));
+        let key = call.reply_key.clone().filter(|_| is_retry);
+        let stored = |problem: Problem| to_stored(key.clone()?, &problem.into());
+        let change = TaskChange::Instructed { text: text.clone(), halt: None };
+        record(change, stored(retry_in_doubt(&job))).await?;
+        delivery = match session.instruct(&job, instruction.clone()).await.map_err(after_record) {
+            Ok(delivery) => delivery,
+            Err(problem) if problem.status.is_client_error() && key.is_some() => {
+                let refusal = Change { records: Vec::new(), reply: stored(problem.clone()) };
+                // After a failure, the provisional answer stays.
+                let _ = state.commit(None, |_, _| Ok((refusal, ()))).await;
+                return Err(problem);
+            }
+            Err(problem) => return Err(problem),
+        };
         // A parked job reads its instruction only when its window opens.
         if let Instruction::Set(JobSetting::Windows(windows)) = instruction {
             record(TaskChange::JobWindows(windows), None).await.map_err(after_record)?;

@@ -79,8 +79,10 @@ fn remember_head(state: &State, own: &Membership) -> Result<(), EngineError> {
 }
 
 /// Makes the first heartbeat. Waits for the heartbeat of a dead server with this name to expire.
-pub(crate) async fn join(state: &State) -> Result<(), EngineError> {
+pub(crate) async fn join(state: &Arc<State>) -> Result<(), EngineError> {
     let Some(own) = &state.membership else { return Ok(()) };
+    // The first election must know them.
+    super::shortages::check(state, own).await;
     let (began, mut is_first) = (Instant::now(), true);
     while !beat(state, own, &own.options.database).await? {
         if std::mem::take(&mut is_first) {

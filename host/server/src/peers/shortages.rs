@@ -1,6 +1,6 @@
 //! Finds the secrets and plugins that this server lacks for the pools that it may lead. A standby
 //! would otherwise show that only when it takes over.
-use crate::{live::lock, state::State};
+use crate::{live::lock, membership::Membership, state::State};
 use quorate_fleet::{Cluster, resolve_paths};
 use std::{collections::BTreeSet, fs, sync::Arc, time::Duration};
 
@@ -65,16 +65,21 @@ async fn find(state: &Arc<State>, pools: &BTreeSet<String>) -> Vec<String> {
     problems
 }
 
+/// Finds the problems for the next heartbeats, and logs the new ones.
+pub(super) async fn check(state: &Arc<State>, own: &Membership) {
+    let problems = find(state, &own.options.pools).await;
+    let earlier = std::mem::replace(&mut *lock(&own.problems), problems.clone());
+    for problem in problems.iter().filter(|it| !earlier.contains(it)) {
+        state.log(&format!("warning: this server is not ready to lead: {problem}"));
+    }
+}
+
 /// Runs until it is dropped.
 pub(super) async fn run(state: Arc<State>) {
     let Some(own) = &state.membership else { return };
     loop {
         let version = state.fleet().next_version();
-        let problems = find(&state, &own.options.pools).await;
-        let earlier = std::mem::replace(&mut *lock(&own.problems), problems.clone());
-        for problem in problems.iter().filter(|it| !earlier.contains(it)) {
-            state.log(&format!("warning: this server is not ready to lead: {problem}"));
-        }
+        check(&state, own).await;
         for _ in 0..INTERVAL.as_secs() / MIN_INTERVAL.as_secs() {
             tokio::time::sleep(MIN_INTERVAL).await;
             if state.fleet().next_version() != version {

@@ -14,7 +14,7 @@ use crate::{
 };
 use quorate_schedule::{ClusterEvidence, EvidenceRequest};
 use quorate_spec::{HealRule, HealSettings};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, mem};
 
 /// The number of nodes, and of spares for each, that one reading logs in to. With more than one
 /// suspect the server does not act anyway.
@@ -57,6 +57,8 @@ impl Review {
 #[derive(Clone, Debug, Default)]
 pub struct FaultTimes {
     since: BTreeMap<Subject, u64>,
+    /// The last reading of the seed lists showed no fault, but could not read them all.
+    were_seeds_unreadable: bool,
     /// The time at which a job outside the server was last seen with the lease.
     foreign_job_at: Option<u64>,
 }
@@ -92,6 +94,14 @@ impl FaultTimes {
             let timed = found.map(|(subject, mut diagnosis): (Subject, Diagnosis)| {
                 diagnosis.holds.extend(ring_holds(&evidence, subject.1.as_ref()));
                 diagnosis.holds.extend(lease.clone());
+                if subject.0 == HealRule::SeedsDrift {
+                    let is_unreadable = diagnosis.request.is_none();
+                    // An unreadable list does not count for the wait of a wrong one.
+                    if mem::replace(&mut self.were_seeds_unreadable, is_unreadable) != is_unreadable
+                    {
+                        self.since.remove(&subject);
+                    }
+                }
                 let since = self.since.get(&subject).copied().unwrap_or(now);
                 (subject, (since, diagnosis))
             });

@@ -136,7 +136,7 @@ impl Healing {
                     task: task.id.clone(),
                     is_automatic: task.accepted_by.is_none(),
                 });
-                // A decline stays, for the case that the task is withdrawn or fails.
+                // A decline stays, in case the task is withdrawn or fails.
                 finding.task = Some(task.clone());
             }
             FindingChange::Withdrawn(_) => {

@@ -167,6 +167,7 @@ fn unreadable_seed_list_is_a_finding_without_a_command() {
     let mut world = World::new(1);
     assert_eq!(world.read_for(HOUR, 0, &evidence), None);
     assert_eq!(world.finding(0).unwrap().summary(), "the seed lists cannot be checked");
+    assert!(world.read_for(10 * MINUTE, 0, &with_seeds(&["unresolved"])).is_some());
 }
 
 #[test]

@@ -18,7 +18,7 @@ machine() {
     find -L "$directory/" -name '*-Data.db' 2>/dev/null | grep -q . || echo "fact lacks-directory"
   done
   setting commitlog_directory | while IFS= read -r directory; do
-    [ -d "$directory" ] || echo "fact lacks-directory"
+    find -L "$directory/" -name 'CommitLog-*' 2>/dev/null | grep -q . || echo "fact lacks-directory"
   done
   { data_directories && setting commitlog_directory; } | while IFS= read -r directory; do
     # The names of the device and of its mount point may hold blanks.

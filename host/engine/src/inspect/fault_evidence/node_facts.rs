@@ -139,13 +139,14 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
         create(&root.join("a/nb-1-big-Data.db"), "");
+        create(&root.join("log/CommitLog-7-1.log"), "");
         let lacks = |yaml: &str| {
             let yaml = yaml.replace("ROOT", root.to_str().unwrap());
             parse_machine(&run(root, "machine", &yaml)).unwrap().lacks_a_directory
         };
-        assert!(!lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT\n"));
+        assert!(!lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT/log\n"));
         assert!(lacks("data_file_directories: [ROOT/a, ROOT/conf]\n"));
-        assert!(lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT/b\n"));
+        assert!(lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT/a\n"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Tells from a provider's list whether a member's machine is off.
+//! Determines from a provider's list whether a member's machine is off.
 use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::ProvidedMachine;
 use quorate_ring::Address;
