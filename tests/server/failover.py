@@ -31,6 +31,16 @@ FREEZE_SECONDS = 60
 ROLLBACKS = ("rollback_repeats_no_finished_work", "rollback_repeats_no_running_work")
 
 
+def starts(server: Server) -> bool:
+    """A server exits if it cannot log in, and PgBouncer refuses logins for a moment after an outage."""
+    try:
+        server.start()
+    except AssertionError as error:
+        if "cannot use database" not in str(error):
+            raise
+    return server.is_running()
+
+
 class Failover(Crashes):
     # An outage may last for two slots, of which only the newer runs.
     slot_outcomes = ("queued", "coalesced", "missed")
@@ -205,7 +215,7 @@ class Failover(Crashes):
         # One server remembers the lost records itself, and the other through its home directory.
         self.servers["b"].kill()
         self.postgres.start()
-        self.servers["b"].start()
+        wait_for("b to start", lambda: starts(self.servers["b"]))
         self.wait_until_settled()
         events = [entry["event"] for entry in self.admin.items("audit?limit=1000")]
         after = list(itertools.takewhile(lambda it: it["event"] != "rolled-back", reversed(events)))
