@@ -59,7 +59,7 @@ def arguments() -> argparse.Namespace:
     binary = Path(os.environ.get("QUORATE_BIN") or DEFAULT_BINARY)
     parser.add_argument("--quorate", type=Path, default=binary, help="the binary under test, or env QUORATE_BIN")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
-    parser.add_argument("--short", action="store_true", help="only a restart, a grow, a shrink and a dead node")
+    parser.add_argument("--short", action="store_true", help="only a restart and a dead node")
     parser.add_argument("--install-only", action="store_true", help="install what the tests need, and run none")
     parser.add_argument("--keep", action="store_true", help="keep the logs also where everything passes")
     parser.add_argument("--step", action="store_true", help="keep the cluster up, and run the tests named on stdin")
@@ -70,8 +70,6 @@ def arguments() -> argparse.Namespace:
 # What every change passes. All run on one cluster of three nodes.
 EVERY_CHANGE = (
     "restart_takes_one_node_at_a_time_and_costs_no_request",
-    f"membership_{DEFAULT_VERSION}_grow_adds_a_node",
-    f"membership_{DEFAULT_VERSION}_shrink_removes_a_node",
     "a_dead_node_holds_the_others",
 )
 

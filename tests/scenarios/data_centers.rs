@@ -95,6 +95,7 @@ async fn move_cluster(version: SimRelease, size: usize) {
 
 /// A node that is restarted with another `num_tokens` fails: "Cannot change the number of tokens".
 #[tokio::test]
+#[ignore = "nightly"]
 async fn num_tokens_changes_in_a_live_cluster() {
     move_cluster(V5_0_4, 1).await;
 }

@@ -52,6 +52,7 @@ const FULL_DISK: &str =
 const GROW: &str = "grow --new-host @3 --no-cleanup --keep-seeds";
 
 #[tokio::test]
+#[ignore = "nightly"]
 async fn install_and_join_survive_kills() {
     let spec = SimSpec { spares: 1, spares_installed: false, ..TestEnv::one_rack_spec(V5_0_4, 3) };
     let env = TestEnv::from_spec(spec).await;

@@ -22,6 +22,7 @@ fn with_machines(provider: &TestProvider) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "nightly"]
 async fn replaces_one_rack_after_consent() {
     let env = three_racks(1).await;
     let provider = TestProvider::owning_members(&env).await;

@@ -7,6 +7,7 @@ use std::fs;
 
 /// The node that leaves is the cluster's only saved seed host.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "nightly"]
 async fn grows_from_a_file_and_shrinks_the_seed_host() {
     let server = ServerEnv::without_cluster(TestEnv::with_spares(V5_0_4, 1).await, &[]).await;
     server.add_cluster("prod", &server.env).await;
