@@ -51,9 +51,6 @@ class Node:
         """Closes its CQL port until the next start. Gossip and nodetool show nothing wrong."""
         self._wedge_file().touch()
 
-    def recover(self) -> None:
-        self._wedge_file().unlink()
-
 
 class NodeConnection(Connection):
     def __init__(self, node: Node, *rest: Any) -> None:

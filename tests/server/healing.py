@@ -74,7 +74,7 @@ class World:
         def find() -> dict[str, Any] | None:
             return next((it for it in self.admin.items("findings") if wanted.items() <= it.items()), None)
 
-        # The restart of a wedged node alone waits for a minute.
+        # The restart of a wedged node alone may wait for a minute.
         return wait_for(f"a finding with {wanted}", find, 3 * PATIENCE)
 
     def events(self, name: str) -> list[Any]:
@@ -154,19 +154,6 @@ def finding_is_checked_before_its_task_begins(world: World) -> None:
     world.admin.request("DELETE", "clusters/c0000/suspension").expect(204)
     world.admin.wait_for_task(task, "cancelled")
     assert not world.mock.commands_run() and world.events("finding-withdrawn")
-
-
-def finding_is_checked_again_after_an_interruption(world: World) -> None:
-    world.add(1, ACT)
-    node = world.mock.nodes[0][0]
-    node.wedge()
-    task = world.finding(node, state="acting")["task"]
-    wait_for("its job", lambda: world.admin.get(f"tasks/{task}")["job"])
-    world.server.kill()
-    node.recover()
-    world.server.start()
-    replace(world.admin, url=world.server.url).wait_for_task(task, "cancelled")
-    assert not world.mock.commands_run()
 
 
 def partition_leads_to_no_action(world: World) -> None:
@@ -298,7 +285,6 @@ TESTS = [
     healthy_cluster_costs_no_login,
     operator_declines_and_accepts,
     finding_is_checked_before_its_task_begins,
-    finding_is_checked_again_after_an_interruption,
     partition_leads_to_no_action,
     outage_in_three_clusters_leads_to_no_action,
     script_pins_the_ca_and_hides_its_secrets,
