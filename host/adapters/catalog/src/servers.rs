@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn golden_sample_is_read_with_any_line_ends() {
-        let text = include_str!("../../../../tests/golden/unreleased/servers.toml");
+        let text = include_str!("../../../../tests/golden/1d9d2f63/servers.toml");
         let eu = ServerEntry {
             name: "eu".into(),
             url: "https://quorate.eu.example:8742".into(),

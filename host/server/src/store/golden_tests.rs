@@ -77,7 +77,7 @@ fn samples_have_every_kind_of_record() {
 
 #[test]
 fn refuses_newer_schema_and_damaged_record() {
-    let sample = samples::golden("unreleased/server.sql");
+    let sample = samples::golden("1d9d2f63/server.sql");
     let damage = "UPDATE record SET body = '{' WHERE seq = (SELECT max(seq) FROM record)";
     for (sql, message) in
         [("PRAGMA user_version = 99", "a newer quorate"), (damage, "EOF while parsing")]

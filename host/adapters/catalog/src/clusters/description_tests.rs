@@ -1,7 +1,6 @@
 use super::*;
 
-const SAMPLE: &str =
-    include_str!("../../../../../tests/golden/unreleased/cluster-description.toml");
+const SAMPLE: &str = include_str!("../../../../../tests/golden/1d9d2f63/cluster-description.toml");
 
 fn create() -> Manifest {
     let all: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();

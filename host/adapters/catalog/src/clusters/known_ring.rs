@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn golden_sample_keeps_every_key() {
-        let text = include_str!("../../../../../tests/golden/unreleased/clusters/prod.ring.json");
+        let text = include_str!("../../../../../tests/golden/1d9d2f63/clusters/prod.ring.json");
         let ring: KnownRing = serde_json::from_str(text).unwrap();
         assert_eq!(ring.nodes[1].first_token.as_deref(), Some("-5"));
         assert_eq!(serde_json::to_string(&ring).unwrap(), text.trim_end());

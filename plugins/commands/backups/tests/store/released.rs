@@ -4,7 +4,7 @@ use serde_json::json;
 use std::env;
 
 const SAMPLE: &str =
-    concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/golden/unreleased/backup-store");
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/golden/1d9d2f63/backup-store");
 
 #[test]
 #[ignore = "needs rclone"]
