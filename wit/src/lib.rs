@@ -22,6 +22,7 @@ mod manifest;
 mod plan;
 mod repairs;
 mod replicas;
+mod result_note;
 mod ring_change;
 mod strategy;
 pub mod wishes;
@@ -35,6 +36,7 @@ pub use manifest::{Argument, ArgumentKind, ClusterChange, Impact, Manifest};
 pub use plan::{AfterFailure, PlanContext, PlanDocument, Select, Stage};
 pub use repairs::{RemainingRanges, RepairQuery, RepairedRanges, RingState, TokenSpan};
 pub use replicas::{Claim, Claimed, Keyspace, Range, Unmet};
+pub use result_note::ResultNote;
 pub use ring_change::{ChangeKind, RingChange};
 pub use strategy::{Group, Proposal, StrategyManifest, StrategyNode, StrategyView};
 

@@ -1,5 +1,5 @@
 //! The stages of a command.
-use crate::{ClusterChange, Impact, NewMachine, NodeFacts, RingChange, is_default};
+use crate::{ClusterChange, Impact, NewMachine, NodeFacts, ResultNote, RingChange, is_default};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -117,6 +117,9 @@ pub struct Stage {
     /// The stage calls `machines`, so a job without a provider is refused.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_provider: bool,
+    /// Notes on the job's result that the plan already knows, such as that it is partial.
+    #[serde(skip_serializing_if = "is_default")]
+    pub notes: Vec<ResultNote>,
 }
 
 impl Stage {

@@ -108,7 +108,11 @@ pub fn run<A: Arguments>(
     let node = Node::new(Real, facts, context);
     let outcome = run(&node, &args)?;
     node.check_calls()?;
-    written(outcome)
+    let (mut document, notes) = (serde_json::json!(outcome), node.notes());
+    if !notes.is_empty() {
+        document["notes"] = serde_json::json!(notes);
+    }
+    written(document)
 }
 
 /// Reads a document of the host's.

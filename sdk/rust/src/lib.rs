@@ -79,9 +79,9 @@ pub use quorate_contract::{
     Condition, CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group,
     Impact, Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine,
     NodeFacts, NodeState, OnLost, Outcome, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD,
-    Range, RemainingRanges, RepairQuery, RepairedRanges, RingChange, RingState, RunContext,
-    STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, TokenSpan, Topology,
-    Unmet, Upload, WaitResult, WriteOptions,
+    Range, RemainingRanges, RepairQuery, RepairedRanges, ResultNote, RingChange, RingState,
+    RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, TokenSpan,
+    Topology, Unmet, Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
 

@@ -1,7 +1,7 @@
 //! The node that a command runs on.
 use crate::{
     Args, CallError, Condition, Failure, Finished, Host, Level, NodeFacts, Nodetool, OnLost,
-    PeerScript, Request, RunContext, Script, Shell, Tunables, WaitResult,
+    PeerScript, Request, ResultNote, RunContext, Script, Shell, Tunables, WaitResult,
 };
 use core::{cell::RefCell, mem};
 use std::rc::Rc;
@@ -13,6 +13,7 @@ pub struct Node<H> {
     facts: NodeFacts,
     context: RunContext,
     never_run: NeverRun,
+    notes: Rc<RefCell<Vec<ResultNote>>>,
 }
 
 /// Titles of the actions that were made and dropped without being run.
@@ -21,7 +22,7 @@ type NeverRun = Rc<RefCell<Vec<String>>>;
 impl<H: Host> Node<H> {
     /// A node as the host hands it over; commands get theirs ready-made.
     pub fn new(host: H, facts: NodeFacts, context: RunContext) -> Self {
-        Self { host, facts, context, never_run: NeverRun::default() }
+        Self { host, facts, context, never_run: NeverRun::default(), notes: Rc::default() }
     }
 
     /// The end of a run asks for it, since a run mustn't tell that it did its work where it didn't:
@@ -76,6 +77,16 @@ impl<H: Host> Node<H> {
     /// A marked line for the person who watches.
     pub fn warn(&self, text: &str) {
         self.host.log(Level::Warn, text);
+    }
+
+    /// Adds a note to the job's last line. It has no effect if this run fails.
+    pub fn note(&self, note: ResultNote) {
+        self.notes.borrow_mut().push(note);
+    }
+
+    /// Returns the notes that this run has added.
+    pub fn notes(&self) -> Vec<ResultNote> {
+        self.notes.borrow().clone()
     }
 
     /// Sleeps; costs nothing and survives a crash of the host.
