@@ -2,7 +2,7 @@
 use crate::test_env::TestEnv;
 use quorate_sim::{CqlSpec, SimRelease, SimSpec};
 use std::{
-    fs::File,
+    fs::{self, File},
     time::{Duration, SystemTime},
 };
 
@@ -54,5 +54,30 @@ async fn continue_refuses_node_that_became_too_old() {
         .await
         .code(0)
         .assert_stdout("3 nodes done");
+    env.shutdown().await;
+}
+
+/// Only the saved directory leads to the old commit log; the one in the usual place is new.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn saved_conf_dir_applies_to_commands_without_that_flag() {
+    let env = installed().await;
+    let conf = env.home.path().to_str().unwrap();
+    fs::write(format!("{conf}/cassandra.yaml"), format!("commitlog_directory: {conf}\n")).unwrap();
+    let time = SystemTime::now() - Duration::from_secs(40 * 86_400);
+    File::create(format!("{conf}/CommitLog-7-1.log")).unwrap().set_modified(time).unwrap();
+    let login = env.job_args("prod", &[]);
+    let add = ["cluster", "add"].into_iter().chain(login.iter().map(String::as_str));
+    env.run_cli(&add.collect::<Vec<_>>()).await.code(0);
+    let run = ["run", "-c", "prod", "--command", "true", "--stop-after", "1"];
+    env.run_cli(&run).await.code(4);
+    env.run_cli(&["cluster", "set", "prod", "--conf-dir", conf]).await.code(0);
+    kill_days_ago(&env, 2, 0).await;
+
+    let reason = "has been down for 40 days";
+    for words in [&["restart", "-c", "prod"][..], &run, &["continue", "last"]] {
+        env.run_cli(words).await.code(3).assert_stderr(reason);
+    }
+    env.run_cli(&["doctor", "-c", "prod"]).await.assert_stdout(reason);
+    assert!(!env.sim.is_live(2));
     env.shutdown().await;
 }

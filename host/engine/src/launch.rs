@@ -122,6 +122,7 @@ async fn run_preflight(
         topology,
         hosts,
         lease_dir: request.spec.login.lease_dir.clone(),
+        conf_dir: created.conf_dir().map(str::to_owned),
         down: None,
     };
     let (terms, targets) = (request.lease_settings(), created.targets.clone());

@@ -72,6 +72,8 @@ pub(crate) struct PreflightContext<'a> {
     pub(crate) hosts: &'a [NodeHost],
     /// `--lease-dir`.
     pub(crate) lease_dir: Option<String>,
+    /// The directory of `cassandra.yaml`, if the command or the named cluster gives it.
+    pub(crate) conf_dir: Option<String>,
     /// The nodes that are down, if that was observed after the topology was read.
     pub(crate) down: Option<BTreeSet<NodeId>>,
 }

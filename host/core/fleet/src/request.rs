@@ -241,6 +241,7 @@ impl TaskRequest {
             name: cluster.into(),
             overrides: given.iter().filter(|it| it.1).map(|it| it.0.to_owned()).collect(),
             without: parse_all("without", &self.without, check_optional)?.into_iter().collect(),
+            conf_dir: None,
         })
     }
 

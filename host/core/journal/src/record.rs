@@ -6,7 +6,7 @@ use crate::{
 use quorate_contract::{NodeFacts, RepairedRanges};
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
-use quorate_spec::{ExecutionSite, NotifySettings, Spec};
+use quorate_spec::{ClusterSelection, ExecutionSite, NotifySettings, Spec};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -364,8 +364,19 @@ impl JobDefinition {
 
     /// Returns the name of the saved cluster that the job was started with.
     pub fn cluster_name(&self) -> Option<&str> {
+        Some(&self.cluster_selection()?.name)
+    }
+
+    /// Returns the directory of `cassandra.yaml`: the command's argument, or else the cluster's
+    /// saved setting. `None` means that it has to be searched for on the node.
+    pub fn conf_dir(&self) -> Option<&str> {
+        let argument = self.command.arguments.get("conf-dir").and_then(|dir| dir.as_str());
+        argument.or_else(|| self.cluster_selection()?.conf_dir.as_deref())
+    }
+
+    fn cluster_selection(&self) -> Option<&ClusterSelection> {
         match self.spec.as_ref()? {
-            StoredSpec::Known(spec) => Some(&spec.cluster.as_ref()?.name),
+            StoredSpec::Known(spec) => spec.cluster.as_ref(),
             StoredSpec::Newer(_) => None,
         }
     }

@@ -37,6 +37,9 @@ pub struct ClusterSelection {
     /// The saved settings that the request ignores (`--without`).
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub without: BTreeSet<String>,
+    /// The saved `conf-dir`. The host's checks need it, even if the command has no such argument.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub conf_dir: Option<String>,
 }
 
 impl ClusterSelection {
@@ -180,7 +183,8 @@ impl ClusterSpec {
         self.settings.get(key).is_some_and(|saved| saved.texts().first() != given.as_ref())
     }
 
-    /// Replaces the credentials that a job took from this cluster with those saved now.
+    /// Replaces the credentials and the `conf-dir` that a job took from this cluster with those
+    /// saved now.
     ///
     /// The SSH user, sudo and the directories on the nodes stay. They decide where the job's
     /// actions keep their claims, and an action whose claim is not found could run twice.
@@ -221,8 +225,12 @@ mod tests {
 
     fn request(overrides: &[&str], without: &[&str]) -> Spec {
         let set = |keys: &[&str]| keys.iter().map(|key| (*key).to_owned()).collect();
-        let selection =
-            ClusterSelection { name: "p".into(), overrides: set(overrides), without: set(without) };
+        let selection = ClusterSelection {
+            name: "p".into(),
+            overrides: set(overrides),
+            without: set(without),
+            conf_dir: None,
+        };
         Spec { cluster: Some(selection), ..Spec::new("restart", Targets::default()) }
     }
 

@@ -230,7 +230,12 @@ pub const SETTINGS: &[Setting] = {
             })
         },
         setting("service", Text, |_, _| Ok(())),
-        setting("conf-dir", Text, |_, _| Ok(())),
+        Setting {
+            reset: Some(|s| s.cluster.iter_mut().for_each(|cluster| cluster.conf_dir = None)),
+            ..setting("conf-dir", Text, |s, v| {
+                s.cluster.iter_mut().try_for_each(|cluster| some(&mut cluster.conf_dir, v))
+            })
+        },
         setting("store", Text, |_, url| check_store(url)),
         setting("nodetool", Text, |s, v| some(&mut s.nodetool.command, v)),
         setting("nodetool-timeout", Text, |s, v| {

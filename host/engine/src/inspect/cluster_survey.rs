@@ -47,6 +47,8 @@ pub struct ClusterSurvey {
     pub(super) lease_dir: Option<String>,
     /// The `--service` of the named cluster.
     service: Option<String>,
+    /// The `--conf-dir` of the named cluster.
+    pub(super) conf_dir: Option<String>,
     /// The setting `no-repair-alarm` of the named cluster.
     pub(super) no_repair_alarm: Vec<String>,
     /// The provider of the named cluster.
@@ -140,6 +142,7 @@ impl ClusterSurvey {
             guarantee,
             lease_dir,
             service: expected.and_then(|cluster| cluster.service(spec)),
+            conf_dir: spec.cluster.as_ref().and_then(|cluster| cluster.conf_dir.clone()),
             no_repair_alarm: expected.map(|it| it.no_repair_alarm(spec)).unwrap_or_default(),
             provider: None,
             clusters,
@@ -288,6 +291,7 @@ impl ClusterSurvey {
             topology,
             hosts: &hosts,
             lease_dir: self.lease_dir.clone(),
+            conf_dir: self.conf_dir.clone(),
             down: None,
         };
         let mut preflight =

@@ -41,7 +41,6 @@ pub async fn collect_evidence(
 ) -> Result<ClusterEvidence, EngineError> {
     let saved = spec.cluster.as_ref().and_then(|it| caller.cluster_definition(&it.name));
     let setting = |key| saved.as_ref().and_then(|it| it.spec.texts(key).pop());
-    let conf_dir = setting("conf-dir").unwrap_or_default();
     let files = |(home, tag): (&Home, String)| ProviderFiles::new(home.root(), &tag);
     let provider_files = caller.home().zip(setting("provider-tag")).map(files);
     let home = || caller.home().cloned().ok_or_else(|| EngineError::usage("there is no home"));
@@ -51,7 +50,10 @@ pub async fn collect_evidence(
     let collector = Collector {
         // A CQL port that does not answer must not delay or spoil these queries.
         nodetool: survey.cql.as_ref().map_or(survey.cluster.clone(), |cql| cql.nodetool()),
-        facts: FactReader { logins: &*survey.logins, conf_dir: &conf_dir },
+        facts: FactReader {
+            logins: &*survey.logins,
+            conf_dir: survey.conf_dir.as_deref().unwrap_or_default(),
+        },
         hosts: survey.hosts(topology).await?,
         survey: &survey,
         provider_files,

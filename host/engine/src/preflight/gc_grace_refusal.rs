@@ -25,11 +25,10 @@ impl PreflightContext<'_> {
         nodes: &BTreeSet<NodeId>,
         allowed: bool,
     ) -> Result<Vec<String>, EngineError> {
-        let conf_dir = created.command.arguments.get("conf-dir").and_then(|dir| dir.as_str());
         let logs_in =
             !matches!(created.execution_site, ExecutionSite::Local { nodetool: true, .. });
         let (mut warnings, mut refused) = (Vec::new(), Vec::new());
-        for (key, verdict) in self.verdicts(nodes, conf_dir.unwrap_or_default(), logs_in).await {
+        for (key, verdict) in self.verdicts(nodes, logs_in).await {
             match verdict {
                 DowntimeVerdict::Harmless => {}
                 DowntimeVerdict::Warn(text) => warnings.push(format!("{key}: {text}")),
@@ -64,20 +63,19 @@ impl PreflightContext<'_> {
                  --allow-long-down"
             )),
         };
-        self.verdicts(nodes, "", true).await.into_iter().filter_map(note).collect()
+        self.verdicts(nodes, true).await.into_iter().filter_map(note).collect()
     }
 
     async fn verdicts(
         &self,
         nodes: &BTreeSet<NodeId>,
-        conf_dir: &str,
         logs_in: bool,
     ) -> Vec<(String, DowntimeVerdict)> {
         let down = self.down();
         let mut reads = JoinSet::new();
         for node in nodes.intersection(&down).copied() {
             let (transport, host) = (self.logins.clone(), self.hosts[node.index()].clone());
-            let conf_dir = conf_dir.to_owned();
+            let conf_dir = self.conf_dir.clone().unwrap_or_default();
             reads.spawn(async move {
                 let downtime = match logs_in {
                     true => Downtime::read(&*transport, &host, &conf_dir).await,

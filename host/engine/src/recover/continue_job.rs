@@ -434,6 +434,7 @@ impl Session {
             .hosts_variables
             .clone()
             .or_else(|| saved?.hosts_variables.clone().filter(|path| path.is_file()));
+        let conf_dir = current.conf_dir().map(str::to_owned);
         let ClusterAccess { logins, cluster, .. } = &access;
         let variables = host_variables(self, variables_file.as_deref(), &view, &**logins).await?;
         let again = NodeSearch {
@@ -462,7 +463,7 @@ impl Session {
                 request,
                 &access,
                 &mut recovery,
-                down,
+                remaining_node_preflight::CurrentFacts { down, conf_dir },
                 &mut view,
                 &mut pending,
             )

@@ -67,6 +67,14 @@ fn nodes_to_check(view: &JobView, recovery: &RecoveryPlan) -> (BTreeSet<NodeId>,
         .partition(|id| !view.roster.unverified.contains(id))
 }
 
+/// Facts about the cluster that may be newer than the job's journal.
+pub(super) struct CurrentFacts {
+    /// The nodes that are down; `None` if the ring was not read again.
+    pub(super) down: Option<BTreeSet<NodeId>>,
+    /// The directory of `cassandra.yaml`, if it is given.
+    pub(super) conf_dir: Option<String>,
+}
+
 /// Checks that the nodes which have not started can take the job. If they cannot, interrupted
 /// nodes, which may be stopped, still continue, and no other node starts.
 pub(super) async fn run_preflight(
@@ -74,7 +82,7 @@ pub(super) async fn run_preflight(
     request: &ContinueRequest,
     ClusterAccess { logins, cluster, .. }: &ClusterAccess,
     recovery: &mut RecoveryPlan,
-    down: Option<BTreeSet<NodeId>>,
+    CurrentFacts { down, conf_dir }: CurrentFacts,
     view: &mut JobView,
     pending: &mut PendingRecords,
 ) -> Result<(), EngineError> {
@@ -82,7 +90,8 @@ pub(super) async fn run_preflight(
     let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
     let caller = &session.caller;
     let lease_dir = stored_login(&view.definition)?.lease_dir;
-    let context = PreflightContext { caller, logins, cluster, topology, hosts, lease_dir, down };
+    let context =
+        PreflightContext { caller, logins, cluster, topology, hosts, lease_dir, conf_dir, down };
     let (nodes, unproved) = nodes_to_check(view, recovery);
     if !unproved.is_empty()
         && policy.observes()
