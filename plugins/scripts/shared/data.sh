@@ -60,6 +60,8 @@ each_table() {
   yaml=$(printf '%s\n' "$found" | sed -n 's/^yaml //p')
   storage=$(printf '%s\n' "$found" | sed -n 's/^storage //p')
   data=$(paths_under data_file_directories) || exit
+  [ -n "$data" ] || ! grep -q '^[^#"'\'']\{1,\}.\{0,1\}data_file_directories' "$yaml" ||
+    fail "cannot read data_file_directories in $yaml; write the key at the start of a line"
   [ -n "$data$storage" ] || fail "$yaml does not set data_file_directories, and the default is unknown"
   data=$({
     printf '%s\n' "${data:-$storage/data}"

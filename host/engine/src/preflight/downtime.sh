@@ -1,4 +1,5 @@
 # Finds out when the Cassandra of a node that is down last served. $1 is --conf-dir, or empty.
+# It runs after installation.sh.
 # Prints lines that begin with "downtime": `seconds N`, or `at-least N` if only failed starts left
 # traces; `hint-window VALUE`; `unknown WHY`.
 #
@@ -11,12 +12,6 @@ now=$(date +%s)
 
 modified() {
   stat -L -c %Y "$1" 2>/dev/null || date -r "$1" +%s 2>/dev/null
-}
-
-# The value of a top-level key of cassandra.yaml; the last one counts.
-setting() {
-  sed -n "s/^$1[[:space:]]*:[[:space:]]*//p" "$conf/cassandra.yaml" 2>/dev/null | tail -n 1 |
-    sed "s/[[:space:]]#.*//; s/[[:space:]]*\$//; s/^[\"']//; s/[\"']\$//"
 }
 
 # newest_first DIRECTORY PATTERN. Prints the names that match.

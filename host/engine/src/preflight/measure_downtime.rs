@@ -7,6 +7,9 @@ use quorate_spec::parse_duration;
 use quorate_views::counted;
 use std::time::Duration;
 
+const SCRIPT: &str =
+    concat!(include_str!("../inspect/fault_evidence/installation.sh"), include_str!("downtime.sh"));
+
 const DAY: u64 = 86_400;
 /// Cassandra's default of `gc_grace_seconds`.
 const DEFAULT_GC_GRACE: u64 = 10 * DAY;
@@ -47,7 +50,7 @@ pub(super) enum DowntimeVerdict {
 impl Downtime {
     /// Reads the node's commit log and log. `conf_dir` is empty if the job names none.
     pub(super) async fn read(transport: &dyn Transport, node: &NodeHost, conf_dir: &str) -> Self {
-        let argv = ["sh", "-c", include_str!("downtime.sh"), "sh", conf_dir].map(str::to_owned);
+        let argv = ["sh", "-c", SCRIPT, "sh", conf_dir].map(str::to_owned);
         let timeout = Duration::from_secs(120);
         let query = Query {
             argv: argv.into(),

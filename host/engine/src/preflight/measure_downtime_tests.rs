@@ -29,7 +29,7 @@ impl TestNode {
 
     fn verdict(&self, gc_grace: &GcGrace) -> DowntimeVerdict {
         let output = Command::new("sh")
-            .args(["-c", include_str!("downtime.sh"), "sh", ""])
+            .args(["-c", SCRIPT, "sh", ""])
             .env_clear()
             .envs([("PATH", "/usr/bin:/bin"), ("TZ", "UTC")])
             .env("QUORATE_TEST_PROC", self.0.path())
@@ -139,4 +139,13 @@ fn unknown_age_is_reported() {
         matches!(&verdict, DowntimeVerdict::Warn(t) if t.starts_with("cannot tell")),
         "{verdict:?}"
     );
+}
+
+#[test]
+fn finds_the_commit_log_under_a_quoted_key() {
+    let node = TestNode::new();
+    node.write("disk/CommitLog-7-1.log", 40 * DAY, "");
+    let yaml = format!("\"commitlog_directory\":\n  {}/disk\n", node.0.path().display());
+    node.write("etc/cassandra/cassandra.yaml", 0, &yaml);
+    node.expect_too_long("40 days");
 }

@@ -13,7 +13,8 @@ machine() {
   elif grep -qs . "$proc/1/cmdline"; then
     echo "fact process no"
   fi
-  echo "fact data $(has_data)"
+  # Without the place of the commit log, a missing disk would go unnoticed.
+  if setting commitlog_directory >/dev/null; then echo "fact data $(has_data)"; fi
   data_directories | while IFS= read -r directory; do
     find -L "$directory/" -name '*-Data.db' 2>/dev/null | grep -q . || echo "fact lacks-directory"
   done

@@ -124,14 +124,45 @@ mod tests {
             "data_file_directories:\r\n- \"DISK\"\r\n",
             "a: 1\rdata_file_directories:\r- DISK\r",
             "data_file_directories: [/nowhere, 'DISK']\n",
+            "\"data_file_directories\":\n- DISK\n",
+            "\u{feff}'data_file_directories' : [DISK]\n",
+            "data_file_directories:\n  [/nowhere,\n   DISK\n]\nother: [/]\n",
+            "data_file_directories: [/]\ndata_file_directories: [DISK]\n",
         ];
         let forms = forms.map(|form| form.replace("DISK", disk.to_str().unwrap()));
-        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(false); 4]);
+        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(false); 8]);
         create(&disk.join("shop/orders-1/nb-1-big-Data.db"), "");
-        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(true); 4]);
+        assert_eq!(forms.each_ref().map(|yaml| has_data(yaml)), [Some(true); 8]);
+        assert_eq!(has_data("# data_file_directories:\n"), None, "the installation is elsewhere");
+        create(&root.join("bin/cassandra"), "");
         assert_eq!(has_data("# data_file_directories:\n"), Some(false));
         create(&root.join("data/data/system/local-1/nb-1-big-Data.db"), "");
         assert_eq!(has_data("# data_file_directories:\n"), Some(true));
+    }
+
+    #[test]
+    fn unreadable_setting_leaves_the_data_unknown() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        let has_data = |yaml: &str| parse_machine(&run(root, "machine", yaml)).unwrap().has_data;
+        create(&root.join("bin/cassandra"), "");
+        for yaml in [
+            "data_file_directories: *disks\n",
+            "data_file_directories: &disks\n- /nowhere\n",
+            "data_file_directories:\n- >-\n  /nowhere\n",
+            "data_file_directories:\n- '/nowhere #1'\n",
+            "data_file_directories: ['/nowhere,/1']\n",
+            "data_file_directories: [/nowhere,\n",
+            "data_file_directories: [./nowhere]\n",
+            "  data_file_directories: [/nowhere]\n",
+            "{\"data_file_directories\": [\"/nowhere\"]}\n",
+            "commitlog_directory: *log\n",
+        ] {
+            assert_eq!(has_data(yaml), None, "{yaml}");
+        }
+        assert_eq!(has_data("num_tokens: 4\n"), Some(false));
+        create(&root.join("conf/jvm-server.options"), "-Dcassandra.storagedir=/nowhere\n");
+        assert_eq!(has_data("num_tokens: 4\n"), None);
     }
 
     #[test]
