@@ -125,6 +125,9 @@ pub struct Argument {
     /// `ADDRESS [dc=NAME] [rack=NAME] [ssh=DESTINATION]`. The host makes them targets of the job.
     #[serde(default, skip_serializing_if = "is_default")]
     pub new_hosts: bool,
+    /// Giving it overrides a safety check. On a server, that needs an admin or a second operator.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub needs_approval: bool,
     /// Names of arguments that can't be given beside this one.
     #[serde(default)]
     pub conflicts: Vec<String>,

@@ -268,6 +268,7 @@ mod tests {
             tunable: false,
             program: false,
             new_hosts: false,
+            needs_approval: false,
             trailing: name == "argv",
             conflicts: Vec::new(),
         };

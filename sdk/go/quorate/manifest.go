@@ -25,6 +25,9 @@ type Argument struct {
 
 	// A single text that is typed without `--NAME`. A command has at most one.
 	Positional bool `json:"positional,omitempty"`
+
+	// Giving it overrides a safety check. On a server, that needs an admin or a second operator.
+	NeedsApproval bool `json:"needs-approval,omitempty"`
 }
 
 // Manifest is what a command says of itself.

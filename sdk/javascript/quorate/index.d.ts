@@ -77,6 +77,8 @@ export interface Argument {
   tunable?: boolean;
   /** The value lists hosts that are to join the cluster; they become targets. */
   newHosts?: boolean;
+  /** Giving it overrides a safety check. On a server, that needs an admin or a second operator. */
+  needsApproval?: boolean;
 }
 
 /** What a strategy says of itself. */

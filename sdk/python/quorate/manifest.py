@@ -104,13 +104,16 @@ def argument(
     tunable: bool = False,
     new_hosts: bool = False,
     positional: bool = False,
+    needs_approval: bool = False,
 ) -> dict[str, Any]:
     """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
     `program` is a command line, whose first word `shell` may run. `quorate set` can change a
     `tunable` while the job runs: see `Node.tuned`. The value of `new_hosts` lists hosts that are to
     join the cluster; they become targets. A `secret` is one text, given as `file:PATH`, `env:NAME`
     or `exec:COMMAND`; its value is a handle, which stands for a password in `Node.cql`. A
-    `positional` is a single text that is typed without `--NAME`; a command has at most one."""
+    `positional` is a single text that is typed without `--NAME`; a command has at most one. An
+    argument with `needs_approval` overrides a safety check: on a server, it needs an admin or a
+    second operator."""
     _check_name("argument", name)
     _check_word(f"the kind of the argument {name}", kind, ArgumentKind)
     return as_document(
@@ -127,6 +130,7 @@ def argument(
         tunable=tunable or None,
         new_hosts=new_hosts or None,
         positional=positional or None,
+        needs_approval=needs_approval or None,
     )
 
 

@@ -52,6 +52,7 @@ pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
         tunable: false,
         program: false,
         new_hosts: false,
+        needs_approval: false,
         conflicts: Vec::new(),
     }
 }

@@ -113,6 +113,7 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         tunable: false,
         program: false,
         new_hosts: false,
+        needs_approval: false,
         conflicts: Vec::new(),
     };
     Ok(Given { line, variable: variable.into(), shown })
