@@ -63,6 +63,10 @@ pub struct Stage {
     /// With the impact `none`: runs take turns by `replicas.claim`, and the job needs the lease.
     #[serde(skip_serializing_if = "is_default")]
     pub claims: bool,
+    /// In `repairs.remaining`, a node's work is every range that it holds, not only its primary
+    /// ranges.
+    #[serde(skip_serializing_if = "is_default")]
+    pub all_ranges: bool,
     /// With the impact `load`: the node serves throughout, so the guard does not count it as out.
     /// The strategy and the gates still apply. The manifest's `lighter-stages` must name the stage.
     #[serde(skip_serializing_if = "is_default")]

@@ -129,6 +129,8 @@ export interface Stage {
   change?: RingChange;
   /** With the impact `load` or `down`: no run starts while a node joins, leaves or moves. */
   needsStableRing?: boolean;
+  /** A node's remaining repairs are all ranges that it holds, not only its primary ranges. */
+  allRanges?: boolean;
   /** The state that a job leaves if it ends in this stage, and how to undo that. */
   ifStopped?: string;
   /** With the impact `none`: the stage starts a cluster's first node, or stops all nodes for good. */
