@@ -19,6 +19,7 @@ mod facts;
 mod files;
 mod machines;
 mod manifest;
+mod permission;
 mod plan;
 mod repairs;
 mod replicas;
@@ -33,6 +34,7 @@ pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology
 pub use files::{FileFacts, Upload, WriteOptions};
 pub use machines::{Machine, NewMachine};
 pub use manifest::{Argument, ArgumentKind, ClusterChange, Impact, Manifest};
+pub use permission::Permission;
 pub use plan::{AfterFailure, PlanContext, PlanDocument, Select, Stage};
 pub use repairs::{RemainingRanges, RepairQuery, RepairedRanges, RingState, TokenSpan};
 pub use replicas::{Claim, Claimed, Keyspace, Range, Unmet};

@@ -1,5 +1,5 @@
 //! What a component says of itself.
-use crate::is_default;
+use crate::{Permission, is_default};
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +62,9 @@ pub struct Manifest {
     /// all else on standard error. `--output json` sets the command's flag `json`, if it has one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub report: bool,
+    /// The permissions that it needs besides its imports. Whoever installs it must grant them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub permissions: Vec<Permission>,
 }
 
 /// A change of a whole cluster, before or after which there is no ring.

@@ -295,6 +295,7 @@ mod tests {
             optional_cql: false,
             optional_ring: false,
             report: false,
+            permissions: Vec::new(),
             lighter_stages: Vec::new(),
         }
     }

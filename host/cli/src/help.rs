@@ -305,6 +305,7 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         optional_cql: false,
         optional_ring: false,
         report: false,
+        permissions: Vec::new(),
         lighter_stages: Vec::new(),
     });
     for id in ProviderArgs::IDS {

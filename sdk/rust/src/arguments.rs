@@ -9,14 +9,13 @@ use std::time::Duration;
 /// `Vec` nor a `bool` has to be given, unless it has a default.
 ///
 /// ```
-/// use quorate_sdk::Arguments;
+/// use quorate_sdk::{Arguments, ServiceCommand};
 /// use std::time::Duration;
 ///
 /// #[derive(Arguments)]
 /// struct Restart {
-///     /// The service to restart.
-///     #[argument(default = "cassandra")]
-///     service: String,
+///     /// How to stop and start Cassandra.
+///     service: ServiceCommand,
 ///     /// Skip nodes that run this version.
 ///     unless_version: Option<String>,
 ///     /// Fail if the node is not healthy after this time.

@@ -214,7 +214,8 @@ pub trait Repairs {
     /// Journals a repair. Call it only after Cassandra has reported success.
     ///
     /// # Errors
-    /// `invalid`: the keyspace, the data center or a token is unknown.
+    /// `invalid`: the keyspace, the data center or a token is unknown. `denied`: the plugin lacks
+    /// the permission `report-repairs`.
     fn add_repaired(&self, repaired: &RepairedRanges) -> Result<(), CallError>;
     /// Returns the part of the current node's work that no run of the job has added.
     ///

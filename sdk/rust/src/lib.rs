@@ -54,7 +54,9 @@ mod failure;
 mod host;
 mod manifest;
 mod node;
+mod service;
 pub mod testing;
+pub mod words;
 
 #[cfg(target_family = "wasm")]
 #[doc(hidden)]
@@ -78,12 +80,13 @@ pub use quorate_contract::{
     ActionOptions, AfterFailure, Argument, ArgumentKind, ChangeKind, Claim, Claimed, ClusterChange,
     Condition, CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group,
     Impact, Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine,
-    NodeFacts, NodeState, OnLost, Outcome, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD,
-    Range, RemainingRanges, RepairQuery, RepairedRanges, ResultNote, RingChange, RingState,
-    RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, TokenSpan,
-    Topology, Unmet, Upload, WaitResult, WriteOptions,
+    NodeFacts, NodeState, OnLost, Outcome, Permission, PlanContext, PlanDocument, Proposal,
+    RANDOM_PASSWORD, Range, RemainingRanges, RepairQuery, RepairedRanges, ResultNote, RingChange,
+    RingState, RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView,
+    TokenSpan, Topology, Unmet, Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
+pub use service::ServiceCommand;
 
 /// The version of this SDK. The SDKs of all languages share it.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -21,6 +21,7 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         optional_cql: false,
         optional_ring: false,
         report: false,
+        permissions: Vec::new(),
     }
 }
 

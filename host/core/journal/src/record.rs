@@ -400,6 +400,10 @@ pub struct JobCommand {
     pub limits: Vec<String>,
     /// One line: how the command would be typed.
     pub summary: String,
+    /// Whether the command declares or was granted `report-backups`. Without that, nothing of the
+    /// job enters the history of backups. `None` in journals from before that permission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reports_backups: Option<bool>,
 }
 
 /// A strategy's component.

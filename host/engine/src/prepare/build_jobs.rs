@@ -207,6 +207,13 @@ async fn prepare_job(
         arguments: request.arguments.clone(),
         limits: parse_plugin_limits(&request.spec.limits.plugin)?.assignments(),
         summary: command_arguments::command_summary(request.command.manifest(), &request.spec),
+        reports_backups: Some(
+            request
+                .command
+                .manifest()
+                .permissions
+                .contains(&quorate_contract::Permission::ReportBackups),
+        ),
     };
     let created = JobDefinition {
         format: FORMAT,

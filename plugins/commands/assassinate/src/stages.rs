@@ -4,7 +4,7 @@ use crate::{check, steps};
 use quorate_membership::{MembershipHost, dead::check_also_dead, endpoint::Endpoint, flags, nodes};
 use quorate_sdk::{
     Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
-    PlanContext, PlanDocument, RingChange, Select, Stage,
+    Permission, PlanContext, PlanDocument, RingChange, Select, Stage,
 };
 
 /// The most nodes from which a ghost is assassinated again.
@@ -28,6 +28,7 @@ pub fn manifest() -> Manifest {
         arguments,
         dc_parallel: true,
         lighter_stages: ["check", "survey", "verify"].map(Into::into).into(),
+        permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("assassinate", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

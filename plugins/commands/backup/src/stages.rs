@@ -5,7 +5,7 @@ use quorate_node_data::Transfer;
 use quorate_sdk::{
     AfterFailure, Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, PlanContext, PlanDocument, Stage, argument,
+    Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, Stage, argument,
 };
 
 const DEFAULT_LABEL: &str = "backup";
@@ -45,6 +45,7 @@ pub fn manifest() -> Manifest {
         lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"].map(Into::into).into(),
         programs: vec!["medusa".into()],
         optional_cql: true,
+        permissions: vec![Permission::ReportBackups],
         ..quorate_sdk::manifest(
             "backup",
             env!("CARGO_PKG_VERSION"),

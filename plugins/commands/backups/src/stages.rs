@@ -5,7 +5,7 @@ use crate::{
 };
 use quorate_sdk::{
     AfterFailure, Args, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt, Outcome,
-    PlanContext, PlanDocument, Script, Select, Stage,
+    Permission, PlanContext, PlanDocument, Script, Select, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -20,6 +20,7 @@ pub fn manifest() -> Manifest {
         dc_parallel: true,
         optional_ring: true,
         report: true,
+        permissions: vec![Permission::ReportBackups],
         ..quorate_sdk::manifest("backups", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
 }

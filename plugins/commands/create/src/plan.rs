@@ -7,7 +7,7 @@ use quorate_membership::{
 };
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts,
-    PlanContext, PlanDocument, RingChange, Stage, argument,
+    Permission, PlanContext, PlanDocument, RingChange, Stage, argument,
 };
 
 const WHILE_CLOSED: &str = "the nodes that run serve no client on the network. Do not open them by \
@@ -60,6 +60,7 @@ pub fn manifest() -> Manifest {
         cluster_change: Some(ClusterChange::Create),
         lighter_stages: lighter_stages.map(Into::into).into(),
         programs: vec!["service".into()],
+        permissions: vec![Permission::ChangeRing, Permission::DefaultLogin],
         ..quorate_sdk::manifest("create", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

@@ -8,7 +8,7 @@ use quorate_membership::{
 };
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, Failure, Impact, Machines, Manifest, Node, NodeFacts,
-    Outcome, PeerFiles, PlanContext, PlanDocument, Stage, argument,
+    Outcome, PeerFiles, Permission, PlanContext, PlanDocument, Stage, argument,
 };
 
 /// Returns the manifest of `grow`.
@@ -31,6 +31,7 @@ pub fn manifest() -> Manifest {
             .map(Into::into)
             .into(),
         programs: vec!["service".into()],
+        permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("grow", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

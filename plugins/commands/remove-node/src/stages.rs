@@ -4,7 +4,7 @@ use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, flags, nodes, seeds, text};
 use quorate_sdk::{
     AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
-    NodeFactsExt, Outcome, PlanContext, PlanDocument, Repairs, RingChange, Stage,
+    NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Repairs, RingChange, Stage,
 };
 
 #[derive(Arguments)]
@@ -29,6 +29,7 @@ pub fn manifest() -> Manifest {
         arguments,
         dc_parallel: true,
         lighter_stages: ["check", "seeds", "repair"].map(Into::into).into(),
+        permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest("remove-node", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

@@ -5,8 +5,8 @@ use quorate_membership::{flags, machines, nodes};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, PlanContext, PlanDocument,
-    argument,
+    Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
+    PlanDocument, argument,
 };
 
 /// Returns the manifest of `replace`.
@@ -47,6 +47,7 @@ pub fn manifest() -> Manifest {
         arguments,
         lighter_stages: on_hosts.into_iter().chain(at_provider).map(Into::into).collect(),
         programs: vec!["service".into(), "systemctl".into()],
+        permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("replace", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

@@ -9,8 +9,8 @@ use quorate_membership::{
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts, PlanContext, PlanDocument,
-    RingChange, Stage, argument,
+    ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts, Permission, PlanContext,
+    PlanDocument, RingChange, Stage, argument,
 };
 
 const WHILE_CLOSED: &str = "the nodes that run serve no client, and lack the rows of the other \
@@ -44,6 +44,7 @@ pub fn manifest() -> Manifest {
         lighter_stages: own.into_iter().chain(shared).map(Into::into).collect(),
         programs: vec!["service".into()],
         optional_cql: true,
+        permissions: vec![Permission::ChangeRing, Permission::DefaultLogin],
         ..quorate_sdk::manifest("restore-cluster", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

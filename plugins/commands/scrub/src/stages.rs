@@ -9,7 +9,8 @@ use quorate_bootstrap::BootstrapHost;
 use quorate_lifecycle::Paths;
 use quorate_membership::flags;
 use quorate_sdk::{
-    Args, Arguments, Failure, Impact, Manifest, Node, Outcome, PlanContext, PlanDocument, Stage,
+    Args, Arguments, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext,
+    PlanDocument, Stage,
 };
 use quorate_service::Service;
 
@@ -25,6 +26,7 @@ pub fn manifest() -> Manifest {
         .concat(),
         lighter_stages: ["check", "online", "seeds", "seeds-again"].map(Into::into).into(),
         programs: vec!["service".into()],
+        permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("scrub", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }

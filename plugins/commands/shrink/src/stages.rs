@@ -5,7 +5,7 @@ use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, flags, machines, nodes, seeds, text};
 use quorate_sdk::{
     Args, Argument, Arguments, ChangeKind, Failure, Impact, Machines, Manifest, Node, NodeFacts,
-    NodeFactsExt, Outcome, PlanContext, PlanDocument, Shell, Stage,
+    NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Shell, Stage,
 };
 use quorate_service::Service;
 
@@ -35,6 +35,7 @@ pub fn manifest() -> Manifest {
             .map(Into::into)
             .into(),
         programs: vec!["service".into(), "systemctl".into()],
+        permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("shrink", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

@@ -3,8 +3,8 @@ use crate::factors;
 use quorate_lifecycle::check_repairable;
 use quorate_membership::{flags, nodes, text};
 use quorate_sdk::{
-    Args, Argument, ChangeKind, Failure, Impact, Manifest, NodeFacts, PlanContext, RingChange,
-    Select, Stage,
+    Args, Argument, ChangeKind, Failure, Impact, Manifest, NodeFacts, Permission, PlanContext,
+    RingChange, Select, Stage,
 };
 
 /// Creates a manifest. Of two arguments with one name, the first counts.
@@ -26,6 +26,7 @@ pub(crate) fn manifest(
         dc_parallel: true,
         lighter_stages: ["nodes", "keyspaces"].iter().chain(lighter).map(|&it| it.into()).collect(),
         programs: vec!["service".into(), "systemctl".into()],
+        permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest(name, env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

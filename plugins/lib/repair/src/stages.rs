@@ -8,8 +8,8 @@ use crate::{
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_sdk::{
     AfterFailure, Args, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace, Manifest, Node,
-    NodeFacts, Nodetool, Outcome, PlanContext, PlanDocument, Repairs, Replicas, Script, Select,
-    Stage, Tunables,
+    NodeFacts, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs, Replicas, Script,
+    Select, Stage, Tunables,
 };
 use std::rc::Rc;
 
@@ -25,6 +25,7 @@ pub fn manifest() -> Manifest {
         arguments: [RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
         optional_cql: true,
+        permissions: vec![Permission::ReportRepairs],
         ..quorate_sdk::manifest("repair", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
 }

@@ -64,6 +64,7 @@ impl Head {
             optional_cql: false,
             optional_ring: false,
             report: false,
+            permissions: Vec::new(),
             lighter_stages: Vec::new(),
         };
         let mut arguments = Vec::new();

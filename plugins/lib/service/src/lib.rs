@@ -2,17 +2,13 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod words;
-
-pub use words::split;
+pub use quorate_sdk::words::split;
 
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Condition, Failure, Finished, Host, Node, NodeFacts,
-    NodeFactsExt, Nodetool, OnLost, Shell, argument,
+    Args, Argument, Condition, Failure, Finished, Host, Node, NodeFacts, NodeFactsExt, Nodetool,
+    OnLost, ServiceCommand, Shell,
 };
 
-const SERVICE: &str = "service cassandra {verb}";
-const VERB: &str = "{verb}";
 /// Closes clients' connections at once; a drain of 5.0 first refuses requests on them for a tenth
 /// of a second.
 const CLOSE: [&str; 2] = ["disablebinary", "--force"];
@@ -36,20 +32,12 @@ const DENIALS: [&str; 6] = [
 pub const REFUSED: &str = "service";
 
 /// The argument `--service`, split into words.
-pub struct Service(Vec<String>);
+pub struct Service(ServiceCommand);
 
 impl Service {
     /// What `--help` says of it.
     pub fn argument() -> Argument {
-        Argument {
-            default: Some(SERVICE.into()),
-            program: true,
-            ..argument(
-                "service",
-                ArgumentKind::Text,
-                "Command to control Cassandra; {verb} becomes stop or start",
-            )
-        }
+        ServiceCommand::argument()
     }
 
     /// Reads it from a command's arguments.
@@ -57,20 +45,12 @@ impl Service {
     /// # Errors
     /// A quote that isn't closed, or no `{verb}`.
     pub fn read(args: &Args) -> Result<Self, Failure> {
-        let template = args.text("service")?.unwrap_or(SERVICE);
-        let words = split(template)
-            .map_err(|what| Failure::usage(format!("--service '{template}': {what}")))?;
-        if !words.iter().any(|word| word.contains(VERB)) {
-            return Err(Failure::usage(format!(
-                "--service '{template}' must contain {VERB}, which is replaced by stop or start"
-            )));
-        }
-        Ok(Self(words))
+        ServiceCommand::from_args(args).map(Self)
     }
 
     /// How it is told this: `stop` or `start`.
     pub fn argv(&self, verb: &str) -> Vec<String> {
-        self.0.iter().map(|word| word.replace(VERB, verb)).collect()
+        self.0.argv(verb)
     }
 
     /// Checks that this login can stop and start the service on the node: the program exists, the

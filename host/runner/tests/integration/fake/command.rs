@@ -51,6 +51,7 @@ pub fn command(
         optional_cql: false,
         optional_ring: false,
         report: false,
+        permissions: Vec::new(),
         lighter_stages: Vec::new(),
     };
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
