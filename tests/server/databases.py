@@ -159,7 +159,7 @@ def released_database_opens_whole(ground: Ground) -> None:
     samples = sorted((ROOT / "tests/golden").glob("*/postgres.sql"))
     assert samples
     for sample in samples:
-        postgres.create_database(name := sample.parent.name)
+        postgres.create_database(name := f"release_{sample.parent.name}")
         postgres.sql(f"SET ROLE quorate; {sample.read_text()}", name)
         stored = postgres.sql("SELECT hash FROM record ORDER BY seq", name)
         tasks = postgres.sql("SELECT id FROM task", name)
