@@ -27,7 +27,7 @@ pub(crate) enum FindingsVerb {
     Accept {
         #[command(flatten)]
         finding: FindingArg,
-        /// Refuse if it has changed since; `findings show` prints this value
+        /// Refuse if the finding has changed after this time, which `findings show` prints
         #[arg(long, value_name = "TIME")]
         diagnosed: Option<String>,
     },
