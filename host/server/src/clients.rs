@@ -130,6 +130,15 @@ impl Client for ServerClient {
         format!("{}@{}", self.by, self.state.host)
     }
 
+    fn secret_variables(&self) -> Vec<String> {
+        self.state
+            .options
+            .shared
+            .iter()
+            .filter_map(|shared| shared.password_variable.clone())
+            .collect()
+    }
+
     fn ssh_environment(&self) -> Option<SshEnvironment> {
         let (state, cluster, mut ssh) =
             (self.state.clone(), self.cluster.clone(), self.state.ssh.clone());

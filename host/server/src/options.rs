@@ -33,6 +33,8 @@ pub struct WebhookFiles {
 pub struct SharedOptions {
     /// The database.
     pub database: Postgres,
+    /// The environment variable with the database's password, if that comes from one.
+    pub password_variable: Option<String>,
     /// The server's name; `None` for that of its machine.
     pub name: Option<String>,
     /// The URL at which clients reach it; `None` for the one that it listens on.

@@ -12,7 +12,7 @@ use crate::{
 use quorate_engine::{EngineError, Session, bundled_manifests};
 use quorate_fleet::DEFAULT_POOL;
 use quorate_server::{Server, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
-use quorate_spec::shell_quote;
+use quorate_spec::{SecretReference, shell_quote};
 use quorate_store::{Home, PostgresStore};
 use std::{path::Path, sync::Arc, time::Duration};
 
@@ -69,6 +69,10 @@ fn shared_options(args: &ServeArgs) -> Result<Option<SharedOptions>, EngineError
     let default_pool = args.pool.is_empty().then(|| DEFAULT_POOL.into());
     Ok(Some(SharedOptions {
         database,
+        password_variable: match &args.database.database_password_from {
+            Some(SecretReference::Env(name)) => Some(name.clone()),
+            Some(SecretReference::File(_) | SecretReference::Exec(_)) | None => None,
+        },
         name: args.name.clone(),
         url,
         pools: args.pool.iter().cloned().chain(default_pool).collect(),

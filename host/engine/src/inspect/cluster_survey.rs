@@ -100,7 +100,7 @@ impl ClusterSurvey {
         let cluster = NamedCluster::selected_by(caller, || Ok(home.clone()), &spec)?;
         cluster.iter().try_for_each(|cluster| cluster.apply_to_survey(&mut spec))?;
         use_pinned_keys(&home, &mut spec);
-        let provider = provider_in(&home, &spec)?;
+        let provider = provider_in(caller, &home, &spec)?;
         Ok(Self { provider, ..Self::connect(caller, &spec, cluster.as_ref()).await? })
     }
 

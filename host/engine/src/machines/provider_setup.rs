@@ -1,6 +1,6 @@
 //! Checks the provider settings of a request, and opens its provider.
 use super::pinning_provider::{PinningProvider, check_program};
-use crate::{EngineError, Session};
+use crate::{Caller, EngineError, Session};
 use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::{CQL_PASSWORD_VARIABLE, Provider};
 use quorate_provider::{ProgramProvider, ProviderLimits};
@@ -26,7 +26,7 @@ pub(crate) fn prepare_provider(home: &Home, spec: &mut Spec) -> Result<(), Engin
         spec.provider.program = Some(path.display().to_string());
     }
     use_pinned_keys(home, spec);
-    provider_in(home, spec).map(drop)
+    build_provider(home, spec, None, Vec::new()).map(drop)
 }
 
 /// Lists the machines once, so that a wrong setting or login refuses a job before it exists.
@@ -49,7 +49,7 @@ pub(crate) fn open_provider(
     session: &Session,
     spec: &Spec,
 ) -> Result<Option<Arc<dyn Provider>>, EngineError> {
-    build_provider(&session.home, spec, session.shared_store())
+    build_provider(&session.home, spec, session.shared_store(), session.caller.secret_variables())
 }
 
 impl Session {
@@ -67,16 +67,18 @@ impl Session {
 
 /// Like [`open_provider`], for a request without a session.
 pub(crate) fn provider_in(
+    caller: &Caller,
     home: &Home,
     spec: &Spec,
 ) -> Result<Option<Arc<dyn Provider>>, EngineError> {
-    build_provider(home, spec, None)
+    build_provider(home, spec, None, caller.secret_variables())
 }
 
 fn build_provider(
     home: &Home,
     spec: &Spec,
     shared: Option<&PostgresStore>,
+    client_variables: Vec<String>,
 ) -> Result<Option<Arc<dyn Provider>>, EngineError> {
     let Some(program) = spec.provider.program.clone() else { return Ok(None) };
     let tag = spec.provider.tag.clone().ok_or_else(|| {
@@ -91,16 +93,12 @@ fn build_provider(
         tag,
         settings: spec.provider.merged_settings(),
         directory: files.directory.clone(),
-        hidden_variables: password_variables(spec.to_words().into_iter().chain(own_arguments())),
+        hidden_variables: [password_variables(spec.to_words().into_iter()), client_variables]
+            .concat(),
         limits: ProviderLimits::default(),
     };
     let (path, shared) = (spec.provider.path().map(Into::into), shared.cloned());
     Ok(Some(Arc::new(PinningProvider { inner, files, path, shared })))
-}
-
-/// Returns this process's command line, in which a server names its database's password.
-fn own_arguments() -> impl Iterator<Item = String> {
-    std::env::args_os().filter_map(|word| word.into_string().ok())
 }
 
 /// Returns quorate's own secret variables, and those that a flag or an argument names as `env:`.

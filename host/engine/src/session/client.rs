@@ -144,6 +144,11 @@ pub trait Client: Send + Sync {
         Vec::new()
     }
 
+    /// Returns the environment variables with the client's own secrets, which no provider gets.
+    fn secret_variables(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns `false` if no operator reads the messages as they come, or can press a key.
     fn is_attended(&self) -> bool {
         true
