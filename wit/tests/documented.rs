@@ -45,6 +45,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
             "Machine" => again::<contract::Machine>(text),
             "ErrorExtra" => again::<contract::ErrorExtra>(text),
             "Outcome" => again::<contract::Outcome>(text),
+            "ResultNote" => again::<contract::ResultNote>(text),
             "StrategyManifest" => again::<contract::StrategyManifest>(text),
             "StrategyView" => again::<contract::StrategyView>(text),
             "Proposal" => again::<contract::Proposal>(text),
@@ -55,7 +56,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 29);
+    assert_eq!(seen, 30);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

@@ -66,7 +66,7 @@ use cql_calls::CqlCalls;
 use machine_calls::MachineCalls;
 use outage_hold::OutageHold;
 use peer_calls::PeerCalls;
-use quorate_contract::{Condition, CqlRows, NodeFacts, WaitResult};
+use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, CqlStatements, HostCalls,
@@ -346,6 +346,10 @@ impl HostCalls for NodeCalls {
 
     fn log(&self, level: LogLevel, text: String) {
         self.log.message(level, text);
+    }
+
+    fn record_notes(&self, notes: Vec<ResultNote>) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(self.log.write(vec![Record::Noted { node: self.access.node, notes }]))
     }
 
     fn progress(&self, text: String, count: Option<ProgressCount>) {

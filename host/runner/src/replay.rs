@@ -8,7 +8,7 @@ use crate::{
     host_calls::NodeCalls,
     host_calls::login_slot::LoginSlot,
 };
-use quorate_contract::{Condition, CqlRows, NodeFacts, Topology, WaitResult};
+use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, Topology, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, PastCall, RunHistory};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
@@ -257,6 +257,10 @@ impl HostCalls for Replay {
         if !self.is_replaying() {
             self.calls.log(level, text);
         }
+    }
+
+    fn record_notes(&self, notes: Vec<ResultNote>) -> BoxFuture<'_, Result<(), CallError>> {
+        self.calls.record_notes(notes)
     }
 
     fn progress(&self, text: String, part: Option<ProgressCount>) {

@@ -52,7 +52,7 @@ func Command(manifest Manifest, run func(*Node, Args) (Outcome, error), check ..
 		if err == nil {
 			err = current.checkCalls()
 		}
-		return outcome, err
+		return outcome.withNotes(current.notes), err
 	}
 }
 

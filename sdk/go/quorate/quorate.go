@@ -250,6 +250,7 @@ type Node struct {
 	host      Host
 	waiting   []Call // made and not run
 	made      int
+	notes     []ResultNote
 }
 
 // NewNode makes a node; commands get theirs ready-made.

@@ -19,7 +19,7 @@ export function commandPlugin(interfaces) {
         const outcome = theExported().run(node, new Args(given));
         if (!outcome?.status) throw new TypeError(`the command returned ${outcome}, not done(…) or skipped(…)`);
         Node.checkCalls(node);
-        return { ...outcome, summary: told(outcome.summary) };
+        return { ...outcome, summary: told(outcome.summary), ...(node.notes.length > 0 && { notes: node.notes }) };
       }),
   };
 }

@@ -141,6 +141,8 @@ export interface Stage {
   newMachines?: NewMachine[];
   /** The stage uses `Node.machines`, so a job without a provider is refused. */
   needsProvider?: boolean;
+  /** Notes on the job's result that the plan already knows. */
+  notes?: ResultNote[];
   [member: string]: unknown;
 }
 
@@ -179,6 +181,17 @@ export interface Outcome {
 export function done(summary: string): Outcome;
 /** There was nothing to do on this node; the reason. */
 export function skipped(summary: string): Outcome;
+
+/** A statement for the last line of the job. */
+export type ResultNote =
+  | { kind: 'partial' | 'next-step'; text: string }
+  | { kind: 'share'; of: string; billionths: number };
+/** States that the job's result is partial. */
+export function partialResult(text: string): ResultNote;
+/** States that this fraction of a subject, from 0 to 1, is covered. */
+export function coveredShare(of: string, fraction: number): ResultNote;
+/** Names a step that must follow the job. */
+export function nextStep(text: string): ResultNote;
 
 /** A run that failed: a short word for programs (`exit`, `usage`, …) and a message for people. */
 export class Failure extends Error {
@@ -327,6 +340,10 @@ export class Node {
   log(text: string, level?: 'debug' | 'info' | 'warn' | 'error'): void;
   /** What this node does now, in a short phrase, and how far it is, where that is known. */
   progress(text: string, done?: number, total?: number): void;
+  /** Adds a note to the job's last line. It has no effect if this run fails. */
+  note(note: ResultNote): void;
+  /** The notes that this run has added. */
+  readonly notes: ResultNote[];
   /** Sleeps; costs nothing and survives a crash of the host. */
   sleep(durationMs: number): void;
   /** Milliseconds since 1970, the same when a run is repeated. `Date.now()` stands still. */

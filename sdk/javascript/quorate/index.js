@@ -64,6 +64,12 @@ export const done = (summary) => ({ status: 'done', summary: told(summary) });
 
 export const skipped = (summary) => ({ status: 'skipped', summary: told(summary) });
 
+export const partialResult = (text) => ({ kind: 'partial', text: told(text) });
+
+export const coveredShare = (of, fraction) => ({ kind: 'share', of: told(of), billionths: Math.ceil(fraction * 1e9) });
+
+export const nextStep = (text) => ({ kind: 'next-step', text: told(text) });
+
 export class Output {
   constructor(head = new Uint8Array(), tail = new Uint8Array(), totalBytes = head.length) {
     Object.assign(this, { head, tail, totalBytes });
@@ -161,6 +167,7 @@ export class Node {
     this.#host = host;
     this.facts = facts;
     this.context = context;
+    this.notes = [];
   }
 
   /** Fails where an action was never run: a run mustn't tell that it did its work. */
@@ -204,6 +211,10 @@ export class Node {
 
   log(text, level = 'info') {
     this.#host.line(knownLevel(level), told(text));
+  }
+
+  note(note) {
+    this.notes.push(note);
   }
 
   progress(text, done = 0, total = 0) {

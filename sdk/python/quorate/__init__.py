@@ -53,6 +53,10 @@ from .replicas import Range as Range
 from .replicas import Replicas as Replicas
 from .replicas import ReplicasHost
 from .replicas import Unmet as Unmet
+from .result_notes import ResultNote as ResultNote
+from .result_notes import covered_share as covered_share
+from .result_notes import next_step as next_step
+from .result_notes import partial_result as partial_result
 from .sent import Failure as Failure
 from .sent import as_bytes, as_document, known_level, limit_ms, part, size_limit, told, whole_ms, words
 from .version import __version__ as __version__
@@ -256,6 +260,8 @@ class Node:
         """The node as it was when the run began."""
         self.context = context
         """Members of the contract's `RunContext`: `job`, `stage`, `attempt`, `timeout-ms`, …"""
+        self.notes: list[ResultNote] = []
+        """The notes that this run has added."""
         self._waiting: list[Call] = []
 
     def _check_calls(self) -> None:
@@ -311,6 +317,10 @@ class Node:
     def progress(self, text: str, done: float = 0, total: float = 0) -> None:
         """What this node does now, in a short phrase, and how far it is, where that is known."""
         self._host.progress(told(text), *part(done, total))
+
+    def note(self, note: ResultNote) -> None:
+        """Adds a note to the job's last line. It has no effect if this run fails."""
+        self.notes.append(note)
 
     def sleep(self, duration_ms: float) -> None:
         """Sleeps; costs nothing and survives a crash of the host."""

@@ -295,7 +295,8 @@ class CommandPlugin:
                 raise TypeError(f"the command returned {outcome!r}, not Done(…) or Skipped(…)")
             current._check_calls()
             status = "done" if isinstance(outcome, Done) else "skipped"
-            return {"status": status, "summary": outcome.summary}
+            notes = {"notes": current.notes} if current.notes else {}
+            return {"status": status, "summary": outcome.summary, **notes}
 
         return _answer(ran)
 

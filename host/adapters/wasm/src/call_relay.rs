@@ -2,7 +2,7 @@
 //!
 //! Each guest has a stack of its own, and keeps every page of it that was ever touched. A host call
 //! goes deep, down to an SSH handshake, so polling it there would cost that memory for every node.
-use quorate_contract::{Condition, CqlRows, NodeFacts, Topology, WaitResult};
+use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, Topology, WaitResult};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
     JobCall, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
@@ -132,6 +132,10 @@ impl HostCalls for CallRelay {
 
     fn log(&self, level: LogLevel, text: String) {
         self.calls.log(level, text);
+    }
+
+    fn record_notes(&self, notes: Vec<ResultNote>) -> BoxFuture<'_, Result<(), CallError>> {
+        self.relay(move |calls| calls.record_notes(notes))
     }
 
     fn progress(&self, text: String, part: Option<ProgressCount>) {

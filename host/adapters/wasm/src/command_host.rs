@@ -10,6 +10,7 @@ use crate::{
     import_capabilities::Capability,
     linked_component::{LinkedComponent, LoadedComponent},
     manifest_parser::ComponentManifest as _,
+    result_notes::parse_notes,
     v0_1::{CommandPlugin, GuestRefusal},
 };
 use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
@@ -90,12 +91,20 @@ impl WasmCommand {
                 return Outcome::Failed { code: "plugin".into(), message };
             }
         };
-        let purpose = GuestPurpose::Run { seed, now_ms, rules, calls };
+        let purpose = GuestPurpose::Run { seed, now_ms, rules, calls: calls.clone() };
         let mut store = self.component.store(purpose);
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
         match end {
-            Ok(Ok(text)) => parse_outcome(&text),
+            Ok(Ok(text)) => {
+                let notes = parse_notes(&text);
+                if !notes.is_empty()
+                    && let Err(error) = calls.record_notes(notes).await
+                {
+                    return Outcome::Failed { code: "journal".into(), message: error.to_string() };
+                }
+                parse_outcome(&text)
+            }
             Ok(Err(GuestRefusal { code, message })) => {
                 let code = match code.trim() {
                     "" => "failed".to_owned(),

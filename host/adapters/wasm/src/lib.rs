@@ -34,6 +34,7 @@ mod instance_memory;
 mod linked_component;
 mod manifest_parser;
 mod memory_cache;
+mod result_notes;
 mod seeded_rng;
 mod strategy_host;
 mod v0_1;

@@ -134,6 +134,7 @@ impl NoticeState {
             | Record::Blob(_)
             | Record::Diverged { .. }
             | Record::Repaired { .. }
+            | Record::Noted { .. }
             | Record::Observed { .. }
             | Record::Log { .. }
             | Record::Progress { .. }

@@ -2,7 +2,7 @@
 //! messages.
 use crate::{
     ActionClose, ActionId, BootId, Exit, GrantRecord, JobDefinition, JournalEntry, LogLevel, Nonce,
-    NoticeState, ProgressCount, Record, Roster,
+    NoticeState, ProgressCount, Record, ResultNotes, Roster,
     record::{FORMAT, OLDEST},
 };
 use quorate_ring::NodeId;
@@ -44,6 +44,8 @@ pub struct JobView {
     pub progress_counts: BTreeMap<NodeId, ProgressCount>,
     /// The latest messages, oldest first.
     pub messages: Vec<JobMessage>,
+    /// The notes on the job's result.
+    pub notes: ResultNotes,
     /// The state of the job's notices.
     pub notices: NoticeState,
     /// The job was exported, and continues elsewhere.
@@ -142,6 +144,7 @@ impl JobView {
             progress: BTreeMap::new(),
             progress_counts: BTreeMap::new(),
             messages: Vec::new(),
+            notes: ResultNotes::default(),
             notices: NoticeState::new(created),
             handed_over: false,
             copy_nonce: None,
@@ -224,6 +227,7 @@ impl JobView {
             Record::Granted(granted) => self.grants.push((**granted).clone()),
             Record::ComponentReplaced(replacement) => replacement.apply_to(&mut self.definition),
             Record::Corrected(correction) => correction.apply_to(&mut self.definition),
+            Record::Noted { node, notes } => self.notes.set(&self.job, *node, notes),
             Record::HandedOver => self.handed_over = true,
             Record::Adopted { copy_nonce, former_nonce } => {
                 self.handed_over = false;
@@ -260,6 +264,7 @@ impl JobView {
         transition: &Transition,
     ) -> Result<(), IllegalTransition> {
         self.job.apply(transition, at)?;
+        self.notes.apply(&self.job, transition);
         self.notices.set_halted(self.job.paused().is_some() || self.job.stopping().is_some(), at);
         if let Transition::Proposed(proposed) = transition {
             for dropped in &proposed.dropped {

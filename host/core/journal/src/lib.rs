@@ -21,6 +21,7 @@ mod node_hosts;
 mod notice_record;
 mod record;
 mod repair_call;
+mod result_notes;
 mod run_history;
 mod sudo_service_correction;
 
@@ -39,6 +40,7 @@ pub use job_view::{ActionView, FoldError, JobMessage, JobView};
 pub use large_values::{Blob, RecordValue};
 pub use node_hosts::{Roster, update_hosts};
 pub use notice_record::{Notice, NoticeKind};
+pub use quorate_contract::ResultNote;
 pub use quorate_spec::{ExecutionSite, NotifySettings, check_job_id};
 pub use record::{
     ActionClose, ActionDetails, FORMAT, GrantRecord, JobCommand, JobDefinition, JournalEntry,
@@ -46,5 +48,6 @@ pub use record::{
     StrategyComponent, decode, encode, is_rebooting_status,
 };
 pub use repair_call::RepairCall;
+pub use result_notes::ResultNotes;
 pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};
 pub use sudo_service_correction::Correction;

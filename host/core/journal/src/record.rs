@@ -3,7 +3,7 @@ use crate::{
     ActionId, Blob, BootId, CallAnswer, CallRequest, ComponentReplacement, Exit, Nonce, Notice,
     ProgressCount, RecordError, RecordValue,
 };
-use quorate_contract::{NodeFacts, RepairedRanges};
+use quorate_contract::{NodeFacts, RepairedRanges, ResultNote};
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
 use quorate_spec::{ClusterSelection, ExecutionSite, NotifySettings, Spec};
@@ -124,6 +124,13 @@ pub enum Record {
         node: NodeId,
         /// The repair.
         repaired: Box<RepairedRanges>,
+    },
+    /// A run returned notes on the job's result. Written before the end of the run.
+    Noted {
+        /// The node.
+        node: NodeId,
+        /// All notes of the run.
+        notes: Vec<ResultNote>,
     },
     /// A long value. Later records refer to it by its digest.
     Blob(Blob),

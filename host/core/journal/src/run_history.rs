@@ -143,6 +143,7 @@ impl RunHistory {
                 | Record::Observed { .. }
                 | Record::Diverged { .. }
                 | Record::Repaired { .. }
+                | Record::Noted { .. }
                 | Record::Log { .. }
                 | Record::Progress { .. }
                 | Record::NodeLocated { .. }

@@ -4,7 +4,7 @@ use crate::{
     LogLevel, Outcome, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use quorate_contract::{
-    Condition, CqlRows, Manifest, NodeFacts, PlanContext, PlanDocument, RunContext,
+    Condition, CqlRows, Manifest, NodeFacts, PlanContext, PlanDocument, ResultNote, RunContext,
 };
 use std::{fmt, sync::Arc};
 
@@ -126,6 +126,13 @@ pub trait HostCalls: Send + Sync {
     /// depend on the refusal.
     fn record_refusal(&self, call: &str, reason: CallError)
     -> BoxFuture<'_, Result<(), CallError>>;
+    /// Journals the notes that the run has returned. A host without a journal logs them.
+    fn record_notes(&self, notes: Vec<ResultNote>) -> BoxFuture<'_, Result<(), CallError>> {
+        for note in notes {
+            self.log(LogLevel::Info, format!("note on the result: {}", note.text()));
+        }
+        Box::pin(std::future::ready(Ok(())))
+    }
     /// Logs a line for the operator.
     fn log(&self, level: LogLevel, text: String);
     /// Reports the node's current activity in a short phrase, with its progress if known.

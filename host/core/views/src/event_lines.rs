@@ -94,6 +94,7 @@ pub(crate) fn event_text(
         | Record::Intended { .. }
         | Record::Answered { .. }
         | Record::Repaired { .. }
+        | Record::Noted { .. }
         | Record::Observed { .. }
         | Record::Blob(_)
         | Record::Addresses(_)

@@ -6,6 +6,7 @@ use crate::{
     job_progress::{
         count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
     },
+    job_result::JobResult,
     job_summary::JobSummary,
     json_events::{gate_json, outcome_json},
     rolled_back_nodes::health_suffix,
@@ -58,6 +59,13 @@ fn header_text(view: &JobView, running: bool) -> String {
         sum.skipped,
         position_suffix(view)
     );
+    let result = JobResult::new(view, view.job.end());
+    for reason in &result.partial {
+        let _ = writeln!(text, "partial  {reason}");
+    }
+    for step in &result.next_steps {
+        let _ = writeln!(text, "next     {step}");
+    }
     if let Some(percent) = reported_percent(view) {
         let of = if view.job.stage().is_some() { " of this stage" } else { "" };
         let _ = writeln!(text, "progress {percent} %{of}");
@@ -139,6 +147,7 @@ pub fn job_json(view: &JobView, running: bool) -> Value {
     if let Some(line) = command_line(view) {
         value["line"] = json!(line);
     }
+    JobResult::new(view, view.job.end()).add_to(&mut value);
     value["user"] = json!(view.definition.operator);
     value["percent"] = json!(reported_percent(view));
     if !view.job.policy().stages.is_empty() {

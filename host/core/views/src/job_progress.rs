@@ -2,6 +2,7 @@
 use crate::{
     counted,
     failure_advice::{advice_after_failure, advice_for_blocked_runs},
+    job_result::JobResult,
     ring_change_text::unfinished_job_lines,
     stage_text::{dropped_targets, phases, position_text, stopped_between_stages_parts},
     time_format::duration,
@@ -179,6 +180,8 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
     };
     let time = duration(view.last_record_at.saturating_sub(view.created_at));
     let stages = view.job.policy().stages.len();
+    let notes = JobResult::new(view, end);
+    let clauses = notes.partial_clause() + &product_text(view, end) + &notes.next_clause();
     if stages > 0 && end == Some(&JobEnd::Completed) {
         let dropped = dropped_targets(view).len();
         let without = if dropped > 0 {
@@ -186,18 +189,15 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
         } else {
             String::new()
         };
-        let (stages, product) = (counted(stages, "stage"), product_text(view, end));
-        return vec![format!("{stages} done in {time}{without}{product}")];
+        return vec![format!("{} done in {time}{without}{clauses}", counted(stages, "stage"))];
     }
     if let Some(parts) = end.and_then(|_| stopped_between_stages_parts(view, &job)) {
         return [parts, unfinished_job_lines(view)].concat();
     }
     let stage =
         position_text(view, view.last_record_at).map(|it| format!("{it}: ")).unwrap_or_default();
-    let result = stage
-        + &stage_end_text(view, end, &job, &time)
-        + &failed_nodes_text(view, end)
-        + &product_text(view, end);
+    let result =
+        stage + &stage_end_text(view, end, &job, &time) + &failed_nodes_text(view, end) + &clauses;
     let mut parts = vec![result];
     if end.is_some() && view.job.has_blocked_runs() {
         parts.push(advice_for_blocked_runs(view, &job));

@@ -3,6 +3,7 @@ use crate::{
     event_lines::call_texts,
     forecast::windows_json,
     job_progress::{PhaseCounts, count_phases, end_line},
+    job_result::JobResult,
     output_line_splitter::OutputLine,
     plan::{guarantee_text, strategy_name},
     stage_text::planned_json,
@@ -70,7 +71,7 @@ pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
             at(node, "found", json!({ "address": address.to_string(), "host": host }))
         }
         // Its call is reported.
-        Record::Repaired { .. } => None,
+        Record::Repaired { .. } | Record::Noted { .. } => None,
         // Reported through their consequences, and by `plugin why`.
         Record::Addresses(_) | Record::Granted(_) => None,
         // A warning follows it.
@@ -236,6 +237,7 @@ pub fn ended_json(view: &JobView, at: u64, end: Option<&JobEnd>, exit_code: u8) 
         "counts": counts_json(view),
         "text": end_line(view, end),
     });
+    JobResult::new(view, end).add_to(&mut extra);
     if end.is_none() {
         extra["left_running"] = left.collect();
     }

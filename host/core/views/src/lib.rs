@@ -20,6 +20,7 @@ mod job_filter;
 mod job_list;
 mod job_overview;
 mod job_progress;
+mod job_result;
 mod job_summary;
 mod json_events;
 mod node_periods;
@@ -59,6 +60,7 @@ pub use job_overview::{JobOverview, StageOverview, node_activity};
 pub use job_progress::{
     JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
 };
+pub use job_result::JobResult;
 pub use job_summary::JobSummary;
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,

@@ -1,7 +1,7 @@
 //! Renders the notices that a job sends to its receivers, as text and JSON.
 use crate::{
     counted, event_lines, failure_text::failure_text, job_progress::end_line,
-    json_events::end_word, time_format::timestamp,
+    job_result::JobResult, json_events::end_word, time_format::timestamp,
 };
 use quorate_journal::{DueNotice, HoldCause, JobView, Notice, NoticeKind};
 use quorate_ring::NodeId;
@@ -55,6 +55,9 @@ pub fn notice_json(view: &JobView, notice: &Notice, at: u64) -> Value {
         "nodes": nodes,
         "text": notice.text,
     });
+    if let NoticeKind::Ended(end) = &notice.kind {
+        JobResult::new(view, Some(end)).add_to(&mut value);
+    }
     if let Some(result) = result {
         value["result"] = json!(result);
     }

@@ -63,6 +63,7 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
     let dead = change.into_iter().flat_map(|change| change.dead.iter().chain(&change.also_dead));
     let texts = texts
         .chain(&stage.if_stopped)
+        .chain(stage.notes.iter().map(|note| note.text()))
         .chain(dead.clone())
         .chain(change.into_iter().flat_map(|change| &change.accept_loss));
     let is_unfit = |text: &String| text.len() > MAX_TEXT_BYTES || text.chars().any(is_unprintable);

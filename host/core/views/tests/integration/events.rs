@@ -194,6 +194,7 @@ fn other_records() -> Vec<Record> {
             | Record::Answered { .. }
             | Record::Diverged { .. }
             | Record::Repaired { .. }
+            | Record::Noted { .. }
             | Record::Log { .. }
             | Record::NodeLocated { .. }
             | Record::Addresses(_)

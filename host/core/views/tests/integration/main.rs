@@ -7,6 +7,7 @@ mod end_advice;
 mod events;
 mod folded_output;
 mod overviews;
+mod partial_results;
 mod reasons;
 mod rollback;
 mod snapshot;

@@ -20,7 +20,7 @@ use maud::{Markup, html};
 use quorate_fleet::{Phase, Task, TaskResult};
 use quorate_journal::JobView;
 use quorate_schedule::JobEnd;
-use quorate_views::{JobOverview, StageOverview, Timeline, end_paragraph};
+use quorate_views::{JobOverview, JobResult, StageOverview, Timeline, end_paragraph};
 use std::collections::BTreeMap;
 
 pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
@@ -124,7 +124,9 @@ fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Marku
             @if let Some(text) = &overview.halt { (notice(Tone::Pause, sentence(text))) }
         };
     }
+    let is_partial = !JobResult::new(view, view.job.end()).partial.is_empty();
     let tone = match view.job.end() {
+        Some(JobEnd::Completed) if is_partial => Tone::Warn,
         Some(JobEnd::Completed) => Tone::Ok,
         Some(JobEnd::Stopped { .. }) => Tone::Pause,
         Some(JobEnd::Failed { .. }) | None => Tone::Bad,

@@ -1,0 +1,93 @@
+//! Says whether the result of a completed job is partial, and what must follow the job.
+use quorate_journal::{JobView, ResultNote};
+use quorate_schedule::JobEnd;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of texts or nodes that one line lists.
+const MAX_LISTED: usize = 5;
+
+/// The notes on a job's result, as text. Both lists are empty unless the job has completed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JobResult {
+    /// The reasons why the result is partial.
+    pub partial: Vec<String>,
+    /// The steps that the operator must take next.
+    pub next_steps: Vec<String>,
+}
+
+impl JobResult {
+    /// Sums up the notes of a job that has ended with `end`.
+    pub fn new(view: &JobView, end: Option<&JobEnd>) -> Self {
+        if end != Some(&JobEnd::Completed) {
+            return Self::default();
+        }
+        let (mut partial, mut next_steps) = (Vec::new(), Vec::new());
+        let mut shares = BTreeMap::<_, u64>::new();
+        for (stage, note) in view.notes.all(&view.job) {
+            match note {
+                ResultNote::Partial { text } => partial.push(text.clone()),
+                ResultNote::NextStep { text } => next_steps.push(text.clone()),
+                ResultNote::Share { of, billionths } => {
+                    *shares.entry((stage, of)).or_default() += u64::from(*billionths);
+                }
+            }
+        }
+        let shares = shares.into_iter().filter_map(|((_, of), sum)| share_text(of, sum));
+        Self {
+            partial: distinct(shares.chain(skipped_text(view)).chain(partial)),
+            next_steps: distinct(next_steps),
+        }
+    }
+
+    /// Returns the clause of the last line that calls the result partial; empty if it is complete.
+    pub(crate) fn partial_clause(&self) -> String {
+        clause("partial result", &self.partial)
+    }
+
+    /// Returns the clause of the last line with the next steps; empty if there are none.
+    pub(crate) fn next_clause(&self) -> String {
+        clause("next", &self.next_steps)
+    }
+
+    /// Adds the lists that are not empty to a JSON object.
+    pub(crate) fn add_to(&self, object: &mut Value) {
+        for (key, texts) in [("partial", &self.partial), ("next_steps", &self.next_steps)] {
+            if !texts.is_empty() {
+                object[key] = json!(texts);
+            }
+        }
+    }
+}
+
+/// Rounds down, so that a part never reads as 100 %. Returns `None` for the whole.
+fn share_text(subject: &str, billionths: u64) -> Option<String> {
+    match billionths * 100 / u64::from(ResultNote::WHOLE) {
+        100.. => None,
+        0 if billionths > 0 => Some(format!("covers less than 1 % of {subject}")),
+        percent => Some(format!("covers {percent} % of {subject}")),
+    }
+}
+
+fn skipped_text(view: &JobView) -> Option<String> {
+    let nodes = view.notes.skipped_nodes();
+    let names = Vec::from_iter(nodes.iter().map(|node| view.key(*node).0.clone()));
+    let verb = if names.len() == 1 { "was" } else { "were" };
+    (!names.is_empty()).then(|| format!("{} {verb} left out", list(&names)))
+}
+
+fn distinct(texts: impl IntoIterator<Item = String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    texts.into_iter().filter(|text| seen.insert(text.clone())).collect()
+}
+
+fn clause(label: &str, texts: &[String]) -> String {
+    if texts.is_empty() { String::new() } else { format!("; {label}: {}", list(texts)) }
+}
+
+fn list(texts: &[String]) -> String {
+    match texts.len().saturating_sub(MAX_LISTED) {
+        0 => texts.join(", "),
+        more => format!("{} and {more} more", texts[..MAX_LISTED].join(", ")),
+    }
+}
