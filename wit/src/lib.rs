@@ -14,6 +14,7 @@
 extern crate alloc;
 
 mod action;
+mod backups;
 mod cql;
 mod facts;
 mod files;
@@ -29,6 +30,9 @@ mod strategy;
 pub mod wishes;
 
 pub use action::{ActionOptions, ErrorExtra, FinishedExtra, OnLost, Outcome};
+pub use backups::{
+    BackupChange, BackupContext, BackupReport, JobState, RingRecord, RingRecordMember,
+};
 pub use cql::{CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, RANDOM_PASSWORD};
 pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology, WaitResult};
 pub use files::{FileFacts, Upload, WriteOptions};

@@ -4,16 +4,17 @@
 //! [`export_command!`]: crate::export_command
 //! [`export_strategy!`]: crate::export_strategy
 use crate::{
-    Args, Arguments, CallError, Claim, Claimed, Condition, Content, Cql, CqlChange, CqlOptions,
-    CqlRows, ErrorExtra, Exit, Failure, FileFacts, Files, Finished, Host, Keyspace, Level, Machine,
-    Machines, Manifest, Node, NodeFacts, Nodetool, Outcome, Output, PeerFiles, PeerScript,
-    PlanContext, PlanDocument, Proposal, Range, RemainingRanges, RepairQuery, RepairedRanges,
-    Repairs, Replicas, Request, RingState, RunContext, Script, Shell, StrategyManifest,
-    StrategyView, Topology, Tunables, WaitResult, WriteOptions,
+    Args, Arguments, BackupContext, BackupReport, Backups, CallError, Claim, Claimed, Condition,
+    Content, Cql, CqlChange, CqlOptions, CqlRows, ErrorExtra, Exit, Failure, FileFacts, Files,
+    Finished, Host, JobState, Keyspace, Level, Machine, Machines, Manifest, Node, NodeFacts,
+    Nodetool, Outcome, Output, PeerFiles, PeerScript, PlanContext, PlanDocument, Proposal, Range,
+    RemainingRanges, RepairQuery, RepairedRanges, Repairs, Replicas, Request, RingRecord,
+    RingState, RunContext, Script, Shell, StrategyManifest, StrategyView, Topology, Tunables,
+    WaitResult, WriteOptions,
 };
 use bindings::quorate::plugin::{
-    cluster, cql, cql_change, files, flow, log, machines, nodetool, peer_files, peer_script,
-    repairs, replicas, script, shell, tunables,
+    backups, cluster, cql, cql_change, files, flow, log, machines, nodetool, peer_files,
+    peer_script, repairs, replicas, script, shell, tunables,
     types::{self, Error},
 };
 use serde::Serialize;
@@ -41,6 +42,7 @@ pub mod bindings {
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
                 import quorate:plugin/repairs@0.1.0;
+                import quorate:plugin/backups@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
             }
         "#,
@@ -327,6 +329,24 @@ impl Repairs for Real {
 
     fn ring(&self, refresh: bool) -> Result<RingState, CallError> {
         read("the ring", repairs::ring(refresh))
+    }
+}
+
+impl Backups for Real {
+    fn backup_context(&self) -> Result<BackupContext, CallError> {
+        read("backup context", backups::context())
+    }
+
+    fn group_rings(&self, rings: &[RingRecord]) -> Result<Vec<u32>, CallError> {
+        read("ring groups", backups::group_rings(&asked(&rings)?))
+    }
+
+    fn job_state(&self, job: &str) -> Result<JobState, CallError> {
+        read("job state", backups::job_state(job))
+    }
+
+    fn report_backups(&self, report: &BackupReport) -> Result<(), CallError> {
+        backups::report(&asked(report)?).map_err(call_error)
     }
 }
 

@@ -1,5 +1,5 @@
 //! What a component can ask of its host: one trait per permission.
-use crate::{CallError, Finished, Request};
+use crate::{BackupContext, BackupReport, CallError, Finished, JobState, Request, RingRecord};
 use quorate_contract::{
     Claim, Claimed, Condition, CqlOptions, CqlRows, FileFacts, Keyspace, Machine, NodeFacts, Range,
     RemainingRanges, RepairQuery, RepairedRanges, RingState, Topology, WaitResult, WriteOptions,
@@ -228,6 +228,31 @@ pub trait Repairs {
     /// # Errors
     /// The journal cannot be written.
     fn ring(&self, refresh: bool) -> Result<RingState, CallError>;
+}
+
+/// The cluster's history of backups.
+pub trait Backups {
+    /// Returns the job's ring, and whether a server runs the job.
+    ///
+    /// # Errors
+    /// The journal cannot be written.
+    fn backup_context(&self) -> Result<BackupContext, CallError>;
+    /// Returns a number for each record. Records of one ring get the same number, and those of the
+    /// job's ring get 0, also if jobs have replaced all of their nodes since.
+    ///
+    /// # Errors
+    /// The cluster's history cannot be read.
+    fn group_rings(&self, rings: &[RingRecord]) -> Result<Vec<u32>, CallError>;
+    /// Returns the state of another job on this cluster.
+    ///
+    /// # Errors
+    /// That job's journal cannot be read.
+    fn job_state(&self, job: &str) -> Result<JobState, CallError>;
+    /// Journals a fact for the history.
+    ///
+    /// # Errors
+    /// `denied` without the permission `report-backups`.
+    fn report_backups(&self, report: &BackupReport) -> Result<(), CallError>;
 }
 
 /// Arguments that a person may change while the job runs. Always granted.

@@ -71,19 +71,20 @@ pub use call::{CallError, Exit, Finished, Output, Request};
 pub use facts::NodeFactsExt;
 pub use failure::Failure;
 pub use host::{
-    Content, Cql, CqlChange, Files, Host, Level, Machines, Nodetool, PeerFiles, PeerScript,
-    Repairs, Replicas, Script, Shell, Tunables,
+    Backups, Content, Cql, CqlChange, Files, Host, Level, Machines, Nodetool, PeerFiles,
+    PeerScript, Repairs, Replicas, Script, Shell, Tunables,
 };
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
-    ActionOptions, AfterFailure, Argument, ArgumentKind, ChangeKind, Claim, Claimed, ClusterChange,
-    Condition, CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group,
-    Impact, Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine,
-    NodeFacts, NodeState, OnLost, Outcome, Permission, PlanContext, PlanDocument, Proposal,
-    RANDOM_PASSWORD, Range, RemainingRanges, RepairQuery, RepairedRanges, ResultNote, RingChange,
-    RingState, RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView,
-    TokenSpan, Topology, Unmet, Upload, WaitResult, WriteOptions,
+    ActionOptions, AfterFailure, Argument, ArgumentKind, BackupChange, BackupContext, BackupReport,
+    ChangeKind, Claim, Claimed, ClusterChange, Condition, CqlLogin, CqlOptions, CqlRows,
+    DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group, Impact, JobState, Keyspace, LiveFacts, Machine,
+    Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState, OnLost, Outcome,
+    Permission, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD, Range, RemainingRanges,
+    RepairQuery, RepairedRanges, ResultNote, RingChange, RingRecord, RingRecordMember, RingState,
+    RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, TokenSpan,
+    Topology, Unmet, Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
 pub use service::ServiceCommand;

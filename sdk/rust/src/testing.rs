@@ -1,10 +1,11 @@
 //! For native tests of logic: a host that plays a script to a command, and views for a strategy.
 use crate::{
-    CallError, Claim, Claimed, Condition, Content, Cql, CqlChange, CqlOptions, CqlRows, Exit,
-    FileFacts, Files, Finished, Host, Keyspace, Level, Machine, Machines, Node, NodeFacts,
-    NodeState, Nodetool, Output, PeerFiles, PeerScript, Range, RemainingRanges, RepairQuery,
-    RepairedRanges, Repairs, Replicas, Request, RingState, RunContext, Script, Shell, StrategyNode,
-    StrategyView, Topology, Tunables, WaitResult, WriteOptions,
+    BackupContext, BackupReport, Backups, CallError, Claim, Claimed, Condition, Content, Cql,
+    CqlChange, CqlOptions, CqlRows, Exit, FileFacts, Files, Finished, Host, JobState, Keyspace,
+    Level, Machine, Machines, Node, NodeFacts, NodeState, Nodetool, Output, PeerFiles, PeerScript,
+    Range, RemainingRanges, RepairQuery, RepairedRanges, Repairs, Replicas, Request, RingRecord,
+    RingState, RunContext, Script, Shell, StrategyNode, StrategyView, Topology, Tunables,
+    WaitResult, WriteOptions,
 };
 use serde_json::Value;
 use std::{
@@ -21,6 +22,7 @@ use std::{
 /// `read PATH`, `write PATH`, `put PATH`, `copy SOURCE PATH`, `remove PATH`, `keyspaces`,
 /// `ranges KEYSPACE`, `claim KEY KEY`, `release 500`, `tunables`,
 /// `repairs add KEYSPACE`, `repairs remaining KEYSPACE`, `repairs ring [refresh]`,
+/// `backups context`, `backups group-rings`, `backups job-state JOB`, `backups report`,
 /// `peer-script KEY [INTERPRETER] ARGS`, `peer-read KEY PATH`, `cql STATEMENT`,
 /// `cql-change STATEMENT`, `machines create`, `machines find|stop|delete KEY`. A `peer-read` is
 /// answered with [`peer_file`], and a statement with [`rows`].
@@ -35,6 +37,7 @@ struct State {
     limits: Vec<Option<u64>>,
     written: Vec<(Vec<u8>, WriteOptions)>,
     cql_options: Vec<CqlOptions>,
+    backup_reports: Vec<BackupReport>,
     repaired: Vec<RepairedRanges>,
     repair_queries: Vec<RepairQuery>,
     now_ms: u64,
@@ -151,6 +154,11 @@ impl Scripted {
     /// The options of each CQL statement, in order.
     pub fn cql_options(&self) -> Vec<CqlOptions> {
         self.0.borrow().cql_options.clone()
+    }
+
+    /// The argument of each `backups report`, in order.
+    pub fn backup_reports(&self) -> Vec<BackupReport> {
+        self.0.borrow().backup_reports.clone()
     }
 
     /// The argument of each `repairs add`, in order.
@@ -456,6 +464,25 @@ impl Repairs for Scripted {
 
     fn ring(&self, refresh: bool) -> Result<RingState, CallError> {
         self.document(if refresh { "repairs ring refresh" } else { "repairs ring" })
+    }
+}
+
+impl Backups for Scripted {
+    fn backup_context(&self) -> Result<BackupContext, CallError> {
+        self.document("backups context")
+    }
+
+    fn group_rings(&self, _: &[RingRecord]) -> Result<Vec<u32>, CallError> {
+        self.document("backups group-rings")
+    }
+
+    fn job_state(&self, job: &str) -> Result<JobState, CallError> {
+        self.document(&format!("backups job-state {job}"))
+    }
+
+    fn report_backups(&self, report: &BackupReport) -> Result<(), CallError> {
+        self.0.borrow_mut().backup_reports.push(report.clone());
+        self.document("backups report")
     }
 }
 
