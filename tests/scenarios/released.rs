@@ -1,4 +1,5 @@
 //! Stored data and interfaces of released versions: the samples in `tests/golden`.
+mod api;
 mod events;
 mod jobs;
 mod outputs;

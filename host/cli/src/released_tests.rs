@@ -8,15 +8,16 @@ use quorate_engine::{EngineError, bundled_manifests};
 use quorate_schedule::JobEnd;
 use std::{fs, path::Path};
 
-/// Returns the lines of this sample of all releases, without comments and empty lines.
-fn golden_lines(name: &str) -> Vec<String> {
+/// Returns the lines of this sample for each release, without comments and empty lines.
+fn golden_lines(name: &str) -> Vec<Vec<String>> {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/golden");
     let paths = fs::read_dir(golden).unwrap().map(|release| release.unwrap().path().join(name));
     let texts = paths.filter(|path| path.exists()).map(|path| fs::read_to_string(path).unwrap());
-    let mut lines: Vec<String> = texts.collect::<String>().lines().map(str::to_owned).collect();
-    lines.retain(|line| !line.is_empty() && !line.starts_with('#'));
-    assert!(!lines.is_empty(), "no release has {name}");
-    lines
+    let has_content = |line: &&str| !line.is_empty() && !line.starts_with('#');
+    let releases: Vec<_> =
+        texts.map(|text| text.lines().filter(has_content).map(str::to_owned).collect()).collect();
+    assert!(!releases.is_empty(), "no release has {name}");
+    releases
 }
 
 fn spellings(arg: &Arg) -> Vec<String> {
@@ -69,6 +70,12 @@ fn released_verbs_and_flags_still_exist() {
             tree.build();
             tree
         });
+    for lines in golden_lines("command-line.txt") {
+        check_release(&programs, &lines);
+    }
+}
+
+fn check_release(programs: &[Command], lines: &[String]) {
     let find = |path: &str| {
         let mut words = path.split(' ');
         let name = words.next().unwrap();
@@ -79,8 +86,8 @@ fn released_verbs_and_flags_still_exist() {
     let (mut verbs, mut broken) = (Vec::new(), Vec::new());
     // The number of required arguments that each verb had.
     let mut required = std::collections::BTreeMap::<&str, (&Command, usize)>::new();
-    let (lines, mut in_heading) = (golden_lines("command-line.txt"), false);
-    for line in &lines {
+    let mut in_heading = false;
+    for line in lines {
         if let Some(paths) = line.strip_prefix("in ") {
             if !in_heading {
                 verbs.clear();
@@ -106,7 +113,7 @@ fn released_verbs_and_flags_still_exist() {
 #[test]
 fn released_exit_codes_keep_their_meaning() {
     let of_error = |error: EngineError| error_output::exit_status(&error) as u8;
-    for line in golden_lines("exit-codes.txt") {
+    for line in golden_lines("exit-codes.txt").concat() {
         let (code, meaning) = line.split_once(' ').unwrap();
         let today = match meaning {
             "job completed" => job_exit_code(Some(&JobEnd::Completed)),

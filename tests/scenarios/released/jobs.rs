@@ -56,7 +56,9 @@ async fn released_databases_open_with_all_records() {
         let store = SqliteStore::open(&home).unwrap();
         let mut jobs = store.jobs().await.unwrap();
         assert_eq!(Some(&store.find("last").await.unwrap()), jobs.last());
-        assert_eq!(store.active_jobs().await.unwrap().len(), jobs.len());
+        // Before schema 5, every job counts as active. Since then, the two stopped jobs do not.
+        let stopped = if dump == golden("1d9d2f63/state.sql") { 2 } else { 0 };
+        assert_eq!(store.active_jobs().await.unwrap().len(), jobs.len() - stopped);
         jobs.sort();
         let mut read = Vec::new();
         for job in &jobs {
@@ -137,6 +139,17 @@ async fn stopped_format_4_jobs_continue_to_their_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_format_5_jobs_continue_to_their_end() {
+    let recorded = SampleEnv::with_database(&golden("1d9d2f63/state.sql")).await;
+    let env = &recorded.0;
+    recorded.continue_job("restart-stopped", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
+    recorded.continue_job("repair-stopped", &[]).await.code(0);
+    assert_eq!(env.nodetool_counts("repair"), [0, 1, 1]);
+    recorded.0.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_run_is_replayed_by_its_own_component_only() {
     let recorded = SampleEnv::with_database(&golden("e8d04ec/state.sql")).await;
     let (sim, job) = (&recorded.0.sim, "run-cut-off");
@@ -192,8 +205,14 @@ async fn plugins_scripts_and_other_stages_are_not_replaced() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_export_file_is_imported_and_continues() {
+    for file in of_all_releases("export.jsonl") {
+        import_and_continue(file).await;
+    }
+}
+
+async fn import_and_continue(file: PathBuf) {
     let recorded = SampleEnv::start().await;
-    let (env, file) = (&recorded.0, golden("e8d04ec/export.jsonl"));
+    let env = &recorded.0;
     env.run_cli(&["jobs", "import", file.to_str().unwrap()]).await.code(0);
 
     // Exported again, it has every line that it had but its checksum.
@@ -218,8 +237,14 @@ async fn released_export_file_is_imported_and_continues() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_backup_is_restored() {
+    for store in of_all_releases("backup") {
+        restore_from(store).await;
+    }
+}
+
+async fn restore_from(store: PathBuf) {
     let recorded = SampleEnv::start().await;
-    let (env, store) = (&recorded.0, golden("e8d04ec/backup"));
+    let env = &recorded.0;
     let rows = env.order_rows();
     env.delete_order_sstables();
     let download = format!("cp -R \"{}/$REMOTE_DIR/.\" \"$LOCAL_DIR\"", store.display());

@@ -1,0 +1,1 @@
+CREATE TABLE IF NOT EXISTS shop.orders (id text PRIMARY KEY);
