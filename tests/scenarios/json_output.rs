@@ -42,6 +42,8 @@ async fn job_event_stream_matches_snapshot() {
     let said = env.run_job("run", &words).await.code(0);
     let told = events(&said);
     let (job, host) = (told[0]["job"].as_str().unwrap(), env.sim.nodes()[0].address.to_string());
+    let watched = events(&env.run_cli(&["watch", job, "--output", "json"]).await.code(0));
+    assert_eq!(names(&watched).last(), Some(&"ended"));
     let mut lines: Vec<String> = told.iter().map(|event| normalize(event, job, &host)).collect();
     // What is printed may be told before or after what is journalled meanwhile.
     let output = lines.iter().filter(|line| line.contains(r#""event":"output""#)).cloned();

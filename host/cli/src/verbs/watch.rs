@@ -5,8 +5,11 @@ use crate::{
     control::{job_access::LocalJobs, signals::SignalReceiver},
     terminal_client::{Passwords, open_session},
     ui::{
-        display_mode, job_lines::print_job_end, job_monitor::JobMonitor,
-        message_buffer::MessageBuffer, stdout_stderr::print_line,
+        display_mode,
+        job_lines::print_job_end,
+        job_monitor::JobMonitor,
+        message_buffer::MessageBuffer,
+        stdout_stderr::{eprint_line, print_line},
     },
 };
 use quorate_engine::EngineError;
@@ -32,6 +35,7 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
     jobs.dedup();
     let (views, events) = session.watch(&jobs).await?;
     let access = Arc::new(LocalJobs(session.home.clone()));
+    let output = args.show.output;
     let monitor = JobMonitor::spectator(views, access, args.show, clock());
     let views = display_mode::display_jobs(
         monitor,
@@ -43,10 +47,11 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
     for view in views {
         let job: &JobId = &view.definition.job;
         if JobLock::is_held(&session.home, job)? {
-            print_line(&format!("job {job} is still running"));
+            let print = if output == OutputFormat::Json { eprint_line } else { print_line };
+            print(&format!("job {job} is still running"));
             continue;
         }
-        print_job_end(OutputFormat::Text, &view, view.job.end());
+        print_job_end(output, &view, view.job.end());
     }
     Ok(0)
 }
