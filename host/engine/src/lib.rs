@@ -71,7 +71,7 @@ pub use quorate_actions::{check_lease_dir, check_remote_dir};
 pub use quorate_catalog::clusters::{ClusterScope, KnownNode, KnownRing};
 pub use quorate_catalog::plugins::{
     LockEntry, PermissionDiff, PluginManifest, PluginName, PluginRevision, SIGNATURE_NAMESPACE,
-    Version, diff_permissions,
+    Version, diff_permissions, named_permissions,
 };
 pub use quorate_catalog::servers::{ServerEntry, read_servers};
 pub use quorate_contract::Impact;

@@ -1,5 +1,6 @@
 //! Commands and strategies: plugins, scripts and bundled components. This file installs, updates
 //! and removes a user's plugins; `component_loader` loads all kinds for jobs.
+pub(crate) mod backup_reports;
 pub(crate) mod bundled_lookup;
 pub(crate) mod component_loader;
 pub(crate) mod dry_run;
@@ -10,7 +11,9 @@ mod load_authorization;
 mod load_for_inspection;
 mod local_alias;
 pub(crate) mod parse_resource_limits;
+pub(crate) mod plan_permissions;
 pub(crate) mod script_commands;
+pub(crate) mod service_argument;
 
 pub use install_candidate::PluginCandidate;
 pub(crate) use job_action_permissions::check_job_plugins;
@@ -28,9 +31,10 @@ use load_authorization::denied_error;
 use quorate_catalog::CatalogError;
 use quorate_catalog::plugins::{
     ListedPlugin, LockEntry, NewPlugin, PermissionRequest, PluginManifest, PluginName,
-    PluginPolicies, PluginStore, Signature, Version,
+    PluginPolicies, PluginStore, Signature, StoredPlugin, Version,
 };
 use quorate_catalog::scripts::ScriptDirectories;
+use quorate_contract::Permission;
 use quorate_ports::{Clock, ComponentKind};
 use quorate_registry::{OciReference, RegistryAccess, push};
 use quorate_store::Home;
@@ -252,7 +256,8 @@ impl PluginManager {
             own_name: Some(own_name).filter(|own| *own != name),
             source: candidate.source.clone(),
             sha256: candidate.sha256.clone(),
-            capabilities: candidate.capabilities(),
+            capabilities: &candidate.capabilities() | &manifest.permission_names(),
+            explicit_grants: candidate.kind == ComponentKind::Command,
             programs: manifest.programs().iter().cloned().collect(),
             variables: manifest.variables(),
             program_arguments: manifest.program_arguments(),
@@ -260,20 +265,54 @@ impl PluginManager {
             by: current_operator(),
             at: candidate.installed_at,
         };
+        self.check_policies((&name, &entry), manifest, candidate.signature.as_ref())?;
+        Ok((name, entry))
+    }
+
+    /// Checks that the policies allow an entry's grant on some cluster.
+    ///
+    /// # Errors
+    /// Names the cause and the file that forbids it.
+    pub fn check_policies(
+        &self,
+        (name, entry): (&PluginName, &LockEntry),
+        manifest: &PluginManifest,
+        signature: Option<&Signature>,
+    ) -> Result<(), EngineError> {
         let request = PermissionRequest {
-            name: &name,
+            name,
             own_name: manifest.name(),
             capabilities: &entry.capabilities,
             programs: &entry.programs,
             variables: &entry.variables,
             program_arguments: &entry.program_arguments,
-            signature: candidate.signature.as_ref(),
+            signature,
             installed_at: entry.at,
         };
         PluginPolicies::read(&self.home)?
             .authorize(&request, None)
-            .map_err(|denied| denied_error(&denied))?;
-        Ok((name, entry))
+            .map_err(|denied| denied_error(&denied))
+    }
+
+    /// Adds permissions to the grant of an installed command.
+    ///
+    /// # Errors
+    /// There is no such command, a policy forbids a permission, or a file cannot be written.
+    pub fn grant(&self, name: &str, permissions: &[Permission]) -> Result<(), EngineError> {
+        let name = &self.get(name)?.name;
+        let Some(StoredPlugin { entry: old, manifest, bytes, signature }) =
+            self.store.find(name, ComponentKind::Command)?
+        else {
+            return Err(EngineError::usage(format!(
+                "{name} is a strategy, and has no permissions"
+            )));
+        };
+        let mut entry = old.clone();
+        entry.grant(permissions.iter().copied());
+        self.check_policies((name, &entry), &manifest, signature.as_ref())?;
+        let signature = signature.as_ref().map(Signature::text);
+        let new = NewPlugin { name, entry: &entry, manifest: &manifest, bytes: &bytes, signature };
+        Ok(self.store.replace(&old, new)?)
     }
 
     /// Installs a component that the operator approved.

@@ -9,6 +9,7 @@
 //! No component is run or compiled here.
 
 mod allowed_signers;
+mod call_permissions;
 mod datetime;
 mod digest;
 mod lock_file;
@@ -27,6 +28,7 @@ mod plugin_store_tests;
 #[cfg(test)]
 mod signature_tests;
 
+pub use call_permissions::{legacy_permissions, named_permissions};
 pub use digest::ComponentDigest;
 pub use lock_file::LockEntry;
 pub use manifest::PluginManifest;

@@ -1,11 +1,11 @@
 //! Checks each action of a command against what the operator granted.
 //!
 //! Capabilities are enforced by linking. This module enforces what lies within a capability: the
-//! programs and variables of `shell`, and the words of `nodetool`.
+//! programs and variables of `shell`, the words of `nodetool`, and each [`Permission`].
 mod nodetool_arguments;
 
-use quorate_contract::Manifest;
-use quorate_ports::{ActionKind, ActionRequest, CallError};
+use quorate_contract::{DEFAULT_PASSWORD, Manifest, Permission};
+use quorate_ports::{ActionKind, ActionRequest, CallError, CqlCall};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,26 +20,55 @@ pub enum Permissions {
         programs: BTreeSet<String>,
         /// Variables that `shell` may set besides the manifest's.
         variables: BTreeSet<String>,
+        /// Permissions besides the manifest's.
+        granted: BTreeSet<Permission>,
+        /// The name under which it is installed; `None` for a script or a file.
+        local_name: Option<String>,
     },
 }
 
 /// The manifest and nothing besides.
 impl Default for Permissions {
     fn default() -> Self {
-        Self::Plugin { programs: BTreeSet::new(), variables: BTreeSet::new() }
+        Self::Plugin {
+            programs: BTreeSet::new(),
+            variables: BTreeSet::new(),
+            granted: BTreeSet::new(),
+            local_name: None,
+        }
     }
 }
 
 impl Permissions {
+    /// Checks that the command has a permission. The caller has checked that the operator granted
+    /// those of the manifest.
+    ///
+    /// # Errors
+    /// Names the grant, and says how to give it.
+    pub fn require(&self, manifest: &Manifest, permission: Permission) -> Result<(), String> {
+        let Self::Plugin { granted, local_name, .. } = self else { return Ok(()) };
+        if granted.contains(&permission) || manifest.permissions.contains(&permission) {
+            return Ok(());
+        }
+        Err(format!(
+            "the plugin needs the grant `{permission}` to {}; run `quorate plugin grant {} \
+             {permission}`, or add it to `permissions` in its manifest",
+            permission.description(),
+            local_name.as_ref().unwrap_or(&manifest.name),
+        ))
+    }
+
     /// Returns the rules for one run of a plugin, or `None` for a bundled command.
     pub(crate) fn rules(
         &self,
         manifest: &Manifest,
         arguments: &BTreeMap<String, Value>,
     ) -> Option<ActionRules> {
-        let Self::Plugin { programs, variables } = self else { return None };
+        let Self::Plugin { programs, variables, .. } = self else { return None };
+        let denial = |&needed: &Permission| Some((needed, self.require(manifest, needed).err()?));
+        let denials = Permission::ALL.iter().filter_map(denial).collect();
         if manifest.programs.is_empty() {
-            return Some(ActionRules { programs: None, variables: BTreeSet::new() });
+            return Some(ActionRules { programs: None, variables: BTreeSet::new(), denials });
         }
         let marked = manifest.arguments.iter().filter(|argument| argument.program);
         let named = marked.filter_map(|argument| program_of(arguments.get(&argument.name)?));
@@ -47,6 +76,7 @@ impl Permissions {
         Some(ActionRules {
             programs: Some(granted.chain(named).map(str::to_owned).collect()),
             variables: manifest.variables.iter().chain(variables).cloned().collect(),
+            denials,
         })
     }
 }
@@ -57,20 +87,41 @@ pub(crate) struct ActionRules {
     /// `None`: any program, with any variables.
     programs: Option<BTreeSet<String>>,
     variables: BTreeSet<String>,
+    /// The message for each permission that the plugin lacks.
+    denials: BTreeMap<Permission, String>,
 }
 
 impl ActionRules {
+    /// Denies `call` unless the plugin has the permission.
+    pub(crate) fn require(&self, permission: Permission, call: &str) -> Result<(), CallError> {
+        match self.denials.get(&permission) {
+            None => Ok(()),
+            Some(advice) => Err(CallError::Denied(format!("{call} is not allowed: {advice}"))),
+        }
+    }
+
+    /// Checks the login of a statement. Every other usable password comes from the operator.
+    pub(crate) fn check_login(&self, call: &CqlCall) -> Result<(), CallError> {
+        match call.options.login.as_ref().is_some_and(|login| login.password == DEFAULT_PASSWORD) {
+            true => self.require(Permission::DefaultLogin, "this login"),
+            false => Ok(()),
+        }
+    }
+
     /// Checks an action.
     ///
     /// # Errors
     /// `Denied`, with the grant that the action needs.
     pub(crate) fn check(&self, work: &ActionRequest) -> Result<(), CallError> {
         match &work.kind {
-            ActionKind::Shell(argv) => self.check_shell(argv, &work.env),
-            ActionKind::Nodetool(args) => nodetool_arguments::check(args),
+            ActionKind::Shell(argv) => self.check_shell(argv, &work.env).map_err(CallError::Denied),
+            ActionKind::Nodetool(args) => {
+                nodetool_arguments::check(args).map_err(CallError::Denied)?;
+                nodetool_arguments::use_of_files(args)
+                    .map_or(Ok(()), |call| self.require(Permission::NodetoolFiles, call))
+            }
             ActionKind::Script { .. } | ActionKind::Files(_) => Ok(()),
         }
-        .map_err(CallError::Denied)
     }
 
     fn check_shell(&self, argv: &[String], env: &[(String, String)]) -> Result<(), String> {

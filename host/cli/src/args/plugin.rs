@@ -22,6 +22,15 @@ pub(crate) enum PluginVerb {
     },
     /// Show a plugin's details and permissions
     Info(InfoArgs),
+    /// Give an installed plugin a further permission
+    Grant {
+        /// Name of the plugin
+        name: String,
+        /// Any of change-ring, override-ring-checks, default-login, nodetool-files, report-repairs,
+        /// report-backups
+        #[arg(required = true, value_delimiter = ',')]
+        permission: Vec<String>,
+    },
     /// Uninstall a plugin; jobs that already use it can continue
     Remove {
         /// Name of the plugin
@@ -141,7 +150,7 @@ pub(crate) struct TestArgs {
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ConsentArgs {
     /// Permissions to give without asking, separated by commas: nodetool, shell, script, files,
-    /// peer-script, peer-files, cql, cql-change, machines
+    /// peer-script, peer-files, cql, cql-change, machines, and those of `plugin grant`
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
     /// Do not ask about permissions; fail if a new one is not in --grant

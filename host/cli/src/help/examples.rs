@@ -195,6 +195,7 @@ pub(super) const EXAMPLES: &[&str] = &[
     "plugin list --output json",
     "plugin info drain-node",
     "plugin info ./drain_node.wasm",
+    "plugin grant drain-node report-repairs",
     "plugin remove drain-node",
     "plugin update",
     "plugin update drain-node",

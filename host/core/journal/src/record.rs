@@ -438,8 +438,11 @@ pub struct GrantRecord {
     pub own_name: String,
     /// Where it was taken from.
     pub source: String,
-    /// The capabilities that it wants, by the names of their interfaces.
+    /// The capabilities that it imports, and its other permissions, by name.
     pub capabilities: BTreeSet<String>,
+    /// `capabilities` is the whole grant. Otherwise a command has implied permissions too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub explicit_grants: bool,
     /// The programs that it may run through `shell`; empty means any.
     pub programs: BTreeSet<String>,
     /// The variables that it may set for those programs.

@@ -72,11 +72,23 @@ pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
         (planned.soak_ms > 0)
             .then(|| format!("soak: {} after the previous stage", duration(planned.soak_ms))),
     ];
+    let more = more.into_iter().flatten().chain(exception_lines(&policy.stages[index]));
     let head = format!("{}. {name}  {extent}{impact}", index + 1);
-    [head]
-        .into_iter()
-        .chain(more.into_iter().flatten().map(|line| format!("     {line}")))
-        .collect()
+    [head].into_iter().chain(more.map(|line| format!("     {line}"))).collect()
+}
+
+/// Describes each exception that a stage makes from the topology check.
+fn exception_lines(stage: &StagePolicy) -> Vec<String> {
+    let Some(change) = &stage.planned.change else { return Vec::new() };
+    let list = |what: &str, names: &[String]| {
+        (!names.is_empty()).then(|| format!("{what}: {}", names.join(", ")))
+    };
+    let lines = [
+        list("accepts DATA LOSS in these keyspaces", &change.accept_loss),
+        list("proceeds although these nodes are down too", &change.also_dead),
+        change.allow_rack_change.then(|| "allows the number of racks to change".to_owned()),
+    ];
+    lines.into_iter().flatten().collect()
 }
 
 /// Describes a job's position in its stages in one line. Returns `None` for a job without stages.
@@ -202,6 +214,12 @@ pub(crate) fn planned_json(stage: &StagePolicy) -> Value {
         "no_way_back": planned.no_way_back,
         "soak_ms": planned.soak_ms,
         "change": planned.change.as_ref().map(|change| change.kind),
+        "exceptions": planned.change.as_ref().map(|change| json!({
+            "accept_loss": change.accept_loss,
+            "also_dead": change.also_dead,
+            "allow_rack_change": change.allow_rack_change,
+            "text": exception_lines(stage),
+        })),
         "if_stopped": planned.if_stopped,
     })
 }

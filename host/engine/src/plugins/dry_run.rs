@@ -6,6 +6,7 @@ mod simulated_topology;
 
 use crate::{
     EngineError,
+    plugins::plan_permissions::check_plan,
     prepare::{command_arguments, policy, stage_validation, upload_arguments},
 };
 use quorate_contract::{
@@ -23,6 +24,7 @@ use quorate_ports::{
 use quorate_ring::NodeId;
 use quorate_schedule::{NodeKey, NodePhase, Policy, StageRun};
 use quorate_spec::Spec;
+use quorate_wasm::Permissions;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use simulated_disk::SimulatedDisk;
@@ -125,6 +127,7 @@ impl DryRun {
         let disks: Arc<[_]> = nodes.iter().map(|_| disk()).collect();
         let stages = stage_validation::validate_plan(command.manifest(), plan)
             .map_err(EngineError::usage)?;
+        check_plan(&Permissions::default(), command.manifest(), spec, &nodes, &stages)?;
         let mut policy = policy::with_stages(Policy::default(), spec, command.manifest(), &stages)?;
         policy::resolve_stage_names(&mut policy, &node_hosts(&nodes))?;
         let topology = Arc::new(simulated_topology::build_topology(&nodes)?);

@@ -1,10 +1,12 @@
 //! Checks a job's plugins against the current policies and grants, and derives what its actions may
 //! do.
 use super::load_authorization::{
-    AllowedPlugin, check_grant_and_policies, check_script_allowed, with_additions,
+    AllowedPlugin, check_grant_and_policies, check_script_allowed, with_additions, with_granted,
 };
 use crate::{ComponentLoader, EngineError, Session, plugins::bundled_lookup};
-use quorate_catalog::plugins::{LockEntry, PermissionRequest, PluginStore, Signature};
+use quorate_catalog::plugins::{
+    LockEntry, PermissionRequest, PluginStore, Signature, legacy_permissions, named_permissions,
+};
 use quorate_catalog::scripts::is_wrapped_script;
 use quorate_journal::{GrantRecord, JobCommand, JobView, StrategyComponent};
 use quorate_ports::{CommandHost, ComponentKind};
@@ -80,22 +82,29 @@ impl ComponentLoader {
         Ok(())
     }
 
-    /// Checks the programs that a new job's arguments name, if its command is a plugin.
+    /// Checks the programs that a new job's arguments name, if its command is a plugin. Returns
+    /// the command's permissions.
     ///
     /// # Errors
     /// A policy or the plugin's grant doesn't allow one of them.
-    pub(crate) fn check_named_programs(
+    pub(crate) fn authorize_command(
         &self,
         command: &dyn CommandHost,
         arguments: &BTreeMap<String, Value>,
         cluster: &str,
-    ) -> Result<(), EngineError> {
+    ) -> Result<Permissions, EngineError> {
         let (name, kind) = (&command.manifest().name, ComponentKind::Command);
         if bundled_lookup::is_reserved(name, kind) {
-            return Ok(());
+            return Ok(Permissions::Bundled);
         }
-        let plugin = AllowedPlugin::find(&self.home, name, kind)?;
-        plugin.map_or(Ok(()), |plugin| plugin.check_allowed_with(Some(cluster), arguments))
+        if let Some(plugin) = AllowedPlugin::find(&self.home, name, kind)? {
+            plugin.check_allowed_with(Some(cluster), arguments)?;
+            return Ok(plugin.permissions());
+        }
+        Ok(match bundled_lookup::by_digest(name, kind, command.digest()) {
+            Some(_) => Permissions::Bundled,
+            None => Permissions::default(),
+        })
     }
 
     /// Returns what the actions of a job's command may do when the job continues.
@@ -117,7 +126,16 @@ impl ComponentLoader {
         };
         let (programs, variables) =
             with_additions(&granted.programs, &granted.variables, entry.as_ref());
-        Ok(Permissions::Plugin { programs, variables })
+        let mut all = named_permissions(&with_granted(&granted.capabilities, entry.as_ref()));
+        if !granted.explicit_grants {
+            all.extend(legacy_permissions(name));
+        }
+        Ok(Permissions::Plugin {
+            programs,
+            variables,
+            granted: all,
+            local_name: Some(name.clone()),
+        })
     }
 
     /// Returns `true` if a job's component without a grant is bundled, and not a user's script. A

@@ -2,7 +2,7 @@
 use crate::EngineError;
 use quorate_catalog::plugins::{
     GrantedPermissions, LockEntry, PermissionDenial, PermissionRequest, PluginManifest,
-    PluginPolicies, PluginStore, SIGNATURE_NAMESPACE, Signature, StoredPlugin,
+    PluginPolicies, PluginStore, SIGNATURE_NAMESPACE, Signature, StoredPlugin, named_permissions,
 };
 use quorate_journal::GrantRecord;
 use quorate_ports::ComponentKind;
@@ -49,7 +49,8 @@ impl AllowedPlugin {
         let StoredPlugin { entry, manifest, bytes, signature } = found;
         // Inspect the bytes again: the capabilities that the host would link are what counts.
         let inspected = inspect(&bytes).map_err(|what| EngineError::not_started(what).at(name))?;
-        let capabilities = inspected.capabilities.iter().map(|c| c.name().to_owned()).collect();
+        let mut capabilities = manifest.permission_names();
+        capabilities.extend(inspected.capabilities.iter().map(|c| c.name().to_owned()));
         let name = name.to_owned();
         let plugin = Self { home, name, entry, manifest, bytes, capabilities, signature };
         plugin.check_allowed(None)?;
@@ -88,7 +89,9 @@ impl AllowedPlugin {
     /// Returns what `plugins.lock` lets its actions do.
     pub(crate) fn permissions(&self) -> Permissions {
         let LockEntry { programs, variables, .. } = self.entry.clone();
-        Permissions::Plugin { programs, variables }
+        let granted = &named_permissions(&self.entry.capabilities)
+            | &self.entry.implied_permissions(&self.name);
+        Permissions::Plugin { programs, variables, granted, local_name: Some(self.name.clone()) }
     }
 
     /// Returns the record of the plugin's grant that a job stores.
@@ -101,7 +104,8 @@ impl AllowedPlugin {
             digest: sha256.to_string(),
             own_name: self.manifest.name().to_owned(),
             source: source.clone(),
-            capabilities: self.capabilities.clone(),
+            capabilities: with_granted(&self.capabilities, Some(&self.entry)),
+            explicit_grants: self.entry.explicit_grants,
             programs,
             variables,
             program_arguments: self.manifest.program_arguments(),
@@ -126,6 +130,15 @@ pub(super) fn with_additions(
     }
 }
 
+/// Returns these capabilities, and the permissions that the operator added in `plugins.lock`.
+pub(super) fn with_granted(
+    capabilities: &BTreeSet<String>,
+    entry: Option<&LockEntry>,
+) -> BTreeSet<String> {
+    let added = entry.into_iter().flat_map(|entry| named_permissions(&entry.capabilities));
+    added.map(|permission| permission.to_string()).chain(capabilities.iter().cloned()).collect()
+}
+
 /// Checks a request against `plugins.lock` and the policies. `entry` is `None` if the plugin is no
 /// longer installed; its earlier grant counts then.
 ///
@@ -141,6 +154,11 @@ pub(super) fn check_grant_and_policies(
     if let Some(LockEntry { capabilities, programs, variables, program_arguments, .. }) = entry {
         let grant = GrantedPermissions { capabilities, programs, variables, program_arguments };
         grant.check_covers(request).map_err(|denied| {
+            if let Some(missing) = named_permissions(&(request.capabilities - capabilities)).first()
+            {
+                let hint = format!("run `quorate plugin grant {} {missing}`", request.name);
+                return denied_error(&denied).hint(hint);
+            }
             denied_error(&denied).hint(format!(
                 "to grant it, run `quorate plugin remove {0}`, then `quorate plugin add \
                      SOURCE`",
@@ -153,7 +171,9 @@ pub(super) fn check_grant_and_policies(
         let values = request.program_arguments.iter().filter_map(|name| arguments.get(name));
         programs.extend(values.filter_map(program_of).map(str::to_owned));
     }
-    let request = PermissionRequest { programs: &programs, variables: &variables, ..*request };
+    let capabilities = &with_granted(request.capabilities, entry);
+    let request =
+        PermissionRequest { capabilities, programs: &programs, variables: &variables, ..*request };
     PluginPolicies::read(home)?
         .authorize(&request, cluster)
         .map_err(|denied| denied_error(&denied))?;
@@ -251,6 +271,7 @@ mod tests {
             source: String::new(),
             sha256: quorate_catalog::plugins::ComponentDigest::from_bytes(b""),
             capabilities: BTreeSet::clone(capabilities),
+            explicit_grants: true,
             programs: granted.iter().map(|&program| program.to_owned()).collect(),
             variables: BTreeSet::new(),
             program_arguments: BTreeSet::new(),

@@ -8,6 +8,10 @@ use crate::{
     hosts::reverse_dns::use_dns_names,
     machines::check_provider,
     plugins::parse_resource_limits::parse_plugin_limits,
+    plugins::{
+        backup_reports::may_report_backups, plan_permissions::check_plan,
+        service_argument::check_service_form,
+    },
     prepare::past_durations::past_durations,
     prepare::{cluster_changes, ring_changes, ringless_jobs},
     prepare::{
@@ -155,17 +159,18 @@ async fn prepare_job(
 ) -> Result<Option<PreparedJob>, EngineError> {
     let mut new_hosts = request.new_hosts.clone();
     // A plan that asks for machines is made again, with a new host for each.
-    let (ResolvedHosts { hosts, targets, mut warnings }, plan) = loop {
+    let (ResolvedHosts { hosts, targets, mut warnings }, nodes, plan) = loop {
         ring_changes::add_new_hosts(&mut found.topology, &new_hosts, &request.stages)?;
         let resolved = resolve_hosts(request, access, &found.topology, &named_hosts).await?;
         if resolved.targets.is_empty() && !found.topology.nodes.is_empty() {
             return Ok(None);
         }
         let context = resolved.plan_context(&found.topology);
+        let nodes = context.nodes.clone();
         let plan = request.plan_command(context).await.map_err(EngineError::not_started)?;
         let machines = planned_machines(&plan)?;
         if machines.is_empty() || !new_hosts.is_empty() {
-            break (resolved, plan);
+            break (resolved, nodes, plan);
         }
         new_hosts = machines;
     };
@@ -182,7 +187,11 @@ async fn prepare_job(
     ring_changes::check_changes(&found.topology, &policy, &targets)?;
     let cluster = found.topology.cluster.as_str();
     session.components.check_policies(&*request.command, component.as_ref(), cluster)?;
-    session.components.check_named_programs(&*request.command, &request.arguments, cluster)?;
+    let manifest = request.command.manifest();
+    check_service_form(manifest, &request.arguments)?;
+    let permissions =
+        session.components.authorize_command(&*request.command, &request.arguments, cluster)?;
+    check_plan(&permissions, manifest, &request.spec, &nodes, &stages)?;
     let guard = Guard::new(&found.topology, &policy);
     let is_unaccepted = |(family, _): &(&ReplicationGroup, usize)| !family.is_outage_accepted;
     // A keyspace with an unknown replication factor counts as an outage only with `--strict`.
@@ -207,13 +216,7 @@ async fn prepare_job(
         arguments: request.arguments.clone(),
         limits: parse_plugin_limits(&request.spec.limits.plugin)?.assignments(),
         summary: command_arguments::command_summary(request.command.manifest(), &request.spec),
-        reports_backups: Some(
-            request
-                .command
-                .manifest()
-                .permissions
-                .contains(&quorate_contract::Permission::ReportBackups),
-        ),
+        reports_backups: Some(may_report_backups(&permissions, manifest, &mut warnings)?),
     };
     let created = JobDefinition {
         format: FORMAT,

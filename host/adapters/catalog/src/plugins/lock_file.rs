@@ -32,8 +32,11 @@ pub struct LockEntry {
     pub source: String,
     /// The digest of its bytes.
     pub sha256: ComponentDigest,
-    /// The capabilities that it was granted, by the names of their interfaces.
+    /// The capabilities that it was granted: the names of interfaces and of other permissions.
     pub capabilities: BTreeSet<String>,
+    /// `capabilities` is the whole grant. Otherwise a command has implied permissions too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub explicit_grants: bool,
     /// The programs that it may run through `shell`; empty means any.
     #[serde(default)]
     pub programs: BTreeSet<String>,

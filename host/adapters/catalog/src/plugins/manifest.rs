@@ -69,6 +69,16 @@ impl PluginManifest {
         }
     }
 
+    /// Returns the names of the permissions that it needs besides its imports.
+    pub fn permission_names(&self) -> BTreeSet<String> {
+        match self {
+            Self::Command(manifest) => {
+                manifest.permissions.iter().map(ToString::to_string).collect()
+            }
+            Self::Strategy(_) => BTreeSet::new(),
+        }
+    }
+
     /// Returns the variables that it sets for its programs.
     pub fn variables(&self) -> BTreeSet<String> {
         self.with_programs().iter().flat_map(|manifest| &manifest.variables).cloned().collect()

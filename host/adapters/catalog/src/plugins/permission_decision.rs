@@ -14,7 +14,7 @@ pub struct PermissionRequest<'a> {
     pub name: &'a str,
     /// The name in its manifest. The local name is chosen at installation.
     pub own_name: &'a str,
-    /// The capabilities that it imports, by the names of their interfaces.
+    /// The capabilities that it imports, and its other permissions, by name.
     pub capabilities: &'a BTreeSet<String>,
     /// The programs that it runs through `shell`; empty means any.
     pub programs: &'a BTreeSet<String>,
@@ -258,7 +258,7 @@ impl PolicyRule {
             );
             location.deny("programs", what)?;
         }
-        let unlisted = ["cql", "cql-change", "machines"]
+        let unlisted = ["cql", "cql-change", "machines", "nodetool-files"]
             .into_iter()
             .find(|it| request.capabilities.contains(*it));
         if let Some(unlisted) = unlisted

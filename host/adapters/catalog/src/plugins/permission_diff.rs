@@ -150,6 +150,7 @@ mod tests {
             source: String::new(),
             sha256: ComponentDigest::from_bytes(b""),
             capabilities: words(capabilities),
+            explicit_grants: true,
             programs: words(programs),
             variables: BTreeSet::new(),
             program_arguments: BTreeSet::new(),

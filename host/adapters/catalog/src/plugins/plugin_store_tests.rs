@@ -27,6 +27,7 @@ fn entry(bytes: &[u8]) -> LockEntry {
         source: "/srv/x.wasm".into(),
         sha256: ComponentDigest::from_bytes(bytes),
         capabilities: BTreeSet::from(["shell".to_owned()]),
+        explicit_grants: true,
         programs: BTreeSet::new(),
         variables: BTreeSet::new(),
         program_arguments: BTreeSet::new(),

@@ -37,6 +37,33 @@ pub(super) fn check(args: &[String]) -> Result<(), String> {
     }
 }
 
+/// Returns the part of a call that makes Cassandra change files in a directory of the caller's
+/// choice; `None` if there is none.
+///
+/// In 3.11 to 5.0, two more calls take a path, and are allowed. `compact --user-defined` looks the
+/// file's name up in the table's own directories. `import --copy-data` leaves the SSTables there.
+pub(super) fn use_of_files(args: &[String]) -> Option<&'static str> {
+    let (command, words) = args.split_first()?;
+    let mut words = words.iter().map(String::as_str);
+    match command.as_str() {
+        // Cassandra empties that directory.
+        "enablefullquerylog" => words
+            .any(|word| word.split('=').next() == Some("--path"))
+            .then_some("`enablefullquerylog --path`"),
+        // It moves SSTables away, even the live ones of another table.
+        "import" => words
+            .take_while(|word| *word != "--")
+            .all(|word| word != "--copy-data")
+            .then_some("`import` without --copy-data"),
+        // Tags and keyspaces become parts of a path: up to 4.0, `clearsnapshot -t ..` deletes the
+        // tables' own directories. A value may be attached to its option.
+        "snapshot" | "clearsnapshot" => words
+            .any(|word| word.ends_with("..") || word.contains("../"))
+            .then_some("`..` in the name of a snapshot or keyspace"),
+        _ => None,
+    }
+}
+
 /// Returns what a word of this command could do beyond the grant; `None` if nothing.
 fn danger(command: &str, word: &str) -> Option<&'static str> {
     let option = word.split_once('=').map_or(word, |(option, _)| option);
@@ -84,6 +111,26 @@ mod tests {
         check(&Vec::from_iter(line.split('|').map(str::to_owned)))
     }
 
+    fn uses_files(line: &str) -> bool {
+        use_of_files(&Vec::from_iter(line.split('|').map(str::to_owned))).is_some()
+    }
+
+    #[test]
+    fn chosen_directories_need_their_own_grant() {
+        for line in [
+            "enablefullquerylog|--path|/var/log/fql",
+            "enablefullquerylog|--blocking|true|--path=data",
+            "import|shop|users|/srv/load",
+            "import|--|shop|users|/srv/load|--copy-data",
+            "clearsnapshot|-t|..",
+            "clearsnapshot|-t..",
+            "clearsnapshot|--all|--|../../srv",
+            "snapshot|--tag=a/../../b",
+        ] {
+            assert!(uses_files(line) && checked(line).is_ok(), "{line}");
+        }
+    }
+
     #[test]
     fn ordinary_commands_pass() {
         for line in [
@@ -96,11 +143,14 @@ mod tests {
             "compact|--user-defined|/var/lib/cassandra/data/shop/users-1/nb-1-big-Data.db",
             "import|--copy-data|shop|users|/srv/load",
             "snapshot|-t|sjk|profile|export",
-            "enablefullquerylog|--path|/var/log/fql",
+            "enablefullquerylog|--roll-cycle|DAILY",
+            "resetfullquerylog",
+            "clearsnapshot|-t|4.1..5.0",
             "profile|status",
             "help|sjk",
         ] {
             assert_eq!(checked(line), Ok(()), "{line}");
+            assert!(!uses_files(line), "{line}");
         }
     }
 

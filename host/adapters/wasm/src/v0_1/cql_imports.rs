@@ -29,8 +29,12 @@ impl GuestState {
         let name = if is_change { "cql-change.execute" } else { "cql.query" };
         let calls = self.begin_journalled_call(name)?;
         self.count_request(statement.len() + options.len())?;
+        let rules = self.rules();
         // A refusal is journalled without its statement, which may hold a password.
-        let checked = || CqlCall::new(statement, options, is_change).map_err(CallError::Invalid);
+        let checked = || {
+            let call = CqlCall::new(statement, options, is_change).map_err(CallError::Invalid)?;
+            rules.map_or(Ok(()), |rules| rules.check_login(&call)).map(|()| call)
+        };
         let rows = match accept_or_refuse(&*calls, name, checked).await {
             Ok(call) => calls.cql(call).await,
             Err(refused) => return Ok(Err(refused)),

@@ -1,10 +1,10 @@
-//! Implements `repairs`: each call is parsed, counted and forwarded.
+//! Implements `repairs`: each call is checked, counted and forwarded.
 use super::{
     bindings::quorate::plugin::repairs,
     host_imports::{ImportResult, accept_or_refuse, job_call},
 };
 use crate::guest_state::GuestState;
-use quorate_contract::wishes;
+use quorate_contract::{Permission, wishes};
 use quorate_ports::{CallError, JobCall, RepairCall};
 
 impl repairs::Host for GuestState {
@@ -34,7 +34,14 @@ impl GuestState {
     ) -> ImportResult<String> {
         let calls = self.begin_light_call(name)?;
         self.count_request(size)?;
-        let read = || read().map_err(|what| CallError::Invalid(format!("{name}: {what}")));
+        let rules = self.rules();
+        let read = || {
+            let call = read().map_err(|what| CallError::Invalid(format!("{name}: {what}")))?;
+            if let (RepairCall::Add(_), Some(rules)) = (&call, rules) {
+                rules.require(Permission::ReportRepairs, name)?;
+            }
+            Ok(call)
+        };
         Ok(match accept_or_refuse(&*calls, name, read).await {
             Ok(call) => job_call(&*calls, JobCall::Repairs(call)).await,
             Err(refused) => Err(refused),

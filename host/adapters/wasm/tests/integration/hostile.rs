@@ -207,7 +207,8 @@ async fn arguments_variables_and_nodetool_words_widen_no_grant() {
 async fn operator_may_grant_more_than_the_manifest() {
     let (programs, variables) = (["bash".into()].into(), ["PATH".into()].into());
     let (engine, calls) = (engine(GuestLimits::default()), FakeCalls::new());
-    let permissions = Permissions::Plugin { programs, variables };
+    let permissions =
+        Permissions::Plugin { programs, variables, granted: [].into(), local_name: None };
     let command =
         engine.load_with_permissions("widens", hostile("widens"), permissions).await.unwrap();
     run(&command, widening_input(), &calls).await;

@@ -7,7 +7,10 @@ use super::{
 use crate::{
     args::AddArgs, command_catalog::verb_names, manifest_flags, ui::stdout_stderr::print_line,
 };
-use quorate_engine::{EngineError, PluginManager, PluginManifest, PluginName, bundled_manifests};
+use quorate_contract::Permission;
+use quorate_engine::{
+    EngineError, PluginManager, PluginManifest, PluginName, bundled_manifests, named_permissions,
+};
 use quorate_ports::ComponentKind;
 use std::path::Path;
 
@@ -18,7 +21,14 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
     warn_if_stale(Path::new(&args.source));
     print_line(&describe::offer_text(&offer));
     let described = with_compile_message(plugins.read_manifest(&offer)).await?;
-    let (name, entry) = plugins.build_lock_entry(&offer, &described, args.name.as_deref())?;
+    let (name, mut entry) = plugins.build_lock_entry(&offer, &described, args.name.as_deref())?;
+    if entry.kind == ComponentKind::Command {
+        // A plugin that was built before these permissions existed cannot ask for them.
+        entry.grant(
+            args.consent.grant.iter().flatten().filter_map(|name| Permission::from_name(name)),
+        );
+        plugins.check_policies((&name, &entry), &described, offer.signature.as_ref())?;
+    }
     check_name_is_free(plugins, &name, entry.kind)?;
     if let PluginManifest::Command(manifest) = &described
         && let Some(why) = manifest_flags::argument_conflict(manifest)
@@ -35,7 +45,8 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
             "  will be used instead of the built-in `{name}`; add --as NAME to keep both"
         ));
     }
-    let wanted = offer.capabilities.iter().map(|capability| capability.name()).collect();
+    let mut wanted = Vec::from_iter(offer.capabilities.iter().map(|capability| capability.name()));
+    wanted.extend(named_permissions(&entry.capabilities).into_iter().map(Permission::name));
     let (runs, question) = (&describe::shell_scope_text(&entry), format!("install {name}"));
     ConsentRequest { wanted, runs, subject: ConsentSubject::Install, question }
         .obtain(&args.consent)?;

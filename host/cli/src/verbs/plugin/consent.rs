@@ -1,6 +1,7 @@
 //! Obtains the operator's consent to what a plugin may do, from flags or a prompt.
 use super::describe;
 use crate::{args::ConsentArgs, ui::prompt};
+use quorate_contract::Permission;
 use quorate_engine::{Capability, EngineError};
 
 /// Everything that the operator is asked to agree to.
@@ -68,7 +69,8 @@ impl ConsentRequest<'_> {
     }
 
     fn consent_from_flags(&self, args: &ConsentArgs) -> Result<FlagConsent, EngineError> {
-        let known: Vec<&str> = Capability::ALL.iter().map(|known| known.name()).collect();
+        let mut known = Vec::from(Capability::ALL.map(Capability::name));
+        known.extend(Permission::ALL.iter().map(|known| known.name()));
         let grant = args.grant.as_deref().unwrap_or_default();
         if let Some(unknown) = grant.iter().find(|grant| !known.contains(&grant.as_str())) {
             return Err(EngineError::usage(format!("--grant: unknown capability '{unknown}'"))

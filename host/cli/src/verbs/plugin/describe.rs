@@ -1,7 +1,7 @@
 //! Describes plugins for the operator. Text from a component is controlled by its author, so its
 //! length above a consent prompt is limited.
 use quorate_contract::ClusterChange;
-use quorate_engine::{Capability, LockEntry, PluginCandidate, PluginManifest};
+use quorate_engine::{Capability, LockEntry, PluginCandidate, PluginManifest, named_permissions};
 use quorate_views::{counted, date_time};
 use std::{collections::BTreeSet, fmt::Write};
 
@@ -24,7 +24,7 @@ pub(super) fn offer_text(offer: &PluginCandidate) -> String {
     let one = |capability: &Capability| format!("{capability} ({})", capability.name());
     let wanted: Vec<String> = offer.capabilities.iter().map(one).collect();
     text.push_str(&match wanted.is_empty() {
-        true => "  needs no capabilities".to_owned(),
+        true => "  asks for no access to your nodes".to_owned(),
         false => format!("  asks for permission to {}", wanted.join(", ")),
     });
     text
@@ -61,6 +61,16 @@ pub(super) fn manifest_text(name: &str, entry: &LockEntry, described: &PluginMan
             let stages = truncate(&manifest.lighter_stages.join(", "), MAX_LINE_CHARS);
             let _ = write!(text, "\n  these stages can run without the quorum check: {stages}");
         }
+        let secrets = manifest.arguments.iter().filter(|argument| argument.secret);
+        let secrets = BTreeSet::from_iter(secrets.map(|argument| format!("--{}", argument.name)));
+        let is_granted = |capability: &Capability| entry.capabilities.contains(capability.name());
+        if !secrets.is_empty() && [Capability::Cql, Capability::CqlChange].iter().any(is_granted) {
+            let flags = list_or_count(&secrets, "argument");
+            let _ = write!(text, "\n  may log in as any role whose password you give in {flags}");
+        }
+    }
+    for permission in &named_permissions(&entry.capabilities) | &entry.implied_permissions(name) {
+        let _ = write!(text, "\n  may {} ({permission})", permission.description());
     }
     if entry.capabilities.contains(Capability::Shell.name()) {
         let _ = write!(text, "\n  runs {}", shell_scope_text(entry));

@@ -26,8 +26,9 @@ pub(crate) fn list(plugins: &PluginManager, output: OutputFormat) -> Result<u8, 
     print_line("NAME                 VERSION    KIND      GRANTED");
     for plugin in &all {
         let entry = &plugin.entry;
-        let granted =
-            if entry.capabilities.is_empty() { "-" } else { &join_names(&entry.capabilities) };
+        let mut names = entry.capabilities.clone();
+        names.extend(entry.implied_permissions(&plugin.name).iter().map(ToString::to_string));
+        let granted = if names.is_empty() { "-" } else { &join_names(&names) };
         let version = entry.version.to_string();
         let kind = entry.kind.to_string();
         print_line(&format!("{:<20} {version:<10} {kind:<9} {granted}", &*plugin.name));
@@ -58,6 +59,7 @@ pub(super) fn plugin_json(plugin: &InstalledPlugin) -> Value {
         "source": entry.source,
         "sha256": entry.sha256.to_string(),
         "capabilities": entry.capabilities,
+        "implied_permissions": entry.implied_permissions(&plugin.name),
         "programs": entry.programs,
         "variables": entry.variables,
         "program_arguments": entry.program_arguments,

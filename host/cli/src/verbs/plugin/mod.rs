@@ -4,6 +4,7 @@ mod add;
 mod build;
 mod consent;
 mod describe;
+mod grant;
 mod info;
 mod list;
 mod new;
@@ -32,6 +33,7 @@ pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, EngineError> {
         PluginVerb::Add(args) => add::add(&plugins, &args).await,
         PluginVerb::List { output } => list::list(&plugins, output),
         PluginVerb::Info(args) => info::info(&plugins, &args).await,
+        PluginVerb::Grant { name, permission } => grant::grant(&plugins, &name, &permission),
         PluginVerb::Remove { name } => remove::remove(&plugins, &name),
         PluginVerb::Update(args) => update::update(&plugins, &args).await,
         PluginVerb::New(args) => new::new(&args),

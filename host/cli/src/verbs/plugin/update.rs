@@ -56,7 +56,8 @@ async fn update_one(
         )));
     }
     let described = with_compile_message(plugins.read_manifest(&offer)).await?;
-    let (_, new) = plugins.build_lock_entry(&offer, &described, Some(name))?;
+    let (_, mut new) = plugins.build_lock_entry(&offer, &described, Some(name))?;
+    new.keep_permissions_of(old, was.as_ref().ok());
     if new.sha256 == old.sha256 {
         // The grant stays, and missing files are restored. A source without a signature does not
         // remove the known signer.

@@ -29,6 +29,7 @@ fn granted() -> GrantRecord {
         own_name: "clear-snapshots".into(),
         source: "/srv/clear.wasm".into(),
         capabilities: ["shell".to_owned()].into(),
+        explicit_grants: false,
         programs: ["rm".to_owned()].into(),
         variables: ["DAYS".to_owned()].into(),
         program_arguments: ["tool".to_owned()].into(),

@@ -80,6 +80,9 @@ fn stage(stage: &Value) -> Markup {
             @for note in notes.into_iter().flatten() {
                 p.muted { (sentence(note)) }
             }
+            @for exception in list(&stage["exceptions"]["text"]) {
+                (notice(Tone::Warn, html! { "This stage " (text(exception)) "." }))
+            }
             @if let Some(advice) = stage["if_stopped"].as_str().filter(|_| is_change) {
                 p.muted { "If you stop here: " (sentence(advice)) }
             }
