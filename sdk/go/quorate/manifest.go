@@ -56,6 +56,8 @@ type Manifest struct {
 	OptionalRing bool `json:"optional-ring,omitempty"`
 	// The runs' standard output is the command's answer, and is printed unchanged.
 	Report bool `json:"report,omitempty"`
+	// The permissions that it needs besides its imports, such as `report-repairs`.
+	Permissions []string `json:"permissions,omitempty"`
 	// Plan gives the stages; nil is one stage over all targets.
 	Plan func(Args, PlanContext) ([]Stage, error) `json:"-"`
 }

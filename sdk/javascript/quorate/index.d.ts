@@ -20,6 +20,7 @@ import type { Repairs } from './repairs.js';
 import type { Replicas } from './replicas.js';
 
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
+export { ServiceCommand } from './service.js';
 export type { Cql, CqlLogin, CqlOptions, CqlRows, CqlValue } from './cql.js';
 export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
 export type { Machine, Machines, NewMachine } from './machines.js';
@@ -119,6 +120,8 @@ export interface Manifest extends Omit<StrategyManifest, 'dynamic'> {
   optionalRing?: boolean;
   /** The runs' standard output is the command's answer, and is printed unchanged. */
   report?: boolean;
+  /** The permissions that it needs besides its imports, such as `report-repairs`. */
+  permissions?: string[];
 }
 
 /** One pass over nodes, with the members of the contract's `Stage` in camel case: `noWayBack`. */

@@ -11,6 +11,7 @@ import {
 
 export { Failure, fromContract, toContract };
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
+export { ServiceCommand } from './service.js';
 export { VERSION } from './version.js';
 
 export const STAYS_OUT = 'stays-out';

@@ -59,6 +59,7 @@ from .result_notes import next_step as next_step
 from .result_notes import partial_result as partial_result
 from .sent import Failure as Failure
 from .sent import as_bytes, as_document, known_level, limit_ms, part, size_limit, told, whole_ms, words
+from .service import ServiceCommand as ServiceCommand
 from .version import __version__ as __version__
 
 Level = Literal["debug", "info", "warn", "error"]

@@ -172,6 +172,7 @@ def command(
     optional_cql: bool = False,
     optional_ring: bool = False,
     report: bool = False,
+    permissions: Sequence[str] = (),
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -186,6 +187,7 @@ def command(
     that the command creates or deletes a whole cluster. With `optional_cql`, it imports CQL but can
     work without it. With `optional_ring`, a job that lists new hosts runs on them alone and reads
     no ring. With `report`, the runs' standard output is the answer, and is printed unchanged.
+    `permissions` names what it needs besides its imports, such as `report-repairs`.
     """
     _check_name("command", name)
     _check_word("impact", impact, Impact)
@@ -208,6 +210,7 @@ def command(
         optional_cql=optional_cql or None,
         optional_ring=optional_ring or None,
         report=report or None,
+        permissions=_list(permissions) or None,
         minimum_host=minimum_host,
     )
     return lambda run: _export(Exported(manifest, run, check, plan))

@@ -6,12 +6,13 @@ import "component/quorate"
 var manifest = quorate.Manifest{
 	Name:     "hello-restart",
 	Version:  "0.1.0",
-	Summary:  "Drain a node, restart a service on it, wait until the node is healthy",
+	Summary:  "Drain a node, restart Cassandra on it, wait until the node is healthy",
 	Impact:   "down",
+	Gates:    []string{"new-process"},
 	Programs: []string{"service"},
 	Arguments: []quorate.Argument{
 		{Name: "unless-version", Kind: "text", Help: "Skip nodes that run this Cassandra version"},
-		{Name: "service", Kind: "text", Help: "The service to restart", Default: "cassandra"},
+		quorate.ServiceArgument(),
 		{Name: "wait-timeout", Kind: "duration", Help: "Fail if the node is not healthy after this time", Default: "10m"},
 	},
 }
@@ -20,13 +21,25 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 	if node.Version != "" && node.Version == args.Text("unless-version") {
 		return quorate.Skipped("it runs " + node.Version + " already")
 	}
-	node.Progress("draining")
-	if _, err := node.Nodetool("drain").Check(); err != nil {
+	service, err := quorate.ServiceOf(args)
+	if err != nil {
 		return quorate.Outcome{}, err
 	}
-	service := args.Text("service")
-	node.Progress("restarting " + service)
-	if _, err := node.Shell("service", service, "restart").Check(); err != nil {
+	if err := service.Check(node); err != nil {
+		return quorate.Outcome{}, err
+	}
+	// An earlier attempt may have left the node stopped.
+	if node.IsUp() {
+		node.Progress("draining")
+		if _, err := node.Nodetool("drain").Check(); err != nil {
+			return quorate.Outcome{}, err
+		}
+	}
+	node.Progress("restarting")
+	if err := service.Stop(node); err != nil {
+		return quorate.Outcome{}, err
+	}
+	if err := service.Start(node); err != nil {
 		return quorate.Outcome{}, err
 	}
 	node.Progress("waiting until healthy")

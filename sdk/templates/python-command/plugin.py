@@ -1,17 +1,18 @@
 """The command `hello-restart`."""
 
-from quorate import Args, Done, Node, Outcome, Skipped, argument, command
+from quorate import Args, Done, Node, Outcome, ServiceCommand, Skipped, argument, command
 
 
 @command(
     name="hello-restart",
     version="0.1.0",
-    summary="Drain a node, restart a service on it, wait until the node is healthy",
+    summary="Drain a node, restart Cassandra on it, wait until the node is healthy",
     impact="down",
+    gates=["new-process"],
     programs=["service"],
     arguments=[
         argument("unless-version", "text", "Skip nodes that run this Cassandra version"),
-        argument("service", "text", "The service to restart", default="cassandra"),
+        ServiceCommand.argument(),
         argument(
             "wait-timeout",
             "duration",
@@ -24,12 +25,16 @@ def run(node: Node, args: Args) -> Outcome:
     if node.version is not None and node.version == args.text("unless-version"):
         return Skipped(f"it runs {node.version} already")
 
-    node.progress("draining")
-    node.nodetool("drain").check()
+    service = ServiceCommand(args)
+    service.check(node)
+    # An earlier attempt may have left the node stopped.
+    if node.facts.is_up:
+        node.progress("draining")
+        node.nodetool("drain").check()
 
-    service = args.text("service") or "cassandra"
-    node.progress(f"restarting {service}")
-    node.shell("service", service, "restart").check()
+    node.progress("restarting")
+    service.stop(node)
+    service.start(node)
 
     node.progress("waiting until healthy")
     now = node.wait_healthy(args.duration_ms("wait-timeout"))

@@ -12,6 +12,8 @@ var manifest = quorate.Manifest{
 	Version: "0.1.0",
 	Summary: "Any",
 	Impact:  "none",
+
+	Permissions: []string{"report-repairs"},
 	Arguments: []quorate.Argument{
 		{Name: "jar", Kind: "upload", Help: "Any"},
 		{Name: "rest", Kind: "duration", Help: "Any", Tunable: true},

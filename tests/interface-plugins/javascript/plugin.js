@@ -6,6 +6,7 @@ const manifest = {
   version: '0.1.0',
   summary: 'Any',
   impact: 'none',
+  permissions: ['report-repairs'],
   clusterChange: 'delete',
   arguments: [
     { name: 'jar', kind: 'upload', help: 'Any' },

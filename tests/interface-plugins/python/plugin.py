@@ -41,6 +41,7 @@ def plan(_args: Args, context: dict[str, Any]) -> list[dict[str, Any]]:
     version="0.1.0",
     summary="Any",
     impact="none",
+    permissions=["report-repairs"],
     arguments=[
         argument("jar", "upload", "Any"),
         argument("rest", "duration", "Any", tunable=True),

@@ -3,7 +3,10 @@
 
 pub mod plugin;
 
-use quorate_sdk::testing::{Reply, Scripted, facts, ok};
+use quorate_sdk::{
+    Arguments,
+    testing::{Reply, Scripted, args, facts, ok},
+};
 
 #[test]
 fn the_page_shows_this_code_in_at_most_60_lines() {
@@ -16,13 +19,16 @@ fn the_page_shows_this_code_in_at_most_60_lines() {
 fn a_node_downloads_in_one_stage_and_installs_in_the_next() {
     let host = Scripted::new([
         ("shell apt-get install -y --download-only -- tzdata", ok()),
+        ("wait service-controllable", Reply::Node(facts("UN"))),
         ("nodetool drain", ok()),
-        ("shell service cassandra stop", ok()),
+        ("shell systemctl stop cassandra", ok()),
+        ("wait stopped", Reply::Node(facts("DN"))),
         ("shell apt-get install -y --no-download -- tzdata", ok()),
-        ("shell service cassandra start", ok()),
+        ("shell systemctl start cassandra", ok()),
         ("wait healthy", Reply::Node(facts("UN"))),
     ]);
-    let flags = plugin::Flags { package: "tzdata".into() };
+    let given = [("package", "tzdata".into()), ("service", "systemctl {verb} cassandra".into())];
+    let flags = plugin::Flags::read(&args(given)).unwrap();
     for stage in plugin::plan(&Default::default()).unwrap().stages {
         assert_eq!(stage.impact.is_some(), plugin::manifest().lighter_stages.contains(&stage.name));
         plugin::run(&host.node_in(&stage.name, "UN"), &flags).unwrap();

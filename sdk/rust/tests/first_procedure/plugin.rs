@@ -1,7 +1,7 @@
 //! The command `patch`: every node downloads a package before the first node goes down for it.
 use quorate_sdk::{
     Arguments, Failure, Healthy, Host, Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost,
-    Outcome, PlanContext, PlanDocument, Shell, Stage,
+    Outcome, PlanContext, PlanDocument, ServiceCommand, Shell, Stage,
 };
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
@@ -11,6 +11,8 @@ quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
 pub struct Flags {
     /// The package to install.
     pub package: String,
+    /// Command to control Cassandra; {verb} becomes stop or start.
+    pub service: ServiceCommand,
 }
 
 /// The impact is that of the heaviest stage, and lighter stages are named.
@@ -41,13 +43,14 @@ pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, flags: &Flags) -> Result<
         apt("--download-only").on_lost(OnLost::Again).check()?;
         return Ok(Outcome::done("downloaded"));
     }
+    flags.service.check(node)?;
     // An earlier attempt may have left the node stopped.
     if node.facts().is_up() {
         node.nodetool(["drain"]).check()?;
     }
-    node.shell(["service", "cassandra", "stop"]).check()?;
+    flags.service.stop(node)?;
     apt("--no-download").env("DEBIAN_FRONTEND", "noninteractive").check()?;
-    node.shell(["service", "cassandra", "start"]).check()?;
+    flags.service.start(node)?;
     node.wait(Healthy, None)?;
     Ok(Outcome::done("installed"))
 }

@@ -2,8 +2,8 @@
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, Claim, ClusterChange, Cql, CqlChange, CqlLogin,
     CqlOptions, Failure, Files, Host, Impact, Machines, Manifest, NODETOOL_CALL, NewMachine, Node,
-    Outcome, PeerFiles, PeerScript, PlanContext, PlanDocument, RANDOM_PASSWORD, RepairQuery,
-    RepairedRanges, Repairs, Replicas, RingChange, Select, Stage, TokenSpan, Tunables,
+    Outcome, PeerFiles, PeerScript, Permission, PlanContext, PlanDocument, RANDOM_PASSWORD,
+    RepairQuery, RepairedRanges, Repairs, Replicas, RingChange, Select, Stage, TokenSpan, Tunables,
     WriteOptions, argument,
     cql::{quote_name, quote_string},
 };
@@ -18,6 +18,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest, add, password],
         cluster_change: Some(ClusterChange::Delete),
+        permissions: vec![Permission::ReportRepairs],
         ..quorate_sdk::manifest("interfaces", "0.1.0", "Any", Impact::None)
     }
 }

@@ -55,11 +55,11 @@ pub(super) fn use_of_files(args: &[String]) -> Option<&'static str> {
             .take_while(|word| *word != "--")
             .all(|word| word != "--copy-data")
             .then_some("`import` without --copy-data"),
-        // Tags and keyspaces become parts of a path: up to 4.0, `clearsnapshot -t ..` deletes the
-        // tables' own directories. A value may be attached to its option.
+        // A tag becomes a part of a path, so `clearsnapshot -t ..` can delete the tables' own
+        // directories. A value may be attached to its option.
         "snapshot" | "clearsnapshot" => words
             .any(|word| word.ends_with("..") || word.contains("../"))
-            .then_some("`..` in the name of a snapshot or keyspace"),
+            .then_some("`..` in the name of a snapshot"),
         _ => None,
     }
 }
@@ -124,7 +124,7 @@ mod tests {
             "import|--|shop|users|/srv/load|--copy-data",
             "clearsnapshot|-t|..",
             "clearsnapshot|-t..",
-            "clearsnapshot|--all|--|../../srv",
+            "clearsnapshot|-t|../../srv",
             "snapshot|--tag=a/../../b",
         ] {
             assert!(uses_files(line) && checked(line).is_ok(), "{line}");

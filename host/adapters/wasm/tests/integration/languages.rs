@@ -119,7 +119,7 @@ struct CaseHost {
     answers: Mutex<VecDeque<Value>>,
     calls: Mutex<Vec<String>>,
     logged: Mutex<Vec<String>>,
-    /// Waits never end.
+    /// Waits for health never end.
     forever: bool,
     waiting: AtomicUsize,
 }
@@ -200,15 +200,14 @@ impl HostCalls for CaseHost {
         condition: Condition,
         timeout_ms: Option<u64>,
     ) -> BoxFuture<'_, Result<WaitResult, CallError>> {
-        assert_eq!(condition, Condition::Healthy {}, "the cases wait for nothing else");
         let limit = timeout_ms.map(|limit| format!(" {limit}")).unwrap_or_default();
-        let answer = self.answer(format!("wait healthy{limit}"));
-        if self.forever {
+        let answer = self.try_answer(format!("wait {condition}{limit}"));
+        if self.forever && matches!(condition, Condition::Healthy {}) {
             self.waiting.fetch_add(1, Ordering::SeqCst);
             return Box::pin(std::future::pending());
         }
-        let node = facts_with_version(&answer);
-        Box::pin(std::future::ready(Ok(WaitResult { waited_ms: 42_000, node })))
+        let waited = |answer| WaitResult { waited_ms: 42_000, node: facts_with_version(&answer) };
+        Box::pin(std::future::ready(answer.map(waited)))
     }
 
     fn refresh(&self, _: String) -> BoxFuture<'_, Result<NodeFacts, CallError>> {
