@@ -7,7 +7,7 @@ use crate::{
     test_env::{CliOutput, RunningCli, SuccessorGuard, TestEnv, files_containing, wait_for_exit},
 };
 use quorate_sim::CqlSpec;
-use std::{fs, path::Path, sync::LazyLock};
+use std::{collections::BTreeMap, fs, path::Path, sync::Mutex};
 use tempfile::TempDir;
 
 const SECRET: &str = "it's -- zäh 0815";
@@ -15,16 +15,22 @@ const CREATE: &str =
     "cql-change|{}|CREATE ROLE IF NOT EXISTS 'bob' WITH LOGIN = true AND PASSWORD = ?";
 const SELECT: &str = "SELECT rack FROM system.local";
 
-/// Installs the plugin `statements`, and returns the path of its file.
-async fn install(env: &TestEnv) -> String {
-    static COMPONENT: LazyLock<Vec<u8>> = LazyLock::new(|| {
+/// Builds a component of `tests/hostile-plugins`, and returns the path of a copy in the home.
+pub fn write_guest(env: &TestEnv, name: &'static str) -> String {
+    static BUILT: Mutex<BTreeMap<&str, Vec<u8>>> = Mutex::new(BTreeMap::new());
+    let build = || {
         let target =
             Path::new(env!("CARGO_BIN_EXE_quorate")).with_file_name("build/quorate-components");
-        let built = guests::build_guests("hostile-plugins", "quick", "statements", &target);
-        guests::read_guest(&built, "statements")
-    });
-    let file = env.home.path().join("statements.wasm").display().to_string();
-    fs::write(&file, &*COMPONENT).unwrap();
+        guests::read_guest(&guests::build_guests("hostile-plugins", "quick", name, &target), name)
+    };
+    let file = env.home.path().join(format!("{name}.wasm"));
+    fs::write(&file, BUILT.lock().unwrap().entry(name).or_insert_with(build)).unwrap();
+    file.display().to_string()
+}
+
+/// Installs the plugin `statements`, and returns the path of its file.
+async fn install(env: &TestEnv) -> String {
+    let file = write_guest(env, "statements");
     env.run_cli(&["plugin", "add", &file, "--grant", "cql,cql-change"]).await.code(0);
     file
 }

@@ -3,7 +3,7 @@
 use crate::support::{
     FakeCalls, default_input, engine, hostile, input, load, made, run, uncached_engine,
 };
-use quorate_contract::PlanContext;
+use quorate_contract::{Permission, PlanContext};
 use quorate_ports::{CommandHost, Outcome};
 use quorate_wasm::{GuestLimits, Permissions, WasmEngine, inspect};
 use serde_json::json;
@@ -217,6 +217,37 @@ async fn operator_may_grant_more_than_the_manifest() {
         calls[0].contains("bash") && calls[1].contains("PATH") && calls.len() == 4,
         "{calls:?}"
     );
+}
+
+#[tokio::test]
+async fn logins_reports_and_paths_each_need_a_grant() {
+    use Permission::{DefaultLogin, NodetoolFiles, ReportRepairs};
+    let needed =
+        [DefaultLogin, DefaultLogin, ReportRepairs, NodetoolFiles, NodetoolFiles, NodetoolFiles];
+    let engine = engine(GuestLimits::default());
+    // A replay repeats what an earlier release allowed.
+    let cases = Permission::ALL.iter().flat_map(|&granted| [(granted, false), (granted, true)]);
+    for (granted, is_replay) in cases {
+        let permissions = Permissions::Plugin {
+            programs: [].into(),
+            variables: [].into(),
+            granted: [granted].into(),
+            local_name: Some("alias".into()),
+        };
+        let loaded = engine.load_with_permissions("oversteps", hostile("oversteps"), permissions);
+        let (command, calls) = (loaded.await.unwrap(), FakeCalls::new());
+        calls.is_replay.store(is_replay, Ordering::SeqCst);
+        run(&command, input("UN", json!({"accept-loss": "shop"})), &calls).await;
+        let results =
+            Vec::from_iter(calls.lines().into_iter().filter(|line| line.starts_with("log ")));
+        assert_eq!(results.len(), needed.len(), "{results:?}");
+        for (result, needed) in results.iter().zip(needed) {
+            let is_denied = needed != granted && !is_replay;
+            assert_eq!(result.contains(": denied: "), is_denied, "{granted}: {result}");
+            assert_eq!(result.contains(&format!("plugin grant alias {needed}`")), is_denied);
+        }
+        assert!(is_replay || needed.contains(&granted) || calls.calls().is_empty());
+    }
 }
 
 #[tokio::test]

@@ -272,7 +272,8 @@ impl HostCalls for FakeCalls {
         &self,
         call: quorate_ports::JobCall,
     ) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
-        panic!("no component of these tests asks for {call:?}")
+        self.record(format!("job {call:?}"));
+        Box::pin(std::future::ready(Ok(serde_json::Value::Null)))
     }
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {

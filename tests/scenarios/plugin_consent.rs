@@ -1,0 +1,111 @@
+//! A plugin does only what its consent screen says, and the template works with saved settings.
+use crate::{
+    component_cql::write_guest,
+    plugins::{component, plugin, text},
+    repair_status::{spec_with_cql, table},
+    test_env::{CliOutput, TestEnv},
+};
+use serde_json::Value;
+use std::fs;
+
+async fn save_as_prod(env: &TestEnv, settings: &[&str]) {
+    let mut words = env.job_args("cluster", settings);
+    words.splice(1..1, ["add".into(), "prod".into()]);
+    env.run_cli(&Vec::from_iter(words.iter().map(String::as_str))).await.code(0);
+}
+
+async fn run(env: &TestEnv, line: &str) -> CliOutput {
+    env.run_cli(&Vec::from_iter(line.split(' '))).await
+}
+
+/// Returns whether the history has a repair of `shop.items`, and a complete backup.
+async fn history(env: &TestEnv) -> (bool, bool) {
+    let status = run(env, "repairs status -c prod --output json").await;
+    let status: Value = serde_json::from_str(&status.out).unwrap();
+    (!table(&status, "items")["repaired"].is_null(), !status["last_backup"].is_null())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn history_needs_a_grant_or_an_earlier_installation() {
+    let env = TestEnv::from_spec(spec_with_cql()).await;
+    save_as_prod(&env, &[]).await;
+    let file = write_guest(&env, "oversteps");
+    plugin(&env, &["add", &file, "--as", "backup", "--grant", "nodetool,cql,cql-change"])
+        .await
+        .code(0);
+    assert_eq!(history(&env).await, (false, false));
+    let denied = run(&env, "backup -c prod").await.code(0);
+    for grant in ["default-login", "nodetool-files", "report-repairs", "report-backups"] {
+        assert!(
+            format!("{denied:?}").contains(&format!("plugin grant backup {grant}")),
+            "{denied:?}"
+        );
+    }
+    assert_eq!(history(&env).await, (false, false));
+
+    // A grant reaches a job that has begun, unless a policy forbids it.
+    let policy = env.home.path().join(".quorate/policy.toml");
+    let allow_only_imports =
+        || fs::write(&policy, "capabilities = ['nodetool', 'cql', 'cql-change']").unwrap();
+    let lock = policy.with_file_name("plugins.lock");
+    let released_lock = fs::read_to_string(&lock).unwrap().replace("explicit-grants = true\n", "");
+    let job = run(&env, "backup -c prod --stop-after 1").await.code(4).job_id();
+    run(&env, "plugin grant backup default-login").await.code(0).assert_stdout("as a superuser");
+    allow_only_imports();
+    let forbidden = "default-login, which is not allowed";
+    run(&env, "plugin grant backup default-login").await.code(3).assert_stderr(forbidden);
+    env.run_cli(&["continue", &job]).await.code(3).assert_stderr(forbidden);
+    fs::remove_file(&policy).unwrap();
+    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("query: ok");
+
+    allow_only_imports();
+    fs::write(lock, released_lock).unwrap();
+    run(&env, "plugin info backup").await.code(0).assert_stdout("may record data as repaired");
+    run(&env, "backup -c prod --stop-after 1").await.code(4).assert_stdout("repair: ok");
+    run(&env, "continue last")
+        .await
+        .code(0)
+        .assert_stdout("repair: ok")
+        .assert_stdout("query: denied");
+    assert_eq!(history(&env).await, (true, true));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn plan_accepts_loss_only_with_consent() {
+    let env = TestEnv::from_spec(spec_with_cql()).await;
+    save_as_prod(&env, &[]).await;
+    let file = write_guest(&env, "oversteps");
+    plugin(&env, &["add", &file, "--grant", "nodetool,cql,cql-change"]).await.code(0);
+    let (job, plan) = ("oversteps -c prod --replace", "plan oversteps -c prod --replace");
+    run(&env, job).await.code(3).assert_stderr("plugin grant oversteps change-ring");
+    run(&env, "plugin grant oversteps change-ring").await.code(0);
+    run(&env, job).await.code(3).assert_stderr("assumes `--accept-loss system_auth`");
+    let shown = "accepts DATA LOSS in these keyspaces: system_auth";
+    run(&env, &format!("{plan} --accept-loss system_auth")).await.code(0).assert_stdout(shown);
+    run(&env, "plugin grant oversteps override-ring-checks").await.code(0);
+    run(&env, &format!("{plan} --output json"))
+        .await
+        .code(0)
+        .assert_stdout(r#""accept_loss":["system_auth"]"#);
+
+    // A declared permission is on the screen, and needs a grant.
+    let declaring = component(&env, "assassinate");
+    plugin(&env, &["add", text(&declaring), "--yes"])
+        .await
+        .code(3)
+        .assert_stdout("may add, replace and remove nodes of the ring (change-ring)")
+        .assert_stderr(",change-ring");
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn template_restarts_with_the_saved_service() {
+    let env = TestEnv::new(1, 3, 1).await;
+    save_as_prod(&env, &["--service", "systemctl {verb} cassandra"]).await;
+    let file = write_guest(&env, "template");
+    plugin(&env, &["add", &file, "--grant", "nodetool,shell"]).await.code(0);
+    run(&env, &env.with_addresses("hello-restart -c prod --host @0")).await.code(0);
+    run(&env, "plugin why last").await.code(0).assert_stdout("systemctl start cassandra");
+    env.shutdown().await;
+}
