@@ -41,7 +41,9 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
         .code(4)
         .assert_stdout("--yes-through load");
     assert_eq!(env.order_rows().concat(), [""; 0]);
-    env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
+    env.run_cli(&["logs", &job]).await.code(0).assert_stdout(r#"TRUNCATE "shop"."orders";"#);
+    let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
+    output.assert_stdout("s; next: run `quorate repair --keyspace-name shop`");
     assert_eq!(env.order_rows(), rows);
     assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
     env.shutdown_unharmed().await;
@@ -88,7 +90,11 @@ async fn backup_and_restore_run_beside_a_dead_machine() {
     let (tag, download) = (format!("backup-{job}"), download_command(&env));
     let flags =
         [restore_flags(&tag, &download), split_args("--ignore-down-nodes --yes-through load")];
-    env.run_job("restore", &flags.concat()).await.code(0).assert_stdout(", 1 node skipped");
+    let output = env.run_job("restore", &flags.concat()).await.code(0);
+    let end = format!(", 1 node skipped; partial result: {dead} was left out");
+    let job = output.assert_stdout(&end).job_id();
+    assert!(!env.run_cli(&["logs", &job]).await.code(0).out.contains("TRUNCATE"));
+    env.run_cli(&["show", &job]).await.code(0).assert_stdout(&format!("partial  {dead}"));
     assert_eq!(env.order_rows(), [rows[0].clone(), vec![], rows[2].clone()]);
     env.shutdown().await;
 }

@@ -10,6 +10,7 @@ pub(crate) fn check(
     list: &FileList,
     current: &Origin,
     options: &RestoreOptions<'_>,
+    accepts_other_ring: bool,
 ) -> Result<(), Failure> {
     let recorded = &manifest.origin;
     let why = if manifest.files.as_ref() != Some(list) {
@@ -20,6 +21,8 @@ pub(crate) fn check(
         format!("is from the cluster {:?}: use --from-cluster to accept it", recorded.cluster)
     } else if recorded.identity.tokens != current.identity.tokens {
         format!("was taken on {:?} with different tokens than this node has", recorded.address)
+    } else if !accepts_other_ring && ring_change(recorded, current).is_some() {
+        return Err(options.ring_refusal());
     } else if recorded.identity.host_id != current.identity.host_id && !options.other_host_ids {
         format!(
             "is from host ID {:?}, which had this node's tokens: use --other-host-ids to accept it",

@@ -6,8 +6,11 @@ mod compatibility;
 mod formats;
 mod logic;
 mod schema;
+mod schema_differences;
+mod schema_report;
 mod stages;
 mod stream;
+mod table_schema;
 
 pub use logic::run;
 pub use stages::{manifest, plan};

@@ -2,6 +2,7 @@
 use crate::{
     compatibility,
     formats::SstableReader,
+    schema_report::{SchemaReport, check_differences, with_snapshot},
     stages::{RestoreOptions, Source},
     stream::StreamRestore,
 };
@@ -9,7 +10,8 @@ use quorate_backup_store::{DOWNLOAD_SCRIPT, Store};
 use quorate_lifecycle::{DirectorySettings, Paths, Release};
 use quorate_node_data::{BackupManifest, FileList, Origin, answer, part_name, place, step};
 use quorate_sdk::{
-    Args, Call, Cql, CqlChange, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script,
+    Args, Call, Cql, CqlChange, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
+    ResultNote, Script,
 };
 
 /// Runs one stage on one node.
@@ -21,6 +23,16 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let options = RestoreOptions::read(args)?;
+    if node.context().stage == "statements" {
+        if node.context().target_index > 0 {
+            return Ok(Outcome::done("another node does this"));
+        }
+        if !covers_ring(node)? {
+            let advice = "do not truncate: a node was skipped, so its rows may not come back";
+            node.warn(advice);
+            return Ok(Outcome::done(advice));
+        }
+    }
     let paths = Paths::find(node, args)?;
     let settings = paths.directory_settings(node)?.with_working_directory(node)?;
     let store = match &options.source {
@@ -45,7 +57,8 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         "download" => restore.download(),
         "tables" => restore.check_tables(),
         "statements" => {
-            restore.step("print_statements").check()?;
+            let statements = restore.schema_report()?.truncate_statements();
+            restore.step("print_statements").stdin(statements).check()?;
             Ok(Outcome::done(format!(
                 "see the statements with `quorate logs {}`",
                 node.context().job
@@ -55,10 +68,17 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         "clear" => {
             restore.step("clean_up").check()?;
             let tag = restore.options.tag;
-            Ok(Outcome::done(format!("merged {tag} with the live data; repair these tables next")))
+            Ok(Outcome::done(format!("merged {tag} with the live data")))
         }
         other => Err(Failure::usage(format!("restore has no stage '{other}'"))),
     }
+}
+
+/// Returns `true` if every node of the ring takes part in the stage.
+fn covers_ring<H: Host>(node: &Node<H>) -> Result<bool, Failure> {
+    let context = node.context();
+    Ok(context.left_out == 0
+        && node.host().topology()?.nodes.len() <= context.target_count as usize)
 }
 
 struct NodeRestore<'a, H> {
@@ -78,7 +98,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
     }
 
     fn step_in(&self, name: &str, directories: &[String]) -> Call<'_> {
-        let script = include_str!("restore.sh");
+        let script = concat!(include_str!("restore.sh"), include_str!("schemas.sh"));
         let call = match &self.store {
             Some(store) => {
                 let scripts = [script, DOWNLOAD_SCRIPT, include_str!("from_store.sh")];
@@ -115,23 +135,30 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
                 .map_err(|failure| failure.because("no complete backup was found"));
         };
         let tag = self.options.tag;
-        if store.find(tag)?.finish.is_none() {
+        let backup = store.find(tag)?;
+        let is_complete =
+            backup.finish.as_ref().is_some_and(|end| end.nodes >= backup.start.members);
+        if backup.finish.is_none() {
             self.node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
         }
         self.transfer("download_manifest", now).map_err(|failure| {
             match failure.message.contains("has no finished part") {
-                true => failure
-                    .because("no part has this node's tokens (for another ring, add --stream)"),
+                true if is_complete => self.options.ring_refusal(),
+                true => failure.because("no part has this node's tokens (to load the other parts, use --stream --accept-incomplete)"),
                 false => failure,
             }
         })
     }
 
     /// The backup's manifest, if the backup belongs on the node as it is `now`.
-    fn checked_manifest(&self, now: &Origin) -> Result<BackupManifest, Failure> {
+    fn checked_manifest(
+        &self,
+        now: &Origin,
+        accepts_other_ring: bool,
+    ) -> Result<BackupManifest, Failure> {
         let manifest = self.manifest()?;
         let list = FileList::parse(&answer(self.step("sum_up"))?)?;
-        compatibility::check(&manifest, &list, now, &self.options)?;
+        compatibility::check(&manifest, &list, now, &self.options, accepts_other_ring)?;
         Ok(manifest)
     }
 
@@ -151,24 +178,24 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
         reader.check(&versions, &manifest.origin.release, manifest.storage_mode.as_deref())
     }
 
-    fn compare_rings(
-        &self,
-        recorded: &Origin,
-        now: &Origin,
-        may_differ: bool,
-    ) -> Result<(), Failure> {
-        if recorded.predecessors.is_empty() || now.predecessors.is_empty() {
-            self.node.warn("cannot check whether nodes have left the ring since the backup");
+    /// Warns if the node may own other ranges than in the backup, and returns the reason.
+    fn compare_rings(&self, recorded: &Origin, now: &Origin) -> Option<String> {
+        let doubt = if recorded.predecessors.is_empty() || now.predecessors.is_empty() {
+            "cannot check whether nodes have left the ring since the backup".into()
         } else if let Some(change) = compatibility::ring_change(recorded, now) {
-            if !may_differ {
-                return Err(Failure::new(
-                    "ring",
-                    format!("{change}: use --other-ring to accept this"),
-                ));
-            }
-            self.node.warn(&format!("{change}: repair after the restore"));
-        }
-        Ok(())
+            let text = "the ring has changed, so rows that have moved are not restored";
+            self.node.note(ResultNote::partial(text));
+            change
+        } else if (&recorded.data_center, &recorded.rack) != (&now.data_center, &now.rack) {
+            format!(
+                "the backup was taken in rack {:?} of {:?}: this node may own different ranges",
+                recorded.rack, recorded.data_center
+            )
+        } else {
+            return None;
+        };
+        self.node.warn(&doubt);
+        Some(doubt)
     }
 
     fn check(&self) -> Result<Outcome, Failure> {
@@ -178,24 +205,45 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
             compatibility::check_importable(&self.directories[0])?;
         }
         self.download_manifest(&now)?;
-        let manifest = self.checked_manifest(&now)?;
+        let manifest = self.checked_manifest(&now, self.options.other_ring)?;
         let recorded = &manifest.origin;
-        self.compare_rings(recorded, &now, self.options.other_ring)?;
-        if (&recorded.data_center, &recorded.rack) != (&now.data_center, &now.rack) {
-            self.node.warn(&format!(
-                "the backup was taken in rack {:?} of {:?}: this node may own different ranges",
-                recorded.rack, recorded.data_center
-            ));
-        }
-        let selection = &self.options.transfer;
-        let wanted =
-            if selection.tables.is_empty() { &selection.keyspaces } else { &selection.tables };
-        self.step("choose_files").env("WANTED", wanted.join(" ").replace('.', "/")).check()?;
+        self.choose_files()?;
         self.check_formats(&manifest, &now)?;
+        if let Some(doubt) = self.compare_rings(recorded, &now) {
+            // This keeps the node out of the stage `statements`, which then prints nothing.
+            return Ok(Outcome::skipped(format!(
+                "the node will be restored, but do not truncate: {doubt}"
+            )));
+        }
         Ok(Outcome::done(match recorded.schema_versions == now.schema_versions {
             true => "the backup matches this node",
             false => "the backup matches this node; the schema has changed since the backup",
         }))
+    }
+
+    /// Chooses the named tables with their views: `TRUNCATE` empties those, and `import` does not
+    /// fill them.
+    fn choose_files(&self) -> Result<(), Failure> {
+        let (keyspaces, tables) = (&self.options.transfer.keyspaces, &self.options.transfer.tables);
+        let wanted = if tables.is_empty() { keyspaces } else { tables };
+        let wanted = wanted.join(" ").replace('.', "/");
+        self.step("choose_files").env("WANTED", &wanted).check()?;
+        if tables.is_empty() {
+            return Ok(());
+        }
+        with_snapshot(self.node, keyspaces, || answer(self.step("save_live_schemas")))?;
+        let views = Vec::from_iter(self.schema_report()?.unchosen_views().cloned()).join(" ");
+        if !views.is_empty() {
+            self.node
+                .info(&format!("these views are restored too, if the backup has them: {views}"));
+            let call = self.step("choose_files_with_views").env("WANTED", wanted);
+            call.env("VIEWS", views.replace('.', "/")).check()?;
+        }
+        Ok(())
+    }
+
+    fn schema_report(&self) -> Result<SchemaReport, Failure> {
+        SchemaReport::read(self.node.host(), self.step("report_schemas"))
     }
 
     fn download(&self) -> Result<Outcome, Failure> {
@@ -206,6 +254,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
 
     fn check_tables(&self) -> Result<Outcome, Failure> {
         let unsaved = self.find_tables()?;
+        check_differences(self.node, &self.schema_report()?.import_differences())?;
         if unsaved.is_empty() || !self.options.transfer.tables.is_empty() {
             return Ok(Outcome::done("every table exists"));
         }
@@ -213,33 +262,23 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
         let advice =
             format!("do not truncate these tables, which are not in the backup: {unsaved}");
         self.node.warn(&advice);
+        self.node.note(ResultNote::partial(format!("the backup lacks {unsaved}")));
         Ok(Outcome::done(format!("every table exists; {advice}")))
     }
 
-    /// Finds the directories of the live tables. A dropped table leaves its directory behind, but a
-    /// snapshot appears only in live tables; this works on every release, without CQL. Returns the
-    /// live tables that aren't restored, one on each line.
+    /// Finds the directories and schemas of the live tables. Returns the live tables that aren't
+    /// restored, one on each line.
     fn find_tables(&self) -> Result<String, Failure> {
-        let clear = || answer(self.node.nodetool(["clearsnapshot", "-t", &self.name]));
-        clear()?;
-        let keyspaces = self.options.transfer.keyspaces.iter().map(String::as_str);
-        let skips = Release::of(self.node.facts()).is_ok_and(|release| release.has_skip_flush());
-        let words = ["snapshot"].into_iter().chain(skips.then_some("--skip-flush"));
-        let words = words.chain(["-t", &self.name]).chain(keyspaces);
-        let taken = self.node.nodetool(words).check();
-        let found = taken
-            .map_err(|failure| failure.because("every keyspace must exist before the restore"))
-            .and_then(|_| answer(self.step("find_tables")));
-        let cleared = clear();
-        found.and_then(|unsaved| cleared.map(|_| unsaved))
+        let keyspaces = &self.options.transfer.keyspaces;
+        with_snapshot(self.node, keyspaces, || answer(self.step("inspect_tables")))
     }
 
     fn load(&self) -> Result<Outcome, Failure> {
         // The job may have stood before this stage for days. The tables may be truncated by now, so
         // another ring is no reason to leave them empty.
         let now = Origin::ask(self.node)?;
-        let manifest = self.checked_manifest(&now)?;
-        self.compare_rings(&manifest.origin, &now, true)?;
+        let manifest = self.checked_manifest(&now, true)?;
+        self.compare_rings(&manifest.origin, &now);
         self.check_formats(&manifest, &now)?;
         let imports = Release::parse(&now.release)?.has_import();
         let links = answer(self.step("link_sstables"))?;

@@ -114,7 +114,7 @@ find_tables() {
 print_statements() {
   echo "-- To keep only the backup's rows, run these statements in cqlsh BEFORE the stage load."
   echo "-- Do not run them if the job has skipped a node: that node would lose its data."
-  sed 's|\(.*\)/\(.*\)|TRUNCATE "\1"."\2";|' "$work/tables"
+  tee "$work/truncate.cql"
 }
 
 # Cassandra takes away what it loads, so it gets links, and the download stays whole for another

@@ -1,7 +1,10 @@
-//! Creates the keyspaces and tables of a backup that the cluster lacks.
+//! Creates the keyspaces, tables and indexes of a backup that the cluster lacks.
+use crate::table_schema::{SaiIndex, TableSchema};
 use quorate_backup_store::{Backup, SchemaObject, Store};
 use quorate_node_data::Transfer;
-use quorate_sdk::{Cql, CqlChange, CqlOptions, Failure, Files, Host, Outcome, Script};
+use quorate_sdk::{
+    Cql, CqlChange, CqlOptions, Failure, Files, Host, Node, Outcome, ResultNote, Script,
+};
 use std::collections::BTreeSet;
 
 const KINDS: [&str; 8] = [
@@ -33,11 +36,80 @@ pub(crate) fn create_missing<H: Host + Script + Files + Cql + CqlChange>(
         Err(failure) if failure.code == "cql-login" => return skip(&failure.message),
         live => live?,
     };
-    let selection =
+    let (keyspaces, tables) = chosen_names(backup, scope);
+    let missing = select(&schema, &live, keyspaces, tables, node.context().attempt > 1);
+    create(node, &missing)?;
+    let count = missing.iter().filter(|object| object.kind == "table").count();
+    Ok(Outcome::done(format!("tables created: {count}")))
+}
+
+/// Creates the missing SAI indexes. This must follow the load: the loaders send no SAI files, and
+/// Cassandra refuses a whole SSTable without them.
+pub(crate) fn create_indexes<H: Host + Script + Files + Cql + CqlChange>(
+    store: &Store<'_, H>,
+    backup: &Backup,
+    scope: &Transfer,
+) -> Result<(), Failure> {
+    let Some(mut saved) = store.schema(backup)? else {
+        store
+            .node()
+            .warn("no index is created, because the backup has the schema only as SSTables");
+        return Ok(());
+    };
+    let (node, (keyspaces, tables)) = (store.node(), chosen_names(backup, scope));
+    saved.retain(|object| {
+        SaiIndex::parse(&object.statements).is_some_and(|index| {
+            (keyspaces.is_empty() || keyspaces.contains(&object.keyspace))
+                && (tables.is_empty()
+                    || tables.contains(&format!("{}.{}", object.keyspace, index.table)))
+        })
+    });
+    if saved.is_empty() {
+        return Ok(());
+    }
+    let live = match SchemaObject::read_all(node.host()) {
+        Err(failure) if failure.code == "cql-login" => {
+            node.note(ResultNote::partial(
+                "no SAI index was created, because there is no CQL access",
+            ));
+            return Ok(());
+        }
+        live => live?,
+    };
+    let missing = Vec::from_iter(saved.iter().filter(|index| is_index_missing(index, &live)));
+    create(node, &missing)?;
+    if !missing.is_empty() {
+        let text = "wait until the new SAI indexes are built (see `nodetool compactionstats`)";
+        node.note(ResultNote::next_step(text));
+    }
+    Ok(())
+}
+
+/// Returns `false` if the index exists under any name, or its column is gone.
+fn is_index_missing(saved: &SchemaObject, live: &[SchemaObject]) -> bool {
+    let Some(index) = SaiIndex::parse(&saved.statements) else { return false };
+    let objects = || live.iter().filter(|object| object.keyspace == saved.keyspace);
+    let has_column = |table: &SchemaObject| {
+        TableSchema::parse(&table.statements).is_none_or(|schema| {
+            schema.columns.get(&index.column).is_some_and(|column| !column.is_dropped)
+        })
+    };
+    let mut indexes = objects().filter_map(|object| SaiIndex::parse(&object.statements));
+    objects()
+        .any(|object| object.kind == "table" && object.name == index.table && has_column(object))
+        && !indexes.any(|other| other.table == index.table && other.target == index.target)
+}
+
+/// Returns the keyspaces and the tables to restore. An empty list stands for all.
+fn chosen_names<'a>(backup: &'a Backup, scope: &'a Transfer) -> (&'a [String], &'a [String]) {
+    let keyspaces =
         if scope.keyspaces.is_empty() { &backup.start.keyspaces } else { &scope.keyspaces };
     let tables = if scope.tables.is_empty() { &backup.start.tables } else { &scope.tables };
-    let missing = select(&schema, &live, selection, tables, node.context().attempt > 1);
-    for (done, object) in (0..).zip(&missing) {
+    (keyspaces, tables)
+}
+
+fn create<H: Host + CqlChange>(node: &Node<H>, missing: &[&SchemaObject]) -> Result<(), Failure> {
+    for (done, object) in (0..).zip(missing) {
         let what = format!("the {} {}", object.kind, full_name(object));
         node.progress_of(&format!("creating {what}"), done, missing.len() as u64);
         for (index, statement) in statements(object)?.iter().enumerate() {
@@ -47,8 +119,7 @@ pub(crate) fn create_missing<H: Host + Script + Files + Cql + CqlChange>(
             })?;
         }
     }
-    let count = missing.iter().filter(|object| object.kind == "table").count();
-    Ok(Outcome::done(format!("tables created: {count}")))
+    Ok(())
 }
 
 /// Returns each keyspace as `KEYSPACE`, and each table as `KEYSPACE.TABLE`.
@@ -97,7 +168,8 @@ fn select<'a>(
             takes_dependents = is_chosen(object) && (is_retry || is_missing(object));
             is_chosen(object) && is_missing(object)
         }
-        _ => takes_dependents,
+        // See `create_indexes`.
+        _ => takes_dependents && SaiIndex::parse(&object.statements).is_none(),
     };
     schema.iter().filter(is_needed).collect()
 }
@@ -169,6 +241,17 @@ mod tests {
         );
         let function = "CREATE FUNCTION k.f() AS $$ return 'a'; $$;";
         assert_eq!(statements(&object("function", "k.f", function)).unwrap().len(), 1);
+    }
+
+    #[test]
+    fn sai_index_is_created_only_after_the_load() {
+        let table = object("table", "k.t", "CREATE TABLE k.t (a int PRIMARY KEY, b int);");
+        let index = object("index", "k.i", "CREATE CUSTOM INDEX i ON k.t (b) USING 'sai';");
+        let schema = [table.clone(), index.clone()];
+        assert_eq!(select(&schema, &BTreeSet::new(), &[], &[], false), [&table]);
+        assert!(is_index_missing(&index, &schema[..1]) && !is_index_missing(&index, &schema));
+        let narrower = object("table", "k.t", "CREATE TABLE k.t (a int PRIMARY KEY);");
+        assert!(!is_index_missing(&index, &[narrower]));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, PlanContext, PlanDocument, Select, Stage, argument,
+    Failure, Impact, Manifest, PlanContext, PlanDocument, ResultNote, Select, Stage, argument,
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
@@ -35,7 +35,10 @@ pub fn manifest() -> Manifest {
         argument("accept-incomplete", Flag, "With --stream: accept a backup that lacks nodes"),
         argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)"),
         argument("other-host-ids", Flag, "Accept a backup from another node with the same tokens"),
-        argument("other-ring", Flag, "Continue even if nodes joined or left since the backup"),
+        Argument {
+            needs_approval: true,
+            ..argument("other-ring", Flag, "Continue even if nodes joined or left since the backup")
+        },
         argument("from-cluster", Text, "Accept a backup from the cluster with this name"),
     ];
     Manifest {
@@ -110,6 +113,38 @@ impl<'a> RestoreOptions<'a> {
             transfer,
         })
     }
+
+    /// Returns the refusal for a ring that has changed, which is the same on old and new nodes.
+    pub(crate) fn ring_refusal(&self) -> Failure {
+        let advice = match self.source {
+            Source::Store(_) => {
+                let tables = self.transfer.tables.iter().filter_map(|name| name.split_once('.'));
+                let tables =
+                    Vec::from_iter(tables.map(|(_, name)| format!(" --table {name}"))).concat();
+                format!(
+                    "run `quorate restore --stream --tag {}{}{tables}` with the same cluster and store",
+                    self.tag,
+                    keyspace_flags(&self.transfer)
+                )
+            }
+            Source::Command(_) => "load the files with sstableloader (--other-ring restores only \
+                                   the rows that have not moved)"
+                .into(),
+        };
+        let why = "the ring has changed since the backup";
+        Failure::new("ring", format!("{why}: {advice}. Do not skip or truncate: start a new job"))
+    }
+}
+
+fn keyspace_flags(transfer: &Transfer) -> String {
+    transfer.keyspaces.iter().flat_map(|name| [" --keyspace-name ", name]).collect()
+}
+
+/// Names the repair that must follow. Too many keyspaces for one line become the whole cluster.
+fn repair_note(transfer: &Transfer) -> ResultNote {
+    let flags =
+        if transfer.keyspaces.len() <= 10 { keyspace_flags(transfer) } else { String::new() };
+    ResultNote::next_step(format!("run `quorate repair{flags}` on this cluster"))
 }
 
 /// Plans the stages `check`, `download`, `tables`, `load` and `clear`. If every node is restored,
@@ -131,20 +166,24 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             keeps_serving: true,
             ..Stage::new("download", "Download and verify the files")
         },
-        Stage::at_once("tables", "Check that every table exists"),
+        Stage::at_once("tables", "Compare each table with the backup's schema"),
     ];
+    let mut notes = vec![repair_note(&transfer)];
     if targets >= nodes {
-        let summary = "Print a TRUNCATE statement for each table, without running it";
+        let summary = "Print a TRUNCATE statement for each table whose rows will all come back";
+        // Only a stage on all nodes can tell whether one is missing.
         stages.push(Stage {
-            once: true,
-            again_elsewhere: true,
+            select: Select { done_of: Some("check".into()), ..Select::default() },
             ..Stage::at_once("statements", summary)
         });
+    } else {
+        notes.push(ResultNote::partial(format!("covers only {targets} of {nodes} nodes")));
     }
     stages.extend([
         Stage {
             no_way_back: Some(merge_warning(targets, nodes)),
             keeps_serving: true,
+            notes,
             ..Stage::new("load", "Load the SSTables")
         },
         Stage::at_once("clear", "Remove the downloaded files"),
@@ -157,14 +196,21 @@ fn stream_stages(transfer: &Transfer) -> Vec<Stage> {
     vec![
         Stage::at_once("check", "Divide the backup among the nodes, and check its formats"),
         Stage { once: true, ..Stage::at_once("schema", "Create the missing keyspaces and tables") },
-        Stage::at_once("tables", "Check that every table exists"),
+        Stage::at_once("tables", "Compare each table with the backup's schema"),
         Stage {
             no_way_back: Some(MERGE_WARNING.into()),
             max_concurrency: Some(transfer.nodes),
             keeps_serving: true,
+            notes: vec![repair_note(transfer)],
             ..Stage::new("load", "Download, verify and stream one table after the other")
         },
-        Stage { select: loaded, ..Stage::at_once("clear", "Remove the job's directories") },
+        Stage {
+            select: loaded,
+            ..Stage::at_once(
+                "clear",
+                "Remove the job's directories, and create missing SAI indexes",
+            )
+        },
     ]
 }
 
@@ -175,8 +221,8 @@ fn merge_warning(targets: usize, nodes: usize) -> String {
         );
     }
     format!(
-        "{MERGE_WARNING} To keep only the backup's rows, first run the TRUNCATE statements that \
-         `quorate logs JOB` shows. Truncate only if no node was skipped in this job: TRUNCATE \
-         also empties a skipped node, which is never loaded"
+        "{MERGE_WARNING} Do not truncate unless `quorate logs JOB` shows TRUNCATE statements; run \
+         those first to keep only the backup's rows. Truncate only if no node was skipped since: \
+         TRUNCATE also empties a skipped node, which is never loaded"
     )
 }

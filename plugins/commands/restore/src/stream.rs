@@ -1,12 +1,18 @@
 //! `restore --stream`: the targets divide the parts of a backup among themselves, and stream each
 //! row to the nodes that own its token now.
-use crate::{formats::SstableReader, schema, stages::RestoreOptions};
+use crate::{
+    formats::SstableReader,
+    schema,
+    schema_report::{SchemaReport, check_differences, with_snapshot},
+    stages::RestoreOptions,
+};
 use quorate_backup_store::{Backup, DOWNLOAD_SCRIPT, Part, Store};
 use quorate_lifecycle::{DirectorySettings, Line, Paths, Release};
 use quorate_membership::endpoint::Endpoint;
-use quorate_node_data::answer;
+use quorate_node_data::{answer, step};
 use quorate_sdk::{
-    Args, Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Outcome, Replicas, Script,
+    Args, Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Nodetool, Outcome, Replicas,
+    ResultNote, Script,
 };
 
 /// Cassandra's own keyspaces, except that of the roles.
@@ -54,7 +60,7 @@ pub(crate) struct StreamRestore<'a, H> {
     pub(crate) settings: DirectorySettings,
 }
 
-impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H> {
+impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H> {
     pub(crate) fn run(&self) -> Result<Outcome, Failure> {
         let context = self.store.node().context();
         if context.stage == "clear" {
@@ -66,6 +72,10 @@ impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H>
             return Err(Failure::new("incomplete", why));
         }
         if context.stage == "clear" {
+            if context.target_index == 0 {
+                let backup = self.store.find(self.options.tag)?;
+                schema::create_indexes(self.store, &backup, &self.options.transfer)?;
+            }
             return Ok(Outcome::done(format!("streamed {} into the ring", self.options.tag)));
         }
         let backup = self.store.find(self.options.tag)?;
@@ -78,7 +88,7 @@ impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H>
         }
         match context.stage.as_str() {
             "check" => self.check(&parts),
-            "tables" => self.check_tables().map(|()| Outcome::done("every table exists")),
+            "tables" => self.check_tables().and_then(|()| self.check_schemas(&parts[0])),
             _ => self.load(&parts),
         }
     }
@@ -131,7 +141,14 @@ impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H>
         let why = match source_dc {
             Some(name) if parts.is_empty() => format!("has no node of the data center {name}"),
             None if parts.is_empty() => "has no finished node".into(),
-            _ if parts.len() >= expected || accepts_incomplete => return Ok(parts),
+            _ if parts.len() >= expected || accepts_incomplete => {
+                let (count, all) = (parts.len(), backup.start.members as usize);
+                if count < all {
+                    let text = format!("has the data of only {count} of the backup's {all} nodes");
+                    self.store.node().note(ResultNote::partial(text));
+                }
+                return Ok(parts);
+            }
             _ => format!(
                 "has only {} of {expected} nodes, so rows may be missing: add --accept-incomplete, \
                  or name a whole data center with --source-dc",
@@ -188,6 +205,43 @@ impl<H: Host + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H>
 
     fn check_tables(&self) -> Result<(), Failure> {
         self.step("check_tables", None)?.check().map(drop)
+    }
+
+    fn check_schemas(&self, part: &Part) -> Result<Outcome, Failure> {
+        let output = answer(self.step("download_schemas", Some(part))?)?;
+        let keyspaces = output.lines().filter_map(|line| line.strip_prefix("keyspace "));
+        let keyspaces = Vec::from_iter(keyspaces.map(String::from));
+        if keyspaces.is_empty() {
+            return Ok(Outcome::done("its parts of the backup have no rows of these tables"));
+        }
+        let (node, directories) = (self.store.node(), self.settings.data()?);
+        let script = concat!(include_str!("restore.sh"), include_str!("schemas.sh"));
+        let name = format!("restore-{}", node.context().job);
+        let call = |function| step(node, script, function, &directories).env("RESTORE", &name);
+        with_snapshot(node, &keyspaces, || answer(call("save_live_schemas")))?;
+        let report = SchemaReport::read(node.host(), call("report_schemas"))?;
+        check_differences(node, &report.differences())?;
+        self.check_indexes(&report.indexes_that_block_streams())?;
+        Ok(Outcome::done("every table exists"))
+    }
+
+    /// sstableloader ignores `stream_entire_sstables`, and a running Cassandra cannot change it.
+    /// Dropping an index fails its queries, so the operator must choose.
+    fn check_indexes(&self, blocking: &[String]) -> Result<(), Failure> {
+        if blocking.is_empty()
+            || (self.loader()? == "jmx" && !self.settings.streams_entire_sstables()?)
+        {
+            return Ok(());
+        }
+        let drops = Vec::from_iter(blocking.iter().map(|name| format!("DROP INDEX {name};")));
+        let message = format!(
+            "Cassandra refuses whole SSTables for a table with an SAI index. Run `{}` and retry: \
+             after the load, the job creates the indexes that the backup's CQL schema has. To keep \
+             the indexes in use, run `quorate configure --set stream_entire_sstables=false`, and \
+             restore with --loader jmx",
+            drops.join(" ")
+        );
+        Err(Failure::new("refused", message))
     }
 
     fn load(&self, parts: &[Part]) -> Result<Outcome, Failure> {

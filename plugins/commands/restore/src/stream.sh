@@ -12,7 +12,7 @@ choose_sstables() {
     for name in $NAMED; do
         grep -qF " $name/" "$scratch/entries" || fail "the backup does not contain $name"
     done
-    # Cassandra builds the indexes itself.
+    # The loaders send no index files.
     awk '$3 ~ ENVIRON["WANTED"] && $3 !~ ENVIRON["UNWANTED"] && $3 ~ /-/ && $3 !~ /\/\.|-SAI\+|-SI_/' \
         "$scratch/entries" >"$work/$PART.txt"
     need_room "$1" "$(awk '{ split($3, name, "/"); size = bytes[name[1] "/" name[2]] += $2 }
@@ -25,6 +25,17 @@ tables_of() { cut -d ' ' -f 3 "$@" | cut -d / -f 1,2 | sort -u; }
 find_sstableloader() {
     PATH=$PATH:$CASSANDRA_BIN
     command -v sstableloader >/dev/null || fail "sstableloader was not found: try --loader jmx"
+}
+
+# Downloads the part's schema.cql of each table to load. Prints the keyspaces of these tables.
+download_schemas() {
+    open_store
+    download_part "$scratch/part"
+    tables_of "$work"/token_*.txt >"$work/tables"
+    without_table_ids <"$scratch/part/objects.txt" |
+        awk 'FILENAME == ARGV[1] { chosen[$0 "/schema.cql"] = 1; next } $3 in chosen' "$work/tables" - >"$scratch/schemas"
+    [ ! -s "$scratch/schemas" ] || download_files "$scratch/schemas" "$work/data"
+    sed 's|/.*||; s|^|keyspace |' "$work/tables" | sort -u
 }
 
 # Both loaders ignore the files of a table that does not exist, and report success.

@@ -40,6 +40,35 @@ fn stream_needs_tables_and_a_good_answer() {
 
 #[test]
 #[ignore = "needs rclone"]
+fn stream_checks_indexes_and_columns_before_the_load() {
+    let (site, schema) = (site_with_backup(), "d1/shop/carts-01/schema.cql");
+    site.sh(&format!(
+        "echo 'CREATE TABLE shop.carts (id int PRIMARY KEY, v int);' >{schema}
+         echo \"CREATE CUSTOM INDEX i ON shop.carts (v) USING 'sai';\" >>{schema}"
+    ));
+    site.backup("2", json!({})).unwrap();
+    let stream = || site.restore(json!({"tag": "backup-2", "stream": true, "loader": "jmx"}));
+    assert!(stream().unwrap_err().message.contains(r#"`DROP INDEX "shop"."i";`"#));
+    site.sh("test ! -e jmx; echo 'stream_entire_sstables: false' >>cassandra.yaml");
+    stream().unwrap();
+    site.sh(&format!("sed -i 's/v int/v text/' {schema}"));
+    assert!(stream().unwrap_err().message.contains("the column v is text, but int"));
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn old_replaced_and_new_nodes_all_name_stream() {
+    let site = site_with_backup();
+    for change in ["printf 1 >start", "sed -i 's/: a/: b/' info", "sed -i s/-5/-6/ info"] {
+        site.sh(change);
+        let message = site.restored_rows("backup-1").unwrap_err().message;
+        let command = "`quorate restore --stream --tag backup-1 --keyspace-name shop`";
+        assert!(message.contains(command) && !message.contains("--other"), "{message}");
+    }
+}
+
+#[test]
+#[ignore = "needs rclone"]
 fn stream_refuses_another_partitioner() {
     let site = Site::new();
     site.sh("echo 'partitioner: org.apache.cassandra.dht.RandomPartitioner' >>cassandra.yaml");

@@ -155,6 +155,15 @@ impl DirectorySettings {
         Ok(self.authenticator()? == NO_AUTHENTICATOR && !has_tls)
     }
 
+    /// Returns `stream_entire_sstables`, which is on by default.
+    ///
+    /// # Errors
+    /// Code `yaml`: the setting isn't a single value.
+    pub fn streams_entire_sstables(&self) -> Result<bool, Failure> {
+        let value = self.scalar("stream_entire_sstables")?;
+        Ok(!value.is_some_and(|value| value.eq_ignore_ascii_case("false")))
+    }
+
     /// Returns `rpc_address`, unless it is unset or stands for all addresses.
     ///
     /// # Errors

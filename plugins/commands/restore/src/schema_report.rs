@@ -1,0 +1,201 @@
+//! Reads the schemas of the chosen tables from a node, and judges whether their rows can come back.
+//!
+//! Both sides come from the `schema.cql` of a snapshot, so this needs no CQL access.
+use crate::{
+    schema_differences::{Difference, Effect, compare},
+    table_schema::TableSchema,
+};
+use quorate_lifecycle::Release;
+use quorate_node_data::answer;
+use quorate_sdk::{Call, Failure, Files, Host, Node, Nodetool, ResultNote};
+use std::collections::{BTreeMap, BTreeSet};
+
+const MAX_REPORT_BYTES: u64 = 16 << 20;
+
+/// The maximum number of differences that one message names.
+const MAX_NAMED: usize = 3;
+
+/// Runs a step while the keyspaces have the job's snapshot, and returns its output. A dropped table
+/// leaves its directory behind, but a snapshot appears only in live tables.
+pub(crate) fn with_snapshot<H: Host + Nodetool>(
+    node: &Node<H>,
+    keyspaces: &[String],
+    step: impl FnOnce() -> Result<String, Failure>,
+) -> Result<String, Failure> {
+    let name = format!("restore-{}", node.context().job);
+    let clear = || answer(node.nodetool(["clearsnapshot", "-t", &name]));
+    clear()?;
+    let skips = Release::of(node.facts()).is_ok_and(|release| release.has_skip_flush());
+    let words = ["snapshot"].into_iter().chain(skips.then_some("--skip-flush"));
+    let words = words.chain(["-t", &name]).chain(keyspaces.iter().map(String::as_str));
+    let output = (node.nodetool(words).check())
+        .map_err(|failure| failure.because("every keyspace must exist before the restore"))
+        .and_then(|_| step());
+    let cleared = clear();
+    output.and_then(|output| cleared.map(|_| output))
+}
+
+/// The output of the step `report_schemas`. Tables are named `KEYSPACE.TABLE`.
+#[derive(Default)]
+pub(crate) struct SchemaReport {
+    chosen: BTreeSet<String>,
+    /// The backup's schemas that differ from the live ones; `None` if one cannot be read.
+    saved: BTreeMap<String, Option<TableSchema>>,
+    live: BTreeMap<String, TableSchema>,
+}
+
+impl SchemaReport {
+    pub(crate) fn read(host: &impl Files, step: Call<'_>) -> Result<Self, Failure> {
+        let output = answer(step)?;
+        Ok(match output.lines().last().and_then(|line| line.strip_prefix("file ")) {
+            Some(path) => {
+                Self::parse(&String::from_utf8_lossy(&host.read(path, MAX_REPORT_BYTES)?.bytes))
+            }
+            None => Self::parse(&output),
+        })
+    }
+
+    fn parse(text: &str) -> Self {
+        let (mut report, mut lines) = (Self::default(), text.lines().peekable());
+        while let Some(heading) = lines.next() {
+            let body = std::iter::from_fn(|| lines.next_if(|line| line.starts_with('|')));
+            let schema =
+                TableSchema::parse(&Vec::from_iter(body.map(|line| &line[1..])).join("\n"));
+            match heading.split_once(' ') {
+                Some(("chosen", name)) => report.chosen.extend([name.to_owned()]),
+                Some(("saved", name)) => report.saved.extend([(name.to_owned(), schema)]),
+                Some(("live", name)) => report.live.extend(schema.map(|it| (name.to_owned(), it))),
+                // A login script may print lines of its own.
+                _ => {}
+            }
+        }
+        report
+    }
+
+    /// Returns each live view with its base table.
+    fn views(&self) -> impl Iterator<Item = (&String, String)> {
+        self.live.iter().filter_map(|(name, schema)| {
+            let (keyspace, _) = name.split_once('.')?;
+            Some((name, format!("{keyspace}.{}", schema.view.as_ref()?.base_table)))
+        })
+    }
+
+    /// Returns the views of chosen tables that are not chosen themselves.
+    pub(crate) fn unchosen_views(&self) -> impl Iterator<Item = &String> {
+        let views = self.views().filter(|(_, base)| self.chosen.contains(base));
+        views.map(|(view, _)| view).filter(|view| !self.chosen.contains(*view))
+    }
+
+    /// Returns the differences that matter to a stream, each with its table.
+    pub(crate) fn differences(&self) -> Vec<(&String, Difference)> {
+        let mut all = Vec::new();
+        for (name, saved) in &self.saved {
+            let found = match saved.as_ref().zip(self.live.get(name)) {
+                Some((saved, live)) => compare(saved, live),
+                None => vec![
+                    Effect::Unknown
+                        .because("cannot compare the columns without a readable schema.cql"),
+                ],
+            };
+            all.extend(found.into_iter().map(|difference| (name, difference)));
+        }
+        all
+    }
+
+    /// Returns the differences that matter to `nodetool import`, which does not update views.
+    pub(crate) fn import_differences(&self) -> Vec<(&String, Difference)> {
+        let why = "the view is not restored with its table (create it anew after the restore)";
+        let views = self.unchosen_views().map(|view| (view, Effect::Incomplete.because(why)));
+        self.differences().into_iter().chain(views).collect()
+    }
+
+    /// Returns a line of CQL for each chosen table: its `TRUNCATE`, or the reason against it.
+    /// Cassandra refuses to truncate a view, and empties it with its table.
+    pub(crate) fn truncate_statements(&self) -> String {
+        let (views, differences) = (BTreeMap::from_iter(self.views()), self.import_differences());
+        let line = |table: &String| {
+            let obstacle = differences.iter().find(|(name, difference)| match difference.effect {
+                // A load that fails leaves all later tables empty too.
+                Effect::Unloadable | Effect::Unknown => true,
+                Effect::Incomplete => views.get(name).unwrap_or(name) == table,
+                Effect::DroppedColumn => false,
+            });
+            match obstacle {
+                Some((name, Difference { text, .. })) => {
+                    format!(
+                        "-- Do not truncate {table}. {name}: {}\n",
+                        text.replace(char::is_control, " ")
+                    )
+                }
+                None => format!("TRUNCATE \"{}\";\n", table.replace('.', "\".\"")),
+            }
+        };
+        self.chosen.iter().filter(|table| !views.contains_key(table)).map(line).collect()
+    }
+
+    /// Returns the quoted names of the SAI indexes that make Cassandra refuse an SSTable which a
+    /// loader sends whole. With a view or CDC, Cassandra writes each row anew instead.
+    pub(crate) fn indexes_that_block_streams(&self) -> Vec<String> {
+        let bases = BTreeSet::from_iter(self.views().map(|(_, base)| base));
+        let mut names = Vec::new();
+        for (table, schema) in &self.live {
+            if self.chosen.contains(table) && !bases.contains(table) && !schema.has_cdc {
+                let keyspace = table.split('.').next().unwrap_or_default();
+                names.extend(
+                    schema
+                        .sai_indexes
+                        .iter()
+                        .map(|index| format!("\"{keyspace}\".\"{}\"", index.name)),
+                );
+            }
+        }
+        names
+    }
+}
+
+/// Refuses differences with which the load would fail, and reports the others.
+pub(crate) fn check_differences<H: Host>(
+    node: &Node<H>,
+    differences: &[(&String, Difference)],
+) -> Result<(), Failure> {
+    let describe = |effect: Effect| {
+        let found = differences.iter().filter(|(_, difference)| difference.effect == effect);
+        let mut texts =
+            Vec::from_iter(found.map(|(name, found)| format!("{name}: {}", found.text)));
+        if texts.len() > MAX_NAMED {
+            let more = texts.split_off(MAX_NAMED).len();
+            texts.push(format!("and {more} more"));
+        }
+        (!texts.is_empty()).then(|| texts.join(", "))
+    };
+    if let Some(text) = describe(Effect::Unloadable) {
+        let advice = "Do not truncate. Give each table the schema of its schema.cql in the backup \
+                      and retry, or choose other tables with --table";
+        return Err(Failure::new("schema", format!("cannot load {text}. {advice}")));
+    }
+    if let Some(text) = describe(Effect::Unknown) {
+        node.warn(&format!("do not truncate, because the load may fail: {text}"));
+    }
+    for text in [Effect::Incomplete, Effect::DroppedColumn].into_iter().filter_map(describe) {
+        node.warn(&text);
+        node.note(ResultNote::partial(text));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sai_blocks_streams_unless_rows_are_written_anew() {
+        let table = "chosen k.t\nlive k.t\n|CREATE TABLE k.t (a int PRIMARY KEY) WITH cdc = false;\n\
+                     |CREATE CUSTOM INDEX i ON k.t (a) USING 'StorageAttachedIndex';\n";
+        let view = "live k.v\n|CREATE MATERIALIZED VIEW k.v AS SELECT * FROM k.t PRIMARY KEY (a);";
+        let blocking = |text: &str| SchemaReport::parse(text).indexes_that_block_streams();
+        assert_eq!(blocking(table), [r#""k"."i""#]);
+        assert!(blocking(&format!("{table}{view}")).is_empty());
+        assert!(blocking(&table.replace("false", "true")).is_empty());
+        assert!(blocking(&table.replace("StorageAttached", "SASI")).is_empty());
+    }
+}

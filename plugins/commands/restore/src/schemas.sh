@@ -1,0 +1,60 @@
+# Collects the schema.cql of live tables and of the backup's, after restore.sh. $work/tables lists
+# the chosen tables, and $work/data has the backup's files.
+# shellcheck disable=SC2154 # $work and $list are set by restore.sh.
+
+# Copies each schema.cql of the job's snapshot to $work/schemas/KEYSPACE.TABLE. Takes the data directories.
+save_live_schemas() {
+    rm -rf "$work/schemas"
+    mkdir "$work/schemas"
+    for data; do
+        for file in "$data"/*/*/snapshots/"$RESTORE"/schema.cql; do
+            [ -f "$file" ] || continue
+            table=${file#"$data"/}
+            table=${table%/snapshots/"$RESTORE"/schema.cql}
+            table=${table%-*}
+            cat "$file" >"$work/schemas/${table%/*}.${table#*/}"
+        done
+    done
+}
+
+inspect_tables() {
+    save_live_schemas "$@"
+    find_tables "$@"
+}
+
+# print_schema SIDE KEYSPACE.TABLE FILE: the prefix keeps a table's comment from posing as a heading.
+print_schema() {
+    echo "$1 $2"
+    [ ! -f "$3" ] || awk '{ print "|" $0 }' "$3"
+}
+
+# Writes the names of the chosen tables, both schemas of each that has changed, and the live schemas
+# with a view or a custom index. Prints that report if it is short, and otherwise its path.
+report_schemas() {
+    mkdir -p "$work/schemas"
+    {
+        while IFS=/ read -r keyspace table; do
+            saved=$work/data/$keyspace/$table/schema.cql
+            live=$work/schemas/$keyspace.$table
+            echo "chosen $keyspace.$table"
+            # Cassandra writes no schema.cql for its own tables.
+            case $keyspace in system_auth | system_distributed | system_traces) continue ;; esac
+            if [ -s "$live" ] && cmp -s "$saved" "$live"; then continue; fi
+            print_schema saved "$keyspace.$table" "$saved"
+            print_schema live "$keyspace.$table" "$live"
+        done <"$work/tables"
+        grep -rlE '^CREATE (MATERIALIZED VIEW|CUSTOM INDEX) ' "$work/schemas" >"$work/special" || [ $? = 1 ]
+        while IFS= read -r live; do
+            print_schema live "${live##*/}" "$live"
+        done <"$work/special"
+    } >"$work/report"
+    if [ "$(wc -c <"$work/report")" -le 30000 ]; then cat "$work/report"; else echo "file $work/report"; fi
+}
+
+# Chooses the files of WANTED, and of those of VIEWS that the backup has.
+choose_files_with_views() {
+    for view in $VIEWS; do
+        if grep -qF " $view/" "$list"; then WANTED="$WANTED $view"; fi
+    done
+    choose_files "$@"
+}
