@@ -131,6 +131,8 @@ class Cluster:
             settings["dynamic_snitch"] = False
         if not shape.waits_for_peers:
             settings["block_for_peers_timeout_in_secs"] = -1
+        if shape.views:
+            settings["materialized_views_enabled"] = True
         if shape.second_disk:
             settings["data_file_directories"].append(str(node.directory / "data2"))
         if shape.cql_login:

@@ -22,6 +22,7 @@ import membership
 import named_cluster
 import procedures
 import repairs
+import restore_indexes
 import safety
 import scenarios
 import scripts
@@ -39,6 +40,7 @@ from scenarios import Scenario
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
 NIGHTLY += repairs.LONG
+NIGHTLY += restore_indexes.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

@@ -38,6 +38,8 @@ class Shape(NamedTuple):
     """Whether `cpu.spent` counts processes that detached themselves from a login, as quorate's actions do."""
     even_tokens: bool = False
     """Whether the first nodes, with `tokens=1`, own equal parts of the ring."""
+    views: bool = False
+    """Whether materialized views are enabled; needs 4.1 or later."""
 
     def places(self) -> list[tuple[str, str]]:
         """The data center and rack of each node."""

@@ -144,7 +144,10 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
         self.transfer("download_manifest", now).map_err(|failure| {
             match failure.message.contains("has no finished part") {
                 true if is_complete => self.options.ring_refusal(),
-                true => failure.because("no part has this node's tokens (to load the other parts, use --stream --accept-incomplete)"),
+                true => failure.because(
+                    "no part has this node's tokens (to load the other parts, use --stream \
+                     --accept-incomplete)",
+                ),
                 false => failure,
             }
         })

@@ -189,7 +189,8 @@ mod tests {
 
     #[test]
     fn sai_blocks_streams_unless_rows_are_written_anew() {
-        let table = "chosen k.t\nlive k.t\n|CREATE TABLE k.t (a int PRIMARY KEY) WITH cdc = false;\n\
+        let table = "chosen k.t\nlive k.t\n\
+                     |CREATE TABLE k.t (a int PRIMARY KEY) WITH cdc = false;\n\
                      |CREATE CUSTOM INDEX i ON k.t (a) USING 'StorageAttachedIndex';\n";
         let view = "live k.v\n|CREATE MATERIALIZED VIEW k.v AS SELECT * FROM k.t PRIMARY KEY (a);";
         let blocking = |text: &str| SchemaReport::parse(text).indexes_that_block_streams();

@@ -122,7 +122,8 @@ impl<'a> RestoreOptions<'a> {
                 let tables =
                     Vec::from_iter(tables.map(|(_, name)| format!(" --table {name}"))).concat();
                 format!(
-                    "run `quorate restore --stream --tag {}{}{tables}` with the same cluster and store",
+                    "run `quorate restore --stream --tag {}{}{tables}` with the same cluster \
+                     and store",
                     self.tag,
                     keyspace_flags(&self.transfer)
                 )

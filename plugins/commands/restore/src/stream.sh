@@ -33,7 +33,8 @@ download_schemas() {
     download_part "$scratch/part"
     tables_of "$work"/token_*.txt >"$work/tables"
     without_table_ids <"$scratch/part/objects.txt" |
-        awk 'FILENAME == ARGV[1] { chosen[$0 "/schema.cql"] = 1; next } $3 in chosen' "$work/tables" - >"$scratch/schemas"
+        awk 'FILENAME == ARGV[1] { chosen[$0 "/schema.cql"] = 1; next } $3 in chosen' \
+            "$work/tables" - >"$scratch/schemas"
     [ ! -s "$scratch/schemas" ] || download_files "$scratch/schemas" "$work/data"
     sed 's|/.*||; s|^|keyspace |' "$work/tables" | sort -u
 }
