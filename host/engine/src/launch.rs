@@ -300,6 +300,7 @@ impl ClusterLauncher<'_> {
     /// Locks a job, pins its components, and journals its first records.
     async fn create_job(&self, prepared: PreparedJob) -> Result<LockedJob, EngineError> {
         let PreparedJob { mut created, warnings, strategy, variables, preempted, .. } = prepared;
+        self.session.caller.check_plan(self.request.command.manifest(), &created)?;
         // Another process may have created a job with this id since the check; leave that job
         // alone.
         let lock = loop {

@@ -1,11 +1,12 @@
 //! The server as a client of the engine: who asks, on which cluster, and where messages go.
 use crate::{live::lock, problem::Problem, state::State};
+use quorate_contract::Manifest;
 use quorate_engine::{
     Caller, Client, ClusterDefinition, EngineError, HandoverState, JobDisplay, JobEvents,
     KnownNode, KnownRing, ReportedKeySource, ReportedKeys, SeedChange, Session, SshEnvironment,
 };
 use quorate_fleet::{Cluster, ClusterNode, KeyUse, Record, pool_of, resolve_paths};
-use quorate_journal::JobView;
+use quorate_journal::{JobDefinition, JobView};
 use quorate_ports::BoxFuture;
 use quorate_spec::{ClusterSpec, SettingValue};
 use quorate_store::Home;
@@ -13,6 +14,10 @@ use std::sync::{Arc, Mutex};
 
 /// Receives the events of a job, and returns the handles that control it.
 pub(crate) type JobObserver = Box<dyn Fn(Vec<JobView>, JobEvents) -> JobDisplay + Send + Sync>;
+
+/// Decides whether a job with this command and plan may be created.
+pub(crate) type PlanCheck =
+    Box<dyn Fn(&Manifest, &JobDefinition) -> Result<(), EngineError> + Send + Sync>;
 
 /// The engine's client for one request on one cluster. It knows no secret and asks nobody.
 pub(crate) struct ServerClient {
@@ -26,6 +31,7 @@ pub(crate) struct ServerClient {
     spec: ClusterSpec,
     on_message: Box<dyn Fn(&str) + Send + Sync>,
     observer: Option<JobObserver>,
+    plan_check: Option<PlanCheck>,
 }
 
 pub(crate) fn ring_of(cluster: &Cluster) -> Option<KnownRing> {
@@ -62,6 +68,7 @@ impl ServerClient {
             version: None,
             on_message: Box::new(|_| {}),
             observer: None,
+            plan_check: None,
         })
     }
 
@@ -104,6 +111,10 @@ impl ServerClient {
 
     pub(crate) fn with_observer(self, observer: JobObserver) -> Self {
         Self { observer: Some(observer), ..self }
+    }
+
+    pub(crate) fn with_plan_check(self, check: PlanCheck) -> Self {
+        Self { plan_check: Some(check), ..self }
     }
 
     pub(crate) fn settings(&self) -> &ClusterSpec {
@@ -234,6 +245,10 @@ impl Client for ServerClient {
     /// Requests are strict, so this is not asked. If it were, nobody could answer.
     fn confirm_outage<'a>(&'a self, _warnings: &'a [String]) -> BoxFuture<'a, bool> {
         Box::pin(std::future::ready(false))
+    }
+
+    fn check_plan(&self, command: &Manifest, job: &JobDefinition) -> Result<(), EngineError> {
+        self.plan_check.as_ref().map_or(Ok(()), |check| check(command, job))
     }
 
     fn display_jobs(

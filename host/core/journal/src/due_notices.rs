@@ -80,6 +80,12 @@ impl NoticeState {
         self.held.cause(node)
     }
 
+    /// Returns the nodes that have been held for `--notify-after` at `now`, reported or not.
+    pub fn long_held_nodes(&self, now: u64) -> Vec<NodeId> {
+        let since = now.checked_sub(self.settings.after_ms).filter(|_| self.is_running);
+        since.into_iter().flat_map(|since| self.held.held_since(since)).collect()
+    }
+
     /// Sets whether the job starts no further node for now.
     pub(crate) fn set_halted(&mut self, is_halted: bool, at: u64) {
         self.held.halted(is_halted, at);

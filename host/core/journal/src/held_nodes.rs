@@ -109,6 +109,12 @@ impl Holds {
         unnotified.map(|(node, hold)| (*node, hold.since))
     }
 
+    /// Returns the nodes for which the job has waited since a time, or longer.
+    pub(crate) fn held_since(&self, at: u64) -> impl Iterator<Item = NodeId> {
+        let counts = move |hold: &Hold| hold.since <= at && !(self.halted && hold.awaits_start);
+        self.nodes.iter().filter(move |(_, hold)| counts(hold)).map(|(node, _)| *node)
+    }
+
     pub(crate) fn cause(&self, node: NodeId) -> Option<&HoldCause> {
         self.nodes.get(&node).map(|hold| &hold.cause)
     }

@@ -7,7 +7,8 @@ use crate::{
 };
 use node_budget::{NodeBudget, NodeReservation};
 use quorate_catalog::clusters::KnownRing;
-use quorate_journal::{JobView, JournalEntry};
+use quorate_contract::Manifest;
+use quorate_journal::{JobDefinition, JobView, JournalEntry};
 use quorate_ports::{BoxFuture, JobId, Secret};
 use quorate_runner::{RunnerEvent, StopRequest};
 use quorate_schedule::JobEnd;
@@ -176,6 +177,14 @@ pub trait Client: Send + Sync {
     /// nodes.
     fn confirm_outage<'a>(&'a self, _warnings: &'a [String]) -> BoxFuture<'a, bool> {
         Box::pin(ready(true))
+    }
+
+    /// Checks the final plan of a job, before the job is created.
+    ///
+    /// # Errors
+    /// The job must not run. The request is then refused.
+    fn check_plan(&self, _command: &Manifest, _job: &JobDefinition) -> Result<(), EngineError> {
+        Ok(())
     }
 
     /// Called for each record that is journalled before the job runs.
