@@ -90,8 +90,8 @@ OUTAGES = [
         "blocked-run-waits-for-ever",
         "a job never ends, because a command waits for a node that the job has given up",
         "host/core/schedule/src/job/stop_and_finish.rs",
-        "if self.are_runs_stuck() {",
-        "if self.are_runs_stuck() && now == 0 {",
+        "|| self.are_runs_stuck() {",
+        "|| self.are_runs_stuck() && now == 0 {",
         by="schedule/outages/job_stops_when_a_given_up_node_blocks_a_run",
     ),
     Mutation(

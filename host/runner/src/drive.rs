@@ -8,6 +8,7 @@ mod instruction_intake;
 mod lease_renewal;
 mod node_runs;
 mod other_job_actions;
+mod process_watches;
 pub(crate) mod strategy_input;
 mod topology_strategy_tasks;
 mod wall_clock;
@@ -150,6 +151,7 @@ pub async fn drive(
         handles: BTreeMap::new(),
         cancelled_runs: BTreeMap::new(),
         health_waiters: BTreeMap::new(),
+        process_watches: BTreeMap::new(),
         suspects: watch::Sender::default(),
         must_ask: watch::Sender::default(),
         admitted_down: watch::Sender::default(),
@@ -208,6 +210,7 @@ struct Driver {
     /// Runs whose time limit has passed, and that may still journal the end of their action.
     cancelled_runs: BTreeMap<NodeId, AbortHandle>,
     health_waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
+    process_watches: process_watches::ProcessWatches,
     /// The suspected nodes. Runs are woken only for new suspects.
     suspects: watch::Sender<Vec<NodeId>>,
     /// [`Job::needs_readmission`], for the runs.

@@ -54,9 +54,12 @@ pub(crate) use state::RunState;
 pub(crate) use unsettled_actions::UnsettledActions;
 
 use crate::{
-    action_io::upload_content::Uploads, clock_wait::sleep_until_ms,
-    host_calls::token_ranges::PrimaryRanges, journal_writer::RunnerJournal,
-    machine_directory::MachineDirectory, observe::claim_readings::ClaimReadings,
+    action_io::upload_content::Uploads,
+    clock_wait::sleep_until_ms,
+    host_calls::token_ranges::PrimaryRanges,
+    journal_writer::RunnerJournal,
+    machine_directory::MachineDirectory,
+    observe::{claim_readings::ClaimReadings, process_watch::ProcessWatch},
 };
 use action_admission::AdmissionControl;
 use action_runner::ActionRunner;
@@ -139,6 +142,7 @@ impl NodeCalls {
         link: DriverLink,
         settings: NodeRunConfig,
         builder: ActionBuilder,
+        process: ProcessWatch,
         job: JobResources,
     ) -> Self {
         let JobResources {
@@ -172,6 +176,7 @@ impl NodeCalls {
             link.clone(),
             settings.clone(),
             &builder.variables,
+            process,
         );
         let hold = OutageHold {
             state: state.clone(),

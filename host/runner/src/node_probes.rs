@@ -1,6 +1,7 @@
 //! The preflight: probes all targets concurrently before anything is done to them, and returns the
 //! facts per node.
 pub(crate) mod lease_holders;
+pub(crate) mod process_sample;
 pub(crate) mod service_check;
 
 use quorate_ports::{

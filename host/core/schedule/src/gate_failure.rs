@@ -83,6 +83,14 @@ pub enum GateFailure {
 }
 
 impl GateFailure {
+    /// Returns `true` if a node without a running Cassandra can fail in this way.
+    pub fn may_be_down(&self) -> bool {
+        matches!(
+            self,
+            Self::NotUp { .. } | Self::NoAnswer(_) | Self::Suspected(_) | Self::NoRound(_)
+        )
+    }
+
     /// Returns a machine-readable name for the kind of failure.
     pub fn kind(&self) -> &'static str {
         match self {

@@ -9,6 +9,7 @@ mod claim_grants;
 mod cluster_changes;
 mod confirmation;
 mod events;
+mod idle_state;
 mod liveness_signals;
 mod machines;
 mod neighbour_gauges;
@@ -116,7 +117,7 @@ pub struct Job {
     propose_again: bool,
     /// The state of the lease, if the job needs one.
     lease: Option<LeaseState>,
-    idle: yield_to_other_jobs::IdleState,
+    idle: idle_state::IdleState,
     external_outages: unexpected_outages::ExternalOutages,
     window_state: window_state::WindowState,
     holds: BTreeMap<NodeId, HoldReason>,
@@ -220,7 +221,7 @@ impl Job {
             proposing: false,
             propose_again: false,
             lease: None,
-            idle: yield_to_other_jobs::IdleState::default(),
+            idle: idle_state::IdleState::default(),
             external_outages: unexpected_outages::ExternalOutages::default(),
             window_state: window_state::WindowState::default(),
             holds: BTreeMap::new(),
@@ -438,6 +439,11 @@ impl Job {
             JobEvent::Requeued(node) => self.requeue(node, now),
             JobEvent::Fenced(node, by) => self.on_fenced(node, by, now),
             JobEvent::Ended(node, outcome) => self.on_command_ended(node, outcome, now),
+            JobEvent::CassandraEnded { node, attempt, failure } => {
+                if self.state.nodes.get(&node).is_some_and(|run| run.attempt == attempt) {
+                    self.fail_confirmation(node, failure, now);
+                }
+            }
             JobEvent::Lost(node) => {
                 self.watched.remove(&node);
                 self.record(Transition::GivenUp { node }, now);

@@ -146,6 +146,10 @@ impl JobState {
             Transition::Retried { node } => {
                 ("retried", node, |run| matches!(run.phase, Failed | Skipped))
             }
+            // Cassandra may die between the end of the command and the confirmation.
+            Transition::Ended { node, outcome: Outcome::Failed { .. } } => {
+                ("ended", node, |run| matches!(run.phase, Running | Confirming))
+            }
             Transition::Ended { node, .. } => ("ended", node, |run| run.phase == Running),
             Transition::Confirmed { node } => ("confirmed", node, |run| run.out),
             Transition::TimedOut { node, .. } => {

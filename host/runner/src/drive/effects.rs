@@ -105,6 +105,7 @@ impl Driver {
             }
         }
         self.flush(&mut batch).await?;
+        self.update_process_watches();
         self.publish_holds();
         Ok(job_end)
     }

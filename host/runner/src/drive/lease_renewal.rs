@@ -72,7 +72,7 @@ struct LeaseKeeper {
     clock: Arc<dyn Clock>,
     messages: UnboundedSender<DriverMessage>,
     votes: LeaseVotes,
-    /// The job only waits for its window.
+    /// See [`quorate_schedule::Job::is_idle`].
     is_idle: watch::Receiver<bool>,
     /// The nodes that store the lease.
     nodes: BTreeSet<NodeId>,
@@ -93,7 +93,7 @@ impl LeaseKeeper {
         }
         loop {
             if *self.is_idle.borrow_and_update() {
-                self.wait_for_window().await;
+                self.release_while_idle().await;
             }
             let started_at = self.clock.now();
             self.follow_topology().await;
@@ -130,7 +130,7 @@ impl LeaseKeeper {
     }
 
     /// Releases the lease, and returns when the job needs it again.
-    async fn wait_for_window(&mut self) {
+    async fn release_while_idle(&mut self) {
         self.report(LeaseState::Missing(MissingLease::Requesting));
         release_on(&self.leased, self.targets(&self.nodes)).await;
         self.leased.lease.release_count += 1;
@@ -287,7 +287,22 @@ impl Driver {
 
     pub(super) fn publish_idleness(&self) {
         let is_idle = self.job.is_idle();
-        self.is_idle.send_if_modified(|known| std::mem::replace(known, is_idle) != is_idle);
+        let has_changed =
+            self.is_idle.send_if_modified(|known| std::mem::replace(known, is_idle) != is_idle);
+        if has_changed && is_idle {
+            self.remove_fences_of_failed_nodes();
+        }
+    }
+
+    /// Lets other jobs start the failed nodes on which nothing of this job runs. A node that waits
+    /// and is out has failed before.
+    fn remove_fences_of_failed_nodes(&self) {
+        for (node, run) in self.job.nodes() {
+            let has_failed = matches!(run.phase, NodePhase::Failed | NodePhase::Waiting);
+            if has_failed && run.out && !self.may_still_run(*node) {
+                self.remove_fence(*node);
+            }
+        }
     }
 
     /// Releases the lease at the job's end, and the fences of failed nodes on which nothing of the
@@ -297,11 +312,7 @@ impl Driver {
             return;
         };
         lease_task.task.abort();
-        for (node, run) in self.job.nodes() {
-            if run.phase == NodePhase::Failed && run.out && !self.may_still_run(*node) {
-                self.remove_fence(*node);
-            }
-        }
+        self.remove_fences_of_failed_nodes();
         let nodes = lease_nodes(self.job.topology());
         let targets = nodes.iter().map(|node| self.locator.target(*node)).collect();
         let mut config = config.clone();

@@ -11,6 +11,7 @@ use crate::{
     },
     locate::locator::new_host_keys,
     observe::claim_readings::ClaimReadings,
+    observe::process_evidence::Expectation,
     observe::stream_monitor::StreamMonitor,
     repair_progress::StageNodes,
     replay::Replay,
@@ -285,7 +286,8 @@ impl Driver {
             forgets: self.cleanup_tasks.clone(),
             handed_on: unsettled,
         };
-        NodeCalls::new(access, link, settings, builder, resources)
+        let process = self.process_watch(node, Expectation::Started);
+        NodeCalls::new(access, link, settings, builder, process, resources)
     }
 
     /// Aborts a run that has timed out, once its action has had time to end and report that.

@@ -304,6 +304,11 @@ impl RunState {
         self.lock().is_touched()
     }
 
+    /// Returns the sequence number of the newest action; 0 before the first.
+    pub(super) fn last_action(&self) -> u32 {
+        self.lock().last_seq
+    }
+
     /// Returns `true` if the run has changed nothing, so that a new attempt can replace it.
     pub(super) fn may_requeue(&self) -> bool {
         let run = self.lock();

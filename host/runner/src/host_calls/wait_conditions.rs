@@ -1,5 +1,7 @@
 //! Waits for health, which the rounds decide, and for other conditions, which are polled
 //! independently of the rounds. Also reads fresh facts of a node.
+//!
+//! A wait that only a running Cassandra can end fails once that Cassandra has ended.
 use super::{
     call_error,
     driver_link::{DriverLink, DriverMessage},
@@ -11,17 +13,18 @@ use crate::{
     NodeQueries,
     clock_wait::sleep_until_ms,
     node_probes::service_check,
-    observe::rounds::{schema_by_node, statuses_by_node},
+    observe::{
+        peer_view::observed_status,
+        process_watch::{EXIT_CODE, ProcessWatch},
+        rounds::{schema_by_node, statuses_by_node},
+    },
 };
 use quorate_contract::{Condition, LiveFacts, NodeFacts, NodeState, WaitResult};
 use quorate_ports::{CallError, ClusterError, ClusterErrorKind, Gauge, NodeHost};
 use quorate_ring::{NodeId, NodeStatus, canonical_release};
-use quorate_schedule::{GaugeExcess, ServiceIssue, pick_observers};
+use quorate_schedule::{GaugeExcess, ServiceIssue};
 use std::sync::Arc;
-use tokio::sync::oneshot;
-
-/// How many other nodes are tried for their view of this node.
-const MAX_WITNESSES: usize = 3;
+use tokio::sync::{Mutex, oneshot};
 
 fn error_text(error: ClusterError) -> String {
     error.waiting_text()
@@ -32,6 +35,33 @@ fn require_equal(what: &str, actual: &str, expected: &str) -> Result<(), String>
     if actual == expected { Ok(()) } else { Err(format!("its {what} is {actual}")) }
 }
 
+/// Returns `true` if the end of the node's Cassandra is a failure for a wait for this condition.
+fn needs_cassandra(condition: &Condition) -> bool {
+    match condition {
+        Condition::Healthy {}
+        | Condition::Version { .. }
+        | Condition::SchemaAgreed {}
+        | Condition::NoStreams {}
+        | Condition::NoRepair {}
+        | Condition::PendingCompactions { .. } => true,
+        Condition::State { is } => is.starts_with('U'),
+        // A process may end by plan after it has drained or left the ring.
+        Condition::Mode { is } => !matches!(is.as_str(), "DRAINED" | "DECOMMISSIONED"),
+        Condition::Left {}
+        | Condition::Stopped {}
+        | Condition::ServiceControllable {}
+        | Condition::Reachable {}
+        | Condition::BootChanged { .. } => false,
+    }
+}
+
+/// The watch over the run's Cassandra, between two waits.
+struct WatchedProcess {
+    watch: ProcessWatch,
+    /// When the last wait ended, and the run's newest action then.
+    last_wait: Option<(u64, u32)>,
+}
+
 /// Answers a run's waits.
 pub(super) struct ConditionWaiter {
     access: Arc<NodeAccess>,
@@ -39,6 +69,7 @@ pub(super) struct ConditionWaiter {
     settings: Arc<NodeRunConfig>,
     /// `true` if a query runs in the same environment as the action that controls the service.
     can_check_service: bool,
+    process: Mutex<WatchedProcess>,
 }
 
 impl ConditionWaiter {
@@ -48,12 +79,14 @@ impl ConditionWaiter {
         link: DriverLink,
         settings: Arc<NodeRunConfig>,
         variables: &[(String, String)],
+        watch: ProcessWatch,
     ) -> Self {
         let has_other_environment = variables
             .iter()
             .any(|(name, _)| service_check::SENSITIVE_VARIABLES.contains(&name.as_str()));
         let can_check_service = !access.is_local && !has_other_environment;
-        Self { access, link, settings, can_check_service }
+        let process = Mutex::new(WatchedProcess { watch, last_wait: None });
+        Self { access, link, settings, can_check_service, process }
     }
 
     pub(super) async fn wait(
@@ -61,10 +94,32 @@ impl ConditionWaiter {
         condition: &Condition,
         timeout_ms: Option<u64>,
     ) -> Result<WaitResult, CallError> {
-        match condition {
-            Condition::Healthy {} => self.wait_healthy(timeout_ms).await,
-            other => self.poll(other, timeout_ms).await,
+        let WatchedProcess { watch, last_wait } = &mut *self.process.lock().await;
+        let last_action = self.access.state.last_action();
+        if let Some((ended_at, _)) = last_wait.filter(|(_, action)| *action != last_action) {
+            watch.note_action_after(ended_at);
         }
+        let wait = async {
+            match condition {
+                Condition::Healthy {} => self.wait_healthy(timeout_ms).await,
+                other => self.poll(other, timeout_ms).await,
+            }
+        };
+        // A wait without any time only asks a question.
+        let is_question = timeout_ms == Some(0);
+        let is_watched = needs_cassandra(condition) && !is_question;
+        let result = tokio::select! {
+            biased;
+            result = wait => result,
+            message = Box::pin(watch.until_ended()), if is_watched => {
+                Err(call_error(EXIT_CODE, message))
+            }
+        };
+        if result.is_ok() && !is_question {
+            watch.clear();
+        }
+        *last_wait = Some((self.access.clock.now(), last_action));
+        result
     }
 
     /// Returns the error for a health wait that timed out. It names the failing gate, if a round
@@ -236,27 +291,8 @@ impl ConditionWaiter {
         Ok(Some(ready.boot().0.clone()).filter(|boot| !boot.is_empty()))
     }
 
-    /// Returns this node's status as the first other node that answers sees it, or `None` if that
-    /// node does not list it. The only node of a cluster is asked itself.
     async fn observed_status(&self) -> Result<Option<NodeStatus>, String> {
-        let topology = self.access.locator.topology();
-        let mut witnesses = pick_observers(
-            &topology,
-            &[self.access.node].into(),
-            self.access.node.0.into(),
-            MAX_WITNESSES,
-        );
-        witnesses.extend(witnesses.is_empty().then_some(self.access.node));
-        let mut why = String::new();
-        for witness in witnesses {
-            match self.access.locator.ring_members(witness).await {
-                Ok(members) => {
-                    return Ok(statuses_by_node(&topology, &members).remove(&self.access.node));
-                }
-                Err(error) => why = error_text(error),
-            }
-        }
-        Err(why)
+        observed_status(&self.access.locator, self.access.node).await
     }
 
     pub(super) async fn read_facts(&self, node: NodeId) -> Result<NodeFacts, CallError> {

@@ -11,7 +11,7 @@ use quorate_ports::{
 };
 use quorate_ring::NodeId;
 use quorate_runner::LeaseConfig;
-use quorate_schedule::{HoldReason, JobEnd, NodePhase, Policy, StopCause, Transition};
+use quorate_schedule::{HoldReason, Instruction, JobEnd, NodePhase, Policy, StopCause, Transition};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex},
@@ -403,4 +403,93 @@ async fn crash_leaves_no_fence_on_a_confirmed_node() {
     second.recover_from(records, Default::default());
     assert_eq!(second.drive().await, Ok(Some(JobEnd::Completed)));
     assert_eq!(second.trace.starting_with("left ").len(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn paused_job_frees_lease_after_its_current_node() {
+    let (env, leases) = leased_job(3, Box::new(mine));
+    let meanwhile = async {
+        env.trace.wait_for("act ").await;
+        env.operator.instruct(Instruction::Pause);
+        sleep(Duration::from_secs(60)).await;
+        assert!(env.trace.position("\"confirmed\"") < env.trace.position("released "));
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Held(anna())));
+        env.operator.instruct(Instruction::Resume);
+        sleep(Duration::from_secs(300)).await;
+        assert_eq!(env.trace.starting_with("act ").len(), 1);
+        *leases.answer.lock().unwrap() = Box::new(mine);
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+}
+
+/// The second node that goes down is another job's, which ends just as the lease is requested.
+#[tokio::test(start_paused = true)]
+async fn blocked_job_frees_lease_and_polls_after_regaining_it() {
+    let (mut env, leases) = leased_job(3, Box::new(mine));
+    let job = quorate_schedule::Job::new(fake::topology(3), &[NodeId(0)].into(), Policy::default());
+    env.set_job(job.unwrap());
+    env.cluster.down.lock().unwrap().insert(3);
+    let meanwhile = async {
+        sleep(Duration::from_secs(300)).await;
+        assert_eq!(env.trace.starting_with("released ").len(), 3);
+        let cluster = env.cluster.clone();
+        *leases.answer.lock().unwrap() = Box::new(move |n| {
+            cluster.down.lock().unwrap().insert(2);
+            mine(n)
+        });
+        env.cluster.down.lock().unwrap().clear();
+        sleep(Duration::from_secs(300)).await;
+        assert!(env.trace.starting_with("act ").is_empty());
+        *leases.answer.lock().unwrap() = Box::new(mine);
+        env.cluster.down.lock().unwrap().clear();
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+}
+
+/// Of three nodes, the job has one and another dies, so no round has a majority.
+#[tokio::test(start_paused = true)]
+async fn command_that_waited_without_lease_needs_it_again() {
+    let (mut env, leases) = leased_job(3, Box::new(mine));
+    env.deps.command = fake::command(|_, calls| {
+        Box::pin(async move {
+            calls.run_action(fake::shell(&["one"])).await.unwrap();
+            calls.wait(quorate_contract::Condition::Healthy {}, None).await.unwrap();
+            calls.run_action(fake::shell(&["two"])).await.unwrap();
+            Outcome::Done(String::new())
+        })
+    });
+    let meanwhile = async {
+        env.trace.wait_for("act ").await;
+        env.cluster.mute.lock().unwrap().insert(3);
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(env.trace.starting_with("released ").len(), 3);
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Held(anna())));
+        env.cluster.mute.lock().unwrap().clear();
+        sleep(Duration::from_secs(300)).await;
+        assert_eq!(env.trace.starting_with("act ").len(), 1);
+        *leases.answer.lock().unwrap() = Box::new(mine);
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn paused_job_keeps_lease_while_node_lacks_data() {
+    let max_failures = quorate_schedule::FailureBudget::Nodes(1);
+    let policy = Policy { max_failures, ..Policy::default() };
+    let (mut env, _) = leased_job_with(3, policy, Box::new(mine));
+    env.deps.command = fake::command(|_, calls| {
+        Box::pin(async move {
+            calls.run_action(fake::shell(&["delete"])).await.unwrap();
+            Outcome::Failed { code: quorate_contract::STAYS_OUT.into(), message: String::new() }
+        })
+    });
+    let meanwhile = async {
+        env.trace.wait_for("act ").await;
+        env.operator.instruct(Instruction::Pause);
+        sleep(Duration::from_secs(300)).await;
+        assert!(env.trace.starting_with("released ").is_empty());
+        env.operator.instruct(Instruction::Stop);
+    };
+    let end = tokio::join!(env.drive(), meanwhile).0;
+    assert_eq!(end, Ok(Some(JobEnd::Failed { failed: 1, left: 2 })));
 }

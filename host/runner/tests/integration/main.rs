@@ -7,6 +7,7 @@ mod calls;
 mod conditions;
 mod cql_calls;
 mod crashes;
+mod dead_nodes;
 mod drive;
 mod fake;
 mod files;

@@ -65,6 +65,10 @@ impl Job {
             }
             Some(_) if self.has_left_unplanned(node) => Some("it left the cluster".into()),
             Some(phase) if is_allowed(phase) => None,
+            Some(phase @ (NodePhase::Running | NodePhase::Confirming)) => Some(format!(
+                "it is {}; to stop waiting for it, run `quorate skip JOB NODE` first",
+                phase.word()
+            )),
             Some(phase) => Some(format!("it is {}", phase.as_str())),
         }
     }

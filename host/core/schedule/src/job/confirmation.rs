@@ -239,6 +239,14 @@ impl Job {
         }
     }
 
+    /// Fails a node whose command has succeeded. It stays out until its gates hold.
+    pub(super) fn fail_confirmation(&mut self, node: NodeId, failure: Outcome, now: u64) {
+        if self.phase(node) == Some(NodePhase::Confirming) {
+            self.record(Transition::Ended { node, outcome: failure }, now);
+            self.propose_if_dynamic();
+        }
+    }
+
     /// Requeues a node whose start did nothing. Discards the newest round, so that a new round
     /// decides.
     pub(super) fn requeue(&mut self, node: NodeId, now: u64) {

@@ -50,6 +50,15 @@ pub enum JobEvent {
     ClaimReleased(NodeId, u64),
     /// The node's command ended.
     Ended(NodeId, Outcome),
+    /// Cassandra has ended or keeps restarting on a node that waits for its confirmation.
+    CassandraEnded {
+        /// The node.
+        node: NodeId,
+        /// The attempt that was watched.
+        attempt: u32,
+        /// The failure that replaces the command's outcome.
+        failure: Outcome,
+    },
     /// It isn't known what the node's failed command did: it stays out in this run of the job.
     Lost(NodeId),
     /// The topology was read again.

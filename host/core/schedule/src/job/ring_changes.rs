@@ -8,7 +8,7 @@ use quorate_contract::STAYS_OUT;
 use quorate_ring::NodeId;
 
 /// How long a Cassandra that was just started may need until the ring lists it as joining.
-const INVISIBLE_JOIN_MS: u64 = 120_000;
+pub(super) const INVISIBLE_JOIN_MS: u64 = 120_000;
 
 impl Job {
     /// Returns the members of the ring, and the nodes that the job brings into it or takes out.

@@ -1,6 +1,6 @@
 //! Stopping a job, and deciding how it ends.
 use super::{Effect, Job};
-use crate::{ClearedBy, HoldReason, JobEnd, NodePhase, StopCause, Transition};
+use crate::{ClearedBy, HoldReason, JobEnd, NodePhase, Outcome, StopCause, Transition};
 use alloc::collections::BTreeSet;
 use quorate_ring::NodeId;
 
@@ -104,8 +104,22 @@ impl Job {
             && (self.state.stopping.is_some() || self.holds.values().all(never_starts))
     }
 
+    /// Stops a cancelled job from waiting for a dead node, and fails the nodes that no round can
+    /// confirm. Returns `true` if blocked commands are left.
+    fn give_up_after_cancel(&mut self, now: u64) -> bool {
+        if !self.is_cancel_blocked(now) {
+            return false;
+        }
+        for node in BTreeSet::from_iter(self.in_phase(NodePhase::Confirming)) {
+            let message = "the job was cancelled while too few nodes answered its polls".into();
+            let failure = Outcome::Failed { code: "not-verified".into(), message };
+            self.fail_confirmation(node, failure, now);
+        }
+        self.count_in_phase(NodePhase::Running) > 0
+    }
+
     pub(super) fn finish_if_done(&mut self, now: u64) {
-        if self.are_runs_stuck() {
+        if self.give_up_after_cancel(now) || self.are_runs_stuck() {
             // The commands stay interrupted, and the next run of the job continues them. This
             // cause replaces earlier ones, which would have let them finish. The runner still needs
             // to know of a stolen lease.

@@ -73,6 +73,16 @@ impl ExternalOutages {
         }
     }
 
+    /// Makes these runs ask before their next action. Lasts until the next event.
+    pub(super) fn require_readmission(&mut self, nodes: &BTreeSet<NodeId>) {
+        self.needs_readmission.extend(nodes);
+    }
+
+    /// Notes that another job may have been at work until now.
+    pub(super) fn distrust_rounds_before(&mut self, now: u64) {
+        self.freed_at = now;
+    }
+
     pub(super) fn note_safe_to_interrupt(&mut self, node: NodeId) {
         self.safe_to_interrupt.insert(node);
     }

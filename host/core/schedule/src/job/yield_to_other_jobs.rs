@@ -8,35 +8,7 @@ use quorate_ring::NodeId;
 /// The delay before a node that another job has fenced is retried.
 const FENCED_RETRY_MS: u64 = 60_000;
 
-/// Whether the job only waits for its window, and so needs no lease.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct IdleState {
-    is_idle: bool,
-    /// When it last stopped being idle. A lease from before that may have been given back.
-    ended_at: u64,
-}
-
 impl Job {
-    /// Returns `true` while the job only waits for its window. Its lease is given back meanwhile.
-    pub fn is_idle(&self) -> bool {
-        self.idle.is_idle
-    }
-
-    /// Drops the lease when the window is closed and no node is at work. Runs that wait for a claim
-    /// on replicas are not at work.
-    pub(super) fn update_idle_state(&mut self, now: u64) {
-        let waits = |id: NodeId| {
-            matches!(self.holds.get(&id), Some(HoldReason::Window(_) | HoldReason::Paused(_)))
-        };
-        let is_idle = self.window_hold().is_some() && self.active_nodes().all(waits);
-        if is_idle && self.lease.is_some() {
-            self.require_lease();
-        }
-        if core::mem::replace(&mut self.idle.is_idle, is_idle) && !is_idle {
-            self.idle.ended_at = now;
-        }
-    }
-
     /// Makes all further starts depend on the lease.
     pub fn require_lease(&mut self) {
         self.lease = Some(LeaseState::Missing(MissingLease::Requesting));
@@ -69,10 +41,18 @@ impl Job {
         if let LeaseState::Stolen(by) = &state {
             self.stop(StopCause::LeaseStolen(by.clone()), now);
         }
-        if let LeaseState::Held { queried_at, .. } = state
-            && (self.idle.is_idle || queried_at < self.idle.ended_at)
-        {
-            return;
+        if self.idle.is_idle {
+            return self.require_lease();
+        }
+        if let LeaseState::Held { queried_at, .. } = state {
+            if queried_at < self.idle.ended_at {
+                return;
+            }
+            // Another job may have come and gone unnoticed, and restarted any node.
+            if core::mem::take(&mut self.idle.has_released) {
+                self.external_outages.distrust_rounds_before(now);
+                self.generations.clear();
+            }
         }
         // A round from before the other job yielded may not show what that job had started.
         let waited = |lease: &Option<LeaseState>| {

@@ -213,7 +213,9 @@ impl Transport for FakePorts {
         _: &'a NodeHost,
         query: Query,
     ) -> BoxFuture<'a, Result<QueryOutput, TransportError>> {
-        panic!("{query:?}")
+        assert!(query.argv[2].contains("process end"), "{query:?}");
+        let exit = quorate_ports::Exit::Code(0);
+        Box::pin(async move { Ok(QueryOutput { exit, stdout: Vec::new(), stderr: Vec::new() }) })
     }
 
     fn prepare_action<'a>(

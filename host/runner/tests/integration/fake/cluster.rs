@@ -46,8 +46,13 @@ pub struct StartupTimes {
 /// A node's boot id at a given time after its last action ended; `None` while it is unreachable.
 pub type BootIdFn = Box<dyn Fn(Duration) -> Option<&'static str> + Send + Sync>;
 
+/// The output of the process probe, at a given time after the last action ended.
+pub type ProcessFn = Box<dyn Fn(Duration) -> String + Send + Sync>;
+
 #[derive(Default)]
 pub struct FakeCluster {
+    /// If unset, the probe prints nothing.
+    pub process: Option<ProcessFn>,
     pub nodes: u8,
     /// If unset, each call takes 100 ms.
     pub latency: Mutex<Option<LatencyFn>>,

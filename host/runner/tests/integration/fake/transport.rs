@@ -19,6 +19,15 @@ impl Transport for FakeCluster {
             if self.refusing_login.contains(&n) {
                 return Err(fault(TransportErrorKind::Authentication, "the password was refused"));
             }
+            if query.argv.get(2).is_some_and(|script| script.contains("process end")) {
+                let since = self.acted_at.lock().unwrap().map_or(Duration::ZERO, |at| at.elapsed());
+                let stdout = self.process.as_ref().map(|probe| probe(since)).unwrap_or_default();
+                return Ok(QueryOutput {
+                    exit: Exit::Code(0),
+                    stdout: stdout.into(),
+                    stderr: Vec::new(),
+                });
+            }
             // Flags, each with a value, precede the command.
             let flags = query.argv[1..].iter().step_by(2).take_while(|word| word.starts_with('-'));
             let command = &query.argv[1 + 2 * flags.count()];

@@ -105,7 +105,9 @@ impl ReadyNode for Shell<'_> {
 
 impl Transport for Process {
     fn query<'a>(&'a self, _: &'a NodeHost, query: Query) -> Reply<'a, QueryOutput> {
-        panic!("{query:?}")
+        assert!(query.argv[2].contains("process end"), "{query:?}");
+        let exit = quorate_ports::Exit::Code(0);
+        Box::pin(async move { Ok(QueryOutput { exit, stdout: Vec::new(), stderr: Vec::new() }) })
     }
 
     fn prepare_action<'a>(&'a self, host: &'a NodeHost) -> Reply<'a, Box<dyn ReadyNode + 'a>> {

@@ -1,0 +1,68 @@
+//! Watches the processes of nodes whose command has ended, and that do not come up. A command that
+//! still runs has its own watch, in `wait_conditions`.
+use super::Driver;
+use crate::{
+    host_calls::DriverMessage,
+    observe::{
+        process_evidence::Expectation,
+        process_watch::{EXIT_CODE, ProcessProbe, ProcessWatch},
+    },
+};
+use quorate_journal::ExecutionSite;
+use quorate_ring::NodeId;
+use quorate_schedule::{GateFailure, Impact, JobEvent, NodePhase, Outcome};
+use std::collections::BTreeMap;
+use tokio::task::JoinSet;
+
+/// The task of each watched node. It ends when its set is dropped.
+pub(super) type ProcessWatches = BTreeMap<NodeId, (Expectation, JoinSet<()>)>;
+
+impl Driver {
+    /// Creates a watch. `after_stop` applies if the stage may stop or start Cassandra.
+    pub(super) fn process_watch(&self, node: NodeId, after_stop: Expectation) -> ProcessWatch {
+        let policy = self.job.policy();
+        let stays_up = policy.impact == Impact::Load && policy.change.is_none();
+        let expectation = if stays_up { Expectation::Running } else { after_stop };
+        let runs_on_node = self.definition.execution_site == ExecutionSite::Node;
+        let probe = ProcessProbe {
+            node,
+            locator: self.locator.clone(),
+            cluster: self.deps.cluster.clone(),
+            transport: runs_on_node.then(|| self.deps.transport.clone()),
+            conf_dir: self.definition.conf_dir().map(str::to_owned),
+        };
+        let started_at = self.job.nodes().get(&node).and_then(|run| run.started_at);
+        let started_at = started_at.unwrap_or_else(|| self.now());
+        ProcessWatch::new(probe, self.journal.clone(), expectation, started_at)
+    }
+
+    /// Starts and ends the watches, so that they match the job's state.
+    pub(super) fn update_process_watches(&mut self) {
+        let expectation = match self.job.cancelled() {
+            Some(_) => Expectation::Running,
+            None => Expectation::StartsLater,
+        };
+        let nodes = self.job.nodes();
+        let confirming =
+            |node: &NodeId| nodes.get(node).filter(|run| run.phase == NodePhase::Confirming);
+        self.process_watches
+            .retain(|node, (expected, _)| *expected == expectation && confirming(node).is_some());
+        for node in self.job.watched() {
+            let Some(run) = confirming(&node) else { continue };
+            let may_be_down = run.gate.as_ref().is_some_and(GateFailure::may_be_down);
+            if !may_be_down || self.process_watches.contains_key(&node) {
+                continue;
+            }
+            let (mut watch, mut task) = (self.process_watch(node, expectation), JoinSet::new());
+            let (messages, attempt) = (self.messages.clone(), run.attempt);
+            task.spawn(async move {
+                let message = format!("after the command, {}", watch.until_ended().await);
+                let failure = Outcome::Failed { code: EXIT_CODE.into(), message };
+                let event = JobEvent::CassandraEnded { node, attempt, failure };
+                // The loop may be gone after a detach.
+                let _ = messages.send(DriverMessage::Event(event));
+            });
+            self.process_watches.insert(node, (expectation, task));
+        }
+    }
+}

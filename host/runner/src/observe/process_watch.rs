@@ -1,0 +1,133 @@
+//! Watches Cassandra's process on a node while the job waits for that node.
+//!
+//! The probes are queries, so they are no part of a run's history. Only a suspicious sample costs a
+//! call of nodetool. `process_evidence` has the rules.
+use super::{
+    peer_view::observed_status,
+    process_evidence::{Expectation, ProcessEvidence, Silence},
+};
+use crate::{
+    clock_wait::{next_query_at, sleep_until_ms},
+    journal_writer::RunnerJournal,
+    locate::locator::NodeLocator,
+    node_probes::process_sample::ProcessSample,
+};
+use quorate_journal::{LogLevel, Record};
+use quorate_ports::{Cluster, ClusterErrorKind, Transport};
+use quorate_ring::{Liveness, NodeId};
+use std::sync::Arc;
+
+/// The failure code for a Cassandra that has ended. Released plugins roll back after this code.
+pub(crate) const EXIT_CODE: &str = "exit";
+/// The time before the first probe, and the shortest pause between two.
+const PROBE_PAUSE_MS: u64 = 10_000;
+/// The time after which the operator is told that the process cannot be seen.
+const UNKNOWN_WARNING_MS: u64 = 120_000;
+
+/// A node, and the ports through which its process is probed.
+pub(crate) struct ProcessProbe {
+    pub(crate) node: NodeId,
+    pub(crate) locator: Arc<NodeLocator>,
+    pub(crate) cluster: Arc<dyn Cluster>,
+    /// `None` if the job runs nothing on its nodes.
+    pub(crate) transport: Option<Arc<dyn Transport>>,
+    pub(crate) conf_dir: Option<String>,
+}
+
+impl ProcessProbe {
+    async fn sample(&self, log_dir: Option<&str>) -> Option<ProcessSample> {
+        let transport = self.transport.as_ref()?;
+        let target = self.locator.locate(self.node).await.ok()?;
+        let query = ProcessSample::query(self.conf_dir.as_deref(), log_dir);
+        Some(ProcessSample::parse(&transport.query(&target, query).await.ok()?.stdout))
+    }
+
+    /// Returns `None` if Cassandra answers, or if the fault may be on this side.
+    async fn silence(&self) -> Option<Silence> {
+        let own = async { self.cluster.own_state(&self.locator.locate(self.node).await?).await };
+        match own.await.err()?.kind {
+            ClusterErrorKind::Stopped => Some(Silence::Refused),
+            ClusterErrorKind::Starting | ClusterErrorKind::Unusable => None,
+            ClusterErrorKind::Unreachable
+            | ClusterErrorKind::Refused
+            | ClusterErrorKind::Failed => {
+                let status = observed_status(&self.locator, self.node).await.ok()?;
+                let is_down = status.is_none_or(|status| status.liveness == Liveness::Down);
+                is_down.then_some(Silence::DownInRing)
+            }
+        }
+    }
+}
+
+/// The watch over one node. It keeps its samples from one wait to the next.
+pub(crate) struct ProcessWatch {
+    probe: ProcessProbe,
+    journal: RunnerJournal,
+    evidence: ProcessEvidence,
+    /// When the watch began, and when its next probe is due. `None` before the first wait.
+    schedule: Option<(u64, u64)>,
+    has_checked_unknown: bool,
+}
+
+impl ProcessWatch {
+    pub(crate) fn new(
+        probe: ProcessProbe,
+        journal: RunnerJournal,
+        expectation: Expectation,
+        run_started_at: u64,
+    ) -> Self {
+        let evidence = ProcessEvidence::new(expectation, run_started_at);
+        Self { probe, journal, evidence, schedule: None, has_checked_unknown: false }
+    }
+
+    /// Begins afresh at the next wait.
+    pub(crate) fn clear(&mut self) {
+        self.evidence.clear();
+        (self.schedule, self.has_checked_unknown) = (None, false);
+    }
+
+    /// Notes that an action ran after this time, in milliseconds since 1970.
+    pub(crate) fn note_action_after(&mut self, at: u64) {
+        self.evidence.note_action_after(at);
+        if let Some((_, due_at)) = &mut self.schedule {
+            *due_at = self.journal.clock.now() + PROBE_PAUSE_MS;
+        }
+    }
+
+    /// Waits until Cassandra has ended or keeps restarting, and returns the failure's message.
+    /// The caller may cancel this at any time, and call it again.
+    pub(crate) async fn until_ended(&mut self) -> String {
+        let clock = self.journal.clock.clone();
+        loop {
+            let first = (clock.now(), clock.now() + PROBE_PAUSE_MS);
+            let (began_at, due_at) = *self.schedule.get_or_insert(first);
+            sleep_until_ms(&*clock, due_at).await;
+            let sample = self.probe.sample(self.evidence.log_dir.as_deref()).await;
+            let (sample, now) = (sample.unwrap_or_default(), clock.now());
+            let mut silence = None;
+            if self.evidence.is_suspicious(&sample, now) {
+                silence = self.probe.silence().await;
+            } else if sample.pids.is_empty() && now >= began_at + UNKNOWN_WARNING_MS {
+                self.warn_if_silent().await;
+            }
+            if let Some(message) = self.evidence.add(&sample, silence, now) {
+                self.clear();
+                return message;
+            }
+            self.schedule = Some((began_at, next_query_at(&*clock, began_at, PROBE_PAUSE_MS)));
+        }
+    }
+
+    async fn warn_if_silent(&mut self) {
+        if !self.has_checked_unknown && self.probe.silence().await.is_some() {
+            let (node, job) = (self.probe.node, &self.journal.job);
+            let text = format!(
+                "Cassandra does not answer, and quorate cannot see whether its process runs; \
+                 check the node, or stop waiting with `quorate skip {job} {}`",
+                self.probe.locator.target(node).key
+            );
+            self.journal.write_later(Record::Log { node: Some(node), level: LogLevel::Warn, text });
+        }
+        self.has_checked_unknown = true;
+    }
+}
