@@ -203,14 +203,19 @@ fn wait_until_healthy<H: Host + Nodetool + Script>(
 ) -> Result<Option<WaitResult>, Failure> {
     loop {
         node.progress("waiting until healthy");
-        match node.wait(Healthy, Some(RECHECK_AFTER_MS)) {
-            Err(failure) if failure.code == "timed-out" => {}
+        let exit = match node.wait(Healthy, Some(RECHECK_AFTER_MS)) {
+            Err(failure) if failure.code == "timed-out" => None,
+            Err(failure) if failure.code == "exit" => Some(failure),
             ended => return ended.map(Some),
-        }
+        };
         if !machine.run_in_boot(node, &["true".into()], OnLost::Again)? {
             return Ok(None);
         }
-        if !stop_first && nothing_listens(node) {
+        let has_exited = exit.is_some();
+        if let Some(failure) = exit.filter(|_| stop_first) {
+            return Err(failure);
+        }
+        if has_exited || !stop_first && nothing_listens(node) {
             node.warn("Cassandra is not running: stopping and starting its service again");
             stop_first = true;
             if !start(node, service, machine, stop_first)? {

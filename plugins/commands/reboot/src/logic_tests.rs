@@ -358,3 +358,21 @@ fn plan_rejects_command_without_program() {
         assert_eq!(plan(&context).unwrap_err().code, "usage", "{wrong}");
     }
 }
+
+#[test]
+fn second_exit_of_cassandra_fails_the_node() {
+    let exited = |cause| ("wait healthy", Reply::Error(CallError::new("exit", cause)));
+    let host = up([
+        (REBOOTS, ok()),
+        (PROBES, machine("b2", true)),
+        (STARTS, ok()),
+        exited("no data yet"),
+        (STAYS, ok()),
+        (STOPS, ok()),
+        (STARTS, ok()),
+        exited("Invalid yaml"),
+        (STAYS, ok()),
+    ]);
+    assert!(run(&host.node("UN"), &args([])).unwrap_err().message.contains("Invalid yaml"));
+    host.assert_finished();
+}

@@ -142,7 +142,7 @@ last-error)
     bare { last = last ": " $0; bare = 0 }
     /^ERROR/ { last = $0; bare = /during startup$/ }
     END { print last }' | sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' |
-    cut -c 1-400
+    cut -c 1-2000
   ;;
 *) fail "unknown step $1" ;;
 esac

@@ -45,7 +45,8 @@ pub fn try_start<H: Host + Script + Shell>(
     match start.check().and_then(|_| watch.until_healthy(limit_ms)) {
         Ok(healthy) => Ok(Started::Healthy(healthy)),
         Err(mut failure) if matches!(failure.code.as_str(), "exit" | "timed-out") => {
-            if let Some(line) = watch.new_error() {
+            // The host quotes the log itself if it has noticed the end first.
+            if let Some(line) = watch.new_error().filter(|line| !failure.message.contains(line)) {
                 failure.message = format!("the log says \"{line}\" ({failure})");
             }
             Ok(Started::Not(failure))
