@@ -14,6 +14,7 @@ from pathlib import Path
 import backups
 import cql_logins
 import cql_verbs
+import dead_nodes
 import discovery
 import gates
 import logins
@@ -41,6 +42,7 @@ NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedu
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
 NIGHTLY += repairs.LONG
 NIGHTLY += restore_indexes.LONG
+NIGHTLY += dead_nodes.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

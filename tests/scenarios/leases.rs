@@ -3,7 +3,11 @@ use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
     CliOutput, RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file,
 };
-use std::{fs, path::Path};
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
 use tempfile::TempDir;
 use tokio::process::Child;
 
@@ -155,5 +159,32 @@ async fn lease_can_be_stolen_back() {
     fs::write(go, "").unwrap();
     thief.finish().await.code(4).assert_stdout(" not begun; continue with");
     wait_for_exit(back).await.code(0).assert_stdout("all 3 nodes done");
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_node_is_started_beside_paused_repair() {
+    let env = TestEnv::new(1, 3, 1).await;
+    env.sim.hold("repair");
+    let words = ["--plain", "--keyspace-name", "shop", "--segments", "1", "--intensity", "1"];
+    let mut repair = RunningCli::new(env.spawn_job("repair", &words));
+    repair.wait_for_line(" job ").await;
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    let (job, host) = (repair.job_id(), env.sim.nodes()[1].address.to_string());
+    let refused = env.run_job("restart", &["--host", &host]).await.code(3);
+    refused.assert_stderr(&format!("`quorate pause {job}`"));
+    env.run_cli(&["pause", &job]).await.code(0);
+    env.sim.release_all();
+    let config = env.sim.ssh_config().display().to_string();
+    let doctor = ["doctor", "--seed-host", &env.sim.seed(), "-F", &config];
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while env.run_cli(&doctor).await.out.contains("is locked by") {
+        assert!(Instant::now() < deadline, "the paused repair keeps the lock");
+    }
+    env.kill_node(1).await;
+    env.run_job("restart", &["--host", &host]).await.code(0);
+    env.run_cli(&["resume", &job]).await.code(0);
+    repair.finish().await.code(0);
+    assert_eq!(env.sim.unrepaired("shop"), []);
     env.shutdown().await;
 }

@@ -1,4 +1,4 @@
-//! Checks of the service command before a node is drained.
+//! Checks of the service command before a node is drained, and of the process after its start.
 use crate::test_env::{TestEnv, write_script};
 
 fn assert_nothing_drained(env: &TestEnv) {
@@ -83,5 +83,19 @@ async fn service_is_checked_again_before_each_drain() {
     let output = env.run_job("restart", &["--service", &format!("{wrapper} {{verb}}")]).await;
     output.code(1).assert_stdout("Cassandra was not stopped").assert_stdout("1 done, 1 failed");
     assert!((0..3).all(|node| env.sim.serves_clients(node)));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restart_names_setting_that_ends_cassandra() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let (yaml, host) = (env.sim.disk(1).yaml(), env.sim.nodes()[1].address.to_string());
+    let good = std::fs::read_to_string(&yaml).unwrap();
+    std::fs::write(&yaml, format!("{good}\nconcurent_writes: 64\n")).unwrap();
+    let failed = env.run_job("restart", &["--plain", "--host", &host]).await.code(1);
+    failed.assert_stdout("Cassandra has exited").assert_stdout("[concurent_writes]");
+    env.run_cli(&["show", "last"]).await.assert_stdout("[concurent_writes]");
+    std::fs::write(&yaml, good).unwrap();
+    env.run_job("restart", &["--host", &host]).await.code(0);
     env.shutdown().await;
 }

@@ -20,8 +20,10 @@ pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
         None => print_line(&with_server_flag(&confirmation(job, args.kill))),
         Some(text) => eprint_line(&with_server_flag(&text)),
     }
-    if args.kill && response == InstructionDelivery::Followed {
+    if response == InstructionDelivery::Followed {
         unconfirmed_node_lines(&handle.view().await?).iter().for_each(|line| print_line(line));
+    }
+    if args.kill && response == InstructionDelivery::Followed {
         print_killed_nodes(&handle.session.wait_until_released(job).await?);
     }
     Ok(0)
@@ -67,8 +69,8 @@ pub(crate) fn print_killed_nodes(view: &JobView) {
     }
 }
 
-/// Returns a line for each node whose command has ended and that the job waits to confirm. A node
-/// that its command broke never becomes healthy.
+/// Returns a line for each node whose health the job waits for. A node that its command broke never
+/// becomes healthy.
 pub(crate) fn unconfirmed_node_lines(view: &JobView) -> Vec<String> {
     let job = &view.definition.job;
     let line = |node| {
@@ -78,7 +80,10 @@ pub(crate) fn unconfirmed_node_lines(view: &JobView) -> Vec<String> {
              `quorate skip {job} {key}`"
         )
     };
-    view.job.in_phase(NodePhase::Confirming).map(line).collect()
+    let kills = view.job.cancelled().is_some_and(|issued| issued.kills());
+    let running = view.job.in_phase(NodePhase::Running);
+    let starting = running.filter(|node| !kills && view.job.nodes()[node].gate.is_some());
+    view.job.in_phase(NodePhase::Confirming).chain(starting).map(line).collect()
 }
 
 #[cfg(test)]

@@ -62,7 +62,11 @@ pub(crate) fn print_stored(
             silent = false;
         }
     }
-    if silent {
+    if silent && !view.job.failed_nodes().is_empty() {
+        eprint_line(&with_invoked_name(&format!(
+            "no node printed anything; see why nodes failed with `quorate show {job}`"
+        )));
+    } else if silent {
         eprint_line(&with_invoked_name(&format!(
             "no node printed anything; see what ran with `quorate show {job} --timeline`"
         )));

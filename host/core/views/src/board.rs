@@ -281,7 +281,25 @@ impl Board {
     fn failure_lines(&self, view: &JobView) -> Vec<String> {
         let line =
             |node: NodeId| format!("! {}  {}", view.key(node), node_failure_text(view, node));
-        view.job.in_phase(NodePhase::Failed).map(|node| self.truncate(&line(node))).collect()
+        let mut failures = view.job.in_phase(NodePhase::Failed).map(line);
+        // The last board stays on the screen, and the cause is often at the end of the text.
+        let first = view.job.end().and_then(|_| failures.next());
+        let mut lines = first.map(|first| self.wrap(&first)).unwrap_or_default();
+        lines.extend(failures.map(|failure| self.truncate(&failure)));
+        lines
+    }
+
+    /// Breaks a text into lines, between words where possible.
+    fn wrap(&self, text: &str) -> Vec<String> {
+        const INDENT: &str = "    ";
+        let (mut lines, mut rest) = (Vec::new(), text.to_owned());
+        while let Some((limit, _)) = rest.char_indices().nth(self.width.max(2 * INDENT.len())) {
+            let end = rest[..limit].rfind(' ').filter(|end| *end > INDENT.len()).unwrap_or(limit);
+            lines.push(self.truncate(&rest[..end]));
+            rest = format!("{INDENT}{}", rest[end..].trim_start());
+        }
+        lines.push(self.truncate(&rest));
+        lines
     }
 
     /// Renders the first waiting node of each data center, with its reason.

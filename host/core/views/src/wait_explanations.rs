@@ -148,7 +148,12 @@ fn node_state_text(
         (NodePhase::Running | NodePhase::Confirming, _)
             if run.gate.is_some() || run.healthy_at.is_some() =>
         {
-            format!(": {}", confirmation_text(view, run, now))
+            let text = confirmation_text(view, run, now);
+            let job = &view.definition.job;
+            match run.gate.as_ref().is_some_and(|gate| gate.may_be_down()) {
+                true => format!(": {text}; to stop waiting, run `quorate skip {job} {key}`"),
+                false => format!(": {text}"),
+            }
         }
         (_, Some(Outcome::Done(text) | Outcome::Skipped(text))) if !text.is_empty() => {
             format!(": {text}")

@@ -219,6 +219,11 @@ fn lease_held_error(
     .with_code(EngineErrorCode::LeaseHeld)
     .hint("wait until that job has ended")
     .hint(format!(
+        "to start or replace a dead node first, run `quorate pause {job}` where that job runs: it \
+         frees the lock after its current work. If it waits for that node, run `quorate skip \
+         {job} NODE`"
+    ))
+    .hint(format!(
         "to take the lock now, add --steal-lease {job}: that job then finishes its current nodes \
          and stops"
     ))
