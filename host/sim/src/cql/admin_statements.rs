@@ -1,4 +1,4 @@
-//! Runs the statements on roles and on replication.
+//! Runs the statements on roles, on replication and on the table of transferred ranges.
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +10,8 @@ use super::statement_parser::{AdminStatement, Literal, SelectStatement};
 use super::table_contents::QueryContext;
 use super::user_statements::{self, Answer, Selection, VOID};
 use crate::cluster_state::ClusterState;
+use crate::ring::finished_ranges::transfers_table;
+use crate::ring::node_membership::RingState;
 use crate::roles::{AUTH_KEYSPACE, RoleOptions, SimRole};
 use crate::shared_state::World;
 use crate::sim_spec::{KeyspaceSpec, SimReplication};
@@ -39,6 +41,19 @@ impl AdminCall<'_> {
             AdminStatement::AlterKeyspace { name, replication } => {
                 return self.alter_keyspace(&name, replication);
             }
+            AdminStatement::DeleteTransfers { table, timestamp, keyspace } => {
+                if self.is_transfers_table(&table)? {
+                    let finished = &mut self.cluster.node_mut(self.node).ring.finished;
+                    finished.delete_transfers(&keyspace, timestamp);
+                }
+            }
+            AdminStatement::TruncateTransfers(table) => {
+                if self.is_transfers_table(&table)? {
+                    for node in self.cluster.nodes_in(RingState::owns_tokens) {
+                        self.cluster.node_mut(node).ring.finished.truncate_transfers();
+                    }
+                }
+            }
             _ if self.user.is_none() => {
                 let why = "You have to be logged in and not anonymous to perform this request";
                 return Err(ErrorResponse::Unauthorized(why.into()));
@@ -51,6 +66,15 @@ impl AdminCall<'_> {
             AdminStatement::AlterRole { name, options } => self.alter_role(&name, options)?,
         }
         Ok(BodyWriter::default().int(VOID).finish())
+    }
+
+    /// Returns `false` for the legacy table of 4.0 and later, which is always empty here.
+    fn is_transfers_table(&self, table: &str) -> Result<bool, ErrorResponse> {
+        match table {
+            _ if table == transfers_table(self.world.version_of(self.node)) => Ok(true),
+            "transferred_ranges" => Ok(false),
+            _ => Err(ErrorResponse::Invalid(format!("the simulator cannot change system.{table}"))),
+        }
     }
 
     fn role(&self, name: &str) -> Option<SimRole> {

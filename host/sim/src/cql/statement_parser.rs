@@ -27,13 +27,21 @@ pub(super) enum Statement {
     Data(DataStatement),
 }
 
-/// A statement that changes roles or replication.
+/// A statement that changes roles, replication or the table of transferred ranges.
 pub(super) enum AdminStatement {
     /// `ALTER KEYSPACE name WITH replication = {…}`, `durable_writes = true`, or both.
     AlterKeyspace {
         name: String,
         replication: Option<Vec<(String, Literal)>>,
     },
+    /// `DELETE FROM system.table [USING TIMESTAMP n] WHERE operation = … AND keyspace_name = …`.
+    DeleteTransfers {
+        table: String,
+        timestamp: i64,
+        keyspace: String,
+    },
+    /// `TRUNCATE system.table`.
+    TruncateTransfers(String),
     CreateRole {
         name: String,
         options: RoleOptions,
@@ -166,6 +174,10 @@ impl Parser<'_> {
     fn statement(&mut self) -> Option<Statement> {
         Some(Statement::Admin(if self.expect("alter keyspace").is_some() {
             self.alter_keyspace()?
+        } else if self.expect("delete from system .").is_some() {
+            self.delete_transfers()?
+        } else if self.expect("truncate system .").is_some() {
+            AdminStatement::TruncateTransfers(self.name()?)
         } else if self.expect("alter role").is_some() {
             AdminStatement::AlterRole { name: self.role()?, options: self.role_options()? }
         } else if self.expect("create role").is_some() {
@@ -188,6 +200,16 @@ impl Parser<'_> {
         };
         self.expect("and durable_writes = true");
         Some(AdminStatement::AlterKeyspace { name, replication })
+    }
+
+    fn delete_transfers(&mut self) -> Option<AdminStatement> {
+        let table = self.name()?;
+        let timestamp =
+            self.expect("using timestamp").map_or(Some(i64::MAX), |()| self.number())?;
+        self.expect("where operation =")?;
+        self.text().filter(|operation| operation == "Unbootstrap")?;
+        self.expect("and keyspace_name =")?;
+        Some(AdminStatement::DeleteTransfers { table, timestamp, keyspace: self.text()? })
     }
 
     fn role(&mut self) -> Option<String> {

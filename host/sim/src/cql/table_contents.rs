@@ -243,3 +243,9 @@ pub(super) fn stream(context: &QueryContext<'_>, node: usize, column: &str) -> C
         _ => CellValue::Null,
     }
 }
+
+/// Returns a cell of the table of transferred ranges.
+pub(super) fn transfer(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let (keyspace, peer) = context.cluster.node(context.node).ring.finished.transfer_rows()[row];
+    if column == "peer" { member(context, peer, column) } else { scalar(keyspace) }
+}

@@ -6,6 +6,7 @@ use super::column_types::{CellValue, CqlType};
 use super::error_response::ErrorResponse;
 use super::port_faults::CqlPortFault;
 use super::table_contents::{self, QueryContext};
+use crate::ring::finished_ranges::transfers_table;
 use crate::sim_spec::SimRelease;
 
 pub(super) type Column = (&'static str, CqlType);
@@ -60,6 +61,8 @@ const PEERS_V2: &[Column] = &[
     ("schema_version", Uuid),
     ("tokens", Set),
 ];
+
+const TRANSFERS: &[Column] = &[("keyspace_name", Text), ("peer", Inet)];
 
 const KEYSPACES: &[Column] =
     &[("keyspace_name", Text), ("durable_writes", Boolean), ("replication", Map)];
@@ -162,6 +165,10 @@ impl SystemTable {
             ("system", "peers") => Some(Self::new(PEERS, peers(context), table_contents::peer)),
             ("system", "peers_v2") if four => {
                 Some(Self::new(PEERS_V2, peers(context), table_contents::peer))
+            }
+            ("system", _) if name == transfers_table(context.world.version_of(context.node)) => {
+                let rows = context.cluster.node(context.node).ring.finished.transfer_rows();
+                Some(Self::new(TRANSFERS, 0..rows.len(), table_contents::transfer))
             }
             ("system_schema", "keyspaces") => Some(Self::new(
                 KEYSPACES,

@@ -55,6 +55,9 @@ impl NodeDisk {
             auto_bootstrap: self.setting("auto_bootstrap").is_none_or(|value| value != "false"),
             refuses_repeated_streams: version >= SimRelease::V5_0_4
                 && self.jvm_property(version, "reset_bootstrap_progress").is_none(),
+            resets_bootstrap: self
+                .jvm_property(version, "reset_bootstrap_progress")
+                .is_some_and(|value| value.starts_with("true")),
             dc,
             rack,
             replaces: replaces.as_deref().map(without_port),

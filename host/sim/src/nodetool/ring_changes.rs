@@ -5,6 +5,7 @@ use super::command_options::CommandOptions;
 use super::{lost_connection, sstable_commands, unexpected, usage_error};
 use crate::cluster_state::{ClusterState, ProcessPhase};
 use crate::oracle_placement::token_of;
+use crate::ring::finished_ranges::transfers_table;
 use crate::ring::node_membership::RingState;
 use crate::ring::row_ledger::range_of;
 use crate::schema::PlacedKeyspace;
@@ -22,6 +23,7 @@ pub(super) async fn run(
     rest: &[&str],
 ) -> Option<ToolReply> {
     let call = RingCall { world, node, version: world.version_of(node) };
+    let transfers = transfers_table(call.version);
     let printed = match (command, rest) {
         ("decommission" | "removenode" | "assassinate", _) if world.spec.has_metadata_service() => {
             Err(usage_error("the simulator cannot change the ring of 6.0"))
@@ -41,6 +43,14 @@ pub(super) async fn run(
         ("getseeds", _) => Ok(call.seed_list("Current list of seed node IPs")),
         ("reloadseeds", _) => Ok(call.reload_seeds()),
         ("cleanup", _) => call.cleanup(rest),
+        ("flush", ["system", table]) if *table == transfers => {
+            world.with_cluster(|cluster, _| cluster.node_mut(node).ring.finished.flush_transfers());
+            Ok(String::new())
+        }
+        ("tablestats", [name]) if name.strip_prefix("system.") == Some(transfers) => {
+            let count = call.look(|cluster| cluster.node(node).ring.finished.sstables);
+            Ok(format!("Keyspace : system\n\t\tTable: {transfers}\n\t\tSSTable count: {count}\n"))
+        }
         _ => return None,
     };
     Some(printed.map_or_else(|failed| failed, ToolReply::out))

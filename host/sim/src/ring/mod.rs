@@ -3,6 +3,7 @@
 //! The rules and messages follow `StorageService` and `Gossiper` of Cassandra 4.0 and 5.0. Unlike
 //! real gossip, a change of state reaches all nodes at once.
 mod departures;
+pub(crate) mod finished_ranges;
 mod founding;
 pub(crate) mod node_membership;
 mod replication;

@@ -2,6 +2,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::finished_ranges::FinishedRanges;
 use super::row_ledger::Transfer;
 use super::start_config::StartConfig;
 
@@ -120,6 +121,7 @@ pub(crate) struct NodeMembership {
     pub(crate) has_empty_plan: bool,
     /// The keyspaces of all rebuilds so far, failed ones included.
     pub(crate) rebuilt_keyspaces: BTreeSet<String>,
+    pub(crate) finished: FinishedRanges,
     pub(crate) decommissioned: bool,
     /// Unix time at which a `LEFT` or `removed` entry expires.
     pub(crate) expires_ms: u64,

@@ -8,7 +8,7 @@ use crate::cluster_state::ClusterState;
 use crate::roles::AUTH_KEYSPACE;
 use crate::sim_spec::{KeyspaceSpec, SimRelease, SimReplication};
 
-const REPEATED_STREAMS: &str = "Discovered existing bootstrap data and cassandra.reset_bootstrap_progress is not configured; aborting bootstrap.";
+pub(super) const REPEATED_STREAMS: &str = "Discovered existing bootstrap data and cassandra.reset_bootstrap_progress is not configured; aborting bootstrap.";
 
 impl ClusterState {
     /// Applies the checks of `ALTER KEYSPACE` on `node`. 3.11 has none of them.

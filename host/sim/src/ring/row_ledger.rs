@@ -41,8 +41,16 @@ impl Row {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Transfer {
     row: usize,
+    pub(super) range: (i64, i64),
     pub(crate) source: usize,
     pub(crate) target: usize,
+}
+
+impl Transfer {
+    /// Returns the two ends of its stream session.
+    pub(super) const fn session(&self) -> (usize, usize) {
+        (self.source, self.target)
+    }
 }
 
 /// All rows, with the current placement.
@@ -136,7 +144,7 @@ impl RowLedger {
             let source = range.replicas.iter().copied().find(|node| is_source(*node));
             // One replica streams a range, so the target lacks whatever that replica lacks.
             if let Some(source) = source.filter(|source| holders.contains(source)) {
-                let to = |target| Transfer { row, source, target };
+                let to = |target| Transfer { row, range: (range.start, range.end), source, target };
                 transfers.extend(targets(range).into_iter().map(to));
             }
         }

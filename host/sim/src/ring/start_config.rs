@@ -41,6 +41,8 @@ pub(crate) struct StartConfig {
     pub(crate) requires_login: bool,
     /// The process refuses to stream ranges a second time, as 5.0 does by default.
     pub(crate) refuses_repeated_streams: bool,
+    /// A bootstrap forgets the ranges that an earlier one has finished.
+    pub(crate) resets_bootstrap: bool,
     pub(crate) auto_bootstrap: bool,
     pub(crate) dc: String,
     pub(crate) rack: String,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::finished_ranges::FinishedRanges;
 use super::node_membership::{ChangeStep, RingState};
 use super::start_config::{BootstrapState, DiskWrite, StartConfig};
 use crate::cluster_state::ClusterState;
@@ -234,6 +235,7 @@ impl ClusterState {
         if config.bootstrap == BootstrapState::Needed {
             self.ledger().wipe(node);
             self.nodes[node].ring.rebuilt_keyspaces.clear();
+            self.nodes[node].ring.finished = FinishedRanges::default();
             if !same_address {
                 self.draw_identity(node, config.num_tokens);
                 if !config.initial_tokens.is_empty() {
@@ -264,7 +266,14 @@ impl ClusterState {
         let state = if same_address { RingState::Hibernating } else { RingState::Announced };
         self.set_ring_state(at, node, state);
         self.disk_writes.push((node, DiskWrite::Bootstrap(BootstrapState::InProgress)));
+        if config.bootstrap == BootstrapState::InProgress {
+            self.log(node, "WARN", "Detected previous bootstrap failure; retrying");
+        }
         self.log(node, "INFO", "JOINING: waiting for ring information");
+        if config.resets_bootstrap {
+            self.log(node, "INFO", "Resetting bootstrap progress to start fresh");
+            self.nodes[node].ring.finished.available.clear();
+        }
         self.schedule(settled, node, ChangeStep::TakeTokens(dead));
     }
 

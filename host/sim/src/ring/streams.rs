@@ -1,10 +1,13 @@
 //! The streams of a change. They deliver their rows in two halves; injected faults strike between.
+//! The first half finishes half of the sessions, or half of the rows of an only session.
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_oracle::{HeldRange, MemberMode, place_replicas};
 
 use super::node_membership::{ChangeStep, RingState, StreamPlan, StreamSession};
+use super::replication::REPEATED_STREAMS;
+use super::row_ledger::Transfer;
 use super::startup::startup_error;
 use crate::cluster_state::ClusterState;
 use crate::node_events::SimEvent;
@@ -32,6 +35,15 @@ impl ClusterState {
         {
             return self.abort_start(at, node, startup_error("IllegalStateException", &why));
         }
+        let ring = &self.nodes[node].ring;
+        if state.is_bootstrapping()
+            && !ring.failed
+            && !ring.finished.available.is_empty()
+            && ring.config.as_ref().is_some_and(|config| config.refuses_repeated_streams)
+        {
+            let why = startup_error("IllegalStateException", REPEATED_STREAMS);
+            return self.abort_start(at, node, why);
+        }
         let is_source =
             |peer: usize| if state == RingState::Leaving { peer == node } else { live[peer] };
         let mut transfers = self.ledger().plan(|range| targets(node, state, range), is_source);
@@ -51,7 +63,20 @@ impl ClusterState {
         self.run_streams(at, node, StreamPlan { operation, transfers });
     }
 
-    pub(super) fn run_streams(&mut self, at: Duration, node: usize, plan: StreamPlan) {
+    pub(super) fn run_streams(&mut self, at: Duration, node: usize, mut plan: StreamPlan) {
+        if let (ring, Some(rows)) = (&self.nodes[node].ring, &self.rows) {
+            plan.transfers.retain(|transfer| {
+                let range = (rows.keyspace_of(transfer).to_owned(), transfer.range);
+                match ring.state {
+                    RingState::Removing(_) => true,
+                    RingState::Leaving => {
+                        !ring.finished.transferred.contains_key(&(range, transfer.target))
+                    }
+                    _ => !ring.finished.available.contains(&range),
+                }
+            });
+        }
+        plan.transfers.sort_by_key(Transfer::session);
         self.nodes[node].ring.streams = Some(plan);
         // A client writes after the streams have chosen their files.
         self.write_rows();
@@ -90,9 +115,25 @@ impl ClusterState {
     }
 
     fn deliver_half(&mut self, node: usize, is_first: bool) {
-        if let (Some(plan), Some(rows)) = (&self.nodes[node].ring.streams, &mut self.rows) {
-            let (first, second) = plan.transfers.split_at(plan.transfers.len() / 2);
-            rows.deliver(if is_first { first } else { second });
+        let generation = self.nodes[node].generation;
+        let ring = &mut self.nodes[node].ring;
+        let (Some(plan), Some(rows)) = (&ring.streams, &mut self.rows) else { return };
+        let sessions = Vec::from_iter(
+            plan.transfers.chunk_by(|left, right| left.session() == right.session()),
+        );
+        let early = sessions[..sessions.len() / 2].concat().len();
+        let middle = if early == 0 { plan.transfers.len() / 2 } else { early };
+        let (first, second) = plan.transfers.split_at(middle);
+        rows.deliver(if is_first { first } else { second });
+        for transfer in if is_first { &plan.transfers[..early] } else { &plan.transfers[early..] } {
+            let range = (rows.keyspace_of(transfer).to_owned(), transfer.range);
+            match ring.state {
+                RingState::Removing(_) => {}
+                RingState::Leaving => {
+                    ring.finished.add_transfer(range, transfer.target, generation)
+                }
+                _ => ring.finished.available.extend([range]),
+            }
         }
     }
 

@@ -118,3 +118,15 @@ async fn ghost_is_unreachable_until_assassinated() {
     expect(&sim, 0, &command, 0, "Unreachable: 1").await;
     expect(&sim, 0, &command, 0, "Unreachable: 0").await;
 }
+
+#[tokio::test]
+async fn second_decommission_skips_finished_ranges() {
+    let sim = cluster(V5_0_4).await;
+    stall(&sim, 3, "nodetool decommission", 3).await;
+    crash(&sim, 3).await;
+    sim.resume_streams(3);
+    start(&sim, 3).await;
+    sim.write_rows();
+    expect(&sim, 3, "nodetool decommission", 0, "").await;
+    assert!(!sim.missing_rows().is_empty());
+}

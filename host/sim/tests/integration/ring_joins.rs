@@ -188,3 +188,22 @@ async fn self_seeded_replacement_joins_empty_on_3_11() {
     start(&old, 4).await;
     assert!(old.ring().len() == 5 && !old.missing_rows().is_empty());
 }
+
+#[tokio::test]
+async fn restarted_join_skips_finished_ranges_unless_reset() {
+    for (version, resets) in [(V4_1_9, false), (V4_1_9, true), (V5_0_4, false)] {
+        let sim = cluster(version).await;
+        stalled_join(&sim).await;
+        crash(&sim, 4).await;
+        sim.write_rows();
+        sim.resume_streams(4);
+        if version == V5_0_4 {
+            assert_start_fails(&sim, 4, "Discovered existing bootstrap data").await;
+            continue;
+        }
+        let line = format!("JVM_OPTS=-Dcassandra.reset_bootstrap_progress={resets}\n");
+        fs::write(sim.disk(4).conf().join("cassandra-env.sh"), line).unwrap();
+        start(&sim, 4).await;
+        assert_eq!(sim.missing_rows().is_empty(), resets);
+    }
+}
