@@ -177,7 +177,8 @@ impl ClusterState {
         }
         let is_too_new = releases.iter().any(|release| *release >= [5, 1, 0]);
         found.extend(is_too_new.then_some(Objection::UnsupportedRelease));
-        found.extend((releases.len() > 1).then_some(Objection::MixedReleases));
+        let lines = BTreeSet::from_iter(releases.iter().map(|release| &release[..2]));
+        found.extend((lines.len() > 1).then_some(Objection::MixedReleases));
         found.extend((schemas.len() > 1).then_some(Objection::MixedSchemas));
         found
     }

@@ -40,7 +40,7 @@ pub use metadata_service::METADATA_KEYSPACE;
 pub use names::{ClusterName, DataCenter, HostId, KeyspaceName, Rack};
 pub use node::{Address, Liveness, Node, NodeId, NodeMode, NodeStatus};
 pub use observer_disputes::{MemberAccount, RingDispute, find_disputes};
-pub use release::{canonical_release, is_release_before};
+pub use release::{canonical_release, is_release_before, release_line};
 pub use replica_mismatch::{MismatchedRange, ReplicaMismatch};
 pub use replica_sets::{ReplicaSet, ReplicaSets, TokenRange};
 pub use replication_candidates::{InferredReplication, ReplicationCandidate};

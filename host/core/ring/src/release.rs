@@ -4,8 +4,13 @@ use alloc::{format, string::String};
 /// Returns whether a release such as `4.0.17` is older than a major and minor version; `false` if
 /// it cannot be parsed.
 pub fn is_release_before(release: &str, version: (u32, u32)) -> bool {
+    release_line(release).is_some_and(|own| own < version)
+}
+
+/// Returns the major and minor version of a release, or `None` if it cannot be parsed.
+pub fn release_line(release: &str) -> Option<(u32, u32)> {
     let mut numbers = release.split(['.', '-']).map(|part| part.parse().ok());
-    numbers.next().flatten().zip(numbers.next().flatten()).is_some_and(|own| own < version)
+    numbers.next().flatten().zip(numbers.next().flatten())
 }
 
 /// Returns a release as gossip spells it, with three numbers. A node reports its own pre-release as

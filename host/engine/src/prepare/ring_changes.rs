@@ -233,3 +233,15 @@ pub(crate) fn check_changes(
     let what = "the topology change is not safe";
     Err(EngineError::not_started(what).causes(violations.iter().map(|it| it.text(topology))))
 }
+
+/// Returns a warning if the job changes a ring whose nodes run several patch releases.
+pub(crate) fn mixed_releases_warning(topology: &Topology, policy: &Policy) -> Option<String> {
+    policy.changes().next()?;
+    let nodes = topology.ids().map(|id| topology.node(id));
+    let live = nodes.filter(|node| node.status.liveness == Liveness::Up);
+    let releases = BTreeSet::from_iter(live.filter_map(|node| node.version.as_deref()));
+    (releases.len() > 1).then(|| {
+        let releases = Vec::from_iter(releases).join(" and ");
+        format!("the nodes run Cassandra {releases}: finish the upgrade after this job")
+    })
+}

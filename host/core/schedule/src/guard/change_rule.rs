@@ -11,7 +11,7 @@ use alloc::{
 };
 use quorate_contract::ChangeKind;
 use quorate_ring::{
-    KeyspaceName, Liveness, NodeId, NodeMode, NodeStatus, Topology, is_release_before,
+    KeyspaceName, Liveness, NodeId, NodeMode, NodeStatus, Topology, is_release_before, release_line,
 };
 
 /// The first release whose ring is managed by the cluster metadata service.
@@ -157,7 +157,8 @@ impl ChangeRule {
         Some(ChangeViolation::NodeOut { node: *other, cause: cause.clone(), can_be_named })
     }
 
-    /// Checks that the live nodes have one supported release and one schema version.
+    /// Checks that the live nodes have one supported release line and one schema version. Patch
+    /// releases stream to each other, and an upgrade cannot finish while a node is dead.
     fn check_versions(
         &self,
         topology: &Topology,
@@ -176,7 +177,9 @@ impl ChangeRule {
             return Some(ChangeViolation::UnsupportedRelease((*new).clone()));
         }
         let mut releases = releases.into_iter().cloned();
-        if let (Some(one), Some(other)) = (releases.next(), releases.next()) {
+        if let Some(one) = releases.next()
+            && let Some(other) = releases.find(|other| release_line(other) != release_line(&one))
+        {
             return Some(ChangeViolation::MixedReleases(one, other));
         }
         let addresses: BTreeSet<_> = live.map(|it| it.address).collect();

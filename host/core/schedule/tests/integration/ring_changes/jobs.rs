@@ -253,9 +253,16 @@ fn refused_readmission_ends_run_and_job() {
 }
 
 #[test]
-fn continued_job_reads_releases_again() {
+fn patch_releases_do_not_stop_a_change() {
     let mut world = world(ring(), change("leave", &[4], None));
     world.cluster.nodes[0].version = Some("5.0.3".into());
+    assert_eq!((world.run(MINUTE), world.start_order()), (None, vec![4]));
+}
+
+#[test]
+fn continued_job_reads_releases_again() {
+    let mut world = world(ring(), change("leave", &[4], None));
+    world.cluster.nodes[0].version = Some("4.1.9".into());
     let unstarted = world.job.clone();
     world.run(MINUTE);
     assert_refused(&world, "finish the upgrade first");
