@@ -3,7 +3,7 @@ use crate::kills::run_with_kills;
 use crate::procedure_helpers::split_args;
 use crate::test_env::{TestEnv, files_containing};
 use quorate_sim::{
-    KeyspaceSpec, ProcessPhase, RingState,
+    CqlSpec, KeyspaceSpec, ProcessPhase, RingState,
     SimRelease::{V3_11_17, V4_0_17, V4_1_9, V5_0_4},
 };
 
@@ -68,9 +68,12 @@ async fn failed_decommission_is_named_and_resumed() {
 }
 
 /// cass-operator issue 261: a node counted as decommissioned while it was still streaming.
+/// CASSANDRA-16290: the second decommission skips the ranges that the first has sent.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_killed_while_streaming_has_not_left() {
-    let env = TestEnv::one_rack(V4_1_9, 4).await;
+    let mut spec = TestEnv::one_rack_spec(V4_1_9, 4);
+    spec.cql = Some(CqlSpec::default());
+    let env = TestEnv::from_spec(spec).await;
     let rows = env.order_rows();
     env.sim.stall_streams(2);
     let job = env.spawn_line("shrink --node @2 --wipe --yes-through leave");
@@ -81,8 +84,32 @@ async fn node_killed_while_streaming_has_not_left() {
     env.sim.resume_streams(2);
     env.sim.start_node(2);
     env.wait_until(|sim| sim.serves_clients(2)).await;
-    env.run_cli(&["continue", "last", "--retry-failed"]).await.code(0);
+    env.sim.write_rows();
+    env.expect_cli("continue last --retry-failed", 0, "cleared system.transferred_ranges").await;
     env.shutdown_with_ring(&[0, 1, 3]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn decommission_aborted_by_hand_needs_cql() {
+    let mut spec = TestEnv::one_rack_spec(V3_11_17, 4);
+    spec.cql = Some(CqlSpec::default());
+    let env = TestEnv::from_spec(spec).await;
+    env.sim.stall_streams(3);
+    env.sim.start_decommission(3);
+    env.wait_until(|sim| sim.is_stalled(3)).await;
+    env.kill_node(3).await;
+    env.sim.resume_streams(3);
+    env.sim.start_node(3);
+    env.wait_until(|sim| sim.serves_clients(3) && sim.observed_up(0, 3) == Some(true)).await;
+    env.sim.write_rows();
+    let line = format!("{SHRINK} --keep-seeds --disk-margin 0 --via nodetool");
+    env.expect_line(&line, 1, "Run `TRUNCATE system.transferred_ranges` in cqlsh").await;
+    assert_eq!(env.sim.ring_state(3), RingState::Normal);
+    let (config, seed) = (env.sim.ssh_config().display().to_string(), env.sim.address(0));
+    let truncate = "TRUNCATE system.transferred_ranges";
+    env.run_cli(&["cql", "-F", &config, "--seed-host", &seed, truncate]).await.code(0);
+    env.expect_line(&line, 0, "left the ring").await;
+    env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
 /// k8ssandra issue 446: a decommission on 4.0 hung, and nothing said so.

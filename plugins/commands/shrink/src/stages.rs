@@ -4,8 +4,8 @@ use quorate_departure as departure;
 use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, flags, machines, nodes, seeds, text};
 use quorate_sdk::{
-    Args, Argument, Arguments, ChangeKind, Failure, Impact, Machines, Manifest, Node, NodeFacts,
-    NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Shell, Stage,
+    Args, Argument, Arguments, ChangeKind, Cql, CqlChange, Failure, Impact, Machines, Manifest,
+    Node, NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Shell, Stage,
 };
 use quorate_service::Service;
 
@@ -36,6 +36,7 @@ pub fn manifest() -> Manifest {
             .into(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing],
+        optional_cql: true,
         ..quorate_sdk::manifest("shrink", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
@@ -69,8 +70,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         no_way_back: Some(format!("after leaving the ring, {} {fate}", text::addresses(&leavers))),
         if_stopped: Some(
             "A decommission goes on in Cassandra. To undo it while the node is UL, restart its \
-             Cassandra and run `quorate cleanup`. A node that has left still runs: stop and \
-             disable its service. To add it again, empty it and run `quorate grow`."
+             Cassandra and run `quorate cleanup`. After a restart, remove it only with `quorate \
+             shrink`, because `nodetool decommission` would skip data. A node that has left still \
+             runs: stop and disable its service. To add it again, empty it and run `quorate grow`."
                 .into(),
         ),
         ..Stage::new("leave", "Run nodetool decommission, and wait until other nodes show LEFT")
@@ -113,7 +115,7 @@ fn leavers<'a>(all: &'a [NodeFacts], names: &[String]) -> Result<Vec<&'a NodeFac
 ///
 /// # Errors
 /// The step that failed, and the state in which it leaves the node.
-pub fn run<H: MembershipHost + Shell + Machines>(
+pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -125,9 +127,10 @@ pub fn run<H: MembershipHost + Shell + Machines>(
     let leavers = nodes::resolve_all(&all, "node", &options.node)?;
     match stage {
         "stop" => departure::stop(node, args, &all, &leavers),
-        "leave" => departure::leave(node, &all, &leavers),
+        "leave" => departure::leave_with_cql(node, &all, &leavers),
         "seeds" => seeds::run_removal(node, args, &all, &leavers),
         _ if nodes::contains(&leavers, node.facts()) => {
+            departure::check_transfers(node)?;
             departure::check_leaver(node, args, &all, &leavers)
         }
         _ => check::disk(node, args, &leavers, options.disk_margin),

@@ -6,6 +6,6 @@ option=$1
 shift
 state=$("$@" netstats) || exit
 case $state in
-*'Mode: LEAVING'*) exec "$@" decommission ${option:+"$option"} ;;
+*'Mode: LEAVING'* | *'Mode: DECOMMISSION_FAILED'*) exec "$@" decommission ${option:+"$option"} ;;
 *) echo 'the node is not leaving any more' ;;
 esac

@@ -1,4 +1,5 @@
 //! The stage `leave`. It starts from any state, and never judges by nodetool's exit status.
+use crate::transfers::{TableAccess, TransferTable};
 use quorate_lifecycle::{Line, Release};
 use quorate_membership::{
     MembershipHost, gossip, probe, repair, text,
@@ -24,12 +25,61 @@ pub(crate) fn check_start(node: &Node<impl MembershipHost>) -> Result<(), Failur
     }
 }
 
+/// The first call that a run may make.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FirstCall {
+    /// Cassandra will skip no range, so a new decommission is safe.
+    Begin,
+    /// The run may only continue a decommission that the running Cassandra has begun.
+    Follow,
+}
+
+/// Makes Cassandra forget the streams of a decommission that a restart has aborted.
+pub(crate) fn forget_aborted_streams(
+    node: &Node<impl MembershipHost>,
+    access: TableAccess,
+) -> Result<FirstCall, Failure> {
+    let mode = own_mode(node)?;
+    let is_leaving = match mode.as_deref() {
+        Some("NORMAL") => false,
+        Some("LEAVING") => true,
+        // 5.0 also has this mode after it has refused to begin.
+        Some("DECOMMISSION_FAILED") => gossip::state_of(node, node.facts(), &node.facts().address)?
+            .is_some_and(|state| state.status == "LEAVING"),
+        _ => return Ok(FirstCall::Follow),
+    };
+    let table = TransferTable::find_used(node)?;
+    if !is_leaving {
+        return table.map_or(Ok(()), |table| table.clear(access)).map(|()| FirstCall::Begin);
+    }
+    match table.map_or(Ok(false), |table| table.clear_outdated(access)) {
+        Ok(true) if mode.as_deref() == Some("LEAVING") => {
+            let message = format!(
+                "the decommission in progress skips the ranges of an earlier, aborted one, and \
+                 loses data if it finishes. Restart Cassandra on this node now; then {}",
+                retry_hint(node)
+            );
+            return Err(Failure::new("refused", message));
+        }
+        Ok(true) => node.warn("the ranges of an earlier, aborted decommission are streamed again"),
+        // A later attempt resumes a decommission that this job has checked or warned of.
+        Err(failure) if node.context().attempt == 1 => node.warn(&format!(
+            "this decommission began before the job. If it was started by hand after an aborted \
+             one, it skips data: then restart Cassandra on this node now. This job cannot check \
+             that: {failure}"
+        )),
+        Ok(false) | Err(_) => {}
+    }
+    Ok(FirstCall::Follow)
+}
+
 /// Decommissions the run's node, and confirms that with nodes that stay.
 pub(crate) fn run(
     node: &Node<impl MembershipHost>,
     observers: &[&NodeFacts],
+    first_call: FirstCall,
 ) -> Result<Outcome, Failure> {
-    if decommission(node)? {
+    if decommission(node, first_call)? {
         return confirm(node, observers, CONFIRM_ROUNDS);
     }
     // A node announces LEFT only after it has streamed all data.
@@ -49,7 +99,7 @@ pub(crate) fn run(
 ///
 /// Before 5.0, a running and a failed decommission both have the mode `LEAVING`. Only another call
 /// tells them apart: Cassandra refuses it in the first case, and resumes in the second.
-fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
+fn decommission(node: &Node<impl MembershipHost>, first_call: FirstCall) -> Result<bool, Failure> {
     // Without --force, 4.0 refuses to go below the factor 3 of system_distributed. The host has
     // checked the keyspaces that matter.
     let release = Release::of(node.facts()).or_else(|_| Release::of(&node.refresh()?))?;
@@ -57,7 +107,11 @@ fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
     let decommissioned = Condition::Mode { is: DECOMMISSIONED.into() };
     let (mut backoff, mut unclear_calls) = (Backoff::new(), 0);
     node.progress("decommissioning");
-    let mut call = node.nodetool(["decommission"].into_iter().chain(force));
+    let follow = || node.script(FOLLOW, [force.unwrap_or_default(), NODETOOL_CALL]);
+    let mut call = match first_call {
+        FirstCall::Begin => node.nodetool(["decommission"].into_iter().chain(force)),
+        FirstCall::Follow => follow(),
+    };
     loop {
         let report = text::nodetool_report(call.finish())?;
         let is_running =
@@ -71,9 +125,7 @@ fn decommission(node: &Node<impl MembershipHost>) -> Result<bool, Failure> {
         match own_mode(node)?.as_deref() {
             None => return Ok(false),
             Some(DECOMMISSIONED) => return Ok(true),
-            Some("LEAVING") if !has_failed => {
-                call = node.script(FOLLOW, [force.unwrap_or_default(), NODETOOL_CALL]);
-            }
+            Some("LEAVING") if !has_failed => call = follow(),
             // This includes NORMAL: an operator who restarted the node wants it to stay.
             Some(mode) => {
                 let cause = if is_running { "see the node's system.log" } else { &report };

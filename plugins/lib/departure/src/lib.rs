@@ -10,6 +10,12 @@ mod stages;
 mod stop;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod transfer_tests;
+mod transfers;
 mod wipe;
 
-pub use stages::{check_arguments, check_leaver, leave, stop, stop_stage, wipe_flag};
+pub use stages::{
+    check_arguments, check_leaver, check_transfers, leave, leave_closed, leave_with_cql, stop,
+    stop_stage, wipe_flag,
+};

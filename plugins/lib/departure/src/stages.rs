@@ -1,10 +1,14 @@
 //! The arguments, and a leaving node's run in each stage. `all` is the job's topology.
-use crate::wipe::Wipe;
+use crate::{
+    transfers::{TableAccess, TransferTable},
+    wipe::Wipe,
+};
 use quorate_bootstrap::BootstrapHost;
 use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, nodes, repair};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Node, NodeFacts, Outcome, Stage, argument,
+    Args, Argument, ArgumentKind, Cql, CqlChange, Failure, Node, NodeFacts, Outcome, Stage,
+    argument,
 };
 use quorate_service::Service;
 
@@ -56,16 +60,62 @@ pub fn check_leaver(
     Ok(Outcome::done("no repair is running"))
 }
 
-/// Decommissions the node, and confirms that with nodes that stay.
+/// Checks that [`leave_with_cql`] can read what an aborted decommission has left on the node.
+pub fn check_transfers(node: &Node<impl MembershipHost + Cql>) -> Result<(), Failure> {
+    if !nodes::is_normal(node.facts()) {
+        return Ok(());
+    }
+    TransferTable::find_used(node)?.map_or(Ok(()), |table| table.check(node.host()))
+}
+
+/// Decommissions the node, and confirms that with nodes that stay. Refuses a node that would skip
+/// the ranges of an earlier, aborted decommission.
 pub fn leave(
     node: &Node<impl MembershipHost>,
     all: &[NodeFacts],
     leavers: &[&NodeFacts],
 ) -> Result<Outcome, Failure> {
-    let mut observers = nodes::observers(all, node.facts());
+    check_and_leave(node, &observers(node.facts(), all, leavers), TableAccess::Unavailable)
+}
+
+/// Like [`leave`], but makes such a node stream all ranges again. Only that case uses CQL.
+pub fn leave_with_cql(
+    node: &Node<impl MembershipHost + Cql + CqlChange>,
+    all: &[NodeFacts],
+    leavers: &[&NodeFacts],
+) -> Result<Outcome, Failure> {
+    let access = TableAccess::Own(node.host(), node.host());
+    check_and_leave(node, &observers(node.facts(), all, leavers), access)
+}
+
+/// Like [`leave_with_cql`], for a node whose CQL port is closed.
+pub fn leave_closed(
+    node: &Node<impl MembershipHost + CqlChange>,
+    all: &[NodeFacts],
+    leavers: &[&NodeFacts],
+) -> Result<Outcome, Failure> {
+    let observers = observers(node.facts(), all, leavers);
+    let access = observers.first().map(|peer| TableAccess::Peer(node.host(), peer));
+    check_and_leave(node, &observers, access.unwrap_or(TableAccess::Unavailable))
+}
+
+fn observers<'a>(
+    own: &NodeFacts,
+    all: &'a [NodeFacts],
+    leavers: &[&NodeFacts],
+) -> Vec<&'a NodeFacts> {
+    let mut observers = nodes::observers(all, own);
     observers.retain(|observer| !nodes::contains(leavers, observer));
+    observers
+}
+
+fn check_and_leave(
+    node: &Node<impl MembershipHost>,
+    observers: &[&NodeFacts],
+    access: TableAccess,
+) -> Result<Outcome, Failure> {
     crate::leave::check_start(node)?;
-    crate::leave::run(node, &observers)
+    crate::leave::run(node, observers, crate::leave::forget_aborted_streams(node, access)?)
 }
 
 /// Stops and disables the service of a node that has left, and applies `--wipe`.

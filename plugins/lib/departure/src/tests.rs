@@ -6,12 +6,12 @@ use quorate_sdk::{
     testing::{Reply, Scripted, args, exit, facts, ok, printed},
 };
 
-type Call = (&'static str, Reply);
+pub(crate) type Call = (&'static str, Reply);
 const DECOMMISSION: &str = "nodetool decommission --force";
 const FOLLOW: &str = "script [] --force {quorate:nodetool}";
 const WAIT: &str = "wait mode DECOMMISSIONED";
 
-fn mode(mode: &str) -> Call {
+pub(crate) fn mode(mode: &str) -> Call {
     ("script [] mode {quorate:nodetool}", printed(&format!("= {mode}")))
 }
 
@@ -24,7 +24,7 @@ fn run_leave(version: &str, nodes: usize, calls: &[Call]) -> Result<Outcome, Str
     let (host, nodes) = (Scripted::new(calls.to_vec()), ring(&vec!["UN"; nodes]));
     let facts = NodeFacts { version: Some(version.into()), ..facts("UN") };
     let node = Node::new(host.clone(), facts, host.node("UN").context().clone());
-    let end = leave::run(&node, &Vec::from_iter(&nodes[1..]));
+    let end = leave::run(&node, &Vec::from_iter(&nodes[1..]), leave::FirstCall::Begin);
     host.assert_finished();
     end.map_err(|failure| failure.message)
 }

@@ -44,7 +44,7 @@ impl<'a, H: DataCenterHost> RemoveSteps<'a, H> {
             "final-repair" => self.repair().run(),
             "remove-seeds" => seeds::run_removal(node, args, nodes, leavers),
             "drop-replicas" => self.drop_replicas(),
-            "leave" => quorate_departure::leave(node, nodes, leavers),
+            "leave" => quorate_departure::leave_closed(node, nodes, leavers),
             "system-auth" => self.forget_center(),
             "stop" => quorate_departure::stop(node, args, nodes, leavers),
             other => Err(Failure::new("invalid", format!("unknown stage {other}"))),
