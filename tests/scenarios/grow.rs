@@ -3,7 +3,7 @@ use crate::kills::run_with_kills;
 use crate::procedure_helpers::split_args;
 use crate::test_env::{CliOutput, TestEnv, write_script};
 use quorate_sim::{
-    RingState,
+    KeyspaceSpec, RingState,
     SimRelease::{self, V4_0_17, V4_1_9, V5_0_4},
     SimSpec,
 };
@@ -211,13 +211,36 @@ async fn dead_join_starts_over() {
 async fn retry_keeps_data_of_joined_node() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
     let failed = env.kill_during_join(GROW, 3).await;
+    // A configuration manager resets the file, so the next process skips the finished ranges.
+    fs::write(env.sim.disk(3).conf().join("cassandra-env.sh"), "").unwrap();
+    env.sim.write_rows();
     env.sim.start_node(3);
     env.wait_until(|sim| sim.serves_clients(3)).await;
+    assert!(!env.sim.missing_rows().is_empty());
     let host_id = env.sim.host_id(3);
     env.kill_node(3).await;
     env.retry_failed(&failed).await.code(0).assert_stdout("started with its data");
     assert_eq!(env.sim.host_id(3), host_id);
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
+}
+
+/// A supervisor starts the node again between two probes. No repair helps with one replica.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restart_during_join_loses_no_write() {
+    let mut spec = SimSpec { spares: 1, vnodes: 8, ..TestEnv::one_rack_spec(V4_1_9, 3) };
+    spec.keyspaces.push(KeyspaceSpec::network_topology("single", &[("dc1", 1)]));
+    let env = TestEnv::from_spec(spec).await;
+    env.sim.stall_streams(3);
+    let job = env.spawn_line("grow --new-host @3 --keep-seeds");
+    env.wait_until(|sim| sim.is_stalled(3)).await;
+    env.sim.kill(3);
+    env.sim.write_rows();
+    env.sim.resume_streams(3);
+    env.sim.start_node(3);
+    job.finish().await.code(0).assert_stdout("joined and repaired");
+    assert_eq!([env.sim.missing_rows(), env.sim.surplus_rows()].concat(), [""; 0]);
+    assert!(!env.conf_text(3, "cassandra-env.sh").contains("reset_bootstrap_progress"));
+    env.shutdown().await;
 }
 
 /// Cassandra says "A node with address ... already exists", and the usual advice is removenode.

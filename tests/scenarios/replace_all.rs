@@ -134,3 +134,22 @@ async fn new_job_finishes_after_a_host_is_given_up() {
     env.expect_cli(&line, 0, "replaced @1").await;
     env.shutdown_with_ring(&[2, 3, 5]).await;
 }
+
+/// The host also has a newer patch release, which is only a warning.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn missing_jmx_file_stops_no_node() {
+    let env = TestEnv::with_spares(V4_1_9, 1).await;
+    let jmx = "-Dcom.sun.management.jmxremote";
+    let options = format!("{jmx}.authenticate=true {jmx}.password.file=$CASSANDRA_HOME/logins");
+    env.edit_members("cassandra-env.sh", "JMX_PORT", &format!("JVM_OPTS=\"{options}\"\nJMX_PORT"));
+    let home = env.sim.disk(3).home();
+    let jar = |version| home.join(format!("lib/apache-cassandra-{version}.jar"));
+    std::fs::rename(jar("4.1.9"), jar("4.1.10")).unwrap();
+    let line = format!("{ALL} --except @0 --except @1 --new-host @3 --keep-seeds");
+    let missing = format!("the JMX file {}/logins is missing", home.display());
+    env.expect_line(&format!("{line} --yes-through join-1"), 1, &missing).await;
+    std::fs::write(home.join("logins"), "").unwrap();
+    env.expect_line(&line, 4, "Cassandra 4.1.10 is installed, and @0 runs 4.1.9").await;
+    assert_eq!(env.nodetool_counts("drain"), [0; 3]);
+    env.shutdown_unharmed().await;
+}

@@ -2,6 +2,7 @@
 
 mod cleanup;
 mod order;
+mod restarted;
 mod stages;
 
 pub use stages::{manifest, plan, run};

@@ -1,6 +1,6 @@
 //! The manifest, the plan, and each stage's run.
-use crate::{cleanup, order::needs_cleanup};
-use quorate_bootstrap::{BootstrapHost, Join, JoinKind, join_order, prepare};
+use crate::{cleanup, order::needs_cleanup, restarted};
+use quorate_bootstrap::{BootstrapHost, Join, JoinHistory, JoinKind, join_order, prepare};
 use quorate_membership::{
     flags,
     machines::{self, Placement},
@@ -59,9 +59,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         select: hosts,
         change: Some(flags::ring_change(ChangeKind::Join, context)?),
         if_stopped: Some(
-            "a finished join is undone only by `quorate shrink`. To keep it, run `quorate seeds` \
-             and `quorate cleanup`. A join in progress continues until you stop Cassandra on that \
-             host. The remaining hosts are configured, and join if their Cassandra starts"
+            "a finished join is undone only by `quorate shrink`. To keep it, continue this job, \
+             which checks that the node is complete before the cleanup. A join in progress \
+             continues until you stop Cassandra on that host. The remaining hosts are configured, \
+             and join if their Cassandra starts"
                 .into(),
         ),
         ..Stage::new("join", "Start each new node, and wait until it has streamed its data")
@@ -118,13 +119,17 @@ fn join(
     let own = prepare::find_installation(node, args)?;
     let mut join = Join::open(node, args, nodes, JoinKind::Grow, own)?;
     join.run()?;
+    let summary = match join.history()? {
+        JoinHistory::Uninterrupted => "joined",
+        history => restarted::repair(node, history).map(|()| "joined and repaired")?,
+    };
     let order = join_order(nodes, &node.context().new_hosts);
     if order.last().is_some_and(|last| last.key != node.facts().key) {
         node.progress("waiting before the next join");
         node.sleep_ms(args.duration_ms("settle")?.unwrap_or(0));
     }
     Ok(Outcome::done(match join.moved_data().as_str() {
-        "" => "joined".into(),
-        moved => format!("joined; the data of the failed join is in {moved}"),
+        "" => summary.into(),
+        moved => format!("{summary}; the data of the failed join is in {moved}"),
     }))
 }

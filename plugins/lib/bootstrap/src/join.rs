@@ -12,11 +12,12 @@ use crate::{
         old_data_problems, refuse_problems, utf8,
     },
     preflight::GossipFacts,
+    restarts::{JoinHistory, reset_mark, set_reset_option},
     scripts::{BootstrapHost, probe, record, storage},
     watch::{LogEvents, STREAM_FAILED, WRONG_RACK, abort_join, await_join},
 };
 use quorate_confedit::{env, properties};
-use quorate_lifecycle::ScriptReport;
+use quorate_lifecycle::{Line, Release, ScriptReport};
 use quorate_membership::{
     dead::{check_also_dead, check_removable},
     endpoint::Endpoint,
@@ -75,6 +76,12 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     /// Returns the directories into which this job has moved data.
     pub fn moved_data(&self) -> String {
         Vec::from_iter(self.record.values("moved")).join(", ")
+    }
+
+    /// Finds out, after [`Self::run`], whether Cassandra was restarted in the middle of the join.
+    pub fn history(&self) -> Result<JoinHistory, Failure> {
+        let position = self.record.last_value("empty").or(self.record.values("log").next());
+        JoinHistory::read(self.node, &self.own.paths, position.unwrap_or("0:0"))
     }
 
     /// Turns the failure of a replacement into one that keeps the node out, if it may lack data.
@@ -140,9 +147,10 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             return Err(failure);
         }
         self.append(&["joined yes".into()])?;
-        if self.replaced().is_some() {
-            // Cassandra ignores the flag from now on, but would obey it again after a wipe.
-            let unmark = |text: &str| Ok(env::unmark(text, &self.node.context().job));
+        if self.replaced().is_some() || self.has("resets") {
+            // Cassandra ignores the flags from now on, but would obey them again after a wipe.
+            let job = &self.node.context().job;
+            let unmark = |text: &str| Ok(env::unmark(&env::unmark(text, job), &reset_mark(job)));
             edit_file(self.node, &self.own.conf_file(ENV_FILE), &unmark)?;
         }
         if let Some(seeds) = self.record.values("seeds").next() {
@@ -173,6 +181,10 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     fn recover(&mut self) -> Result<(), Failure> {
         let log = self.read_log()?;
         if self.own.runs_or_answers(self.node)? {
+            if log.keeps_restarting() && !log.has_failed_stream() {
+                // The operator has seen those restarts, so only further ones count.
+                self.append(&[format!("log {}", log.position())])?;
+            }
             if self.has("joined") || self.continue_running(&log)? {
                 return Ok(());
             }
@@ -190,7 +202,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
                 self.check_configuration()?;
                 self.set_replace_flag()?;
             }
-            return self.start();
+            return self.start(false);
         }
         self.check_configuration()?;
         self.move_data_aside()?;
@@ -250,9 +262,11 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         let resumed = node.nodetool(["bootstrap", "resume"]).internal().finish()?;
         let output = [&resumed.stdout.head[..], &resumed.stderr.head].concat();
         if resumed.succeeded() {
-            node.warn(
-                "resumed the failed streams; repair this node if a source restarted meanwhile",
-            );
+            node.warn(&format!(
+                "resumed the failed streams; if a source restarted meanwhile, run `quorate repair \
+                 --node {}`",
+                node.facts().address
+            ));
             Ok(true)
         } else if String::from_utf8_lossy(&output).contains("is disabled") {
             node.info("this Cassandra does not resume a join (CASSANDRA-17679)");
@@ -372,27 +386,37 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             check_removable(self.node, self.args, dead, &Default::default())?;
         }
         self.set_replace_flag()?;
-        self.start()
+        self.start(true)
     }
 
-    fn start(&mut self) -> Result<(), Failure> {
+    /// Starts the service. `is_empty` says that the node has no data.
+    fn start(&mut self, is_empty: bool) -> Result<(), Failure> {
         if self.has("started") || matches!(self.kind, JoinKind::Replace(_)) && self.is_in_place() {
             // systemd shows an init script as active after its process has died, and would ignore
             // the start. Other services fail to stop what is dead, so the status means nothing.
             self.node.shell(self.service.argv("stop")).internal().finish()?;
         }
         let log = LogEvents::read(self.node, &self.own.paths, None)?;
-        self.append(&[
-            format!("log {}", log.position()),
-            "streams new".into(),
-            "started yes".into(),
-        ])?;
+        let mut lines =
+            vec![format!("log {}", log.position()), "streams new".into(), "started yes".into()];
+        lines.extend(is_empty.then(|| format!("empty {}", log.position())));
+        if self.would_skip_ranges() && set_reset_option(self.node, &self.own)? {
+            lines.push("resets yes".into());
+        }
+        self.append(&lines)?;
         match self.service.bring_up(self.node) {
             Err(failure) if failure.code == "exit" => {
                 Err(self.read_log()?.failure(&failure.message))
             }
             result => result,
         }
+    }
+
+    /// Returns whether a restarted Cassandra would trust its earlier streams. A node that joins
+    /// without clients has no replicas of the users' keyspaces yet.
+    fn would_skip_ranges(&self) -> bool {
+        let mut releases = self.nodes.iter().filter_map(|node| Release::of(node).ok());
+        !self.is_closed() && releases.any(|release| release.line() < Line(5, 0))
     }
 
     fn set_replace_flag(&self) -> Result<(), Failure> {

@@ -20,6 +20,8 @@ pub mod new_dc;
 mod new_host;
 mod preflight;
 pub mod prepare;
+mod provided_files;
+mod restarts;
 pub mod restored;
 #[cfg(all(test, target_os = "linux"))]
 mod script_tests;
@@ -31,4 +33,5 @@ mod watch;
 pub use installation::{ENV_FILE, Installation, edit_file, edit_yaml};
 pub use join::{Join, JoinKind, keep_out_on_retry, stays_out};
 pub use prepare::join_order;
+pub use restarts::JoinHistory;
 pub use scripts::BootstrapHost;

@@ -10,7 +10,7 @@ use crate::{
 };
 use quorate_install::{InstallTarget, Installer};
 use quorate_lifecycle::Release;
-use quorate_membership::{dead::check_removable, nodes, seeds};
+use quorate_membership::{dead::check_removable, nodes, seeds, start_block};
 use quorate_sdk::{Args, Failure, NODETOOL_CALL, Node, NodeFacts, Outcome, PeerFiles};
 use quorate_service::Service;
 
@@ -102,6 +102,7 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
     fn preflight<'p>(&'p self, survey: &'p HostSurvey) -> Result<Preflight<'p, H>, Failure> {
         let mut preflight =
             Preflight::new(self.node, self.args, &self.donor, &survey.draft.installation)?;
+        preflight.has_own_options = survey.keeps_files;
         preflight.check_unused(survey.missing.is_none())?;
         Ok(preflight)
     }
@@ -186,6 +187,8 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
         let summary = if survey.keeps_files {
             survey.draft.create_directories(self.node, &self.donor)?;
             edit_yaml(self.node, &survey.draft.installation.paths.yaml, &|yaml| {
+                // An abandoned replacement may have blocked the node. It has no old data now.
+                yaml.unset(start_block::KEY)?;
                 yaml.set("num_tokens", &tokens)
             })?;
             "kept the node's own configuration".into()
@@ -206,6 +209,7 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
             // The script may have brought its own cassandra-env.sh.
             replaced.map_or(Ok(()), |dead| edited.set_replace_flag(self.node, dead))?;
             let mut preflight = Preflight::new(self.node, self.args, &self.donor, &edited)?;
+            preflight.has_own_options = true;
             preflight.check_provided(&Service::read(self.args)?)?;
             preflight.problems.extend(self.dc_edit.and_then(|_| edited.open_port_problem(false)));
             refuse_problems(&preflight.problems)?;

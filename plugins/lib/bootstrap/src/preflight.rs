@@ -1,9 +1,10 @@
 //! The checks of a host before its first start. They collect problems, so that one run names all.
 use crate::{
-    config_edits::{replace_word, setting, tls_stores},
+    config_edits::setting,
     config_files::ConfigDraft,
     donor::Donor,
     installation::{Installation, disk_problem, old_data_problems},
+    provided_files,
     scripts::{BootstrapHost, probe, probe_peer},
 };
 use quorate_lifecycle::{Line, Paths, Release};
@@ -22,6 +23,8 @@ pub(crate) struct Preflight<'a, H> {
     /// The installation as it will be configured.
     planned: &'a Installation,
     ignored: Vec<String>,
+    /// The host has its final JVM options, and will not get the donor's.
+    pub(crate) has_own_options: bool,
     pub(crate) problems: Vec<String>,
 }
 
@@ -33,7 +36,7 @@ impl<'a, H: BootstrapHost> Preflight<'a, H> {
         planned: &'a Installation,
     ) -> Result<Self, Failure> {
         let ignored = args.texts("ignore-check")?;
-        Ok(Self { node, donor, planned, ignored, problems: Vec::new() })
+        Ok(Self { node, donor, planned, ignored, has_own_options: false, problems: Vec::new() })
     }
 
     fn add_optional(&mut self, check: &str, problem: &str) {
@@ -167,6 +170,16 @@ impl<'a, H: BootstrapHost> Preflight<'a, H> {
         let verb = if nodes::is_member(&self.donor.facts) { "runs" } else { "will run" };
         match installed_releases(self.node, &self.planned.paths)?.as_slice() {
             [] => self.add_optional("version", "cannot find the installed version of Cassandra"),
+            // Patch releases stream to each other, and a repository may have only the newest.
+            [own]
+                if *own != release
+                    && own.line() == release.line()
+                    && nodes::is_member(&self.donor.facts) =>
+            {
+                let donor = &self.donor.facts.key;
+                self.node
+                    .warn(&format!("Cassandra {own} is installed, and {donor} runs {release}"));
+            }
             found => self.problems.extend(found.iter().filter(|it| **it != release).map(|other| {
                 format!("Cassandra {other} is installed, but the cluster {verb} {release}")
             })),
@@ -194,34 +207,10 @@ impl<'a, H: BootstrapHost> Preflight<'a, H> {
             }
             result => result?,
         }
-        let absolute = |path: &str| match &self.planned.paths.home {
-            _ if path.starts_with('/') => path.to_owned(),
-            home => format!("{}/{path}", home.as_deref().unwrap_or_default()),
-        };
-        let stores: Vec<_> = tls_stores(&self.planned.yaml).into_iter().map(absolute).collect();
-        let private = self.donor.listing.values("private").map(|name| self.planned.conf_file(name));
-        let private: Vec<_> = private.collect();
-        let model = &self.donor.installation.paths;
-        let report = probe_peer(self.node, &self.donor.facts.key, &["agents", &model.conf_dir])?;
-        let relocate = |path: &str| match model.home.as_ref().zip(self.planned.paths.home.as_ref())
-        {
-            Some((old, new)) => replace_word(path, old, new),
-            None => path.to_owned(),
-        };
-        let agents: Vec<_> = report.values("agent").map(relocate).collect();
-        let mut words = vec!["files"];
-        for path in stores.iter().chain(&private).chain(&agents).map(String::as_str) {
-            words.extend((!words.contains(&path)).then_some(path));
-        }
-        for path in probe(self.node, &words)?.values("missing") {
-            match stores.iter().any(|store| store == path) {
-                true => self.problems.push(format!("the TLS store {path} is missing")),
-                false if agents.iter().any(|agent| agent == path) => {
-                    self.add_optional("java", &format!("the JVM agent {path} is missing"));
-                }
-                false => self.node.warn(&format!("{path} is missing; the donor's is not copied")),
-            }
-        }
+        let files =
+            provided_files::check(self.node, self.donor, self.planned, self.has_own_options)?;
+        self.problems.extend(files.certain);
+        files.likely.iter().for_each(|problem| self.add_optional("java", problem));
         Ok(())
     }
 }

@@ -86,23 +86,9 @@ configuration) # CONF_DIR YAML
   for name in cassandra-env.sh jvm*.options cassandra-rackdc.properties cassandra-topology.properties; do
     [ ! -f "$name" ] || stat -L -c 'file %a %U:%G %n' "$name" || exit
   done
-  for file in "$1"/jmxremote.password "$1"/jmxremote.access; do
-    [ ! -e "$file" ] || echo "private ${file##*/}"
-  done
   ;;
 account) # DATA_DIR
   stat -L -c 'owner %U:%G' "$1/system" 2>/dev/null || stat -L -c 'owner %U:%G' "$1" 2>/dev/null
-  ;;
-files) # PATH...
-  for file; do
-    [ -e "$file" ] || printf 'missing %s\n' "$file"
-  done
-  ;;
-agents) # CONF_DIR: the JVM agents that exist, and that the options name by an absolute path.
-  cat "$1"/cassandra-env.sh "$1"/jvm*.options 2>/dev/null | sed -E 's/(^|[[:space:]])#.*//' |
-    grep -oE -e '-(javaagent|agentpath):/[A-Za-z0-9_./+-]+' | while IFS=: read -r _ file; do
-    [ ! -f "$file" ] || echo "agent $file"
-  done
   ;;
 options) # CONF_DIR JOB: the names of Cassandra's system properties, without the job's own line.
   for file in "$1"/cassandra-env.sh "$1"/jvm*.options "${QUORATE_TEST_PROC:-}/etc/default/cassandra"; do
@@ -136,8 +122,14 @@ log) # FILE [POSITION]: the position of the log's end, and the events after the 
     /^ERROR/ && event != "exited" { cause = $0; sub(/^[^]]*\][^-]*-[^ ]* [^-]* - /, "", cause); follows = 1 }
     /Exception encountered during startup|Fatal configuration error/ { event = "exited" }
     /Some data streaming failed|Error during bootstrap/ { event = "stream-failed" }
+    /Cassandra version: / { starts++; if (cause != "") earlier = cause }
+    /Detected previous bootstrap failure/ { repeated = "resumed" }
+    /Resetting bootstrap progress/ && repeated { repeated = "reset" }
     /Cassandra version: |Resuming bootstrap|Starting listening for CQL/ { event = "started"; cause = "" }
-    END { print "lines " NR; print "event " event; print "cause " cause }' |
+    END {
+      print "lines " NR; print "event " event; print "cause " cause
+      print "starts " starts + 0; print "repeated " repeated; print "earlier-cause " earlier
+    }' |
     sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' | tr -d '\001-\011\013-\037' | cut -c 1-500
   ;;
 *)

@@ -73,3 +73,47 @@ fn log_includes_files_rotated_since() {
     machine.sh(&format!("{fail}; {}; {}", rotate(2), rotate(3)));
     assert_eq!(read().last_value("event"), Some("stream-failed"));
 }
+
+#[test]
+fn log_shows_whether_a_restart_skipped_ranges() {
+    let machine = Machine::default();
+    let after = |lines: &str| {
+        machine.sh(&format!("printf '{lines}\n' >>log"));
+        probe(&machine, &["log", "log", "0:0"])
+    };
+    let reset = "INFO Resetting bootstrap progress to start fresh";
+    let first = after(&format!("INFO Cassandra version: 4.1.9\n{reset}\nERROR no heap"));
+    assert_eq!((first.number("starts"), first.last_value("repeated")), (Some(1), None));
+    let second = after("INFO Cassandra version: 4.1.9\nWARN Detected previous bootstrap failure");
+    assert_eq!(
+        (second.number("starts"), second.last_value("repeated")),
+        (Some(2), Some("resumed"))
+    );
+    assert_eq!(second.last_value("earlier-cause"), Some("ERROR no heap"));
+    assert_eq!(after(reset).last_value("repeated"), Some("reset"));
+}
+
+#[test]
+fn only_jmx_files_in_use_are_needed() {
+    const STOCK: &str = r#"J=-Dcom.sun.management.jmxremote
+        [ "$LOCAL_JMX" != no ] || JVM_OPTS="$JVM_OPTS $J.authenticate=true"
+        JVM_OPTS="$JVM_OPTS $J.password.file=/p""#;
+    let machine = Machine::default();
+    let jaas = "-Dcassandra.jmx.remote.login.config=L \
+                -Djava.security.auth.login.config=$CASSANDRA_CONF/j";
+    let tls = "$J.ssl=true -Djavax.net.ssl.keyStore=/k -Djavax.net.ssl.keyStorePassword=hidden";
+    for (local, options, expected) in [
+        ("yes", "", ""),
+        ("no", "$J.access.file=/a", "jmx /p\njmx /a\n"),
+        ("no", jaas, "jmx ./j\n"),
+        ("yes", tls, "jmx /k\n"),
+        ("yes", "$J.port=7199", "private /p\n"),
+    ] {
+        let text = format!("LOCAL_JMX={local}\n{STOCK}\nJVM_OPTS=\"$JVM_OPTS {options}\"\n");
+        std::fs::write(format!("{}/cassandra-env.sh", machine.root), text).unwrap();
+        let node = machine.node("check");
+        let call = node.script(crate::provided_files::SCRIPT, ["needed", ".", ""]);
+        let output = call.check().unwrap().stdout.text().unwrap();
+        assert_eq!(output.split_once("options complete\n").unwrap().1, expected, "{options}");
+    }
+}

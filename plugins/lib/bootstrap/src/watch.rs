@@ -20,6 +20,10 @@ const MAX_WAIT_MS: u64 = 600_000;
 const LAUNCH_MS: u64 = 60_000;
 /// The number of probes in a row that may fail before the machine counts as lost.
 const MAX_FAILED_PROBES: u32 = 3;
+/// The number of starts at which Cassandra counts as restarting again and again.
+const MAX_STARTS: u64 = 3;
+/// The longest wait for the probe that confirms the end of the process.
+const CONFIRM_EXIT_MS: u64 = 15_000;
 
 /// The events in system.log after a position.
 pub(crate) struct LogEvents(ScriptReport);
@@ -56,9 +60,22 @@ impl LogEvents {
         self.0.last_value("event") == Some("started")
     }
 
+    pub(crate) fn starts(&self) -> u64 {
+        self.0.number("starts").unwrap_or(0)
+    }
+
+    pub(crate) fn keeps_restarting(&self) -> bool {
+        self.starts() >= MAX_STARTS
+    }
+
+    /// Returns `reset` or `resumed` for the last start that found an unfinished bootstrap.
+    pub(crate) fn repeated_bootstrap(&self) -> Option<&str> {
+        self.0.last_value("repeated")
+    }
+
     /// Creates a failure that quotes the last error of the log.
     pub(crate) fn failure(&self, what: &str) -> Failure {
-        let message = match self.0.last_value("cause") {
+        let message = match self.0.last_value("cause").or(self.0.last_value("earlier-cause")) {
             Some(cause) => format!("{what}: the log says \"{cause}\""),
             None if !self.has_lines() => {
                 format!("{what}, and logged nothing: see the output of its service")
@@ -69,7 +86,7 @@ impl LogEvents {
     }
 }
 
-/// Waits until `goal` holds, the node's streams fail or its process ends.
+/// Waits until `goal` holds, the node's streams fail, or its process ends or keeps restarting.
 pub(crate) fn await_join(
     node: &Node<impl BootstrapHost>,
     own: &Installation,
@@ -81,7 +98,8 @@ pub(crate) fn await_join(
     let mut knows_rack = snitch(&own.yaml) == GOSSIPING_SNITCH;
     let mut running_paths = None;
     loop {
-        let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, MAX_WAIT_MS);
+        let max_wait_ms = if was_gone { CONFIRM_EXIT_MS } else { MAX_WAIT_MS };
+        let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, max_wait_ms);
         match node.wait(goal.clone(), Some(wait_ms)) {
             Err(failure) if failure.code == "timed-out" => waited_ms += wait_ms,
             Ok(_) if !knows_rack => return confirm_rack(node).map(drop),
@@ -103,6 +121,12 @@ pub(crate) fn await_join(
         failed_probes = 0;
         if log.has_failed_stream() {
             return Err(Failure { code: STREAM_FAILED.into(), ..log.failure("streaming failed") });
+        }
+        // The position is not one of a log that was found later, so that may have older starts.
+        if running_paths.is_none() && log.keeps_restarting() {
+            return Err(
+                log.failure(&format!("Cassandra keeps restarting ({} starts)", log.starts()))
+            );
         }
         let is_gone = !is_running && (log.has_lines() || waited_ms >= LAUNCH_MS);
         if log.has_exited() || is_gone && was_gone && !own.runs_or_answers(node)? {
@@ -193,6 +217,27 @@ mod tests {
         assert_eq!(
             await_join(&node, &own, "0:0", &Condition::Healthy {}).unwrap_err().code,
             STREAM_FAILED
+        );
+    }
+
+    #[test]
+    fn third_start_fails_with_the_earlier_cause() {
+        let mut calls = vec![("script [] paths /c stopped", printed("conf /c\nyaml /c/y\nlog /l"))];
+        for starts in 1..=3 {
+            let log = format!("lines 9\nevent started\nstarts {starts}\nearlier-cause no heap");
+            calls.extend([
+                ("wait healthy", Reply::Error(quorate_sdk::CallError::new("timed-out", "UJ"))),
+                ("peer-script n1 [] running /c", printed("yes")),
+                ("peer-script n1 [] log /l 0:0", printed(&log)),
+            ]);
+        }
+        let node = Scripted::new(calls).node("UJ");
+        let yaml = quorate_confedit::Yaml::parse(&format!("endpoint_snitch: {GOSSIPING_SNITCH}\n"));
+        let paths = Paths::find_stopped(&node, Some("/c")).unwrap();
+        let own = Installation { paths, yaml: yaml.unwrap() };
+        assert_eq!(
+            await_join(&node, &own, "0:0", &Condition::Healthy {}).unwrap_err().message,
+            "Cassandra keeps restarting (3 starts): the log says \"no heap\""
         );
     }
 
