@@ -45,12 +45,12 @@ async fn dead_machine_outlives_consent_and_repair() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
     let provider = TestProvider::owning_members(&env).await;
     env.kill_node(2).await;
-    env.expect_line(&replace_line(&provider), 4, "--yes-through power-off").await;
+    env.expect_line(&replace_line(&provider), 4, "--yes-through machines").await;
     assert_eq!(provider.changing_verbs(), "");
     let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
     env.sim.break_nodetool(3, Some(fault)).unwrap();
     env.expect_cli("continue last --yes-through power-off", 1, "nodetool repair").await;
-    assert_eq!(provider.changing_verbs(), "stop create");
+    assert_eq!(provider.changing_verbs(), "create stop");
     env.sim.break_nodetool(3, None).unwrap();
     env.expect_cli("continue last --retry-failed", 0, "repaired; deleted machine old-2").await;
     assert_eq!(provider.nodes(), [0, 1, 3]);
@@ -85,4 +85,19 @@ async fn refuses_flags_that_do_not_fit() {
         env.expect_line(line, 2, cause).await;
     }
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_power_off_without_dead_node_and_successor() {
+    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    let provider = TestProvider::owning_members(&env).await;
+    let line = format!("{} --yes-through join", replace_line(&provider));
+    (0..3).for_each(|observer| env.sim.misreport(observer, 2, Some(false)));
+    env.expect_line(&line, 1, "Cassandra still runs on @2").await;
+    assert_eq!(provider.changing_verbs(), "");
+    env.sim.kill(2);
+    provider.set_quota(Some(3));
+    env.expect_line(&line, 1, "quota").await;
+    assert_eq!(provider.changing_verbs(), "create");
+    env.shutdown().await;
 }

@@ -133,6 +133,8 @@ async fn host_stays_unconfigured_until_consent() {
     env.sim.start_node(1);
     continued.finish().await.code(0).assert_stdout("until you run `quorate repair`");
     assert_eq!(env.sim.ring(), [0, 1, 3]);
+    assert!(env.conf_text(2, "cassandra.yaml").contains("deleted_by_quorate_job"));
+    assert!(!env.sim.is_service_enabled(2));
     env.shutdown().await;
 }
 

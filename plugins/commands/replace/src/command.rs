@@ -41,7 +41,8 @@ pub fn manifest() -> Manifest {
         flags::stall_after(),
     ]);
     let summary = "Replace a dead node, or move all nodes to new hosts";
-    let on_hosts = ["check", "seeds", "install", "configure", "prepare", "seeds-again"];
+    let on_hosts =
+        ["check", "seeds", "install", "configure", "prepare", "seeds-again", "block-old"];
     let at_provider = [machines::FIND, "power-off", machines::CREATE, "machine"];
     Manifest {
         arguments,

@@ -1,7 +1,7 @@
 //! `--node`: the plan and the runs that replace one dead node.
-use crate::join;
+use crate::{join, old_machine};
 use quorate_bootstrap::{BootstrapHost, prepare, temporary_seed};
-use quorate_membership::{machines, nodes, seeds};
+use quorate_membership::{machines, nodes, seeds, start_block};
 use quorate_sdk::{
     Args, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
     PlanDocument, Stage,
@@ -26,14 +26,30 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
              streams",
         ));
     }
-    let at_provider = provider_stages(context, args, host, dead)?;
-    let mut stages = prepare::stages(args, &nodes::select(host))?;
-    // The job must not wait for consent with a configured host, which a reboot would make join.
-    if let Some(configure) = stages.last_mut().filter(|_| at_provider.is_empty()) {
-        configure.no_way_back = Some(format!("the join follows at once. {CONSEQUENCE}"));
+    let uses_provider = args.flag("new-machine")? || args.flag("delete-machines")?;
+    let is_in_place = dead.is_some() && host == dead;
+    if uses_provider && is_in_place {
+        return Err(Failure::usage("--delete-machines needs a new host at another address"));
     }
-    if !at_provider.is_empty() {
-        stages[0].if_stopped = Some("the ring and the new host are unchanged".into());
+    let mut stages = prepare::stages(args, &nodes::select(host))?;
+    let configure = stages.len() - 1;
+    if uses_provider {
+        stages[0].if_stopped =
+            Some("the ring, the dead node and the new host are unchanged".into());
+        let power_off = provider_stage(
+            context,
+            dead,
+            Stage::at_once(
+                "power-off",
+                "Power off the dead node's machine, if the cluster owns it",
+            ),
+            "the ring is unchanged, but the dead node may be blocked from starting and powered off",
+        );
+        stages.splice(configure..configure, [block_stage(dead), power_off]);
+    } else {
+        // The job must not wait for consent with a configured host, which a reboot would make join.
+        stages[configure].no_way_back = Some(format!("the join follows at once. {CONSEQUENCE}"));
+        stages.extend((!is_in_place).then(|| block_stage(dead)));
     }
     stages.push(join::stage(context, args, host, dead)?);
     if !args.flag("keep-seeds")? {
@@ -44,43 +60,50 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
         stages.insert(1, before);
         stages.push(after);
     }
-    Ok(PlanDocument { stages: [at_provider, stages].concat() })
+    if uses_provider {
+        if args.flag("new-machine")? {
+            stages.insert(0, machines::creation(nodes::select(host)));
+        }
+        // One consent covers the cost of the new machine and the loss of the old one.
+        let fate =
+            if args.flag("delete-machines")? { ", and deleted after the repair" } else { "" };
+        stages[0].no_way_back = Some(format!(
+            "once the new host has passed its checks, the dead node's machine is powered \
+             off{fate}. Powering off can erase its local disks. {CONSEQUENCE}"
+        ));
+        let find =
+            Stage::at_once(machines::FIND, "Check that the node is dead, and find its machine");
+        stages.insert(0, provider_stage(context, dead, find, "nothing has changed"));
+    }
+    Ok(PlanDocument { stages })
 }
 
-/// Plans the stages that come first in a job that uses the provider. They ask for the consent.
-fn provider_stages(
+/// Completes a stage in which a live member calls the provider about the dead node's machine.
+fn provider_stage(
     context: &PlanContext,
-    args: &Args,
-    host: Option<&NodeFacts>,
     dead: Option<&NodeFacts>,
-) -> Result<Vec<Stage>, Failure> {
-    let (creates, deletes) = (args.flag("new-machine")?, args.flag("delete-machines")?);
-    if !creates && !deletes {
-        return Ok(Vec::new());
-    }
-    if dead.is_some() && host == dead {
-        return Err(Failure::usage("--delete-machines needs a new host at another address"));
-    }
-    let stage = |name, summary, if_stopped: &str| Stage {
+    stage: Stage,
+    if_stopped: &str,
+) -> Stage {
+    Stage {
         select: dead.map(|dead| nodes::coordinator(&context.nodes, dead)).unwrap_or_default(),
         needs_provider: true,
         if_stopped: Some(if_stopped.into()),
-        ..Stage::at_once(name, summary)
-    };
-    let find = stage(machines::FIND, "Find the dead node's machine", "nothing has changed");
-    let mut power_off = stage(
-        "power-off",
-        "Power off the dead node's machine, if the cluster owns it",
-        "the ring is unchanged, but the dead node's machine may be powered off",
-    );
-    let fate = if deletes { ", and deleted after the repair" } else { "" };
-    power_off.no_way_back = Some(format!(
-        "the dead node's machine is powered off{fate}. Powering off can erase its local disks. \
-         {CONSEQUENCE}"
-    ));
-    let mut stages = vec![find, power_off];
-    stages.extend(creates.then(|| machines::creation(nodes::select(host))));
-    Ok(stages)
+        ..stage
+    }
+}
+
+fn block_stage(dead: Option<&NodeFacts>) -> Stage {
+    Stage {
+        select: nodes::select(dead),
+        if_stopped: Some(format!(
+            "the ring is unchanged. To keep the dead node instead, cancel the job, keep Cassandra \
+             on the new host from starting, remove {} from the dead node's cassandra.yaml, and \
+             enable its service",
+            start_block::KEY
+        )),
+        ..Stage::at_once("block-old", "Keep the dead node from starting, if its machine answers")
+    }
 }
 
 /// Plans the stages before and after a join at another address.
@@ -139,24 +162,22 @@ pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines>(
         }
         "seeds" => seeds::update(node, args, &nodes, &seeds::Rule::Without(&[dead()?])),
         "seeds-again" => seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None }),
-        machines::FIND => machines::find_dead(node, dead()?, args.flag("delete-machines")?),
-        "power-off" => power_off(node, dead()?),
+        machines::FIND => {
+            old_machine::check_dead(node, args, dead()?)?;
+            machines::find_dead(node, dead()?, args.flag("delete-machines")?)
+        }
+        "block-old" | "power-off" if is_address_reused(&nodes, dead()?) => {
+            Ok(Outcome::skipped("the dead node's machine is gone, and the new one has its address"))
+        }
+        "block-old" => old_machine::block_start(node, args),
+        "power-off" => old_machine::power_off(node, args, dead()?),
         "join" => join::run(node, args, &nodes, dead()?),
         _ => prepare::run(node, args, &nodes, Some(dead()?)),
     }
 }
 
-/// Powers the machine off, so that the dead node cannot come back while another has its tokens.
-fn power_off(
-    node: &Node<impl BootstrapHost + Machines>,
-    dead: &NodeFacts,
-) -> Result<Outcome, Failure> {
-    let Some(machine) = node.host().find_machine(&dead.key)? else {
-        return Ok(Outcome::skipped(format!("the cluster owns no machine at {}", dead.address)));
-    };
-    node.progress(&format!("powering off {}", dead.address));
-    node.host().stop_machine(&dead.key)?;
-    Ok(Outcome::done(format!("powered off {} of {}", machines::describe(&machine), dead.address)))
+fn is_address_reused(nodes: &[NodeFacts], dead: &NodeFacts) -> bool {
+    nodes.iter().any(|node| node.address == dead.address && node.key != dead.key)
 }
 
 #[cfg(test)]
@@ -164,10 +185,24 @@ mod tests {
     use quorate_membership::testing::plan_context;
     use quorate_sdk::testing::args;
 
+    fn stages_with_machine() -> Vec<quorate_sdk::Stage> {
+        let args = args([("node", "n2".into()), ("new-machine", true.into())]);
+        let mut context = plan_context(&["UN", "DN", "--"]);
+        context.new_hosts.push("n3".into());
+        super::plan(&context, &args).unwrap().stages
+    }
+
+    #[test]
+    fn power_off_follows_all_checks() {
+        assert_eq!(
+            Vec::from_iter(stages_with_machine().into_iter().map(|stage| stage.name)).join(" "),
+            "find-machines machines check seeds block-old power-off configure join seeds-again"
+        );
+    }
+
     #[test]
     fn consent_to_power_off_names_the_disks() {
-        let args = args([("new-machine", true.into())]);
-        let stages = super::provider_stages(&plan_context(&[]), &args, None, None).unwrap();
+        let stages = stages_with_machine();
         assert!(stages[1].no_way_back.as_ref().unwrap().contains("erase its local disks"));
     }
 }

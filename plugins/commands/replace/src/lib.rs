@@ -7,6 +7,7 @@ mod all_nodes;
 mod command;
 mod dead_node;
 mod join;
+mod old_machine;
 
 pub use command::{manifest, plan, run};
 

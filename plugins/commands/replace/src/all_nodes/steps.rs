@@ -3,7 +3,7 @@ use super::pairs::{self, Pair, share_rack};
 use crate::join;
 use quorate_bootstrap::{BootstrapHost, prepare};
 use quorate_lifecycle::Paths;
-use quorate_membership::{machines, nodes, probe, seeds, start_block};
+use quorate_membership::{gossip, machines, nodes, probe, seeds, start_block};
 use quorate_sdk::{Args, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles};
 use quorate_service::Service;
 
@@ -37,7 +37,9 @@ pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines>(
         ("seeds-again", _) => spread(pairs.len()),
         ("check", Some(old)) => prepare::check_host(node, args, &all, old),
         ("prepare", Some(old)) => prepare::all_steps(node, args, &all, old),
-        ("join", Some(old)) => join::run(node, args, &all, old),
+        ("join", Some(old)) => {
+            join::run(node, args, &all, old).inspect_err(|_| offer_old_node(node, &all, old))
+        }
         _ => Err(Failure::new("refused", format!("this host replaces no node in stage {stage}"))),
     }
 }
@@ -63,6 +65,24 @@ pub(super) fn seed_candidates(
         node.state.0 = NOT_IN_RING.into();
     }
     ring
+}
+
+/// Says how to get the old node back, if its replacement has failed and no member knows of it.
+fn offer_old_node(node: &Node<impl BootstrapHost>, all: &[NodeFacts], old: &NodeFacts) {
+    let Some(peer) =
+        nodes::observers(all, node.facts()).into_iter().find(|peer| peer.key != old.key)
+    else {
+        return;
+    };
+    if gossip::state_of(node, peer, &node.facts().address) == Ok(None) {
+        node.warn(&format!(
+            "{} is down, and still has its tokens and its data. If you cannot retry soon, stop and \
+             disable Cassandra on this host, cancel the job, remove {} from that node's \
+             cassandra.yaml, and enable and start its service",
+            old.address,
+            start_block::KEY
+        ));
+    }
 }
 
 fn check_old_node(node: &Node<impl BootstrapHost>, args: &Args) -> Result<Outcome, Failure> {
