@@ -201,6 +201,7 @@ async fn prepare_job(
         && (unsure || guard.groups_tolerating_no_outage().iter().any(is_unaccepted));
     warnings.extend(found.skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}")));
     warnings.extend(found.notes);
+    warnings.extend(ring_changes::mixed_releases_warning(&found.topology, &policy));
     if policy.observes() {
         warnings.extend(request.restart_warning());
         warnings.extend(findings(&found.topology, &guard, &policy));
