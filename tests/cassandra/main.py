@@ -27,6 +27,7 @@ import restore_indexes
 import safety
 import scenarios
 import scripts
+import second_tries
 import server
 import two_centers
 import upgrades
@@ -40,6 +41,7 @@ from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
+NIGHTLY += second_tries.LONG
 NIGHTLY += repairs.LONG
 NIGHTLY += restore_indexes.LONG
 NIGHTLY += dead_nodes.LONG
