@@ -7,11 +7,12 @@ use quorate_fleet::{
     BlobReference, Cluster, Needs, Refusal, Role, TaskRequest, Token, check_runs_on_server,
     needs_shell, takes_file,
 };
+use quorate_journal::JobDefinition;
 use quorate_schedule::Strategy;
 use quorate_spec::{ArgumentValue, ClusterSpec, SHARED_ARGUMENTS, Spec};
 use quorate_views::PlanView;
 use serde_json::json;
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// The size limit of a file whose text is an argument, and so becomes part of the job's journal.
 const MAX_TEXT_FILE_BYTES: u64 = 4 << 20;
@@ -132,6 +133,33 @@ pub(crate) async fn check(
         return Err(Refusal::forbidden("admin-needed", message, hint).into());
     }
     Ok(Needs { is_disruptive: checked.needs_lease, affects_clients: checked.affects_clients })
+}
+
+/// Returns the flags of a request for which its command declares that they need an approval.
+pub(crate) async fn declared_risks(
+    state: &State,
+    request: &TaskRequest,
+) -> Result<Vec<String>, Problem> {
+    let loaded = state.session.components.load_command(&request.command, &[]).await;
+    Ok(request.declared_risks(loaded.map_err(Problem::rejected)?.manifest()))
+}
+
+/// Returns the risks that a job's plan accepts, and that its request does not show.
+pub(crate) fn planned_risks(
+    cluster: &ClusterSpec,
+    request: &TaskRequest,
+    job: &JobDefinition,
+) -> BTreeSet<String> {
+    let is_same_node = |key: &str, name: &str| {
+        let mut nodes = job.hosts.iter().zip(&job.topology.nodes);
+        key == name
+            || nodes.find(|(host, _)| host.key.0 == key).is_some_and(|(_, node)| {
+                node.address.to_string() == name
+                    || node.host_id.as_ref().is_some_and(|id| id.to_string() == name)
+            })
+    };
+    let changes = job.policy.stages.iter().filter_map(|stage| stage.planned.change.as_ref());
+    changes.flat_map(|change| request.planned_risks(cluster, change, is_same_node)).collect()
 }
 
 /// Reads the cluster, and returns what a spec would do there.

@@ -24,7 +24,7 @@ async fn schedule_and_approval_run_and_are_audited() {
     let secret = server.run("token create ann --role operator --allow-shell").await.code(0).out;
     let mut command = server.command("run -c prod --impact none --command true");
     let mut waiting = RunningCli::new(command.env("QUORATE_TOKEN", &secret).spawn().unwrap());
-    let line = waiting.wait_for_line("weakens the quorum check").await;
+    let line = waiting.wait_for_line("weakens a safety check").await;
     let approve = format!("queue approve {}", line.split(' ').nth(2).unwrap());
     server.run_with("QUORATE_TOKEN", &secret, &approve).await.code(3).assert_stderr("your own");
     server.run(&approve).await.code(0);

@@ -54,7 +54,7 @@ pub(crate) enum QueueVerb {
         /// Task id, a prefix of it, or `last`
         task: String,
     },
-    /// Approve another operator's task that weakens the quorum check
+    /// Approve another operator's task that weakens a safety check
     Approve {
         /// Task id, or a prefix of it
         task: String,

@@ -8,6 +8,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod alarms;
+mod approvals;
 mod argument_rules;
 mod check_in;
 mod cluster;
@@ -33,6 +34,7 @@ mod timing;
 mod token;
 mod weakening;
 
+pub use approvals::loosens;
 pub use argument_rules::{
     BlobReference, check_digest, check_runs_on_server, needs_shell, takes_file,
 };

@@ -66,6 +66,8 @@ pub struct JobReport {
 pub enum RunOutcome {
     /// No run began, none is unfinished, and nothing was touched.
     Refused(RefusalCause, TaskError),
+    /// No job was created, because its plan has these risks, which the task does not list.
+    NewRisks(Vec<String>),
     /// A run is unfinished, and no longer has a process. Holds the run's number, if it is known.
     Interrupted(TaskError, Option<u32>),
     /// A run has ended.
@@ -141,7 +143,9 @@ fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
             let delay = RECOVERY_DELAYS_MS[tries.min(RECOVERY_DELAYS_MS.len() - 1)];
             vec![defer(delay, false, true, error)]
         }
-        (RunOutcome::Refused(..), Some(halt)) => {
+        // `finish_try` queues the task again.
+        (RunOutcome::NewRisks(_), None) => Vec::new(),
+        (RunOutcome::Refused(..) | RunOutcome::NewRisks(_), Some(halt)) => {
             vec![TaskChange::Ended { result: halt.result(), error: None }]
         }
         (RunOutcome::Refused(cause, error), None) => {
@@ -160,6 +164,9 @@ impl Fleet {
     /// Returns the records for the end of a try of a running task.
     pub fn finish_try(&self, id: &str, outcome: RunOutcome, now: u64) -> Vec<Record> {
         let Some(task) = self.tasks.get(id) else { return Vec::new() };
+        if let (RunOutcome::NewRisks(risks), None) = (&outcome, task.halt) {
+            return vec![task.requeue_with_risks(risks.clone())];
+        }
         self.with_canary_effects(task, changes(task, outcome, now))
     }
 

@@ -107,6 +107,9 @@ pub struct Schedule {
     pub needs: Needs,
     /// The operator who last saved it.
     pub by: String,
+    /// An admin saved its request, so its slots need no approval.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_by_admin: bool,
     /// A number that rises with each change of `spec`.
     pub version: u64,
     /// The time of its creation.

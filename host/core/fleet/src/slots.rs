@@ -52,13 +52,7 @@ impl Fleet {
         spec.request.check_size()?;
         caller.check_command(&spec.request.command)?;
         let cluster = self.cluster_for(caller, &spec.cluster)?;
-        let flags = spec.request.weakening_flags(&cluster.spec);
-        if !flags.is_empty() && caller.role != Role::Admin {
-            let flags = flags.join(", ");
-            let message =
-                format!("only an admin may schedule {flags}: it weakens the quorum check");
-            return Err(Refusal::forbidden("admin-needed", message, "remove it, or ask an admin"));
-        }
+        caller.check_may_schedule(&spec.request.weakening_flags(&cluster.spec))?;
         let old = self.schedules.get(name);
         if let Some(old) = old {
             caller.check_command(&old.spec.request.command)?;
@@ -81,11 +75,17 @@ impl Fleet {
             // A clock that went back must not repeat a slot.
             Some(old) => old.handled_until.max(now),
         };
+        // Pausing and resuming keep the admin's decision.
+        let is_same =
+            |old: &Schedule| spec == ScheduleSpec { paused: spec.paused, ..old.spec.clone() };
+        let is_by_admin =
+            caller.role == Role::Admin || old.is_some_and(|old| old.is_by_admin && is_same(old));
         Ok(Record::ScheduleSaved(Box::new(Schedule {
             name: name.into(),
             spec,
             needs,
             by: caller.name.clone(),
+            is_by_admin,
             version: self.next_version(),
             created_at: old.map_or(now, |old| old.created_at),
             handled_until,
@@ -116,7 +116,8 @@ impl Fleet {
         let task = scheduled_task(schedule, self.task_numbers().next(now), now);
         let cluster = self.cluster_for(caller, &task.cluster)?;
         let approval = caller.approval_for(task.request.weakening_flags(&cluster.spec));
-        Ok(Task { by: caller.name.clone(), approval, ..task })
+        let is_by_admin = caller.role == Role::Admin;
+        Ok(Task { by: caller.name.clone(), approval, is_by_admin, scheduled_by: None, ..task })
     }
 
     fn tasks_of_schedule(&self, schedule: &Schedule) -> impl Iterator<Item = &Task> {
@@ -189,7 +190,10 @@ impl Fleet {
             return Some(SlotOutcome::Missed);
         }
         // A manual run that is never approved must not take the place of all later slots.
-        let mut unfinished = self.tasks_of_schedule(schedule).filter(|it| it.approval.is_none());
+        let counts = |task: &&Task| {
+            task.approval.is_none() || task.scheduled_by.is_some() && !task.risks.is_empty()
+        };
+        let mut unfinished = self.tasks_of_schedule(schedule).filter(counts);
         match spec.overlap {
             Overlap::Skip => unfinished.next().map(|task| SlotOutcome::Overlapped(task.id.clone())),
             Overlap::Queue => unfinished
@@ -210,5 +214,6 @@ fn scheduled_task(schedule: &Schedule, number: u64, now: u64) -> Task {
     // The schedule must own its task even if the clock went back.
     let created_at = now.max(schedule.created_at);
     let task = Task::new(number, cluster, (request.clone(), schedule.needs), &by, created_at);
-    Task { schedule: Some(schedule.name.clone()), ..task }
+    let (is_by_admin, scheduled_by) = (schedule.is_by_admin, Some(schedule.by.clone()));
+    Task { schedule: Some(schedule.name.clone()), is_by_admin, scheduled_by, ..task }
 }

@@ -2,6 +2,7 @@
 use crate::request::{ContinueOptions, TaskRequest, is_default};
 use quorate_schedule::Windows;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Every word that [`Task::state`] returns.
 pub const TASK_STATES: [&str; 9] = [
@@ -102,7 +103,7 @@ pub struct TaskError {
 pub struct Approval {
     /// The operator who asked, and who therefore cannot approve.
     pub requested_by: String,
-    /// The flags that weaken the quorum check.
+    /// The flags, and the parts of the plan, that weaken a safety check.
     pub flags: Vec<String>,
 }
 
@@ -200,6 +201,15 @@ pub struct Task {
     /// The approval that it waits for.
     #[serde(default, skip_serializing_if = "is_default")]
     pub approval: Option<Approval>,
+    /// The risks that its command declares or plans. Each is approved, or is in `approval`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub risks: BTreeSet<String>,
+    /// An admin asked for it, so no risk needs an approval.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_by_admin: bool,
+    /// The operator who saved the schedule whose slot made it, and who therefore cannot approve it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub scheduled_by: Option<String>,
     /// Its caller waits for it, so a job that cannot begin fails at once and is not tried again.
     #[serde(default, skip_serializing_if = "is_default")]
     pub fails_fast: bool,
@@ -305,6 +315,9 @@ impl Task {
             schedule: None,
             canary: None,
             approval: None,
+            risks: BTreeSet::new(),
+            is_by_admin: false,
+            scheduled_by: None,
             fails_fast: false,
             plan_digest: None,
             has_job: false,

@@ -5,7 +5,7 @@ use crate::{
     record::Record,
     refusal::Refusal,
     request::{ContinueOptions, TaskRequest},
-    task::{Approval, Halt, Needs, Phase, Task, TaskChange, TaskResult},
+    task::{Halt, Needs, Phase, Task, TaskChange, TaskResult},
     token::{Role, Token},
 };
 
@@ -19,18 +19,12 @@ pub struct Submission {
     pub request: TaskRequest,
     /// The clusters, each with the request's needs there. The first goes first, as a canary.
     pub clusters: Vec<(String, Needs)>,
+    /// See [`TaskRequest::declared_risks`].
+    pub risks: Vec<String>,
     /// See [`Task::fails_fast`].
     pub fails_fast: bool,
     /// See [`Task::plan_digest`].
     pub plan_digest: Option<String>,
-}
-
-impl Token {
-    /// Returns the approval that this caller needs for flags that weaken the quorum check.
-    pub(crate) fn approval_for(&self, flags: Vec<String>) -> Option<Approval> {
-        (!flags.is_empty() && self.role != Role::Admin)
-            .then(|| Approval { requested_by: self.name.clone(), flags })
-    }
 }
 
 fn wrong_state(task: &Task, verb: &str, hint: &str) -> Refusal {
@@ -63,7 +57,7 @@ impl Fleet {
     pub fn submit(
         &self,
         caller: &Token,
-        Submission { request, clusters, fails_fast, plan_digest }: Submission,
+        Submission { request, clusters, risks, fails_fast, plan_digest }: Submission,
         now: u64,
     ) -> Result<Vec<Task>, Refusal> {
         caller.check_command(&request.command)?;
@@ -72,17 +66,19 @@ impl Fleet {
         for (name, needs) in clusters {
             let cluster = self.cluster_for(caller, &name)?;
             self.check_room(&name)?;
-            let approval = caller.approval_for(request.weakening_flags(&cluster.spec));
             let canary = tasks.first().filter(|_| needs.affects_clients).map(|it| it.id.clone());
-            let task =
+            let mut task =
                 Task::new(numbers.next(now), &name, (request.clone(), needs), &caller.name, now);
+            task.risks.extend(risks.iter().cloned());
+            task.is_by_admin = caller.role == Role::Admin;
+            let approval = caller.approval_for(task.weakenings(cluster));
             let plan_digest = plan_digest.clone();
             tasks.push(Task { approval, canary, fails_fast, plan_digest, ..task });
         }
         Ok(tasks)
     }
 
-    /// Approves a task that weakens the quorum check.
+    /// Approves a task that weakens a safety check.
     ///
     /// # Errors
     /// It needs no approval, or the caller asked for it.
@@ -201,10 +197,11 @@ impl Fleet {
         // An approval that was never given is still needed.
         let mut flags = options.weakening_flags();
         flags.extend(task.approval.iter().flat_map(|approval| approval.flags.clone()));
-        if is_cancelled {
-            // The cancellation has withdrawn the approval.
-            let cluster = self.cluster_for(caller, &task.cluster)?;
-            flags.extend(task.request.weakening_flags(&cluster.spec));
+        let weakenings = task.weakenings(self.cluster_for(caller, &task.cluster)?);
+        let passed = task.passed_limits(&options);
+        // A cancellation has withdrawn the approval.
+        if !weakenings.is_empty() && (is_cancelled || !passed.is_empty()) {
+            flags.extend(weakenings.into_iter().chain(passed));
         }
         flags.sort();
         flags.dedup();
@@ -212,6 +209,7 @@ impl Fleet {
             phase: Phase::Waiting,
             position: task.number as i64,
             approval: caller.approval_for(flags),
+            is_by_admin: caller.role == Role::Admin,
             options,
             canary: None,
             fails_fast: false,

@@ -1,9 +1,12 @@
-//! Finds the options that weaken the quorum check. They need an admin, or a second person.
+//! Finds the options, arguments and parts of a plan that weaken a safety check. They need an admin,
+//! or a second person.
 use crate::request::{ArgumentInput, ContinueOptions, TaskRequest};
+use quorate_contract::{Argument, ChangeKind, Manifest, RingChange};
 use quorate_schedule::{Consistency, Impact};
-use quorate_spec::{ClusterSpec, KeepLevel, LimitSettings, parse_duration};
+use quorate_spec::{ClusterSpec, KeepLevel, LimitSettings, SettingValue, parse_duration};
 
-/// The arguments with which a command overrides a check of a topology change.
+/// The arguments that override a check of a topology change, and need an approval without a
+/// declaration. Plugins from before `needs-approval` rely on that. Add no name here.
 const TOPOLOGY_OVERRIDES: [&str; 8] = [
     "accept-data-loss",
     "accept-fewer-replicas",
@@ -15,9 +18,9 @@ const TOPOLOGY_OVERRIDES: [&str; 8] = [
     "ignore-check",
 ];
 
-/// Returns `true` if a command's argument with this name overrides a check of a topology change.
-pub fn overrides_check(argument: &str) -> bool {
-    TOPOLOGY_OVERRIDES.contains(&argument)
+/// Returns `true` if giving this argument overrides a safety check.
+pub fn overrides_check(argument: &Argument) -> bool {
+    argument.needs_approval || TOPOLOGY_OVERRIDES.contains(&argument.name.as_str())
 }
 
 fn given(flags: &[(&str, bool)]) -> Vec<String> {
@@ -25,12 +28,74 @@ fn given(flags: &[(&str, bool)]) -> Vec<String> {
 }
 
 impl TaskRequest {
+    fn sets(&self, argument: &str) -> bool {
+        let value = self.arguments.get(argument);
+        value.is_some_and(|value| *value == ArgumentInput::Flag(true) || !value.texts().is_empty())
+    }
+
+    /// Returns the flags of this request for which the command declares `needs-approval`.
+    pub fn declared_risks(&self, command: &Manifest) -> Vec<String> {
+        let is_given = |argument: &&Argument| {
+            self.sets(&argument.name) || argument.trailing && !self.words.is_empty()
+        };
+        let declared = command.arguments.iter().filter(|argument| argument.needs_approval);
+        declared.filter(is_given).map(|argument| format!("--{}", argument.name)).collect()
+    }
+
+    /// Returns the risks that a planned change accepts. Leaves out those that the request spells
+    /// out in a weakening flag, or that an admin has saved for the cluster.
+    ///
+    /// `is_same_node` says whether a node's key in the plan and a typed name mean one node.
+    pub fn planned_risks(
+        &self,
+        cluster: &ClusterSpec,
+        change: &RingChange,
+        is_same_node: impl Fn(&str, &str) -> bool,
+    ) -> Vec<String> {
+        // The pattern names every field, so that somebody decides about a new one.
+        let RingChange {
+            kind,
+            dead,
+            also_dead,
+            accept_loss,
+            allow_rack_change,
+            whole_data_center: _,
+            stall_ms: _,
+        } = change;
+        let saved = |flag: &str| cluster.arguments.get(&self.command)?.get(flag);
+        let shown = |flag: &str| match self.arguments.get(flag) {
+            Some(value) => value.texts().to_vec(),
+            None => saved(flag).map(SettingValue::texts).unwrap_or_default(),
+        };
+        let shows_node = |flag, key: &str| shown(flag).iter().any(|name| is_same_node(key, name));
+        let mut risks = Vec::new();
+        for keyspace in accept_loss.iter().filter(|name| !shown("accept-loss").contains(name)) {
+            risks.push(format!("accepting data loss in {keyspace}"));
+        }
+        for key in also_dead.iter().filter(|key| !shows_node("also-dead", key)) {
+            risks.push(format!("ignoring that {key} is down"));
+        }
+        if let Some(key) = dead
+            && *kind == ChangeKind::Assassinate
+            && !shows_node("accept-data-loss", key)
+        {
+            risks.push(format!("removing {key} without streaming its data"));
+        }
+        if *allow_rack_change
+            && !self.sets("allow-rack-change")
+            && saved("allow-rack-change") != Some(&SettingValue::Switch(true))
+        {
+            risks.push("changing the number of racks".into());
+        }
+        risks
+    }
+
     /// Returns the flags of this request that weaken the quorum check on a cluster.
     pub fn weakening_flags(&self, cluster: &ClusterSpec) -> Vec<String> {
         // The pattern names every field, so that somebody decides about a new one.
         let Self {
             command: _,
-            arguments,
+            arguments: _,
             words: _,
             host: _,
             dc_filter: _,
@@ -88,11 +153,7 @@ impl TaskRequest {
             ("--accept-missing-leases", *accept_missing_leases),
             ("--without", !without.is_empty()),
         ]);
-        let is_set = |value: &ArgumentInput| {
-            matches!(value, ArgumentInput::Flag(true)) || !value.texts().is_empty()
-        };
-        let overrides =
-            TOPOLOGY_OVERRIDES.iter().filter(|name| arguments.get(**name).is_some_and(is_set));
+        let overrides = TOPOLOGY_OVERRIDES.iter().filter(|name| self.sets(name));
         flags.extend(overrides.map(|name| format!("--{name}")));
         flags
     }

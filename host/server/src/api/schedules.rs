@@ -44,7 +44,11 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let needs = match schedule_of(&call).ok().filter(only_pauses) {
         Some(old) => old.needs,
         None => match specs::check(&call.state, &call.token, &cluster, &spec.request).await {
-            Ok(needs) => needs,
+            Ok(needs) => {
+                let risks = specs::declared_risks(&call.state, &spec.request).await?;
+                call.token.check_may_schedule(&risks)?;
+                needs
+            }
             // Only the leader need have the cluster's plugins and files.
             Err(problem) => return call.state.prefer_leader(&cluster.pool()).and(Err(problem)),
         },

@@ -14,7 +14,7 @@ use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
 use quorate_fleet::{
     ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Role, Task, TaskChange, TaskRequest,
-    TaskResult, Token, needs_shell, overrides_check, pool_of, takes_file,
+    TaskResult, Token, loosens, needs_shell, overrides_check, pool_of, takes_file,
 };
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobSetting;
@@ -232,6 +232,26 @@ fn check_may_set_windows(call: &Call, task: &Task) -> Result<(), Refusal> {
     ))
 }
 
+/// Refuses to let an operator alone loosen the limits with which a task was approved.
+async fn check_approved_limits(
+    call: &Call,
+    session: &Session,
+    task: &Task,
+    settings: &[JobSetting],
+) -> Result<(), Problem> {
+    for setting in settings {
+        let allowed = call.state.fleet().check_may_loosen(&call.token, task, setting);
+        let Err(refusal) = allowed else { continue };
+        let view = session.view(&JobId(task.id.clone())).await?;
+        // An admin may have loosened the job since, or an operator tightened it.
+        let policies = [&view.definition.policy, view.job.policy()];
+        if policies.iter().all(|policy| loosens(setting, policy, view.definition.targets.len())) {
+            return Err(refusal.into());
+        }
+    }
+    Ok(())
+}
+
 /// Returns the instructions of a request for a job that exists, each with its text.
 async fn parse(
     call: &Call,
@@ -260,7 +280,7 @@ async fn parse(
                     argument.name
                 ))),
                 // In a new request, this would wait for a second person.
-                false if overrides_check(&argument.name) && call.token.role != Role::Admin => {
+                false if overrides_check(argument) && call.token.role != Role::Admin => {
                     Err(EngineError::usage(format!("only an admin may set {}", argument.name)))
                 }
                 false if needs_shell(argument, text) => {
@@ -272,6 +292,7 @@ async fn parse(
             if all.iter().any(|setting| matches!(setting, JobSetting::Windows(_))) {
                 check_may_set_windows(call, task)?;
             }
+            check_approved_limits(call, session, task, &all).await?;
             all.extend(
                 session
                     .parse_tunables(job, &settings.arguments, check)

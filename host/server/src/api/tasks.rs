@@ -77,7 +77,8 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
         clusters.push((cluster.name, needs?));
     }
     let NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
-    let submission = Submission { request, clusters, fails_fast, plan_digest };
+    let risks = specs::declared_risks(&call.state, &request).await?;
+    let submission = Submission { request, clusters, risks, fails_fast, plan_digest };
     call.commit(move |fleet, token, now| Ok(enqueue(fleet.submit(token, submission, now)?, now)))
         .await
 }

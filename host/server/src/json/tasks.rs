@@ -13,7 +13,7 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
     let (mut other, mut until) = (None, None);
     let text = match reason {
         WaitReason::Approval(approval) => format!(
-            "{} weakens the quorum check; somebody other than {} must run `quorate queue approve {}`",
+            "{} weakens a safety check; somebody other than {} must run `quorate queue approve {}`",
             approval.flags.join(", "),
             approval.requested_by,
             task.id

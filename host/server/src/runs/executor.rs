@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     blobs,
-    clients::ServerClient,
+    clients::{PlanCheck, ServerClient},
     problem::{Problem, is_storage_error, task_error},
     specs,
     state::{Lifecycle, State},
@@ -23,7 +23,7 @@ use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
 use quorate_spec::{ArgumentValue, LeaseOptions};
 use std::{
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
 use tokio::sync::watch;
@@ -34,7 +34,8 @@ const WRITE_RETRY: Duration = Duration::from_secs(1);
 /// Runs one try, and records its outcome. A server that exits records nothing: the next one reads
 /// the outcome from the job.
 pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiver<StopRequest>) {
-    let attempt = Attempt { state: state.clone(), task: task.clone(), job: JobId(task.id.clone()) };
+    let (job, new_risks) = (JobId(task.id.clone()), Arc::default());
+    let attempt = Attempt { state: state.clone(), task: task.clone(), job, new_risks };
     state.live.watchers().start_backlog(&task.id, Instant::now());
     // A task of its own, so that a panic ends only this try.
     let outcome = tokio::spawn(attempt.run(stop)).await;
@@ -87,6 +88,8 @@ struct Attempt {
     state: Arc<State>,
     task: Task,
     job: JobId,
+    /// The risks for which the plan was refused.
+    new_risks: Arc<OnceLock<Vec<String>>>,
 }
 
 impl Attempt {
@@ -107,6 +110,9 @@ impl Attempt {
             None => self.launch(stop).await,
         };
         drop(before);
+        if let Some(risks) = self.new_risks.get() {
+            return RunOutcome::NewRisks(risks.clone());
+        }
         match (self.view().await, result) {
             (Err(error), _) => RunOutcome::Interrupted(task_error(&error), None),
             (Ok(Some(view)), _) if self.has_new_end(&view) => RunOutcome::Ended(report(&view)),
@@ -151,7 +157,22 @@ impl Attempt {
             shared.log(&format!("task {id}: {line}"));
             shared.live.watchers().publish(&id, || LiveEvent::Message(line.into()));
         });
-        Ok((client.into_session(), cluster))
+        Ok((client.with_plan_check(self.plan_check(&cluster)).into_session(), cluster))
+    }
+
+    /// Refuses a plan with risks that the task does not list. Only the plan for the present ring
+    /// shows them all, and the plugin may have been updated since the request.
+    fn plan_check(&self, cluster: &Cluster) -> PlanCheck {
+        let (task, saved, found) = (self.task.clone(), cluster.spec.clone(), self.new_risks.clone());
+        Box::new(move |command, job| {
+            let mut risks = specs::planned_risks(&saved, &task.request, job);
+            risks.extend(task.request.declared_risks(command));
+            if risks.is_subset(&task.risks) {
+                return Ok(());
+            }
+            found.get_or_init(|| risks.difference(&task.risks).cloned().collect());
+            Err(EngineError::not_started("the plan needs an approval"))
+        })
     }
 
     fn lease_options(&self) -> LeaseOptions {

@@ -93,7 +93,7 @@ pub(crate) fn queued(task: Task) -> Record {
 
 pub(crate) fn submission(cluster: &str, request: TaskRequest, needs: Needs) -> Submission {
     let clusters = vec![(cluster.into(), needs)];
-    Submission { request, clusters, fails_fast: false, plan_digest: None }
+    Submission { request, clusters, risks: Vec::new(), fails_fast: false, plan_digest: None }
 }
 
 /// Returns a schedule of backups on the cluster `a`.

@@ -1,6 +1,7 @@
 //! Integration tests of `quorate-fleet`, in one binary so that they link once.
 #![allow(clippy::unwrap_used)]
 
+mod approvals;
 mod arguments;
 mod check_in;
 mod coverage;

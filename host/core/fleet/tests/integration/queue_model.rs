@@ -280,6 +280,7 @@ impl QueueModel {
                 halted
             }
             RunOutcome::Interrupted(..) => None,
+            RunOutcome::NewRisks(_) => unreachable!("the model has no plans"),
             RunOutcome::Refused(..) if halted.is_some() => halted,
             RunOutcome::Refused(RefusalCause::Locked, _) => {
                 task.retry = Some((now + 20_000, "cluster-lock"));

@@ -284,7 +284,8 @@ impl Simulation<'_> {
         let targets = Vec::from_iter(targets.map(|offset| (task.cluster + offset) % count));
         let clusters = targets.iter().map(|it| (CLUSTERS[*it].to_owned(), task.needs)).collect();
         let request = request_of(task, force);
-        let submission = Submission { request, clusters, fails_fast, plan_digest: None };
+        let submission =
+            Submission { request, clusters, risks: Vec::new(), fails_fast, plan_digest: None };
         let tasks = self.fleet.submit(&caller, submission, self.model.now).unwrap();
         for (new, cluster) in tasks.iter().zip(targets) {
             let follows = cluster != task.cluster && task.needs.affects_clients;
@@ -340,8 +341,13 @@ impl Simulation<'_> {
         let options = ContinueOptions { stop_after, reopen, allow_long_down, ..Default::default() };
         let replaces_window = self.replaces_saved_window(&self.model.tasks[id]);
         let (task, stored) = (self.model.task(id), &self.stored[id]);
-        let has_lost_approval =
-            task.result == Some(TaskResult::Cancelled) && (stored.request.force || replaces_window);
+        let passes_limit = match (stored.request.stop_after, stored.options.stop_after) {
+            (Some(first), Some(last)) => stored.has_job || stop_after.unwrap_or(first) > last,
+            _ => false,
+        };
+        let has_failed = stored.has_job && task.result == Some(TaskResult::Failed);
+        let has_lost_approval = (stored.request.force || replaces_window)
+            && (task.result == Some(TaskResult::Cancelled) || passes_limit || has_failed);
         let continued = self.fleet.continue_task(&caller, stored, options).ok();
         let is_allowed = match task.result {
             None | Some(TaskResult::Done) => false,

@@ -86,7 +86,7 @@ pub(super) fn approve_button(task: &Task) -> Markup {
         return html! {};
     };
     let question = format!(
-        "{} asks to run `{}` on {}. It weakens the quorum check with {}.",
+        "{} asks to run `{}` on {}. This weakens a safety check: {}.",
         approval.requested_by,
         task.request.command_line(),
         task.cluster,

@@ -1,0 +1,118 @@
+//! Decides what an approval covers: the request as it was shown, with its limits and its plan.
+use crate::{
+    cluster::Cluster,
+    fleet::Fleet,
+    record::Record,
+    refusal::Refusal,
+    request::ContinueOptions,
+    task::{Approval, Phase, Task, TaskResult},
+    token::{Role, Token},
+};
+use quorate_schedule::{JobSetting, Policy};
+
+impl Token {
+    /// Returns the approval that this caller needs for flags that weaken a safety check.
+    pub(crate) fn approval_for(&self, flags: Vec<String>) -> Option<Approval> {
+        (!flags.is_empty() && self.role != Role::Admin)
+            .then(|| Approval { requested_by: self.name.clone(), flags })
+    }
+
+    /// Checks that this caller may save a schedule with these weakening flags.
+    ///
+    /// # Errors
+    /// There are some, and the caller is no admin.
+    pub fn check_may_schedule(&self, flags: &[String]) -> Result<(), Refusal> {
+        if flags.is_empty() || self.role == Role::Admin {
+            return Ok(());
+        }
+        let flags = flags.join(", ");
+        let message = format!("only an admin may schedule {flags}: it weakens a safety check");
+        Err(Refusal::forbidden("admin-needed", message, "remove it, or ask an admin"))
+    }
+}
+
+impl Task {
+    /// Returns all known ways in which the task weakens a safety check.
+    pub(crate) fn weakenings(&self, cluster: &Cluster) -> Vec<String> {
+        let flags = self.request.weakening_flags(&cluster.spec);
+        let others = self.risks.iter().filter(|risk| !flags.contains(risk));
+        flags.iter().chain(others).cloned().collect()
+    }
+
+    /// Returns the ways in which a run with these options passes the limits of the request.
+    pub(crate) fn passed_limits(&self, next: &ContinueOptions) -> Vec<String> {
+        let mut passed = Vec::new();
+        // The last options have no limit if an earlier approval has lifted it.
+        if let Some(limit) = self.request.stop_after.and(self.options.stop_after) {
+            let unused = if self.has_job { 0 } else { limit };
+            match next.stop_after {
+                None => passed.push("continuing with all remaining nodes".into()),
+                Some(count) if count > unused => {
+                    passed.push(format!("continuing with --stop-after {count}"));
+                }
+                Some(_) => {}
+            }
+        }
+        // A new run counts its failures from zero.
+        if self.has_job && self.result == Some(TaskResult::Failed) && !next.retry_failed {
+            passed.push("continuing after a failure".into());
+        }
+        passed
+    }
+
+    /// Returns the record that puts a task back into its queue, because its plan has new risks. It
+    /// then waits for an approval, unless an admin asked for it.
+    pub(crate) fn requeue_with_risks(&self, risks: Vec<String>) -> Record {
+        let mut task = Self { phase: Phase::Waiting, ..self.clone() };
+        // No job exists, so nothing is left to recover or to park.
+        (task.is_interrupted, task.has_failed_recovery, task.parking) = (false, false, None);
+        task.risks.extend(risks.iter().cloned());
+        let requested_by = self.scheduled_by.as_ref().unwrap_or(&self.by).clone();
+        task.approval = (!self.is_by_admin).then_some(Approval { requested_by, flags: risks });
+        Record::TaskQueued(Box::new(task))
+    }
+}
+
+/// Returns `true` if the setting lets a job of so many targets do more at once than its policy.
+pub fn loosens(setting: &JobSetting, policy: &Policy, targets: usize) -> bool {
+    match setting {
+        JobSetting::MaxConcurrency(max) => policy.max_concurrency.is_some_and(|old| *max > old),
+        // A stage may have any number of the targets, and a percentage counts those.
+        JobSetting::MaxFailures(budget) => {
+            (1..=targets).any(|count| budget.allowed(count) > policy.max_failures.allowed(count))
+        }
+        JobSetting::NodeDonePause(ms) => *ms < policy.node_done_pause_ms,
+        JobSetting::Windows(windows) => !policy.windows.is_empty() && *windows != policy.windows,
+        JobSetting::Soak(ms) => policy.stages.iter().any(|stage| *ms < stage.planned.soak_ms),
+        // All stages belong to the approved command. A tunable has its own declaration.
+        JobSetting::YesThrough(_) | JobSetting::Tunable { .. } => false,
+    }
+}
+
+impl Fleet {
+    /// Checks that the caller may give a task's job a setting that [`loosens`] it.
+    ///
+    /// # Errors
+    /// The task weakens a safety check, and the caller is no admin.
+    pub fn check_may_loosen(
+        &self,
+        caller: &Token,
+        task: &Task,
+        setting: &JobSetting,
+    ) -> Result<(), Refusal> {
+        let flags = task.weakenings(self.cluster_for(caller, &task.cluster)?).join(", ");
+        if flags.is_empty() || caller.role == Role::Admin {
+            return Ok(());
+        }
+        let id = &task.id;
+        let message = format!(
+            "only an admin may set {setting}: task {id} has {flags}, and its approval covers only \
+             the limits that it had"
+        );
+        let hint = format!(
+            "ask an admin; or run `quorate cancel {id}`, and queue the remaining nodes with the \
+             new limit for another approval"
+        );
+        Err(Refusal::forbidden("admin-needed", message, &hint))
+    }
+}
