@@ -84,6 +84,14 @@ groups:
           summary: A task on {{ $labels.cluster }} needs a decision.
           description: It is half done or left a node unavailable. Run `quorate queue -c {{ $labels.cluster }}`.
 
+      - alert: QuorateTaskHeld
+        expr: quorate_tasks_held > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A task on {{ $labels.cluster }} has waited for a node for too long.
+          description: Run `quorate queue -c {{ $labels.cluster }}` to see the node and the reason.
+
       - alert: QuorateTaskNotRecovered
         expr: quorate_tasks{state="interrupted"} > 0
         for: 10m

@@ -162,6 +162,21 @@ tests:
               summary: A task on prod needs a decision.
               description: It is half done or left a node unavailable. Run `quorate queue -c prod`.
 
+  - name: QuorateTaskHeld
+    interval: 1m
+    input_series:
+      - series: quorate_tasks_held{cluster="prod"}
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateTaskHeld, exp_alerts: []}
+      - eval_time: 14m
+        alertname: QuorateTaskHeld
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: A task on prod has waited for a node for too long.
+              description: Run `quorate queue -c prod` to see the node and the reason.
+
   - name: QuorateTaskNotRecovered
     interval: 1m
     input_series:

@@ -133,6 +133,8 @@ struct NodeProbes {
     history: ProbeHistory,
     /// The number of probes until the next login.
     until_login: u32,
+    /// The time since which every probe has failed.
+    failing_since: Option<u64>,
 }
 
 /// The monitor of one cluster.
@@ -252,6 +254,7 @@ impl Monitor {
         let fleet = self.state.fleet();
         let Some(cluster) = fleet.clusters.get(&self.cluster) else { return };
         let current = cluster.health.get(address).cloned();
+        let (has_alarm, now) = (cluster.alarm.contains(address), self.state.now());
         drop(fleet);
         let mut nodes = lock(&self.nodes);
         let probes = nodes.entry(address.into()).or_default();
@@ -261,10 +264,16 @@ impl Monitor {
         };
         let old = current.as_ref().map(|health| health.state);
         let new = probes.history.observe(reading.state, tried_login, old);
+        // A restart of the server must not renew a job's excuse.
+        let recorded = current.as_ref().filter(|health| health.state < CqlPortState::Slow);
+        let since = probes.failing_since.or(recorded.map(|health| health.since)).unwrap_or(now);
+        probes.failing_since = (reading.state < CqlPortState::Slow).then_some(since);
         drop(nodes);
         let Some(state) = new.or(old) else { return };
-        let is_expected = state < CqlPortState::Slow
-            && (is_changing || self.state.live.is_out_by_job(&self.cluster, address));
+        // No job has stopped a node that had failed before, so only its return ends the alarm.
+        let is_excused = !has_alarm
+            && now.saturating_sub(since) < self.state.live.excused_ms(&self.cluster, address);
+        let is_expected = state < CqlPortState::Slow && (is_changing || is_excused);
         if new.is_none() && current.as_ref().is_some_and(|it| it.is_expected == is_expected) {
             return;
         }
@@ -277,13 +286,14 @@ impl Monitor {
         }
         let had_failed =
             current.is_some_and(|it| !it.is_expected && it.state < CqlPortState::Unauthorised);
-        if had_failed || old.is_some() && !is_expected && state < CqlPortState::Unauthorised {
+        // Only the ring tells whether a leaving node has left or died.
+        if had_failed || old.is_some() && !is_excused && state < CqlPortState::Unauthorised {
             self.has_changed.notify_one();
         }
         let refused =
             (state == CqlPortState::Unauthorised).then(|| "the CQL login is refused".into());
         let problem = reading.problem.or(refused).filter(|_| state < CqlPortState::Slow);
-        let health = NodeHealth { state, since: self.state.now(), problem, is_expected };
+        let health = NodeHealth { state, since: now, problem, is_expected };
         let (cluster, node) = (self.cluster.clone(), address.to_owned());
         // The receiver lives as long as the monitors.
         let _ = self.changes.send(Record::HealthChanged { cluster, node, health });

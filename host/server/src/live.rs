@@ -2,7 +2,7 @@
 use crate::{coverage_snapshot::CoverageSnapshot, ring_snapshot::RingSnapshot, watchers::Watchers};
 use quorate_engine::TableList;
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -22,8 +22,9 @@ pub(crate) struct LatestProbe {
     pub(crate) rack: Option<String>,
 }
 
-/// The addresses of the nodes that a running job has begun and not yet verified.
-pub(crate) type UnavailableNodes = BTreeSet<String>;
+/// The addresses of the nodes that a running job has begun and not yet verified. Each has the
+/// number of milliseconds for which it may be down without an alarm.
+pub(crate) type UnavailableNodes = BTreeMap<String, u64>;
 
 /// What the latest job found on a node that it had made unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,6 +90,13 @@ impl Live {
     /// Returns `true` if a running job has made the node unavailable.
     pub(crate) fn is_out_by_job(&self, cluster: &str, address: &str) -> bool {
         let jobs = lock(&self.jobs);
-        jobs.get(cluster).is_some_and(|it| it.values().any(|job| job.contains(address)))
+        jobs.get(cluster).is_some_and(|it| it.values().any(|job| job.contains_key(address)))
+    }
+
+    /// Returns the time for which running jobs explain that a node is down, in milliseconds.
+    pub(crate) fn excused_ms(&self, cluster: &str, address: &str) -> u64 {
+        let jobs = lock(&self.jobs);
+        let of_cluster = jobs.get(cluster).into_iter().flat_map(BTreeMap::values);
+        of_cluster.filter_map(|job| job.get(address).copied()).max().unwrap_or(0)
     }
 }

@@ -2,7 +2,7 @@
 use crate::{
     coverage_snapshot::CoverageSnapshot, json::findings::demoted_rules, live::lock, state::State,
 };
-use quorate_fleet::{Cluster, Fleet, Schedule, Token, Verdict};
+use quorate_fleet::{Cluster, Fleet, Phase, Schedule, Token, Verdict};
 use quorate_journal::coverage::RepairState;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,7 +10,7 @@ use std::{
 };
 
 /// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
-const METRICS: [(&str, &str); 36] = [
+const METRICS: [(&str, &str); 37] = [
     ("build_info", "The version of the server."),
     ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
     ("journal_records_total", "Records in the server's journal."),
@@ -39,6 +39,7 @@ const METRICS: [(&str, &str); 36] = [
     ("machines", "Machines that have checked in, by state."),
     ("join_token_expiry_timestamp_seconds", "Expiry of a join token that has uses left."),
     ("tasks", "Unfinished tasks, by state."),
+    ("tasks_held", "Running tasks that have waited for a node for too long."),
     ("task_oldest_wait_seconds", "Age of the oldest waiting task, by reason."),
     ("tasks_ended_total", "Tasks that have ended, by result."),
     ("schedule_overdue", "1 if the schedule's deadline has passed."),
@@ -190,11 +191,15 @@ impl Samples {
 
     fn add_tasks(&mut self, fleet: &Fleet, caller: &Token, now: u64) {
         let (mut counts, mut waits) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u64>::new());
+        let visible = fleet.clusters.values().filter(|cluster| caller.may_see(cluster));
+        let mut held = BTreeMap::from_iter(visible.map(|cluster| (cluster.name.as_str(), 0)));
         for (task, verdict) in fleet.all_queues(now) {
             if fleet.cluster_for(caller, &task.cluster).is_err() {
                 continue;
             }
             *counts.entry((task.cluster.as_str(), task.state())).or_default() += 1;
+            let is_held = task.phase == Phase::Running && task.held.is_some();
+            *held.entry(task.cluster.as_str()).or_default() += u32::from(is_held);
             let reason = match &verdict {
                 Verdict::Wait(reason) => reason.kind(),
                 // Any other such task is started before the next scrape.
@@ -206,6 +211,9 @@ impl Samples {
         }
         for ((cluster, state), count) in counts {
             self.add("tasks", &[("cluster", cluster), ("state", state)], count);
+        }
+        for (cluster, count) in held {
+            self.add("tasks_held", &[("cluster", cluster)], count);
         }
         for ((cluster, reason), ms) in waits {
             let labels = [("cluster", cluster), ("reason", reason)];

@@ -2,6 +2,7 @@
 //!
 //! It compares the fleet with the executors and corrects the difference, so it needs no memory of
 //! what has happened, and a restart is no special case.
+mod brake;
 mod executor;
 mod job_observer;
 mod job_report;

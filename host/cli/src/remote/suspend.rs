@@ -24,7 +24,7 @@ pub(super) fn run(args: SuspendArgs, client: &ApiClient) -> Result<(), EngineErr
     print_text(&suspension_line(&cluster, &suspension));
     let running = match let_finish {
         true => "running tasks finish",
-        false => "running tasks are parked after their current nodes",
+        false => "running tasks finish their current nodes, and begin no others",
     };
     print_text(&format!("{running}; see `quorate queue -c {cluster}`"));
     print_text(&format!("to end it early, run `quorate suspend -c {cluster} --end`"));

@@ -22,11 +22,12 @@ use std::{
 };
 
 /// The events that an operator should see without asking.
-const SHOWN_EVENTS: [&str; 21] = [
+const SHOWN_EVENTS: [&str; 22] = [
     "task-started",
     "task-ended",
     "task-interrupted",
     "task-not-recovered",
+    "task-held",
     "approval-needed",
     "task-approved",
     "alarm",

@@ -13,6 +13,7 @@ mod argument_rules;
 mod check_in;
 mod cluster;
 mod coverage_alarms;
+mod dead_nodes;
 mod fleet;
 mod healing;
 mod health;

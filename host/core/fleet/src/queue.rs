@@ -1,9 +1,11 @@
 //! Decides which tasks begin, wait or are parked.
 //!
 //! A cluster runs one disruptive task at a time, and a few others beside it, in the order of their
-//! arrival. A task that cannot begin keeps its place, and later ones pass it.
+//! arrival. A task that cannot begin keeps its place, and later ones pass it. A task for a dead
+//! node may begin beside the disruptive one.
 use crate::{
     cluster::{Cluster, Suspension},
+    dead_nodes::is_for_dead_node,
     fleet::{Fleet, Limits},
     pool_state::Instance,
     record::Record,
@@ -109,6 +111,20 @@ fn is_active_and_light(task: &Task) -> bool {
     is_active(task) && !task.needs.is_disruptive
 }
 
+/// Returns `true` if the task is about to take the cluster lock, to begin or to recover its job.
+fn is_taking_lock(task: &Task) -> bool {
+    match task.phase {
+        Phase::Running => !task.has_job,
+        Phase::Waiting => task.is_interrupted && !task.has_failed_recovery,
+        Phase::Blocked | Phase::Ended => false,
+    }
+}
+
+/// Returns `true` if the task begins even while the server runs its maximum number of tasks.
+fn needs_no_room(cluster: &Cluster, task: &Task) -> bool {
+    task.is_interrupted || is_for_dead_node(cluster, task)
+}
+
 /// Decides about the unfinished tasks of one cluster, and returns them in queue order.
 fn judge<'a>(
     cluster: &'a Cluster,
@@ -122,6 +138,7 @@ fn judge<'a>(
     let mut next = active;
     let mut light = tasks.iter().filter(|it| is_active_and_light(it)).count();
     let mut overtaker = None;
+    let mut is_lock_wanted = disruptive().any(is_taking_lock);
     let mut verdicts = Vec::new();
     for task in tasks.iter().copied() {
         // A task that is half done itself may be finished, even beside another such task.
@@ -149,19 +166,23 @@ fn judge<'a>(
                         false => Verdict::Wait(WaitReason::ClusterBusy),
                     }
                 }
-                None => match (next, holder) {
-                    (Some(other), _) => {
-                        if task.is_front() && active.is_some_and(|it| task.position < it.position) {
-                            overtaker.get_or_insert(task);
+                None => {
+                    if task.is_front() && active.is_some_and(|it| task.position < it.position) {
+                        overtaker.get_or_insert(task);
+                    }
+                    let passes = !is_lock_wanted && is_for_dead_node(cluster, task);
+                    match (next, holder) {
+                        (Some(other), _) if !passes => Verdict::Wait(WaitReason::Behind(&other.id)),
+                        (_, Some(other)) if !passes => {
+                            Verdict::Wait(WaitReason::BlockedBy(&other.id))
                         }
-                        Verdict::Wait(WaitReason::Behind(&other.id))
+                        _ => {
+                            next.get_or_insert(task);
+                            is_lock_wanted = true;
+                            Verdict::Start
+                        }
                     }
-                    (None, Some(other)) => Verdict::Wait(WaitReason::BlockedBy(&other.id)),
-                    (None, None) => {
-                        next = Some(task);
-                        Verdict::Start
-                    }
-                },
+                }
             },
         };
         verdicts.push((task, verdict));
@@ -214,7 +235,7 @@ impl Fleet {
             // The light tasks that would fill the cluster do not begin either.
             let light = verdicts.iter().filter(|(task, _)| is_active_and_light(task)).count();
             for (task, verdict) in &mut verdicts {
-                if *verdict == Verdict::Start && !task.is_interrupted
+                if *verdict == Verdict::Start && !needs_no_room(cluster, task)
                     || *verdict == Verdict::Wait(WaitReason::ClusterBusy) && light < MAX_LIGHT_TASKS
                 {
                     *verdict = Verdict::Wait(WaitReason::ServerBusy);
@@ -233,6 +254,14 @@ impl Fleet {
             .for_each(|task| by_cluster.entry(&task.cluster).or_default().push(task));
         let queue = |(name, tasks)| Some(judge(self.clusters.get::<str>(name)?, tasks, now));
         by_cluster.into_iter().filter_map(queue).flatten().collect()
+    }
+
+    /// Returns the suspension or the saved freeze that forbids a running task to begin a node. The
+    /// job's own windows do not count, since it keeps those by itself.
+    pub fn brake_reason(&self, id: &str, now: u64) -> Option<WaitReason<'_>> {
+        let task = self.tasks.get(id).filter(|task| task.phase == Phase::Running)?;
+        let without_windows = Task { windows: Some(Windows::default()), ..task.clone() };
+        pause_reason(self.clusters.get(&task.cluster)?, &without_windows, now)
     }
 
     /// Returns the records that start and park tasks now.
@@ -255,8 +284,10 @@ impl Fleet {
                     park(pause_reason(&self.clusters[&task.cluster], &as_running, now));
                     records.push(Record::task(task, TaskChange::Started));
                 }
-                Verdict::Start if room > 0 => {
-                    room -= 1;
+                Verdict::Start
+                    if room > 0 || needs_no_room(&self.clusters[&task.cluster], task) =>
+                {
+                    room = room.saturating_sub(1);
                     records.push(Record::task(task, TaskChange::Started));
                 }
                 Verdict::Park(reason) => park(Some(reason)),

@@ -132,6 +132,8 @@ pub enum TaskChange {
     JobWindows(Windows),
     /// Whether its job can be stopped and continued without losing a decision.
     Parkable(bool),
+    /// Its job has waited for a node for too long, for this reason; `None` if it no longer does.
+    Held(Option<String>),
     /// The server stops its job, to continue it later. Holds the reason.
     Parking(String),
     /// An operator sends its job an instruction.
@@ -252,6 +254,9 @@ pub struct Task {
     /// Its current run cannot be parked.
     #[serde(default, skip_serializing_if = "is_default")]
     pub must_finish: bool,
+    /// The reason why its running job has waited for a node for too long.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub held: Option<String>,
     /// An operator's request to end it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub halt: Option<Halt>,
@@ -331,6 +336,7 @@ impl Task {
             is_parked: false,
             parking: None,
             must_finish: false,
+            held: None,
             halt: None,
             deferral: None,
             failed_tries: 0,
@@ -352,6 +358,11 @@ impl Task {
             Phase::Blocked => "blocked",
             Phase::Ended => self.result.map_or("failed", TaskResult::as_str),
         }
+    }
+
+    /// Returns `false` for a task of a slot or of self-healing. No token's name has a colon.
+    pub(crate) fn is_by_operator(&self) -> bool {
+        !self.by.contains(':')
     }
 
     /// Returns `true` if an operator has moved it to the front.
@@ -385,6 +396,7 @@ impl Task {
                 (self.has_job, self.windows) = (true, Some(windows.clone()));
             }
             TaskChange::Parkable(is_parkable) => self.must_finish = !is_parkable,
+            TaskChange::Held(reason) => self.held.clone_from(reason),
             TaskChange::Parking(reason) => self.parking = Some(reason.clone()),
             TaskChange::Instructed { halt, .. } => {
                 self.halt = self.halt.max(*halt);
@@ -410,7 +422,7 @@ impl Task {
                 (self.has_job, self.runs, self.holds_queue) = (true, *runs, *holds_queue);
                 (self.is_interrupted, self.must_finish, self.failed_tries) = (false, false, 0);
                 (self.fails_fast, self.has_failed_recovery) = (false, false);
-                self.limited_runs = *limited_runs;
+                (self.limited_runs, self.held) = (*limited_runs, None);
             }
             TaskChange::Parked(stop_after) => {
                 (self.phase, self.is_parked, self.parking) = (Phase::Waiting, true, None);

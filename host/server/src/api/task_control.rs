@@ -232,6 +232,17 @@ fn check_may_set_windows(call: &Call, task: &Task) -> Result<(), Refusal> {
     ))
 }
 
+/// Refuses to end the pause that keeps a job from working in a suspension or a freeze.
+fn check_may_resume(state: &State, task: &Task) -> Result<(), Refusal> {
+    let Task { id, cluster, .. } = task;
+    if !task.must_finish || state.fleet().brake_reason(id, state.now()).is_none() {
+        return Ok(());
+    }
+    let message = format!("cannot resume task {id}: {cluster} is suspended, or has a freeze");
+    let hint = format!("wait for its end, or end it; see `quorate queue -c {cluster}`");
+    Err(Refusal::conflict("wrong-state", message, &hint))
+}
+
 /// Refuses to let an operator alone loosen the limits with which a task was approved.
 async fn check_approved_limits(
     call: &Call,
@@ -268,7 +279,10 @@ async fn parse(
     };
     match request {
         InstructionRequest::Pause {} => Ok(vec![plain(Instruction::Pause)]),
-        InstructionRequest::Resume {} => Ok(vec![plain(Instruction::Resume)]),
+        InstructionRequest::Resume {} => {
+            check_may_resume(&call.state, task)?;
+            Ok(vec![plain(Instruction::Resume)])
+        }
         InstructionRequest::Stop {} => Ok(vec![plain(Instruction::Stop)]),
         InstructionRequest::Cancel { kill } => Ok(vec![plain(Instruction::Cancel { kill })]),
         InstructionRequest::Skip { node } => for_node(node, Instruction::Skip).await,

@@ -106,6 +106,9 @@ impl NodeStatus<'_> {
             _ if self.is_in_job && self.verdict == Some(NodeVerdict::Failed) => {
                 (Condition::NodeDown, Tone::Bad, "failed in a job")
             }
+            Some((CqlPortState::Down | CqlPortState::Timeout, false)) if self.is_in_job => {
+                (Condition::NodeDown, Tone::Bad, "down in a job")
+            }
             _ if self.is_in_job => (Condition::Working, Tone::Busy, "in a job"),
             _ if self.is_just_back() => (Condition::Healthy, Tone::Ok, "just back"),
             Some((CqlPortState::Up, _)) => (Condition::Healthy, Tone::Ok, "up"),
@@ -233,9 +236,11 @@ impl<'a> ClusterStatus<'a> {
     }
 }
 
-/// Returns `true` for a task that holds its queue after a failure, and not after a planned stop.
+/// Returns `true` for a task that has waited for a node for too long, or that holds its queue after
+/// a failure. A planned stop does not count.
 fn is_stuck(task: &Task) -> bool {
     task.has_failed_recovery
+        || task.phase == Phase::Running && task.held.is_some()
         || task.phase == Phase::Blocked && task.result != Some(TaskResult::Stopped)
 }
 
@@ -297,6 +302,14 @@ mod tests {
         let verified = Some(NodeVerdict::Verified(20));
         assert_eq!(judge(false, verified, 15), (Some(false), Condition::Healthy));
         assert_eq!(judge(false, verified, 25), (Some(true), Condition::NodeDown));
+    }
+
+    #[test]
+    fn job_does_not_hide_an_unexpected_outage() {
+        let unexpected = NodeHealth { is_expected: false, ..DOWN };
+        let health = Some(&unexpected);
+        let node = NodeStatus { health, probe: None, is_in_job: true, verdict: None, gossip: None };
+        assert_eq!(node.judge().0, Condition::NodeDown);
     }
 
     #[test]

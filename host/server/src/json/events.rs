@@ -47,6 +47,11 @@ fn changed(id: &str, change: &TaskChange) -> Event {
         TaskChange::MovedToFront(_) => ("task-moved", Log, "is moved to the front".into()),
         TaskChange::Started => ("task-started", Log, "begins".into()),
         TaskChange::Parking(why) => ("task-parking", Stream, format!("is being parked ({why})")),
+        TaskChange::Held(reason) => {
+            details["held"] = json!(reason.is_some());
+            let text = reason.as_ref().map(|why| format!("is held: {why}"));
+            ("task-held", Webhook, text.unwrap_or_else(|| "is no longer held".into()))
+        }
         TaskChange::Parked(_) => ("task-parked", Log, "is parked".into()),
         TaskChange::Instructed { text, .. } => {
             ("task-instructed", Log, format!("is asked to {text}"))

@@ -54,6 +54,15 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
 fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
     let own =
         |kind: &str, text: &str| json!({ "kind": kind, "text": text, "task": null, "until": null });
+    if let Some(reason) = task.held.as_ref().filter(|_| task.phase == Phase::Running) {
+        // Clients tell by the kind that a task is about to stop.
+        let kind = match (task.halt, &task.parking) {
+            (Some(_), _) => "stopping",
+            (None, Some(_)) => "parking",
+            (None, None) => "held",
+        };
+        return own(kind, reason);
+    }
     match verdict {
         Verdict::Wait(reason) => reason_json(task, reason, now),
         Verdict::Start => own("starting", "about to begin"),
@@ -62,6 +71,15 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
         }
         Verdict::Run | Verdict::Park(_) if task.parking.is_some() => {
             own("parking", "parking after the running nodes finish")
+        }
+        Verdict::Park(reason @ (WaitReason::Suspended(_) | WaitReason::Window(_)))
+            if task.must_finish =>
+        {
+            let mut json = reason_json(task, reason, now);
+            let why = json["text"].as_str().unwrap_or_default();
+            json["text"] = json!(format!("it begins no further node: {why}"));
+            json["kind"] = json!("not-parked");
+            json
         }
         Verdict::Park(_) if task.must_finish => own(
             "not-parked",

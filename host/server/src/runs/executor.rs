@@ -3,6 +3,7 @@
 //! A task's id is its job's, and the job's journal alone says what has happened. So the job is
 //! launched only if it does not exist, whatever the server knew before a crash.
 use super::{
+    brake,
     job_observer::observer,
     job_report::{has_unfinished_run, report},
 };
@@ -163,7 +164,8 @@ impl Attempt {
     /// Refuses a plan with risks that the task does not list. Only the plan for the present ring
     /// shows them all, and the plugin may have been updated since the request.
     fn plan_check(&self, cluster: &Cluster) -> PlanCheck {
-        let (task, saved, found) = (self.task.clone(), cluster.spec.clone(), self.new_risks.clone());
+        let (task, saved, found) =
+            (self.task.clone(), cluster.spec.clone(), self.new_risks.clone());
         Box::new(move |command, job| {
             let mut risks = specs::planned_risks(&saved, &task.request, job);
             risks.extend(task.request.declared_risks(command));
@@ -184,7 +186,7 @@ impl Attempt {
     }
 
     async fn launch(&self, stop: watch::Receiver<StopRequest>) -> Result<(), EngineError> {
-        let Self { state, task, job } = self;
+        let Self { state, task, job, .. } = self;
         if task.has_job {
             return Err(EngineError::unreadable(format!("the records of job {job} were removed"))
                 .hint("check the nodes, then run the command again"));
@@ -232,6 +234,7 @@ impl Attempt {
         };
         // An earlier unfinished run was given up, and an operator has chosen the options since.
         if has_unfinished_run(view) && view.job.run_number() > self.task.runs {
+            brake::apply_before_recovery(&self.state, &self.task, view).await?;
             return session
                 .continue_job(&ContinueRequest { after_crash: true, ..common })
                 .await

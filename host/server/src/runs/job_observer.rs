@@ -1,5 +1,8 @@
 //! Follows a running job: tells its watchers, the health monitor and the fleet what happens.
-use super::job_report::is_parkable;
+use super::{
+    brake::Brake,
+    job_report::{excused_ms, is_parkable, long_hold},
+};
 use crate::{
     clients::JobObserver,
     live::{NodeVerdict, UnavailableNodes, lock},
@@ -9,9 +12,13 @@ use crate::{
 use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};
 use quorate_journal::{JobView, Record as JobRecord};
+use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, Windows};
-use std::sync::Arc;
-use tokio::sync::watch;
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::watch, time::MissedTickBehavior};
+
+/// The interval at which freezes and long holds are checked.
+const TICK: Duration = Duration::from_secs(1);
 
 /// Returns the observer of a task's job, which `stop` controls.
 pub(super) fn observer(
@@ -27,6 +34,9 @@ pub(super) fn observer(
             is_parkable: !task.must_finish,
             unavailable: UnavailableNodes::default(),
             task: task.clone(),
+            brake: Brake::default(),
+            is_held: task.held.is_some(),
+            held_node: None,
         };
         JobDisplay { stop: stop.clone(), views: Box::pin(follower.follow(views, events)) }
     })
@@ -40,6 +50,11 @@ struct Follower {
     /// What the fleet knows of whether the job can be parked.
     is_parkable: bool,
     unavailable: UnavailableNodes,
+    brake: Brake,
+    /// The fleet has the task as held.
+    is_held: bool,
+    /// The node that this process has last reported as held.
+    held_node: Option<NodeId>,
 }
 
 impl Follower {
@@ -48,7 +63,23 @@ impl Follower {
         // A task is one cluster, and so one job.
         let Some(view) = views.first_mut() else { return views };
         self.update(view).await;
-        while let Some((_, event)) = events.recv().await {
+        let (mut head, mut ticks) = (self.state.head.subscribe(), tokio::time::interval(TICK));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            let received = tokio::select! {
+                received = events.recv() => received,
+                // The record may be a suspension.
+                Ok(()) = head.changed() => {
+                    self.brake.update(&self.state, &self.task, view);
+                    continue;
+                }
+                _ = ticks.tick() => {
+                    self.brake.update(&self.state, &self.task, view);
+                    self.report_hold(view).await;
+                    continue;
+                }
+            };
+            let Some((_, event)) = received else { break };
             let (live, id) = (&self.state.live, &self.task.id);
             match event {
                 RunnerEvent::Record(entry) => {
@@ -75,12 +106,26 @@ impl Follower {
         views
     }
 
+    /// Tells the fleet that the job has waited for a node for too long, or no longer does.
+    async fn report_hold(&mut self, view: &JobView) {
+        let (node, reason) = long_hold(view, self.state.session.clock.now()).unzip();
+        if (self.is_held, self.held_node) == (node.is_some(), node) {
+            return;
+        }
+        let record = Record::task(&self.task, TaskChange::Held(reason));
+        // After a failed write, the next tick tries again.
+        if self.state.record(move |_, _| vec![record.clone()]).await.is_ok() {
+            (self.is_held, self.held_node) = (node.is_some(), node);
+        }
+    }
+
     /// Notes which unavailable nodes have failed, and which are no longer unavailable.
     fn publish_verdicts(&self, view: &JobView, unavailable: &UnavailableNodes) {
         let mut all = lock(&self.state.live.verdicts);
         let verdicts = all.entry(self.task.cluster.clone()).or_default();
-        verdicts.retain(|address, _| !unavailable.contains(address));
-        for address in self.unavailable.difference(unavailable) {
+        verdicts.retain(|address, _| !unavailable.contains_key(address));
+        for address in self.unavailable.keys().filter(|address| !unavailable.contains_key(*address))
+        {
             verdicts.insert(address.clone(), NodeVerdict::Verified(self.state.now()));
         }
         for node in view.job.in_phase(NodePhase::Failed).filter(|it| view.job.nodes()[it].out) {
@@ -91,8 +136,9 @@ impl Follower {
 
     async fn update(&mut self, view: &JobView) {
         let out = view.job.nodes().iter().filter(|(_, run)| run.out);
-        let addresses = out.map(|(node, _)| view.job.topology().node(*node).address.to_string());
-        let unavailable = UnavailableNodes::from_iter(addresses);
+        let unavailable = UnavailableNodes::from_iter(out.map(|(node, _)| {
+            (view.job.topology().node(*node).address.to_string(), excused_ms(view, *node))
+        }));
         self.publish_verdicts(view, &unavailable);
         if unavailable != self.unavailable {
             let mut jobs = lock(&self.state.live.jobs);
@@ -115,6 +161,7 @@ impl Follower {
         if !records.is_empty() && self.state.record(move |_, _| records.clone()).await.is_ok() {
             (self.windows, self.is_parkable) = (Some(windows.clone()), can_park);
         }
+        self.brake.update(&self.state, &self.task, view);
     }
 }
 

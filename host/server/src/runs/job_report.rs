@@ -1,7 +1,9 @@
 //! Reads from a job's view what the fleet needs to know about it.
 use quorate_fleet::{JobReport, StopReason, TaskResult};
-use quorate_journal::JobView;
-use quorate_schedule::{Impact, JobEnd, StagePolicy, StopCause};
+use quorate_journal::{DueNotice, JobView, NoticeKind};
+use quorate_ring::NodeId;
+use quorate_schedule::{ChangeKind, Impact, JobEnd, NodePhase, StagePolicy, StopCause};
+use quorate_views::notice_text;
 
 /// Returns `true` if a run has begun and not ended.
 pub(super) fn has_unfinished_run(view: &JobView) -> bool {
@@ -13,6 +15,41 @@ pub(super) fn has_unfinished_run(view: &JobView) -> bool {
 pub(super) fn is_parkable(view: &JobView) -> bool {
     let pauses = view.job.proposal().is_some_and(|it| it.groups.iter().any(|it| it.pause_after));
     !pauses && view.job.failed_nodes().is_empty()
+}
+
+fn is_at_work(view: &JobView, node: NodeId) -> bool {
+    let phase = view.job.nodes().get(&node).map(|run| run.phase);
+    matches!(phase, Some(NodePhase::Running | NodePhase::Confirming))
+}
+
+/// Returns the time for which the job explains a node's closed CQL port, in milliseconds. It is 0
+/// unless the job works on the node, in a stage that stops it or starts it for the first time.
+pub(super) fn excused_ms(view: &JobView, node: NodeId) -> u64 {
+    let closes_port = |kind| match kind {
+        ChangeKind::Join | ChangeKind::Replace | ChangeKind::Leave | ChangeKind::Stop => true,
+        // The run's node only coordinates these.
+        ChangeKind::Remove | ChangeKind::Assassinate => false,
+    };
+    let change = view.job.stage().and_then(|stage| stage.planned.change.as_ref());
+    let stops = view.job.policy().impact == Impact::Down
+        || change.is_some_and(|change| closes_port(change.kind));
+    if stops && is_at_work(view, node) { view.notices.settings().after_ms } else { 0 }
+}
+
+/// Describes the nodes for which the job has waited too long, with the way out. Returns the node
+/// that the text is about too; `None` if there is none.
+pub(super) fn long_hold(view: &JobView, now: u64) -> Option<(NodeId, String)> {
+    let mut nodes = view.notices.long_held_nodes(now);
+    // The nodes that wait for their start usually wait for those at work.
+    nodes.sort_by_key(|node| !is_at_work(view, *node));
+    let (first, job) = (*nodes.first()?, &view.definition.job);
+    let text = notice_text(view, &DueNotice { kind: NoticeKind::Held, nodes }, "");
+    let key = view.key(first);
+    let advice = match is_at_work(view, first) {
+        true => format!("fix the node, or stop waiting for it with `quorate skip {job} {key}`"),
+        false => format!("see `quorate explain {job} {key}`"),
+    };
+    Some((first, format!("{text}; {advice}")))
 }
 
 /// Returns `true` if the job is a procedure with pauses, such as an upgrade, and has taken a node

@@ -6,6 +6,7 @@ mod arguments;
 mod check_in;
 mod coverage;
 mod cron;
+mod dead_nodes;
 mod fixtures;
 mod healing_limits;
 mod healing_rules;

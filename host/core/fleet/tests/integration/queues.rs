@@ -2,9 +2,11 @@
 use crate::fixtures::*;
 use quorate_fleet::{
     ClusterNode, ContinueOptions, Fleet, Halt, JobReport, Limits, Needs, Record, RefusalCause,
-    RefusalKind, Role, RunOutcome, StopReason, TaskError, TaskRequest, TaskResult, Token, Verdict,
-    WaitReason,
+    RefusalKind, Role, RunOutcome, StopReason, Suspension, TaskChange, TaskError, TaskRequest,
+    TaskResult, Token, Verdict, WaitReason,
 };
+use quorate_schedule::Windows;
+use serde_json::json;
 
 fn submit(fleet: &mut Fleet, cluster: &str, needs: Needs) -> String {
     let tasks = fleet.submit(&admin(), submission(cluster, request("restart"), needs), START);
@@ -254,4 +256,28 @@ fn two_clusters_cannot_share_a_node() {
     assert_eq!(fleet.check_ring_is_new("b", None, &ring("1")).unwrap_err().code, "same-ring");
     assert_eq!(fleet.check_ring_is_new("b", None, &ring("2")), Ok(()));
     assert_eq!(fleet.check_ring_is_new("a", None, &ring("1")), Ok(()));
+}
+
+#[test]
+fn suspension_and_later_freeze_brake_a_running_job() {
+    let (fleet, id) = running_restart();
+    let reasons = |record: Record| {
+        let mut fleet = fleet.clone();
+        fleet.apply(&record, START);
+        [START, START + HOUR].map(|now| fleet.brake_reason(&id, now).map(|reason| reason.kind()))
+    };
+    let suspended = |let_finish| {
+        let (reason, by, allow) = Default::default();
+        let suspension =
+            Suspension { reason, by, since: START, until: START + HOUR, allow, let_finish };
+        Record::Suspended { cluster: "a".into(), suspension }
+    };
+    assert_eq!(reasons(suspended(false)), [Some("suspended"), None]);
+    assert_eq!(reasons(suspended(true)), [None; 2]);
+    let first_hour = "00:00-01:00 UTC";
+    let spec = cluster_spec(json!({"not-between": [first_hour]}));
+    let frozen = Record::ClusterSaved { cluster: "a".into(), spec, version: 9 };
+    assert_eq!(reasons(frozen), [Some("window"), None]);
+    let own = Windows { not_between: vec![first_hour.parse().unwrap()], ..Windows::default() };
+    assert_eq!(reasons(Record::task(&fleet.tasks[&id], TaskChange::JobWindows(own))), [None; 2]);
 }

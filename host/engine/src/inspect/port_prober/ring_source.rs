@@ -25,7 +25,7 @@ use quorate_catalog::clusters::KnownNode;
 use quorate_cql::{ClientAddress, CqlFirstCluster, CqlOptions, DEFAULT_PORT};
 use quorate_nodetool::{Nodetool, NodetoolCall};
 use quorate_ports::{Cluster, LoginTransport, NodeHost};
-use quorate_ring::{NodeMode, Topology};
+use quorate_ring::{Liveness, NodeMode, Topology};
 use quorate_schedule::Policy;
 use quorate_spec::{ExecutionSite, Spec};
 use std::{sync::Arc, time::Duration};
@@ -155,7 +155,8 @@ impl RingSource {
                 host_id: host_id.to_string(),
                 data_center: Some(node.data_center.to_string()),
                 rack: Some(node.rack.to_string()),
-                is_changing: changing.contains(&node.status.mode),
+                is_changing: changing.contains(&node.status.mode)
+                    && node.status.liveness != Liveness::Down,
                 route: Arc::new(route),
             });
         }

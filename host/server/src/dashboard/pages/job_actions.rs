@@ -124,11 +124,18 @@ pub(super) fn for_node(task: &Task, view: &JobView, node: NodeId) -> Markup {
             action("Retry and continue", "continue", format!("{again} {}", remaining_work(view)))
         }
     };
+    let give_up = format!(
+        "The job will stop waiting for {name}, and count it as failed. The node may stay down, and \
+         its command may still run."
+    );
     let is_open = !matches!(task.result, Some(TaskResult::Done | TaskResult::Cancelled));
     html! {
         @if is_open && phase == Some(NodePhase::Failed) && view.job.may_retry(node) { (retry) }
         @if is_open && matches!(phase, Some(NodePhase::Waiting | NodePhase::Failed)) {
             (action("Skip", "skip", format!("The job will leave {name} as it is.")))
+        }
+        @if is_open && matches!(phase, Some(NodePhase::Running | NodePhase::Confirming)) {
+            (action("Skip", "skip", give_up))
         }
     }
 }

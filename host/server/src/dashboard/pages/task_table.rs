@@ -33,6 +33,7 @@ fn result_tone(result: TaskResult) -> Tone {
 pub(super) fn task_badge(task: &Task, is_paused: bool) -> Badge {
     let tone = match (task.phase, task.result) {
         (Phase::Running, _) if task.is_stopping() => return Badge(Tone::Busy, "stopping"),
+        (Phase::Running, _) if task.held.is_some() => return Badge(Tone::Bad, "held"),
         (Phase::Running, _) if is_paused => return Badge(Tone::Pause, "paused"),
         (Phase::Waiting, _) if task.approval.is_some() => {
             return Badge(Tone::Warn, "needs approval");
