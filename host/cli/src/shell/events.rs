@@ -22,7 +22,7 @@ use std::{
 };
 
 /// The events that an operator should see without asking.
-const SHOWN_EVENTS: [&str; 22] = [
+const SHOWN_EVENTS: [&str; 23] = [
     "task-started",
     "task-ended",
     "task-interrupted",
@@ -33,6 +33,7 @@ const SHOWN_EVENTS: [&str; 22] = [
     "alarm",
     "repair-alarm",
     "backup-alarm",
+    "backup-unscheduled",
     "blind",
     "finding",
     "finding-failed",

@@ -36,6 +36,20 @@ impl Fleet {
         own.filter_map(|schedule| deadline_of(schedule, last_backup)).min()
     }
 
+    /// Returns the record that reports the end of a cluster's scheduled backups, if that follows
+    /// from replacing a schedule with `new`. `None` removes the schedule.
+    pub fn backup_unscheduled_record(&self, name: &str, new: Option<&Schedule>) -> Option<Record> {
+        let old = self.schedules.get(name)?;
+        let cluster = self.clusters.get(&old.spec.cluster)?;
+        let mut remaining = self.schedules.values().filter(|other| other.name != name).chain(new);
+        let was_last = makes_complete_backups(old, cluster)
+            && !remaining.any(|schedule| makes_complete_backups(schedule, cluster));
+        was_last.then(|| Record::BackupUnscheduled {
+            cluster: cluster.name.clone(),
+            schedule: name.into(),
+        })
+    }
+
     /// Returns the records for those alarms of a cluster that differ from the recorded ones.
     pub fn coverage_records(
         &self,

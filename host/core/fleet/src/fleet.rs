@@ -317,6 +317,7 @@ impl Fleet {
             Record::LoggedIn(login) => self.logins.add(login, at),
             Record::LoggedOut { digest } => self.logins.end(digest),
             Record::BlobStored { .. }
+            | Record::BackupUnscheduled { .. }
             | Record::CqlRequested { .. }
             | Record::StressRequested { .. }
             | Record::StressStopped { .. }

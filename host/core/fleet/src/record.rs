@@ -105,6 +105,8 @@ pub enum Record {
     RepairAlarm { cluster: String, alarm: RepairAlarm },
     /// A cluster's last complete backup has become too old, or no longer is.
     BackupAlarm { cluster: String, is_overdue: bool },
+    /// A cluster has lost its last schedule of complete backups, and with it their alarm.
+    BackupUnscheduled { cluster: String, schedule: String },
     /// Most clusters of a pool have stopped answering, or answer again. `None` is the default pool.
     Blind {
         is_blind: bool,
@@ -159,6 +161,7 @@ impl Record {
             | Self::StressStopped { cluster }
             | Self::RepairAlarm { cluster, .. }
             | Self::BackupAlarm { cluster, .. }
+            | Self::BackupUnscheduled { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),
             Self::Healing(record) => record.cluster(),
             Self::CheckIn(record) => Some(record.cluster()),

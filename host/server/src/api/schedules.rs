@@ -61,8 +61,9 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         let mut after = Fleet::default();
         after.apply(&record, now);
         let reply = after.schedules.get(&name).map(versioned).ok_or_else(Problem::internal)?;
+        let notice = fleet.backup_unscheduled_record(&name, after.schedules.get(&name));
         Ok((
-            vec![record],
+            [record].into_iter().chain(notice).collect(),
             reply.status(if old.is_some() { StatusCode::OK } else { StatusCode::CREATED }),
         ))
     })
@@ -75,8 +76,9 @@ pub(super) async fn delete(call: Call) -> Result<Reply, Problem> {
         let Schedule { spec, version, .. } = fleet.schedule_for(token, &name)?;
         token.check_command(&spec.request.command)?;
         precondition.check(&format!("schedule {name}"), Some(*version))?;
+        let notice = fleet.backup_unscheduled_record(&name, None);
         let record = Record::ScheduleRemoved { schedule: name, cluster: spec.cluster.clone() };
-        Ok((vec![record], Reply::no_content()))
+        Ok(([record].into_iter().chain(notice).collect(), Reply::no_content()))
     })
     .await
 }

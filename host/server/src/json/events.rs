@@ -246,6 +246,13 @@ impl Event {
                 };
                 event("backup-alarm", Webhook, text.into(), json!({ "overdue": is_overdue }))
             }
+            Record::BackupUnscheduled { schedule, .. } => {
+                let text = format!(
+                    "schedule {schedule} was the last that made complete backups; without one, \
+                     an old backup raises no alarm"
+                );
+                event("backup-unscheduled", Webhook, text, json!({ "schedule": schedule }))
+            }
             Record::Blind { is_blind, pool } => {
                 let of = pool.as_ref().map(|pool| format!(" of pool {pool}")).unwrap_or_default();
                 let text = match is_blind {

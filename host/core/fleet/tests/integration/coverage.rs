@@ -67,3 +67,22 @@ fn each_change_of_an_alarm_is_recorded_once() {
     }
     assert_eq!(fleet.coverage_records("removed", &overdue, true), []);
 }
+
+#[test]
+fn reports_the_end_of_the_last_backup_schedule() {
+    let mut fleet = fleet_of(&["a"]);
+    let save = |fleet: &mut Fleet, name, host: &[&str]| {
+        let mut spec = backup_schedule("@daily");
+        spec.request.host = host.iter().map(|host| host.to_string()).collect();
+        fleet.apply(&fleet.save_schedule(&admin(), name, (spec, LIGHT), START).unwrap(), START);
+    };
+    let reports = |fleet: &Fleet, name, new: &str| {
+        fleet.backup_unscheduled_record(name, fleet.schedules.get(new)).is_some()
+    };
+    save(&mut fleet, "nightly", &[]);
+    save(&mut fleet, "partial", &["n1"]);
+    assert!(reports(&fleet, "nightly", "none") && reports(&fleet, "nightly", "partial"));
+    assert!(!reports(&fleet, "nightly", "nightly") && !reports(&fleet, "partial", "none"));
+    save(&mut fleet, "second", &[]);
+    assert!(!reports(&fleet, "nightly", "none"));
+}
