@@ -21,7 +21,7 @@ sys.path.append(str(ROOT / "tests/bench"))
 from install import DEFAULT_CACHE, make_venv
 
 ADMIN_ROUTES = (
-    r"^(get_audit|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
+    r"^(get_audit\w*|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
     r"|post_healing_reset|(post|delete)_check.ins\w*)$"
 )
 

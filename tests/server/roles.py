@@ -183,6 +183,7 @@ def expected_rules(admin: Client, finished: str, node: str) -> dict[str, Rule]:
         "POST tokens": Rule(ADMINS, 201, lambda: Call(body={"name": name(), "role": "viewer"})),
         "DELETE tokens/{token}": Rule(ADMINS, 204, token),
         "GET audit": Rule(ADMINS, 200),
+        "GET audit/state": Rule(ADMINS, 200),
         "GET servers": read(),
         # A lone server cannot hand over.
         "PUT servers/{server}/drain": Rule(ADMINS, 409, lambda: Call((servers["answered_by"],))),

@@ -82,7 +82,7 @@ fn copy_all(
         ))
         .hint("run this as the server's user, with its QUORATE_HOME"));
     }
-    let OpenJournal { database: sqlite, writer, fleet, .. } = open_sqlite(directories)?;
+    let OpenJournal { database: sqlite, writer, fleet, .. } = open_sqlite(directories, None)?;
     let to = &mut pool.block_on(pool.connect()).map_err(database_error)?;
     let id = postgres_schema::open(to)?;
     let is_used = sql!("SELECT EXISTS (SELECT FROM record) OR EXISTS (SELECT FROM job)");
@@ -101,7 +101,7 @@ fn copy_all(
         let copy = TableCopy { source: table, table, key, rest };
         sqlite.with(|from| copy.run(from, to)).map_err(database_error)?;
     }
-    let (copied_writer, copied_fleet) = Writer::open(to)?;
+    let (copied_writer, copied_fleet) = Writer::open(to, None)?;
     if (&copied_writer.head, &copied_fleet) != (&writer.head, &fleet) {
         return Err(Problem::storage("the copied journal does not match the original").into());
     }

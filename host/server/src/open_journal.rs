@@ -17,12 +17,16 @@ use quorate_fleet::Instance;
 use quorate_sql::Connection;
 use quorate_store::new_nonce;
 
-/// Opens `server.db`, and creates it if it is missing. Blocks.
-pub(crate) fn open_sqlite(directories: &Directories) -> Result<OpenJournal, EngineError> {
+/// Opens `server.db`, and creates it if it is missing. For `version`, see [`Writer::open`]. Blocks.
+pub(crate) fn open_sqlite(
+    directories: &Directories,
+    version: Option<&str>,
+) -> Result<OpenJournal, EngineError> {
     let path = directories.journal();
     schema::create(&path)?;
     let database = Database::sqlite(path.clone());
-    let (writer, fleet) = database.with(Writer::open).map_err(|problem| {
+    let opened = database.with(|connection| Writer::open(connection, version));
+    let (writer, fleet) = opened.map_err(|problem| {
         file_error(&path, problem.error.text).hint("restore the file from a backup")
     })?;
     Ok(OpenJournal { database, writer, fleet, membership: None })
@@ -36,7 +40,7 @@ fn check_is_migrated(
     if !directories.journal().exists() {
         return Ok(());
     }
-    let OpenJournal { writer, fleet, .. } = open_sqlite(directories)?;
+    let OpenJournal { writer, fleet, .. } = open_sqlite(directories, None)?;
     if fleet.clusters.is_empty() || writer.head.is_in(to)? {
         return Ok(());
     }
@@ -73,7 +77,8 @@ fn open_postgres(
         EngineError::unreadable(problem.error.text)
             .hint("if a newer quorate wrote it, start that one")
     };
-    let (mut writer, fleet) = Writer::open(&mut connection).map_err(unreadable)?;
+    let (mut writer, fleet) =
+        Writer::open(&mut connection, Some(&options.version)).map_err(unreadable)?;
     if !marker.head.is_in(&mut connection)? {
         // The first change finds this entry missing, and handles the rollback.
         writer.head = marker.head.clone();
@@ -101,11 +106,15 @@ pub(crate) fn open(
     directories: &Directories,
     options: &ServerOptions,
 ) -> Result<OpenJournal, EngineError> {
-    match (&options.shared, DatabaseMarker::read(directories)?) {
+    let journal = match (&options.shared, DatabaseMarker::read(directories)?) {
         (Some(shared), marker) => open_postgres(directories, (options, shared), marker),
         (None, Some(marker)) => {
             Err(marker.refusal(directories, "start the server with --database"))
         }
-        (None, None) => open_sqlite(directories),
+        (None, None) => open_sqlite(directories, Some(&options.version)),
+    }?;
+    if let Some(why) = journal.writer.snapshot_problem {
+        (options.log)(&format!("read the whole journal instead of its snapshot: {why}"));
     }
+    Ok(journal)
 }

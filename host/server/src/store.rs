@@ -4,6 +4,7 @@ mod golden_tests;
 pub(crate) mod postgres_schema;
 mod queries;
 pub(crate) mod schema;
+mod snapshot;
 mod writer;
 
 pub(crate) use queries::TaskFilter;
@@ -126,12 +127,19 @@ impl Reader {
     }
 
     pub(crate) async fn query(&self, statement: Statement) -> Result<Rows, Problem> {
+        self.with_connection(|connection| Ok(connection.query(statement)?)).await
+    }
+
+    async fn with_connection<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut dyn Connection) -> Result<T, Problem> + Send + 'static,
+    ) -> Result<T, Problem> {
         let slot = self.slots.clone().acquire_owned().await.map_err(Problem::storage)?;
         let database = self.database.clone();
         let read = tokio::task::spawn_blocking(move || {
             let _slot = slot;
-            database.with(|connection| connection.query(statement))
+            database.with(work)
         });
-        Ok(read.await.map_err(|_| Problem::internal())??)
+        read.await.map_err(|_| Problem::internal())?
     }
 }

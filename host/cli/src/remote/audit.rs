@@ -1,4 +1,5 @@
-//! `audit`: lists the newest entries of the server's audit log, or verifies its hash chain.
+//! `audit`: lists the newest entries of the server's audit log, or verifies its hash chain and the
+//! state that follows from it.
 use super::{
     api_client::ApiClient,
     listing::{cell, elements, print_as, titled_table},
@@ -107,6 +108,29 @@ impl ChainCheck {
     }
 }
 
+/// Returns the parts of the server's state that do not follow from its log; `None` if the server is
+/// too old to tell.
+fn state_differences(client: &ApiClient) -> Result<Option<Vec<String>>, EngineError> {
+    match client.get("/audit/state") {
+        Ok(check) => Ok(Some(elements(&check["differences"]).iter().map(cell).collect())),
+        Err(failure) if failure.code.as_deref() == Some("unknown-path") => Ok(None),
+        Err(failure) => Err(failure.into()),
+    }
+}
+
+fn state_text(differences: Option<&[String]>) -> String {
+    match differences {
+        None => "the server is too old to compare its state with the log".into(),
+        Some([]) => "the server's state matches the log".into(),
+        Some(parts) => format!(
+            "the server's state does not match the log in: {}\n\
+             check who can write to its database; then stop all servers, run \
+             `DELETE FROM snapshot` there, and start them again",
+            parts.join(", ")
+        ),
+    }
+}
+
 fn verify(
     client: &ApiClient,
     required: Option<ChainHead>,
@@ -116,14 +140,19 @@ fn verify(
     client.for_each_item(&format!("/audit?limit={PAGE_SIZE}"), |entry| check.add(&entry))?;
     match check.finish() {
         Ok(ChainHead { seq, hash }) => {
+            let differences = state_differences(client)?;
+            let is_verified = differences.as_ref().is_none_or(Vec::is_empty);
             let text = format!(
                 "verified entries 1 to {seq} of the audit log\nhead: {seq}:{hash}\n\
                  keep the head on another machine; `quorate audit verify --head SEQ:HASH` then \
-                 also finds a rewritten log"
+                 also finds a rewritten log\n{}",
+                state_text(differences.as_deref())
             );
             let head = json!({ "seq": seq, "hash": hash });
-            print_as(format, &text, json!({ "verified": true, "head": head, "bad_entry": null }));
-            Ok(0)
+            let mut json = json!({ "verified": is_verified, "head": head, "bad_entry": null });
+            json["state_differences"] = json!(differences);
+            print_as(format, &text, json);
+            Ok(if is_verified { 0 } else { BROKEN_CHAIN })
         }
         Err(BadEntry { seq, why }) => {
             let text = format!(
@@ -131,7 +160,9 @@ fn verify(
                  compare the server's state with a backup, and check who can write to it"
             );
             let bad = json!({ "seq": seq, "text": why });
-            print_as(format, &text, json!({ "verified": false, "head": null, "bad_entry": bad }));
+            let mut json = json!({ "verified": false, "head": null, "bad_entry": bad });
+            json["state_differences"] = Value::Null;
+            print_as(format, &text, json);
             Ok(BROKEN_CHAIN)
         }
     }

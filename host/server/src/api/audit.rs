@@ -29,6 +29,14 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     Ok(query.page(entries.iter().map(|entry| (entry.seq.to_string(), entry_json(entry)))))
 }
 
+/// Compares this server's state with the fold of the whole journal. Whoever can write the database
+/// can also forge a snapshot with its checksum, and that changes no record.
+pub(super) async fn check_state(call: Call) -> Result<Reply, Problem> {
+    let (seq, fleet) = call.state.fleet_at_head().await?;
+    let differences = call.state.reader.differences(seq, fleet).await?;
+    Ok(Reply::json(&json!({ "seq": seq, "differences": differences })))
+}
+
 struct EventStream {
     state: Arc<State>,
     token: Token,

@@ -226,6 +226,8 @@ pub(super) const ROUTES: &[Route] = &[
     api!(DELETE "/tokens/{token}", Admin, token_admin::revoke, Nothing, "Revoke a token"),
     api!(GET "/audit", Admin, audit::list, Page("AuditEntry"), "Read the audit log, oldest first")
         .query(&[LIMIT, CURSOR, ("tail", Kind::Switch, "Begin at the last page")]),
+    api!(GET "/audit/state", Admin, audit::check_state, Json("StateCheck"),
+        "Compare the server's state with the audit log"),
     api!(GET "/events", Viewer, audit::events, EVENTS, "Follow the events of all clusters")
         .query(&[AFTER, FOLLOW, ON_CLUSTER]),
 ];

@@ -147,7 +147,7 @@ impl State {
             self.set_stalled(None);
         }
         if writer.is_snapshot_due()
-            && let Err(problem) = writer.snapshot(database, &self.fleet())
+            && let Err(problem) = writer.snapshot(database, &self.fleet(), &self.options.version)
         {
             let why = problem.error.text;
             self.log(&format!("cannot write a snapshot, so the next start is slower: {why}"));
@@ -192,7 +192,8 @@ impl State {
         database: &mut dyn Connection,
         writer: &mut Writer,
     ) -> Result<(), Problem> {
-        let ((older, fleet), now) = (Writer::open(database)?, self.now());
+        let (older, fleet) = Writer::open(database, Some(&self.options.version))?;
+        let now = self.now();
         let records = fleet.roll_back(writer.head.seq, writer.head.at);
         if records.is_empty() {
             self.log("the database was rolled back; another server has stopped the tasks");
@@ -282,11 +283,16 @@ impl State {
         result.inspect_err(|problem| self.set_stalled(Some(problem)))
     }
 
+    /// Returns a copy of the fleet, with the number of the last entry that it has.
+    pub(crate) async fn fleet_at_head(self: &Arc<Self>) -> Result<(u64, Fleet), Problem> {
+        self.with_writer(|state, writer| Ok((writer.head.seq, state.fleet().clone()))).await
+    }
+
     /// Stores the fleet, so that the next start folds few records.
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<(), Problem> {
         self.check_database()?;
         self.with_writer(|state, writer| {
-            state.database.with(|it| writer.snapshot(it, &state.fleet()))
+            state.database.with(|it| writer.snapshot(it, &state.fleet(), &state.options.version))
         })
         .await
     }

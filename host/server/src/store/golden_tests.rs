@@ -2,9 +2,10 @@
 #[path = "../../../../tests/golden/samples.rs"]
 mod samples;
 
-use super::{Database, Entry, Reader, TaskFilter, Writer, schema};
-use crate::digest::chain_hash;
-use quorate_fleet::{Fleet, Record, TaskChange};
+use super::{Database, Entry, EntryBody, Reader, TaskFilter, Writer, schema};
+use crate::{digest::chain_hash, problem::Problem};
+use quorate_fleet::{Fleet, Record, Role, TaskChange};
+use quorate_sql::sql;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -13,6 +14,10 @@ fn restore(sample: &Path, directory: &Path) -> PathBuf {
     let path = directory.join("server.db");
     rusqlite::Connection::open(&path).unwrap().execute_batch(&samples::text(sample)).unwrap();
     path
+}
+
+fn open(database: &Database) -> Result<(Writer, Fleet), Problem> {
+    database.with(|connection| Writer::open(connection, Some("this")))
 }
 
 async fn all_entries(path: &Path) -> Vec<Entry> {
@@ -26,7 +31,7 @@ async fn released_state_opens_whole() {
         let path = restore(&sample, directory.path());
         schema::create(&path).unwrap();
         let database = Database::sqlite(path.clone());
-        let (writer, from_snapshot) = database.with(Writer::open).unwrap();
+        let (writer, opened) = open(&database).unwrap();
         let (mut folded, mut hash) = (Fleet::default(), String::new());
         for entry in all_entries(&path).await {
             let body = entry.parse().unwrap();
@@ -37,7 +42,7 @@ async fn released_state_opens_whole() {
             assert_eq!(entry.hash, hash);
             folded.apply(&body.record, body.at);
         }
-        assert_eq!(from_snapshot, folded);
+        assert_eq!(opened, folded);
         assert!(
             !folded.tasks.is_empty() && !folded.clusters.is_empty() && !folded.tokens.is_empty()
         );
@@ -63,8 +68,8 @@ fn variants<T: DeserializeOwned + std::fmt::Debug>() -> Vec<String> {
 
 #[test]
 fn samples_have_every_kind_of_record() {
-    let all: String =
-        samples::of_all_releases("server.sql").iter().map(|it| samples::text(it)).collect();
+    let files = ["server.sql", "server-records.jsonl"].map(samples::of_all_releases).concat();
+    let all: String = files.iter().map(|file| samples::text(file)).collect();
     let records = variants::<Record>().into_iter().map(|name| format!("\"record\":{{\"{name}\""));
     let mut missing: Vec<String> = records.filter(|text| !all.contains(text)).collect();
     let has_change = |name: &String| {
@@ -85,8 +90,53 @@ fn refuses_newer_schema_and_damaged_record() {
         let directory = tempfile::tempdir().unwrap();
         let path = restore(&sample, directory.path());
         rusqlite::Connection::open(&path).unwrap().execute_batch(sql).unwrap();
-        let fold = || Ok(Database::sqlite(path.clone()).with(Writer::open).map(drop)?);
+        let fold = || Ok(open(&Database::sqlite(path.clone())).map(drop)?);
         let error = schema::create(&path).and_then(|()| fold()).unwrap_err();
         assert!(error.message.contains(message), "{error}");
     }
+}
+
+#[test]
+fn single_records_are_read_whole() {
+    for file in samples::of_all_releases("server-records.jsonl") {
+        for old in samples::json_lines(&samples::text(&file)) {
+            let body: EntryBody = serde_json::from_value(old.clone()).unwrap();
+            let new = serde_json::to_value(body).unwrap();
+            assert_eq!(samples::differences(&old, &new, &[]), [""; 0], "{old}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn snapshot_does_not_overrule_the_journal() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = restore(&samples::golden("1d9d2f63/server.sql"), directory.path());
+    let database = Database::sqlite(path);
+    let (mut writer, fleet) = open(&database).unwrap();
+    let seq = writer.head.seq;
+    let mut store = |fleet: &Fleet, version| {
+        database.with(|connection| writer.snapshot(connection, fleet, version)).unwrap();
+    };
+    let assert_refused = || {
+        let (writer, opened) = open(&database).unwrap();
+        assert!(writer.snapshot_problem.is_some() && opened == fleet);
+    };
+    for edit in [
+        r#"UPDATE snapshot SET body = replace(body, '"role":"admin"', '"role":"viewer"')"#,
+        "UPDATE snapshot SET body = substr(body, 1, 200)",
+    ] {
+        store(&fleet, "this");
+        database.with(|connection| connection.query(sql!(edit))).unwrap();
+        assert_refused();
+    }
+    let mut changed = fleet.clone();
+    changed.tokens.values_mut().for_each(|token| token.role = Role::Viewer);
+    store(&changed, "other");
+    assert_refused();
+
+    // With a right checksum, only the audit finds it.
+    store(&changed, "this");
+    let (reader, (_, forged)) = (Reader::new(&database), open(&database).unwrap());
+    assert_eq!(reader.differences(seq, forged).await.unwrap(), ["tokens"]);
+    assert_eq!(reader.differences(seq, fleet).await.unwrap(), [""; 0]);
 }

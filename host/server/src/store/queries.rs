@@ -1,7 +1,7 @@
 //! The queries of the API.
-use super::{Entry, REPLY_LIFETIME_MS, Reader, ReplyKey, StoredReply};
+use super::{Entry, Head, REPLY_LIFETIME_MS, Reader, ReplyKey, StoredReply};
 use crate::problem::Problem;
-use quorate_fleet::Task;
+use quorate_fleet::{Fleet, Task};
 use quorate_sql::{Rows, Statement, Value, sql};
 
 /// The conditions that listed tasks must meet.
@@ -62,6 +62,20 @@ impl Reader {
         let query = sql!("SELECT body FROM task WHERE id = $1", id);
         let found = parse_tasks(self.database.with(|connection| connection.query(query))?)?.pop();
         found.ok_or_else(|| Problem::storage(format!("task {id} is missing")))
+    }
+
+    /// Folds the whole journal up to an entry, and names the parts in which `fleet` differs.
+    pub(crate) async fn differences(&self, seq: u64, fleet: Fleet) -> Result<Vec<String>, Problem> {
+        self.with_connection(move |database| {
+            let mut folded = Fleet::default();
+            Head::default().fold_until(seq, &mut folded, database)?;
+            let to_json = |fleet| serde_json::to_value(fleet).map_err(Problem::storage);
+            let (folded, live) = (to_json(folded)?, to_json(fleet)?);
+            let parts = folded.as_object().into_iter().flatten();
+            let differing = parts.filter(|(name, part)| live[name.as_str()] != **part);
+            Ok(differing.map(|(name, _)| name.clone()).collect())
+        })
+        .await
     }
 
     /// Returns matching tasks, newest first.

@@ -1,5 +1,5 @@
 //! Reads the journal into a fleet, and makes the statements that append to it.
-use super::{Entry, EntryBody, REPLY_LIFETIME_MS, StoredReply};
+use super::{Entry, EntryBody, REPLY_LIFETIME_MS, StoredReply, snapshot};
 use crate::{digest::chain_hash, problem::Problem};
 use quorate_fleet::{Fleet, Record, Task};
 use quorate_sql::{Connection, Rows, Statement, Value, sql};
@@ -26,6 +26,30 @@ impl Head {
     pub(crate) fn is_in(&self, database: &mut dyn Connection) -> Result<bool, Problem> {
         let query = sql!("SELECT 1 FROM record WHERE seq = $1 AND hash = $2", self.seq, &self.hash);
         Ok(self.seq == 0 || !database.query(query)?.0.is_empty())
+    }
+
+    /// Applies the entries after this one and up to number `last` to a fleet, a page at a time.
+    /// Returns the new head.
+    pub(super) fn fold_until(
+        mut self,
+        last: u64,
+        fleet: &mut Fleet,
+        database: &mut dyn Connection,
+    ) -> Result<Self, Problem> {
+        let query = "SELECT seq, body, hash FROM record WHERE seq > $1 AND seq <= $2
+                     ORDER BY seq LIMIT $3";
+        loop {
+            let page = Entry::all_of(database.query(sql!(query, self.seq, last, PAGE_SIZE))?)?;
+            let has_more = page.len() == PAGE_SIZE;
+            for entry in page {
+                let EntryBody { at, record, .. } = entry.parse()?;
+                fleet.apply(&record, at);
+                self = Self { seq: entry.seq, hash: entry.hash, at };
+            }
+            if !has_more {
+                return Ok(self);
+            }
+        }
     }
 
     /// Returns the query for [`entries_after`](Self::entries_after). It reads this entry too, but
@@ -70,6 +94,8 @@ pub(crate) struct Writer {
     /// The last entry that the fleet has.
     pub(crate) head: Head,
     snapshot_seq: u64,
+    /// The reason why the stored snapshot was not used.
+    pub(crate) snapshot_problem: Option<&'static str>,
 }
 
 fn to_json(value: &impl Serialize) -> Result<String, Problem> {
@@ -93,31 +119,34 @@ fn fence_statement(record: &Record) -> Option<Statement> {
 }
 
 impl Writer {
-    /// Folds the journal from the newest snapshot.
-    pub(crate) fn open(database: &mut dyn Connection) -> Result<(Self, Fleet), Problem> {
+    /// Folds the journal: from the newest snapshot if this version of quorate wrote it and it is
+    /// whole, and else from the first record. Without a version, no snapshot is used.
+    pub(crate) fn open(
+        database: &mut dyn Connection,
+        version: Option<&str>,
+    ) -> Result<(Self, Fleet), Problem> {
         let query = "SELECT seq, snapshot.body, hash, record.body
                      FROM snapshot LEFT JOIN record USING (seq) ORDER BY seq DESC LIMIT 1";
-        let snapshot = database
+        let stored = database
             .query(sql!(query))?
             .first::<(u64, String, Option<String>, Option<String>)>()?;
-        let (mut head, mut fleet) = (Head::default(), Fleet::default());
-        if let Some((seq, body, hash, entry)) = snapshot {
-            let damaged = |why| Problem::storage(format!("the snapshot at record {seq}: {why}"));
-            fleet = serde_json::from_str(&body).map_err(damaged)?;
-            fleet.restore();
-            // A missing entry is reported below.
-            let entry = entry.map(|it| serde_json::from_str::<EntryBody>(&it)).transpose();
-            let at = entry.map_err(damaged)?.map_or(0, |it| it.at);
-            head = Head { seq, hash: hash.unwrap_or_default(), at };
+        let (mut head, mut fleet, mut snapshot_problem) = (Head::default(), Fleet::default(), None);
+        if let Some((seq, body, hash, entry)) = stored {
+            let missing = || Problem::storage(format!("record {seq} is missing"));
+            let (hash, entry) = hash.zip(entry).ok_or_else(missing)?;
+            match version.map(|version| snapshot::decode(&body, version, &hash)) {
+                Some(Ok(decoded)) => {
+                    let entry = Entry { seq, body: entry, hash };
+                    head = Head { seq, at: entry.parse()?.at, hash: entry.hash };
+                    fleet = decoded;
+                }
+                Some(Err(why)) => snapshot_problem = Some(why),
+                None => {}
+            }
         }
-        let (snapshot_seq, rows) = (head.seq, database.query(head.news_query())?);
-        let missing = || Problem::storage(format!("record {snapshot_seq} is missing"));
-        for entry in head.entries_after(rows, database)?.ok_or_else(missing)? {
-            let EntryBody { at, record, .. } = entry.parse()?;
-            fleet.apply(&record, at);
-            head = Head { seq: entry.seq, hash: entry.hash, at };
-        }
-        Ok((Self { head, snapshot_seq }, fleet))
+        let snapshot_seq = head.seq;
+        let head = head.fold_until(u64::MAX, &mut fleet, database)?;
+        Ok((Self { head, snapshot_seq, snapshot_problem }, fleet))
     }
 
     /// Prepares the append of records, with the tasks that they change and the caller's answer.
@@ -182,12 +211,14 @@ impl Writer {
         &mut self,
         database: &mut dyn Connection,
         fleet: &Fleet,
+        version: &str,
     ) -> Result<(), Problem> {
         // A failure is not retried at once: it would slow every request.
         self.snapshot_seq = self.head.seq;
         let insert = "INSERT INTO snapshot SELECT seq, $3 FROM record WHERE seq = $1 AND hash = $2
-                      ON CONFLICT DO NOTHING";
-        database.query(sql!(insert, self.head.seq, &self.head.hash, to_json(fleet)?))?;
+                      ON CONFLICT (seq) DO UPDATE SET body = excluded.body";
+        let body = snapshot::encode(fleet, version, &self.head.hash)?;
+        database.query(sql!(insert, self.head.seq, &self.head.hash, body))?;
         database.query(sql!("DELETE FROM snapshot WHERE seq < (SELECT max(seq) FROM snapshot)"))?;
         Ok(())
     }
