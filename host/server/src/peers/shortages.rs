@@ -74,17 +74,18 @@ pub(super) async fn check(state: &Arc<State>, own: &Membership) {
     }
 }
 
-/// Runs until it is dropped.
+/// Repeats the check that `join` has made, until it is dropped.
 pub(super) async fn run(state: Arc<State>) {
     let Some(own) = &state.membership else { return };
+    let mut version = state.fleet().next_version();
     loop {
-        let version = state.fleet().next_version();
-        check(&state, own).await;
         for _ in 0..INTERVAL.as_secs() / MIN_INTERVAL.as_secs() {
             tokio::time::sleep(MIN_INTERVAL).await;
             if state.fleet().next_version() != version {
                 break;
             }
         }
+        version = state.fleet().next_version();
+        check(&state, own).await;
     }
 }
