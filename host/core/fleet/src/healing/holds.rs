@@ -127,11 +127,12 @@ impl Fleet {
             let oldest = others.filter(|it| counts(it)).nth(max - 1)?;
             hold_until(kind, text, oldest.at + period, now)
         };
+        let target = finding.node.as_deref().unwrap_or("the seed lists");
         let in_cluster = |it: &PastAction| it.cluster == finding.cluster;
         [
             hold(
                 HoldKind::NodeBudget,
-                "a finding has led to a task there in the last 6 hours",
+                &format!("self-healing has already queued a task for {target} in the last 6 hours"),
                 (1, NODE_PAUSE_MS),
                 &|it| in_cluster(it) && it.node == finding.node,
             ),
