@@ -275,6 +275,7 @@ impl Api {
             headers: head.headers,
             payload,
             reply_key: None,
+            has_provisional_reply: Arc::default(),
         };
         if route.method != "POST" {
             return handler(call).await;

@@ -28,6 +28,10 @@ const READERS: usize = 4;
 /// The time for which an answer is kept for its `Idempotency-Key`.
 const REPLY_LIFETIME_MS: u64 = 86_400_000;
 
+/// The status of a provisional answer, which says that the outcome is unknown. It is the only kind
+/// that a later answer to the same key replaces.
+const PROVISIONAL_STATUS: u16 = hyper::StatusCode::SERVICE_UNAVAILABLE.as_u16();
+
 /// The part of an entry that its hash covers.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct EntryBody {

@@ -9,7 +9,7 @@ use crate::{
 use hyper::{HeaderMap, StatusCode, body::Incoming, header};
 use quorate_fleet::{Cluster, Fleet, Record, Refusal, Task, Token};
 use serde::de::DeserializeOwned;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, atomic::AtomicBool};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The name that stands for the caller's newest task.
@@ -34,6 +34,8 @@ pub(super) struct Call {
     pub(super) headers: HeaderMap,
     pub(super) payload: Payload,
     pub(super) reply_key: Option<ReplyKey>,
+    /// The handler has stored an answer for that key, which its result must replace.
+    pub(super) has_provisional_reply: Arc<AtomicBool>,
 }
 
 /// Returns a reply in the form in which it is stored for its key.

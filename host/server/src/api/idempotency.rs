@@ -13,8 +13,12 @@ use crate::{
     store::{ReplyKey, StoredReply},
 };
 use hyper::StatusCode;
+use quorate_fleet::Record;
 use serde_json::Value;
-use std::{collections::HashSet, sync::Mutex};
+use std::{
+    collections::HashSet,
+    sync::{Mutex, atomic::Ordering},
+};
 
 const MAX_KEY_BYTES: usize = 255;
 
@@ -56,9 +60,23 @@ fn replay(stored: StoredReply, key: &ReplyKey) -> Result<Reply, Problem> {
     Ok(with_location(reply, &body))
 }
 
+/// Commits the records that precede an effect which must not happen twice. A repeated request gets
+/// `in_doubt`, an unknown outcome, until [`KeysInUse::run_once`] has stored the result.
+pub(super) async fn commit_provisionally(
+    call: &Call,
+    records: Vec<Record>,
+    in_doubt: Problem,
+) -> Result<(), Problem> {
+    let reply = call.reply_key.clone().and_then(|key| to_stored(key, &in_doubt.into()));
+    let change = Change { records, reply };
+    call.state.commit(Some(call.token.name.clone()), |_, _| Ok((change, ()))).await?;
+    call.has_provisional_reply.store(true, Ordering::Relaxed);
+    Ok(())
+}
+
 impl KeysInUse {
-    /// Runs a handler, unless the request's key has an answer. A refusal is not stored, because it
-    /// changed nothing.
+    /// Runs a handler, unless the request's key has an answer. A refusal changed nothing, so it is
+    /// stored only in the place of a provisional answer. After other failures, that answer stays.
     pub(super) async fn run_once(
         &self,
         call: Call,
@@ -73,12 +91,22 @@ impl KeysInUse {
         if let Some(stored) = state.reader.reply(key.clone(), state.now()).await? {
             return replay(stored, &key);
         }
-        let reply = handler(call).await?;
-        if !reply.is_stored {
-            let change = Change { records: Vec::new(), reply: to_stored(key, &reply) };
-            // The work is done, and the caller must learn that. A failure here is logged.
-            let _ = state.commit(None, |_, _| Ok((change, ()))).await;
+        let is_provisional = call.has_provisional_reply.clone();
+        let result = handler(call).await;
+        let reply = match &result {
+            Ok(reply) if !reply.is_stored => to_stored(key, reply),
+            Err(problem)
+                if problem.status.is_client_error() && is_provisional.load(Ordering::Relaxed) =>
+            {
+                to_stored(key, &problem.clone().into())
+            }
+            Ok(_) | Err(_) => None,
+        };
+        if reply.is_some() {
+            // The caller must learn the result in any case. A failure here is logged.
+            let _ =
+                state.commit(None, |_, _| Ok((Change { records: Vec::new(), reply }, ()))).await;
         }
-        Ok(reply)
+        result
     }
 }

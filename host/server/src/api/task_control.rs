@@ -1,14 +1,7 @@
 //! Routes that change a task: instructions, `continue`, approval and the move to the front.
-use super::{
-    call::{Call, to_stored},
-    tasks::enqueue,
-};
+use super::{call::Call, idempotency::commit_provisionally, tasks::enqueue};
 use crate::{
-    clients::ServerClient,
-    http::reply::Reply,
-    json::task_json,
-    problem::Problem,
-    state::{Change, State},
+    clients::ServerClient, http::reply::Reply, json::task_json, problem::Problem, state::State,
 };
 use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
@@ -345,31 +338,24 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
         );
         return Err(Refusal::conflict("no-job", message, &hint).into());
     }
-    let record = async |change: TaskChange, reply| {
+    let record = async |change: TaskChange| {
         let records = vec![Record::task(&task, change)];
-        state.commit(Some(by.clone()), |_, _| Ok((Change { records, reply }, ()))).await
+        state.commit(Some(by.clone()), |_, _| Ok((records.into(), ()))).await
     };
     let (mut texts, mut delivery) = (Vec::new(), InstructionDelivery::Followed);
     for (instruction, text) in parse(&call, &session, &task, request).await? {
         // The audit record precedes the effect.
-        let is_retry = matches!(instruction, Instruction::Retry(_));
-        let key = call.reply_key.clone().filter(|_| is_retry);
-        let stored = |problem: Problem| to_stored(key.clone()?, &problem.into());
         let change = TaskChange::Instructed { text: text.clone(), halt: None };
-        record(change, stored(retry_in_doubt(&job))).await?;
-        delivery = match session.instruct(&job, instruction.clone()).await.map_err(after_record) {
-            Ok(delivery) => delivery,
-            Err(problem) if problem.status.is_client_error() && key.is_some() => {
-                let refusal = Change { records: Vec::new(), reply: stored(problem.clone()) };
-                // After a failure, the provisional answer stays.
-                let _ = state.commit(None, |_, _| Ok((refusal, ()))).await;
-                return Err(problem);
-            }
-            Err(problem) => return Err(problem),
-        };
+        if matches!(instruction, Instruction::Retry(_)) {
+            let records = vec![Record::task(&task, change)];
+            commit_provisionally(&call, records, retry_in_doubt(&job)).await?;
+        } else {
+            record(change).await?;
+        }
+        delivery = session.instruct(&job, instruction.clone()).await.map_err(after_record)?;
         // A parked job reads its instruction only when its window opens.
         if let Instruction::Set(JobSetting::Windows(windows)) = instruction {
-            record(TaskChange::JobWindows(windows), None).await.map_err(after_record)?;
+            record(TaskChange::JobWindows(windows)).await.map_err(after_record)?;
         }
         texts.push(text);
     }

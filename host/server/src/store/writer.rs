@@ -1,5 +1,5 @@
 //! Reads the journal into a fleet, and makes the statements that append to it.
-use super::{Entry, EntryBody, REPLY_LIFETIME_MS, StoredReply, snapshot};
+use super::{Entry, EntryBody, PROVISIONAL_STATUS, REPLY_LIFETIME_MS, StoredReply, snapshot};
 use crate::{digest::chain_hash, problem::Problem};
 use quorate_fleet::{Fleet, Record, Task};
 use quorate_sql::{Connection, Rows, Statement, Value, sql};
@@ -183,9 +183,10 @@ impl Writer {
         if let Some(StoredReply { key, status, body }) = reply {
             let expired = at.saturating_sub(REPLY_LIFETIME_MS);
             statements.push(sql!("DELETE FROM reply WHERE at < $1", expired));
-            // An answer replaces a provisional one, which says that the outcome is unknown.
-            let provisional = "DELETE FROM reply WHERE token = $1 AND key = $2 AND status = 503";
-            statements.extend((status != 503).then(|| sql!(provisional, &key.token, &key.key)));
+            if status != PROVISIONAL_STATUS {
+                let delete = "DELETE FROM reply WHERE token = $1 AND key = $2 AND status = $3";
+                statements.push(sql!(delete, &key.token, &key.key, i64::from(PROVISIONAL_STATUS)));
+            }
             // This fails if another server has answered the same key meanwhile.
             let insert = "INSERT INTO reply VALUES ($1, $2, $3, $4, $5, $6)";
             statements.push(sql!(
