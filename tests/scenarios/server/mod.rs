@@ -1,6 +1,7 @@
 //! The command line as a client of `quorate serve`, and the fixture that starts a server.
 mod administration;
 mod blocked_commands;
+mod brakes_and_alarms;
 mod commands;
 mod coverage;
 mod cql_verbs;

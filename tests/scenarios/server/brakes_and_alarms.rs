@@ -1,0 +1,76 @@
+//! Running tasks under a suspension, an approval's limits, and a dead node.
+use super::ServerEnv;
+use crate::test_env::{TestEnv, wait_for_file};
+use quorate_sim::CqlSpec;
+use std::fs;
+
+/// The first node fails, so the job cannot be parked.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn suspension_and_approved_limits_bind_a_failing_job() {
+    let server = ServerEnv::start(3).await;
+    let script = format!(
+        "cd {}; echo >>ran; mkdir first && exit 1; touch second; \
+         until test -e go; do sleep 0.02; done",
+        server.path("").display()
+    );
+    let flags = "--impact none -j 1 --max-failures 2";
+    let mut client = server.spawn(&format!("run -c prod {flags} --command '{script}'"));
+    client.wait_for_line(" work begun").await;
+    let job = client.job_id();
+    wait_for_file(&server.path("second")).await;
+
+    let secret = server.run("token create ann --role operator").await.code(0).out;
+    let set = async |flags: &str| {
+        server.run_with("QUORATE_TOKEN", &secret, &format!("set {job} {flags}")).await
+    };
+    set("-j 3").await.code(3).assert_stderr("only an admin may set --max-concurrency 3");
+    set("--max-failures 1").await.code(0);
+
+    server.run("suspend -c prod --for 1h --reason incident").await.code(0);
+    server.wait_for_log("is asked to pause").await;
+    server.release();
+    client.wait_for_line_with_all(&[&server.env.sim.address(1), "done"]).await;
+    server.run(&format!("resume {job}")).await.code(3).assert_stderr("prod is suspended");
+    server.run("queue").await.code(0).assert_stdout("begins no further node");
+    assert_eq!(fs::read_to_string(server.path("ran")).unwrap().len(), 2);
+    server.run("suspend -c prod --end").await.code(0);
+    client.finish().await.code(1).assert_stdout("2 done, 1 failed");
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_neither_hides_a_dead_node_nor_blocks_its_start() {
+    let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
+    let server = ServerEnv::without_cluster(env, &["--probe-interval", "200ms"]).await;
+    server.add_cluster("prod", &server.env).await;
+    let (sim, dead) = (&server.env.sim, server.env.sim.address(1));
+    let on_node = |flags: &str| format!("{} --host {flags} --detach", server.blocking_command());
+
+    // A job that only loads its node does not excuse it.
+    let job = server.run(&on_node(&format!("{dead} --impact load"))).await.code(0).out;
+    let job = job.trim();
+    wait_for_file(&server.path("ran")).await;
+    server.env.kill_node(1).await;
+    server.wait_for_log(&format!("unhealthy: {dead}")).await;
+    server.run(&format!("cancel {job} --kill")).await.code(0);
+    server.wait_for_log(&format!("task {job} is cancelled")).await;
+    server.run("queue").await.code(0).assert_stdout("blocked");
+    server.run(&format!("restart -c prod --host {dead}")).await.code(0);
+    server.wait_for_log("no node is unhealthy any more").await;
+    server.run(&format!("cancel {job}")).await.code(0);
+
+    // A job that may stop its node excuses it for a limited time.
+    server.run("cluster set prod --notify-after 1s --no-check").await.code(0);
+    fs::remove_file(server.path("ran")).unwrap();
+    let closed = sim.address(2);
+    let job = server.run(&on_node(&closed)).await.code(0).out;
+    wait_for_file(&server.path("ran")).await;
+    sim.native_transport_off(2, true);
+    server.release();
+    server.wait_for_log(&format!("unhealthy: {closed}")).await;
+    server.wait_for_log("is held: ").await;
+    let skip = format!("quorate skip {} {closed}", job.trim());
+    server.run("queue").await.code(0).assert_stdout(&skip);
+    server.run("audit verify").await.code(0).assert_stdout("state matches the log");
+    server.shutdown().await;
+}
