@@ -1,8 +1,12 @@
-//! Running tasks under a suspension, an approval's limits, and a dead node.
+//! Tasks under a suspension, an approval, and a dead node.
 use super::ServerEnv;
-use crate::test_env::{TestEnv, wait_for_file};
+use crate::{
+    component_cql::write_guest,
+    repair_status::spec_with_cql,
+    test_env::{RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file},
+};
 use quorate_sim::CqlSpec;
-use std::fs;
+use std::{fs, path::Path};
 
 /// The first node fails, so the job cannot be parked.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -72,5 +76,28 @@ async fn job_neither_hides_a_dead_node_nor_blocks_its_start() {
     let skip = format!("quorate skip {} {closed}", job.trim());
     server.run("queue").await.code(0).assert_stdout(&skip);
     server.run("audit verify").await.code(0).assert_stdout("state matches the log");
+    server.shutdown().await;
+}
+
+/// The plugin accepts the loss by a default, so the request does not show it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn plan_that_accepts_loss_needs_an_approval() {
+    let server = ServerEnv::without_cluster(TestEnv::from_spec(spec_with_cql()).await, &[]).await;
+    server.add_cluster("prod", &server.env).await;
+    let (file, binary) = (write_guest(&server.env, "oversteps"), env!("CARGO_BIN_EXE_quorate"));
+    let grants = "nodetool,cql,cql-change,change-ring,override-ring-checks";
+    let words = ["plugin", "add", &file, "--grant", grants];
+    let mut install = operator_command(server.home.path(), Path::new(binary), &words);
+    wait_for_exit(install.spawn().unwrap()).await.code(0);
+
+    let secret = server.run("token create ann --role operator").await.code(0).out;
+    let mut command = server.command("oversteps -c prod --replace");
+    let mut client = RunningCli::new(command.env("QUORATE_TOKEN", &secret).spawn().unwrap());
+    let line = client.wait_for_line("accepting data loss in system_auth weakens").await;
+    let task = line.split(' ').nth(2).unwrap();
+    server.run(&format!("pause {task}")).await.code(3).assert_stderr("has not begun");
+    server.run(&format!("queue approve {task}")).await.code(0);
+    client.wait_for_line("repair: denied").await;
+    client.child.kill().await.unwrap();
     server.shutdown().await;
 }

@@ -145,7 +145,8 @@ pub(in crate::dashboard) fn render(
     server: Option<&str>,
 ) -> Result<Markup, Problem> {
     let (plan, line) = (&report["result"], command_line(&cluster.name, command, &request, server));
-    let weakening = request.weakening_flags(&cluster.spec).join(", ");
+    let flags = [request.weakening_flags(&cluster.spec), request.declared_risks(command)];
+    let weakening = flags.concat().join(", ");
     let needs_approval = !weakening.is_empty() && context.rights.role != Role::Admin;
     let (digest, key) = (text(&report["digest"]).into(), random_text()?);
     let planned = PlannedRequest { cluster: cluster.name.clone(), request, digest, key }.encode();
@@ -179,7 +180,7 @@ pub(in crate::dashboard) fn render(
             (copyable("command-line", &line))
             @if !weakening.is_empty() {
                 (notice(Tone::Warn, html! {
-                    (weakening) " weakens the quorum check."
+                    (weakening) " weakens a safety check."
                     @if needs_approval { " The job waits until another operator approves it." }
                 }))
             }
