@@ -88,7 +88,7 @@ async fn service_is_checked_again_before_each_drain() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_names_setting_that_ends_cassandra() {
-    let env = TestEnv::new(1, 3, 1).await;
+    let env = TestEnv::installed(quorate_sim::SimRelease::V5_0_4).await;
     let (yaml, host) = (env.sim.disk(1).yaml(), env.sim.nodes()[1].address.to_string());
     let good = std::fs::read_to_string(&yaml).unwrap();
     std::fs::write(&yaml, format!("{good}\nconcurent_writes: 64\n")).unwrap();
