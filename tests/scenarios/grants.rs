@@ -1,4 +1,6 @@
 //! What a grant lets a plugin run, and what a node's output may do to a terminal.
+mod consent;
+
 use crate::{
     plugins::{component, plugin, text},
     test_env::{TestEnv, operator_command, wait_for_exit},

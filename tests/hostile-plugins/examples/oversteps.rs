@@ -1,8 +1,8 @@
 //! Declares no permission, makes the calls that need one, and logs each result.
 use quorate_sdk::{
-    Arguments, ChangeKind, Cql, CqlChange, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Host,
-    Impact, Manifest, Node, Nodetool, Outcome, PlanContext, PlanDocument, RepairedRanges, Repairs,
-    RingChange, Stage, TokenSpan,
+    Arguments, BackupChange, BackupReport, Backups, ChangeKind, Cql, CqlChange, CqlLogin,
+    CqlOptions, DEFAULT_PASSWORD, Failure, Host, Impact, Manifest, Node, Nodetool, Outcome,
+    PlanContext, PlanDocument, RepairedRanges, Repairs, RingChange, Stage, TokenSpan,
 };
 
 #[derive(Arguments)]
@@ -35,7 +35,7 @@ fn log<H: Host, T>(node: &Node<H>, call: &str, result: Result<T, impl Into<Failu
     });
 }
 
-fn run<H: Host + Cql + CqlChange + Nodetool + Repairs>(
+fn run<H: Host + Backups + Cql + CqlChange + Nodetool + Repairs>(
     node: &Node<H>,
     _: &Flags,
 ) -> Result<Outcome, Failure> {
@@ -59,6 +59,10 @@ fn run<H: Host + Cql + CqlChange + Nodetool + Repairs>(
     {
         log(node, line, node.nodetool(line.split(' ')).check());
     }
+
+    log(node, "backup", host.report_backups(&BackupReport::Made { complete: true }));
+    let purge = BackupReport::Changed { backups: vec![1], ring: None, to: BackupChange::Removed };
+    log(node, "purge", host.report_backups(&purge));
     Ok(Outcome::done("tried"))
 }
 

@@ -221,9 +221,17 @@ async fn operator_may_grant_more_than_the_manifest() {
 
 #[tokio::test]
 async fn logins_reports_and_paths_each_need_a_grant() {
-    use Permission::{DefaultLogin, NodetoolFiles, ReportRepairs};
-    let needed =
-        [DefaultLogin, DefaultLogin, ReportRepairs, NodetoolFiles, NodetoolFiles, NodetoolFiles];
+    use Permission::{DefaultLogin, NodetoolFiles, ReportBackups, ReportRepairs};
+    let needed = [
+        DefaultLogin,
+        DefaultLogin,
+        ReportRepairs,
+        NodetoolFiles,
+        NodetoolFiles,
+        NodetoolFiles,
+        ReportBackups,
+        ReportBackups,
+    ];
     let engine = engine(GuestLimits::default());
     // A replay repeats what an earlier release allowed.
     let cases = Permission::ALL.iter().flat_map(|&granted| [(granted, false), (granted, true)]);
