@@ -24,12 +24,14 @@ impl Driver {
         let stays_up = policy.impact == Impact::Load && policy.change.is_none();
         let expectation = if stays_up { Expectation::Running } else { after_stop };
         let runs_on_node = self.definition.execution_site == ExecutionSite::Node;
+        let departure = policy.change.as_ref().filter(|change| change.is_departure());
         let probe = ProcessProbe {
             node,
             locator: self.locator.clone(),
             cluster: self.deps.cluster.clone(),
             transport: runs_on_node.then(|| self.deps.transport.clone()),
             conf_dir: self.definition.conf_dir().map(str::to_owned),
+            departs: departure.is_some_and(|change| !change.has_coordinator()),
         };
         let started_at = self.job.nodes().get(&node).and_then(|run| run.started_at);
         let started_at = started_at.unwrap_or_else(|| self.now());

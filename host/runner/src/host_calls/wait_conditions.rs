@@ -107,7 +107,8 @@ impl ConditionWaiter {
         };
         // A wait without any time only asks a question.
         let is_question = timeout_ms == Some(0);
-        let is_watched = needs_cassandra(condition) && !is_question;
+        let awaits_end = watch.departs() && matches!(condition, Condition::Healthy {});
+        let is_watched = needs_cassandra(condition) && !is_question && !awaits_end;
         let result = tokio::select! {
             biased;
             result = wait => result,

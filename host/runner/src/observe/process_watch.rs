@@ -32,6 +32,8 @@ pub(crate) struct ProcessProbe {
     /// `None` if the job runs nothing on its nodes.
     pub(crate) transport: Option<Arc<dyn Transport>>,
     pub(crate) conf_dir: Option<String>,
+    /// The stage stops the node for good, or takes it out of the ring.
+    pub(crate) departs: bool,
 }
 
 impl ProcessProbe {
@@ -78,6 +80,11 @@ impl ProcessWatch {
     ) -> Self {
         let evidence = ProcessEvidence::new(expectation, run_started_at);
         Self { probe, journal, evidence, schedule: None, has_checked_unknown: false }
+    }
+
+    /// Returns `true` if the node passes its health checks by being gone.
+    pub(crate) fn departs(&self) -> bool {
+        self.probe.departs
     }
 
     /// Begins afresh at the next wait.
