@@ -33,7 +33,7 @@ async fn suspension_and_approved_limits_bind_a_failing_job() {
     server.run("suspend -c prod --for 1h --reason incident").await.code(0);
     server.wait_for_log("is asked to pause").await;
     server.release();
-    client.wait_for_line_with_all(&[&server.env.sim.address(1), "done"]).await;
+    client.wait_for_line("command finished").await;
     server.run(&format!("resume {job}")).await.code(3).assert_stderr("prod is suspended");
     server.run("queue").await.code(0).assert_stdout("begins no further node");
     assert_eq!(fs::read_to_string(server.path("ran")).unwrap().len(), 2);
@@ -99,5 +99,23 @@ async fn plan_that_accepts_loss_needs_an_approval() {
     server.run(&format!("queue approve {task}")).await.code(0);
     client.wait_for_line("repair: denied").await;
     client.child.kill().await.unwrap();
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_node_starts_beside_a_paused_task() {
+    let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
+    let server = ServerEnv::without_cluster(env, &["--probe-interval", "200ms"]).await;
+    server.add_cluster("prod", &server.env).await;
+    let mut client = server.spawn(&server.blocking_command());
+    client.wait_for_line(" work begun").await;
+    let (job, dead) = (client.job_id(), server.env.sim.address(1));
+    server.run(&format!("pause {job}")).await.code(0);
+    server.release();
+    client.wait_for_line(" verified healthy").await;
+    server.env.kill_node(1).await;
+    server.run(&format!("restart -c prod --host {dead}")).await.code(0);
+    server.run(&format!("resume {job}")).await.code(0);
+    client.finish().await.code(0).assert_stdout("all 3 nodes done");
     server.shutdown().await;
 }

@@ -118,9 +118,9 @@ fn declared_argument_needs_an_approval() {
         {"name": "lose", "kind": "flag", "help": "", "needs-approval": true},
         {"name": "quick", "kind": "flag", "help": ""},
     ]);
-    let command = from_json(
-        json!({"name": "own", "version": "1", "summary": "", "impact": "load", "arguments": arguments}),
-    );
+    let command = from_json(json!({
+        "name": "own", "version": "1", "summary": "", "impact": "load", "arguments": arguments,
+    }));
     let flags = |lose: bool| {
         let request: TaskRequest =
             from_json(json!({"command": "own", "arguments": {"lose": lose, "quick": true}}));
