@@ -1,7 +1,8 @@
 //! Finds the tasks with which an operator starts or replaces a dead node.
 //!
 //! Such a task need not wait for the cluster's other tasks, which may be waiting for that node. The
-//! cluster lock still keeps two jobs from working at once.
+//! cluster lock still keeps two jobs from working at once. A blocked task has no lock, so only a
+//! task whose targets are certain passes it.
 use crate::{
     cluster::{Cluster, ClusterNode},
     health::NodeHealth,
@@ -13,6 +14,10 @@ fn is_dead(health: &NodeHealth) -> bool {
     health.state <= CqlPortState::Timeout && !health.is_expected
 }
 
+fn find_node<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a ClusterNode> {
+    cluster.nodes.iter().find(|node| node.address == name || node.host_id == name)
+}
+
 /// Returns `true` if an operator's disruptive task names a dead node: as its only targets, or else
 /// in an argument of its command.
 pub(crate) fn is_for_dead_node(cluster: &Cluster, task: &Task) -> bool {
@@ -22,9 +27,7 @@ pub(crate) fn is_for_dead_node(cluster: &Cluster, task: &Task) -> bool {
     if !is_candidate || !cluster.health.values().any(is_dead) {
         return false;
     }
-    let find = |name: &String| {
-        cluster.nodes.iter().find(|node| node.address == *name || node.host_id == *name)
-    };
+    let find = |name: &String| find_node(cluster, name);
     let is_down = |node: &ClusterNode| cluster.health.get(&node.address).is_some_and(is_dead);
     let values = task.request.arguments.values().flat_map(|value| value.texts());
     match &task.request.host[..] {
@@ -32,4 +35,9 @@ pub(crate) fn is_for_dead_node(cluster: &Cluster, task: &Task) -> bool {
         // A host name may stand for any node.
         hosts => hosts.iter().all(|host| find(host).is_none_or(is_down)),
     }
+}
+
+/// Returns `true` if the task names no target by a host name, which the fleet cannot resolve.
+pub(crate) fn has_known_targets(cluster: &Cluster, task: &Task) -> bool {
+    task.request.host.iter().all(|host| find_node(cluster, host).is_some())
 }

@@ -5,7 +5,7 @@
 //! node may begin beside the disruptive one.
 use crate::{
     cluster::{Cluster, Suspension},
-    dead_nodes::is_for_dead_node,
+    dead_nodes::{has_known_targets, is_for_dead_node},
     fleet::{Fleet, Limits},
     pool_state::Instance,
     record::Record,
@@ -173,7 +173,7 @@ fn judge<'a>(
                     let passes = !is_lock_wanted && is_for_dead_node(cluster, task);
                     match (next, holder) {
                         (Some(other), _) if !passes => Verdict::Wait(WaitReason::Behind(&other.id)),
-                        (_, Some(other)) if !passes => {
+                        (_, Some(other)) if !passes || !has_known_targets(cluster, task) => {
                             Verdict::Wait(WaitReason::BlockedBy(&other.id))
                         }
                         _ => {

@@ -45,9 +45,10 @@ fn only_tasks_for_the_dead_node_pass() {
         if let Some(outcome) = outcome {
             commit(&mut fleet, START, |fleet| fleet.finish_try(&id, outcome, START));
         }
+        let is_blocked = fleet.tasks[&id].state() == "blocked";
         for (request, passes) in [
             (json!({"host": ["10.0.0.1"]}), true),
-            (json!({"host": ["db1.example"]}), true),
+            (json!({"host": ["db1.example"]}), !is_blocked),
             (json!({"arguments": {"node": "id-1"}}), true),
             (json!({}), false),
             (json!({"host": ["10.0.0.1", "10.0.0.2"]}), false),
