@@ -13,7 +13,7 @@ use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};
 use quorate_journal::{JobView, Record as JobRecord};
 use quorate_ring::NodeId;
-use quorate_schedule::{NodePhase, Windows};
+use quorate_schedule::{NodePhase, Transition, Windows};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::MissedTickBehavior};
 
@@ -37,6 +37,7 @@ pub(super) fn observer(
             brake: Brake::default(),
             is_held: task.held.is_some(),
             held_node: None,
+            advanced_at: state.session.clock.now(),
         };
         JobDisplay { stop: stop.clone(), views: Box::pin(follower.follow(views, events)) }
     })
@@ -55,6 +56,8 @@ struct Follower {
     is_held: bool,
     /// The node that this process has last reported as held.
     held_node: Option<NodeId>,
+    /// The time at which the job last began a node or counted progress, such as streamed bytes.
+    advanced_at: u64,
 }
 
 impl Follower {
@@ -86,6 +89,11 @@ impl Follower {
                     // The runner's records are consistent with its earlier ones.
                     let _ = view.apply(&entry);
                     live.watchers().publish(id, || LiveEvent::Changed);
+                    if let JobRecord::Progress { count: Some(_), .. }
+                    | JobRecord::Step(Transition::Started { .. }) = entry.record
+                    {
+                        self.advanced_at = entry.at;
+                    }
                     if matches!(entry.record, JobRecord::Step(_)) {
                         self.update(view).await;
                     }
@@ -108,7 +116,8 @@ impl Follower {
 
     /// Tells the fleet that the job has waited for a node for too long, or no longer does.
     async fn report_hold(&mut self, view: &JobView) {
-        let (node, reason) = long_hold(view, self.state.session.clock.now()).unzip();
+        let now = self.state.session.clock.now();
+        let (node, reason) = long_hold(view, self.advanced_at, now).unzip();
         if (self.is_held, self.held_node) == (node.is_some(), node) {
             return;
         }
