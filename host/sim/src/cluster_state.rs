@@ -84,6 +84,10 @@ pub(crate) struct NodeState {
     pub(crate) native_off: bool,
     /// By the yaml or `nodetool disablebinary`: until `enablebinary`, or the process's end.
     pub(crate) binary_disabled: bool,
+    /// The process has opened its CQL port, so it leads counter writes. `disablebinary` keeps this.
+    pub(crate) rpc_ready: bool,
+    /// Started with `join_ring=false`: down for its peers until `nodetool join`.
+    pub(crate) awaits_join: bool,
     pub(crate) schema_disagrees: bool,
     /// Its data directory is empty, or isn't mounted: a process that starts begins as a new node.
     pub(crate) data_is_missing: bool,
@@ -174,6 +178,8 @@ impl ClusterState {
                     start_duration: None,
                     native_off: false,
                     binary_disabled: false,
+                    rpc_ready: is_member,
+                    awaits_join: false,
                     schema_disagrees: false,
                     data_is_missing: false,
                     service_has_exited: false,
@@ -292,6 +298,7 @@ impl ClusterState {
             self.record_event(at, node, SimEvent::SeenUp);
         } else if due(&mut state.serving_at) {
             state.serving = true;
+            state.rpc_ready = !state.binary_disabled;
             self.record_event(at, node, SimEvent::Serving);
             self.judge_served_rows(at, node);
         } else if due(&mut state.role_setup_at) {
@@ -338,6 +345,9 @@ impl ClusterState {
 
     /// Lets peers see the node as up and lets it serve clients, as far as its ring state allows.
     pub(crate) fn enter_service(&mut self, at: Duration, node: usize) {
+        if self.nodes[node].awaits_join {
+            return self.mark_down(at, node);
+        }
         let (state, seen) = (&mut self.nodes[node], at + self.timings.gossip_up);
         if state.ring.state.can_be_up() && !state.live {
             state.seen_up_at = Some(seen);
@@ -390,6 +400,7 @@ impl ClusterState {
         state.live = false;
         state.heartbeat.stop(at);
         state.serving = false;
+        state.rpc_ready = false;
         state.serving_at = None;
         state.role_setup_at = None;
         state.seen_up_at = None;

@@ -14,6 +14,7 @@ mod clients;
 mod cluster_state;
 #[cfg(test)]
 mod cluster_state_tests;
+mod counters;
 mod cql;
 mod cqlsh;
 mod disk;

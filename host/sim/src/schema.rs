@@ -33,6 +33,7 @@ pub struct SimTable {
 pub(crate) struct UserTable {
     pub(crate) columns: Vec<(String, UserType)>,
     pub(crate) comment: String,
+    pub(crate) has_counters: bool,
     /// `None` stands for Cassandra's default.
     pub(crate) gc_grace_seconds: Option<u32>,
     /// The time of its `CREATE TABLE` since 1970; zero if it has always existed.

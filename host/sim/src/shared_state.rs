@@ -164,6 +164,8 @@ impl World {
         if let Some(config) = &config {
             cluster.node_mut(node).started_empty |= cluster.returns_empty(node, config);
             lock(&self.versions)[node] = config.version;
+            let joins = disk.jvm_property(config.version, "join_ring");
+            cluster.node_mut(node).awaits_join = joins.as_deref() == Some("false");
         }
         let state = cluster.node_mut(node);
         (state.launch_fails, state.ring.launched_with) = (config.is_none(), config);

@@ -145,6 +145,10 @@ pub(super) fn table(context: &QueryContext<'_>, row: usize, column: &str) -> Cel
             let class = format!("org.apache.cassandra.db.compaction.{kind}CompactionStrategy");
             CellValue::Many(vec!["class".into(), class])
         }
+        "flags" => {
+            let counter = user_table.filter(|table| table.has_counters).map(|_| "counter");
+            CellValue::Many(["compound"].into_iter().chain(counter).map(Into::into).collect())
+        }
         "mebibytes" => scalar(facts.bytes.div_ceil(1 << 20)),
         _ => scalar(gc_grace_seconds),
     }

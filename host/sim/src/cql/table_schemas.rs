@@ -72,6 +72,7 @@ const TABLES: &[Column] = &[
     ("table_name", Text),
     ("comment", Text),
     ("compaction", Map),
+    ("flags", Set),
     ("gc_grace_seconds", Int),
     ("id", Uuid),
 ];

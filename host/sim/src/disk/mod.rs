@@ -121,6 +121,10 @@ impl NodeDisk {
 
     fn open(&self) -> io::Result<StartConfig> {
         let version = self.installed_version()?;
+        if let Some(class) = self.jvm_property(version, "config.loader") {
+            let what = format!("Unable to find configuration loading class '{class}'");
+            return Err(io::Error::other(what));
+        }
         let settings = YamlSettings::read(&fs::read_to_string(self.yaml())?, version)?;
         let sstables = self.open_sstables(&settings.data_directories(&self.home), version)?;
         let format = settings.format(version);

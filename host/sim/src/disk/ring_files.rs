@@ -47,7 +47,8 @@ impl NodeDisk {
             allocation_factor: allocation_factor.and_then(|text| text.parse().ok()),
             rpc_address: self.setting("rpc_address"),
             starts_native_transport: self
-                .setting("start_native_transport")
+                .jvm_property(version, "start_native_transport")
+                .or_else(|| self.setting("start_native_transport"))
                 .is_none_or(|value| value != "false"),
             requires_login: self
                 .setting("authenticator")
@@ -89,11 +90,11 @@ impl NodeDisk {
         text.lines().filter_map(|line| line.split('#').next()).map(str::to_owned).collect()
     }
 
-    fn jvm_property(&self, version: SimRelease, name: &str) -> Option<String> {
+    pub(crate) fn jvm_property(&self, version: SimRelease, name: &str) -> Option<String> {
         let files = [jvm_options_file(version), "cassandra-env.sh"];
         let text = files.map(|file| self.conf_lines(file)).concat().join(" ");
         let (_, rest) = text.rsplit_once(&format!("-Dcassandra.{name}="))?;
-        rest.split(' ').next().map(str::to_owned)
+        rest.split([' ', '"']).next().map(str::to_owned)
     }
 
     fn location(&self) -> io::Result<(String, String)> {

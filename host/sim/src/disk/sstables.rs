@@ -57,7 +57,7 @@ impl NodeDisk {
     }
 
     /// Writes a new SSTable into the data directory with this index.
-    pub(super) fn flush(&self, table: &DiskTable, directory: usize, rows: &str) -> io::Result<()> {
+    pub(crate) fn flush(&self, table: &DiskTable, directory: usize, rows: &str) -> io::Result<()> {
         let format = self.process().format;
         let data = self.folders(table)[directory].join(self.next_name(table, format));
         for file in components(&data) {

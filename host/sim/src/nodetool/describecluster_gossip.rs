@@ -99,7 +99,7 @@ impl CallContext<'_> {
         for seen in self.cluster.view(self.node) {
             let member = &self.cluster.members[seen.node];
             let state = self.cluster.node(seen.node);
-            let serving = seen.up && state.serves_clients();
+            let serving = seen.up && state.rpc_ready;
             let heartbeat = state.heartbeat.beats(self.now) + 60;
             let _ = writeln!(out, "/{}", self.address(seen.node));
             let _ = writeln!(

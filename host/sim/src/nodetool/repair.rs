@@ -3,6 +3,7 @@ use std::collections::BTreeSet;
 
 use super::command_options::CommandOptions;
 use super::{sstable_commands, usage_error};
+use crate::counters;
 use crate::repair_history::{RepairRecord, contains};
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
@@ -33,8 +34,11 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
     }
     let processes = || {
         world.with_cluster(|cluster, _| {
-            let process =
-                |node: &usize| cluster.is_live(*node).then(|| cluster.node(*node).generation);
+            let is_unjoined = cluster.node(node).awaits_join && cluster.gossips(node);
+            let process = |replica: &usize| {
+                let takes_part = cluster.is_live(*replica) || *replica == node && is_unjoined;
+                takes_part.then(|| cluster.node(*replica).generation)
+            };
             replicas.iter().map(process).collect::<Option<Vec<_>>>()
         })
     };
@@ -48,17 +52,19 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
     world.holds.wait_if_held(&format!("repair on {node}")).await;
     tokio::time::sleep(world.spec.timings.repair).await;
     let succeeded = processes() == Some(before);
-    world.with_cluster(|cluster, now| {
+    let repair = world.with_cluster(|cluster, now| {
         let repair = &mut cluster.repairs[number - 1];
         (repair.ended, repair.succeeded) = (Some(now), succeeded);
         if let Some(rows) = cluster.rows.as_mut().filter(|_| succeeded) {
             rows.repair(repair);
         }
+        repair.clone()
     });
     world.holds.wake();
     if !succeeded {
         return Err(failed("Endpoint died"));
     }
+    counters::repair(world, &repair).map_err(|error| failed(&error.to_string()))?;
     Ok(ToolReply::out(format!(
         "{TIME} Starting repair command #{number}, repairing keyspace {keyspace}\n\
          {TIME} Repair completed successfully\n\

@@ -40,6 +40,7 @@ impl ClusterState {
             ProcessPhase::Draining => "DRAINING",
             ProcessPhase::Drained => "DRAINED",
             ProcessPhase::Starting => "STARTING",
+            _ if self.nodes[node].awaits_join => "STARTING",
             _ if ring.decommissioned => "DECOMMISSIONED",
             _ if ring.state.is_bootstrapping() && failed => "JOINING_FAILED",
             _ if ring.state.is_bootstrapping() => "JOINING",
@@ -69,6 +70,7 @@ impl ClusterState {
                 format!("BOOT_REPLACE,{}{port}", self.members[dead].address)
             }
             RingState::Hibernating => "hibernate,true".into(),
+            RingState::Normal if state.awaits_join => "hibernate,true".into(),
             RingState::Removing(_) => format!("removing,{}", member.host_id),
             RingState::Removed => format!("removed,{},{expiry}", member.host_id),
             RingState::Left => format!("LEFT,{token},{expiry}"),
