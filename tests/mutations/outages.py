@@ -98,8 +98,8 @@ OUTAGES = [
         "stuck-job-leaves-the-port-closed",
         "a job stops while the node of a blocked command accepts no clients",
         "host/runner/src/host_calls/outage_hold.rs",
-        "if closed_by.is_none() || state == CassandraState::Serving {",
-        "if closed_by.is_none() || state != CassandraState::Down {",
+        "if closed_by.is_none() || stays_closed || state == CassandraState::Serving {",
+        "if closed_by.is_none() || stays_closed || state != CassandraState::Down {",
         by="runner/blocked_runs/stuck_job_reopens_the_cql_port_before_it_stops",
     ),
     Mutation(

@@ -25,6 +25,7 @@ mod call_log;
 mod claim_calls;
 pub(crate) mod connection_release;
 mod cql_calls;
+mod cql_port;
 mod driver_link;
 pub(crate) mod file_script;
 mod job_copy_check;

@@ -2,7 +2,8 @@
 //!
 //! A node's work is its primary ranges at the start of the stage. If it no longer holds a piece of
 //! them, the first unfinished replica takes that piece over. Without one, the piece is stranded,
-//! and is reported so that a run can fail.
+//! and is reported so that a run can fail. In a stage with `all_ranges`, a node's work is simply
+//! all that it holds now.
 mod ledger;
 mod range_owners;
 #[cfg(test)]
@@ -28,6 +29,8 @@ pub struct RepairProgress {
     /// The topology at the start of the present stage.
     first: Arc<Topology>,
     current: Arc<Topology>,
+    /// The present stage's `all_ranges`.
+    all_ranges: bool,
     /// The number of nodes at the job's creation.
     founders: usize,
     ring_id: Option<String>,
@@ -57,6 +60,7 @@ impl RepairProgress {
             founders,
             first: topology.clone(),
             current: topology,
+            all_ranges: false,
             ring_id: None,
             owners: BTreeMap::new(),
             idle: BTreeMap::new(),
@@ -68,6 +72,11 @@ impl RepairProgress {
         self.first = first;
         self.owners.clear();
         self.idle.clear();
+    }
+
+    /// Sets whether a node's work is all ranges that it holds, or only its primary ranges.
+    pub fn set_all_ranges(&mut self, all_ranges: bool) {
+        self.all_ranges = all_ranges;
     }
 
     pub(crate) fn set_topology(&mut self, current: Arc<Topology>) {
@@ -150,8 +159,13 @@ impl RepairProgress {
             subtract(&piece.start, &piece.end).into_iter().map(range).collect()
         };
         let (mut answer, mut retry) = (RemainingRanges::default(), BTreeSet::new());
-        let mut own: Vec<&Piece> = owners.kept_by(node).collect();
-        for piece in owners.moved().filter(|piece| stage.contains_key(&piece.owner)) {
+        let mut own: Vec<&Piece> = match self.all_ranges {
+            true => owners.held_by(node).collect(),
+            false => owners.kept_by(node).collect(),
+        };
+        for piece in
+            owners.moved().filter(|piece| !self.all_ranges && stage.contains_key(&piece.owner))
+        {
             match piece.replicas.iter().find(|id| will_ask(**id)) {
                 Some(heir) => own.extend((*heir == node).then_some(piece)),
                 // The owner reports its own pieces if it can.
@@ -173,7 +187,8 @@ impl RepairProgress {
                     format!("ranges of {} are moving to {}", query.keyspace, key(&coming));
                 return Err(CallError::Other { code: "pending".into(), message });
             }
-            sets.extend((query.shared && !ranges.is_empty()).then(|| replica_set(piece)));
+            let shares = query.shared && !self.all_ranges;
+            sets.extend((shares && !ranges.is_empty()).then(|| replica_set(piece)));
             answer.ranges.extend(ranges);
         }
         let neighbours: BTreeSet<NodeId> = sets.iter().flatten().copied().collect();

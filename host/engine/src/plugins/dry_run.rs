@@ -134,6 +134,7 @@ impl DryRun {
         let (targets, ring) = (topology.ids().collect(), Arc::new(SimulatedRing::new(&topology)));
         let (mut started, mut all) = (Vec::new(), Vec::new());
         for stage in &stages {
+            ring.set_all_ranges(stage.all_ranges);
             let selected = policy.select_stage_nodes(&started, &topology, &targets);
             let (mut run, mut runs) = (StageRun::default(), Vec::new());
             let selected = if policy.stages.is_empty() { &targets } else { &selected };

@@ -114,6 +114,8 @@ impl Driver {
     async fn begin_stage(&mut self, nodes: &BTreeSet<NodeId>) {
         (self.round, self.readings) = (None, None);
         self.repairs.progress().begin_stage(self.job.stage_topology().clone());
+        let all_ranges = self.job.stage().is_some_and(|stage| stage.planned.all_ranges);
+        self.repairs.progress().set_all_ranges(all_ranges);
         for node in nodes {
             self.finish_previous_run(*node).await;
         }

@@ -10,6 +10,7 @@ use super::{
     call_error,
     call_log::CallLog,
     claim_calls::ReplicaClaims,
+    cql_port,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
     reboot_wait::{RebootOutcome, wait_for_reboot},
@@ -143,8 +144,16 @@ impl ActionRunner {
         }
         let input = CallInput { ordinal: self.log.next_call(), work: &work, payload };
         loop {
-            let outcome = match self.builder.refusal_reason(&work, &*self.access.cluster) {
-                Some(what) => TryOutcome::NoAction(CallError::Invalid(what.into())),
+            let refusal = match self.builder.refusal_reason(&work, &*self.access.cluster) {
+                Some(what) => Some(CallError::Invalid(what.into())),
+                None if call.tries().is_empty() && self.state.reopens_port(&work.kind) => {
+                    let checked = cql_port::require_was_open(&self.access).await;
+                    checked.err().map(|why| call_error("refused", why))
+                }
+                None => None,
+            };
+            let outcome = match refusal {
+                Some(error) => TryOutcome::NoAction(error),
                 None => self.try_action(&input, &mut call).await?,
             };
             let (mut records, mut after) = (Vec::new(), None);

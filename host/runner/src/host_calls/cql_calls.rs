@@ -38,7 +38,12 @@ impl CqlCalls<'_> {
             message: "this job has no CQL access (--via nodetool)".into(),
         })?;
         let own = access.locator.target(access.node).key.0;
-        let (node, host, _) = self.peers.locate(call.options.node.as_ref().unwrap_or(&own)).await?;
+        let key = call.options.node.as_ref().unwrap_or(&own);
+        let (node, host) = match call.is_change {
+            true => self.peers.locate(key).await.map(|(node, host, _)| (node, host))?,
+            // All targets may be down.
+            false => self.peers.locate_member(key).await?,
+        };
         if call.is_change {
             self.peers.journal(CallRequest::CqlIntent(call.clone()), CallAnswer::CqlIntent).await?;
             access.state.note_cql_change();

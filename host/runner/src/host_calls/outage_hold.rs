@@ -2,16 +2,17 @@
 //!
 //! A node whose Cassandra is drained or stopped is never held, unless the policy denies it that
 //! exemption. A node that is held serves clients: if its command has closed the CQL port ahead of a
-//! stop, the port is opened for that time.
+//! stop, the port is opened for that time, unless the node was started without clients.
 use super::{
     call_log::CallLog,
+    cql_port,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
     run_config::NodeRunConfig,
     state::RunState,
     stopped_error,
 };
-use quorate_ports::{CallError, ClusterErrorKind, CommandLine, Exit, LogLevel, Query};
+use quorate_ports::{CallError, ClusterErrorKind, LogLevel};
 use quorate_schedule::JobEvent;
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::oneshot, time::sleep};
@@ -19,9 +20,6 @@ use tokio::{sync::oneshot, time::sleep};
 /// The first and the longest pause between two probes of a held node. Each may start a JVM.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
-
-const NODETOOL_TIMEOUT: Duration = Duration::from_secs(60);
-const NODETOOL_MAX_OUTPUT: usize = 1 << 20;
 
 /// The operation modes in which a node is not a live replica.
 const DOWN_MODES: [&str; 3] = ["DRAINING", "DRAINED", "STARTING"];
@@ -73,12 +71,27 @@ impl OutageHold {
             let text = format!("blocked before its next step: {}", failed_check(changes_ring));
             self.log.message(LogLevel::Warn, text);
         }
+        let mut stays_closed = false;
         loop {
             if is_held && closed_by.is_some() && state == CassandraState::NotServing {
-                may_be_open = true;
-                self.switch_port(&["enablebinary".into()], "open the CQL port while blocked").await;
+                match cql_port::require_was_open(&self.access).await {
+                    Ok(()) => {
+                        may_be_open = true;
+                        self.switch_port(
+                            &["enablebinary".into()],
+                            "open the CQL port while blocked",
+                        )
+                        .await;
+                    }
+                    Err(why) if !stays_closed => {
+                        stays_closed = true;
+                        self.log
+                            .message(LogLevel::Warn, format!("the CQL port stays closed: {why}"));
+                    }
+                    Err(_) => {}
+                }
             }
-            if closed_by.is_none() || state == CassandraState::Serving {
+            if closed_by.is_none() || stays_closed || state == CassandraState::Serving {
                 self.link.event(JobEvent::SafeToInterrupt(self.access.node));
             }
             // Rounds may fail for as long as the outage lasts, so the node is asked as well.
@@ -119,24 +132,12 @@ impl OutageHold {
         }
     }
 
-    /// Runs `enablebinary` or `disablebinary` as a query, not as an action: it may run twice, and
-    /// must not appear among the command's calls on replay.
+    /// Runs `enablebinary` or `disablebinary`, and logs the result.
     async fn switch_port(&self, args: &[String], purpose: &str) {
         let switched = async {
             // The empty write fails if another process has taken over the job.
             self.log.journal.write(Vec::new()).await.map_err(|error| error.to_string())?;
-            let target = self.access.target().await.map_err(|error| error.to_string())?;
-            let CommandLine { argv, private_files } =
-                self.access.cluster.nodetool_command(&target.host, args);
-            let (timeout, max_output_bytes) = (NODETOOL_TIMEOUT, NODETOOL_MAX_OUTPUT);
-            let query = self
-                .access
-                .transport
-                .query(&target, Query { argv, timeout, max_output_bytes, private_files });
-            match query.await.map_err(|error| error.to_string())?.exit {
-                Exit::Code(0) => Ok(()),
-                exit => Err(exit.to_string()),
-            }
+            cql_port::nodetool(&self.access, args).await.map(drop)
         };
         let command = format!("nodetool {}", args.join(" "));
         match switched.await {

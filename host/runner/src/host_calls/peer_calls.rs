@@ -133,14 +133,28 @@ impl PeerCalls {
         let Some((node, variables)) = self.targets.0.get(key) else {
             return Err(refusal("it is not a target of this job"));
         };
-        let is_own = *node == access.node;
-        let host = if is_own { access.target().await } else { access.locator.locate(*node).await };
+        Ok((*node, self.host_of(*node, key).await?, variables))
+    }
+
+    /// Like [`Self::locate`], for any node of the cluster.
+    pub(super) async fn locate_member(&self, key: &str) -> Result<(NodeId, NodeHost), CallError> {
+        let index = self.access.locator.targets().iter().position(|host| host.key.0 == key);
+        match index.filter(|_| !self.access.is_local).map(|index| NodeId(index as u32)) {
+            Some(node) => Ok((node, self.host_of(node, key).await?)),
+            None => self.locate(key).await.map(|(node, host, _)| (node, host)),
+        }
+    }
+
+    async fn host_of(&self, node: NodeId, key: &str) -> Result<NodeHost, CallError> {
+        let access = &self.access;
+        let is_own = node == access.node;
+        let host = if is_own { access.target().await } else { access.locator.locate(node).await };
         let host = host.map_err(|error| call_error("moved", format!("{key}: {error}")))?;
         if access.is_timed_out() {
             let why = "the node reached its time limit (--timeout)";
             return Err(call_error("time-over", why.into()));
         }
-        Ok((*node, host, variables))
+        Ok(host)
     }
 
     /// Closes the connection to a peer, if the job keeps connections only to nodes with a run.

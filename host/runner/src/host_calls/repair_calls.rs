@@ -48,6 +48,7 @@ impl JobRepairs {
         let mut progress =
             RepairProgress::new(job.topology().clone(), view.definition.topology.nodes.len());
         progress.begin_stage(job.stage_topology().clone());
+        progress.set_all_ranges(job.stage().is_some_and(|stage| stage.planned.all_ranges));
         std::mem::take(&mut recovery.repaired).into_iter().for_each(|it| progress.add(it));
         Self {
             progress: Mutex::new(progress),

@@ -371,6 +371,12 @@ impl RunState {
         (restores || protects) && run.is_touched()
     }
 
+    /// Returns `true` if the action takes back the run's own `disablebinary`.
+    pub(super) fn reopens_port(&self, kind: &ActionKind) -> bool {
+        matches!(kind, ActionKind::Nodetool(args) if *args == ["enablebinary"])
+            && self.port_closed_by().is_some()
+    }
+
     /// Returns the nodetool arguments with which the run closed the CQL port ahead of a stop.
     pub(super) fn port_closed_by(&self) -> Option<Vec<String>> {
         match &self.lock().service {

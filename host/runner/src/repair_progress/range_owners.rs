@@ -92,6 +92,11 @@ impl RangeOwners {
         self.kept.get(&node).into_iter().flatten().map(|index| &self.pieces[*index])
     }
 
+    /// Returns the pieces of which the node is a replica.
+    pub(super) fn held_by(&self, node: NodeId) -> impl Iterator<Item = &Piece> {
+        self.pieces.iter().filter(move |piece| piece.replicas.contains(&node))
+    }
+
     /// Returns the pieces that their owner no longer holds.
     pub(super) fn moved(&self) -> impl Iterator<Item = &Piece> {
         self.moved.iter().map(|index| &self.pieces[*index])

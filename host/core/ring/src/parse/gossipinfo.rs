@@ -29,6 +29,8 @@ pub struct GossipEndpoint {
     pub host_id: Option<HostId>,
     /// Where it serves CQL clients: the broadcast RPC address.
     pub rpc_address: Option<Address>,
+    /// The process has opened its CQL port, and has not begun to shut down.
+    pub is_rpc_ready: bool,
 }
 
 const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which reports \
@@ -92,6 +94,7 @@ fn states(lines: &mut LineReader<'_>) -> Result<GossipEndpoint, ParseError> {
         match name {
             "RELEASE_VERSION" => found.release = Some(value.into()),
             "SCHEMA" => found.schema = Some(value.into()),
+            "RPC_READY" => found.is_rpc_ready = value == "true",
             "HOST_ID" => {
                 found.host_id = Some(address::host_id(value).ok_or_else(|| wrong("a UUID"))?);
             }

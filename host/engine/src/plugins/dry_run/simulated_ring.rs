@@ -21,6 +21,10 @@ impl SimulatedRing {
         }
     }
 
+    pub(super) fn set_all_ranges(&self, all_ranges: bool) {
+        self.repairs.lock().unwrap_or_else(PoisonError::into_inner).set_all_ranges(all_ranges);
+    }
+
     pub(super) fn answer(
         &self,
         node: NodeId,

@@ -78,6 +78,10 @@ impl Transport for FakeCluster {
                     self.starting.lock().unwrap().remove(&n);
                     String::new()
                 }
+                "gossipinfo" => format!(
+                    "/10.0.0.{n}\n  generation:1\n  heartbeat:1\n  RPC_READY:1:true\n  \
+                     TOKENS:1:<hidden>\n\n"
+                ),
                 "disablebinary" => String::new(),
                 other => panic!("nodetool {other}"),
             };
