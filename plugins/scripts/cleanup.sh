@@ -39,5 +39,5 @@ trap 'kill "$watcher"' EXIT
 ended=0
 (rewrite ' Cleanup ' cleanup -j "$JOBS") || ended=$?
 other=$(first_in '[JLM]')
-[ -z "$other" ] || fail "the ring changed during the cleanup ($other); repair this node when the change has finished"
+[ -z "$other" ] || fail "the ring changed during the cleanup ($other); afterwards, run 'quorate repair --node' for this node"
 exit "$ended"

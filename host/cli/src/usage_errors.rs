@@ -8,7 +8,7 @@ use std::{borrow::Cow, ffi::OsString};
 /// Flags that operators know from other tools, each with the flags that they may mean here. The
 /// first that the command has is suggested.
 const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
-    (&["--dc", "--datacenter", "--data-center"], &["dc-filter"]),
+    (&["--dc", "--datacenter", "--data-center"], &["in-dc", "dc-filter"]),
     (&["--user", "--username", "-u", "-l"], &["ssh-username"]),
     (&["--key", "--identity-file", "-i"], &["ssh-identity-file"]),
     (&["--password", "-p"], &["ssh-password-from"]),
@@ -90,7 +90,7 @@ fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Optio
     }
     let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
     let meant = match (command.get_name(), *meant) {
-        ("remove-dc" | "move-dc", ["dc-filter"]) => &["from"][..],
+        ("remove-dc" | "move-dc", [.., "dc-filter"]) => &["from"][..],
         (_, meant) => meant,
     };
     meant.iter().find(|long| find(long).is_some()).map(|long| format!("did you mean --{long}?"))

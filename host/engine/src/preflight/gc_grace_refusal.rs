@@ -34,7 +34,7 @@ impl PreflightContext<'_> {
                 DowntimeVerdict::Warn(text) => warnings.push(format!("{key}: {text}")),
                 DowntimeVerdict::TooLong(text) if allowed => warnings.push(format!(
                     "{key}: {text}. --allow-long-down lets Cassandra start there: deleted rows \
-                     may come back, and the node needs a repair"
+                     may come back, and the node needs a repair (`quorate repair --node {key}`)"
                 )),
                 DowntimeVerdict::TooLong(text) => refused.push(format!("{key}: {text}")),
             }

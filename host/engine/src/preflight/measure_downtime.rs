@@ -112,7 +112,8 @@ impl Downtime {
             let window = format_seconds(self.hint_window_seconds);
             DowntimeVerdict::Warn(format!(
                 "{down}, longer than the hint window ({window}): it has missed writes, and needs \
-                 a repair once it is up. It must not be down longer than {grace}"
+                 a repair once it is up (`quorate repair --node NODE`). It must not be down \
+                 longer than {grace}"
             ))
         } else {
             DowntimeVerdict::Harmless

@@ -3,6 +3,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod coverage;
 pub mod embedded;
 mod options;
 mod repairer;

@@ -47,6 +47,8 @@ pub(crate) struct KeyspaceWork {
     pub(crate) division: Division,
     /// The width of all primary ranges, including those that are repaired already.
     pub(crate) primary_width: f64,
+    /// The fraction of the ring that is the node's work; `None` if it is unknown.
+    pub(crate) ring_share: Option<f64>,
     /// All data of the node fits in one segment, so that may include the work of other nodes.
     pub(crate) is_small: bool,
     /// The data is so little that pending compactions are no reason to wait.
@@ -56,7 +58,15 @@ pub(crate) struct KeyspaceWork {
 impl KeyspaceWork {
     pub(crate) fn new(query: RepairQuery, division: Division, primary_width: f64) -> Self {
         let (is_small, is_tiny) = (false, false);
-        Self { query, excluded_tables: Vec::new(), division, primary_width, is_small, is_tiny }
+        Self {
+            query,
+            excluded_tables: Vec::new(),
+            division,
+            primary_width,
+            ring_share: None,
+            is_small,
+            is_tiny,
+        }
     }
 }
 

@@ -1,15 +1,17 @@
 //! The manifest, the plan, and the checks before any node repairs.
 use crate::{
+    coverage,
     options::{RepairPace, RepairScope},
     repairer::RunPart,
     rounds, segments,
     survey::{Survey, plain_work},
 };
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
+use quorate_membership::nodes;
 use quorate_sdk::{
-    AfterFailure, Args, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace, Manifest, Node,
-    NodeFacts, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs, Replicas, Script,
-    Select, Stage, Tunables,
+    AfterFailure, Args, ArgumentKind, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace,
+    Manifest, Node, NodeFacts, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs,
+    Replicas, ResultNote, Script, Select, Stage, Tunables, argument,
 };
 use std::rc::Rc;
 
@@ -21,8 +23,10 @@ impl<H: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables> RepairHo
 /// Returns the manifest of `repair`. Its runs are kept apart by claims, not by the guard.
 pub fn manifest() -> Manifest {
     let summary = "Repair all data, in small token ranges";
+    let node =
+        argument("node", ArgumentKind::Text, "Repair all ranges of this node (address or host id)");
     Manifest {
-        arguments: [RepairScope::describe(), RepairPace::describe()].concat(),
+        arguments: [vec![node], RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
         optional_cql: true,
         permissions: vec![Permission::ReportRepairs],
@@ -41,33 +45,76 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     check_repairable(&context.nodes)?;
     let mut known = context.nodes.iter().filter(|node| node.version.is_some());
     known.try_for_each(|node| check_release(node, &scope))?;
+    let mut repair = match args.text("node")?.filter(|_| !context.nodes.is_empty()) {
+        Some(name) => one_node_stage(context, &scope, name)?,
+        None => primary_ranges_stage(context, &scope)?,
+    };
+    if let Some(center) = &scope.in_dc
+        && context.nodes.iter().any(|node| node.data_center != *center)
+    {
+        repair.notes.push(ResultNote::partial(format!("only the replicas in {center} took part")));
+    }
+    let check = Stage::at_once("check", "Check that no other repair is running");
+    let stages = vec![
+        Stage { select: repair.select.clone(), ..check },
+        Stage { claims: true, after_failure: AfterFailure::GoOn, ..repair },
+    ];
+    Ok(PlanDocument { stages })
+}
+
+fn one_node_stage(
+    context: &PlanContext,
+    scope: &RepairScope,
+    name: &str,
+) -> Result<Stage, Failure> {
+    let usage = |why| Failure::usage(format!("--node {name} {why}"));
+    let node = nodes::find(&context.nodes, name).ok_or_else(|| {
+        usage("is not in the ring: give an address or host id that `nodetool status` shows")
+    })?;
+    if !context.targets.contains(&node.key) {
+        return Err(usage("is not a target: remove --host and the filters"));
+    }
+    if scope.in_dc.as_ref().is_some_and(|center| *center != node.data_center) {
+        return Err(usage("is not in the data center of --in-dc"));
+    }
+    Ok(Stage {
+        select: nodes::select([node]),
+        all_ranges: true,
+        // The node may be closed until this repair has ended.
+        without_clients: true,
+        ..Stage::at_once("repair", &format!("Repair all ranges of {}", node.address))
+    })
+}
+
+fn primary_ranges_stage(context: &PlanContext, scope: &RepairScope) -> Result<Stage, Failure> {
     let is_inside =
         |node: &&NodeFacts| scope.in_dc.as_ref().is_none_or(|it| *it == node.data_center);
     let nodes: Vec<_> = context.nodes.iter().filter(is_inside).collect();
     let targets = nodes.iter().filter(|node| context.targets.contains(&node.key)).count();
+    let mut note = coverage::whole_ring();
     let summary = match (targets, nodes.len(), &scope.in_dc) {
         (0, _, Some(center)) if !context.nodes.is_empty() => {
             return Err(Failure::usage(format!(
                 "--in-dc {center}: no target is in this data center"
             )));
         }
-        (some, all, _) if some < all => format!(
-            "Repair the primary ranges of only {some} of {all} nodes: the other ranges stay \
-             unrepaired, on these nodes too"
-        ),
+        (some, all, _) if some < all => {
+            note = ResultNote::partial(format!(
+                "only the primary ranges of {some} of {all} nodes (--node repairs a whole node, \
+                 and --in-dc a data center)"
+            ));
+            format!(
+                "Repair the primary ranges of only {some} of {all} nodes: the other ranges stay \
+                 unrepaired, on these nodes too"
+            )
+        }
         (_, _, Some(center)) => {
             format!("Repair all ranges, but only among the replicas in {center}")
         }
         _ => "Repair each node's primary ranges, one segment at a time per replica".into(),
     };
-    let select = Select { data_center: scope.in_dc, ..Select::default() };
-    let check = Stage::at_once("check", "Check that no other repair is running");
-    let repair = Stage::at_once("repair", &summary);
-    let stages = vec![
-        Stage { select: select.clone(), ..check },
-        Stage { select, claims: true, after_failure: AfterFailure::GoOn, ..repair },
-    ];
-    Ok(PlanDocument { stages })
+    let select = Select { data_center: scope.in_dc.clone(), ..Select::default() };
+    Ok(Stage { select, notes: vec![note], ..Stage::at_once("repair", &summary) })
 }
 
 /// One node's part of a stage.
@@ -76,7 +123,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// Why the node can't begin, or which of its segments aren't repaired.
 pub fn run(node: &Node<impl RepairHost>, args: &Args) -> Result<Outcome, Failure> {
     let scope = RepairScope::checked(args)?;
-    if node.context().stage == "check" { check(node, &scope) } else { repair(node, &scope) }
+    if node.context().stage == "check" {
+        check(node, &scope)
+    } else {
+        repair(node, &scope, args.text("node")?.is_some())
+    }
 }
 
 fn check(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, Failure> {
@@ -96,12 +147,19 @@ fn check(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, F
     check_no_other_repair(node, scope, &keyspaces)
 }
 
-fn repair(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, Failure> {
+fn repair(
+    node: &Node<impl RepairHost>,
+    scope: &RepairScope,
+    is_whole_node: bool,
+) -> Result<Outcome, Failure> {
     let is_retry = node.context().attempt > 1;
     let ring = node.host().ring(is_retry)?;
     let keyspaces = node.host().keyspaces()?;
     let selected = segments::select_keyspaces(&keyspaces, &scope.keyspace_name)?;
     let start = (ring.id, RunPart::WHOLE);
+    if ring.has_left && is_whole_node {
+        return Err(Failure::new("refused", "the node has left the ring"));
+    }
     if ring.has_left {
         // The node cannot repair any more, but has to fail if nobody takes its ranges over.
         let work = selected.iter().map(|it| plain_work(&it.name, &[], scope)).collect();
@@ -113,6 +171,10 @@ fn repair(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, 
     if work.is_empty() {
         return Ok(Outcome::skipped("no table is left to repair"));
     }
+    if is_whole_node || scope.in_dc.is_some() {
+        coverage::measure(node.host(), &mut work)?;
+    }
+    coverage::note_share(node, &work);
     if is_retry {
         survey.expire_segments(&mut work);
     }

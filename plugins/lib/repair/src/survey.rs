@@ -4,7 +4,7 @@ use crate::{
     options::RepairScope,
     segments::{DEFAULT_SEGMENTS, Division, KeyspaceWork, SMALL_KEYSPACES},
     table_facts::{Table, TableFacts},
-    tokens::total_width,
+    tokens::{ring_share, total_width},
 };
 use quorate_sdk::{Cql, Failure, Host, Keyspace, Node, Range, RepairQuery, Replicas, Script};
 
@@ -31,7 +31,8 @@ pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) 
         _ if SMALL_KEYSPACES.contains(&keyspace) => Division::Count(1),
         count => Division::Count(count.unwrap_or(DEFAULT_SEGMENTS)),
     };
-    KeyspaceWork::new(query, division, total_width(ranges))
+    let work = KeyspaceWork::new(query, division, total_width(ranges));
+    KeyspaceWork { ring_share: ring_share(ranges), ..work }
 }
 
 fn is_named(table: &Table, name: &str) -> bool {

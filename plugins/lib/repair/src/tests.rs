@@ -66,7 +66,11 @@ fn each_mode_builds_its_nodetool_arguments() {
     let calls = [good("nodetool repair -st 0 -et 100 shop"), nothing_left()];
     let record = run_stage("repair", json!({"incremental": true}), &calls).1.repaired().remove(0);
     assert!(record.incremental && record.began_ms == BEGIN_OF_2026);
-    let calls = [good("nodetool repair -full -st 0 -et 100 -local shop"), nothing_left()];
+    let calls = [
+        left(one_range()),
+        good("nodetool repair -full -st 0 -et 100 -local shop"),
+        nothing_left(),
+    ];
     let record = run_stage("repair", json!({"in-dc": "dc1"}), &calls).1.repaired().remove(0);
     assert_eq!(record.data_center.unwrap(), "dc1");
 }
@@ -250,6 +254,7 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
         json!({"segment-size": "0M"}),
         json!({"segment-size": "5"}),
         json!({"in-dc": "dc2"}),
+        json!({"node": "192.0.2.99"}),
         json!({"in-dc": "dc1", "incremental": true}),
         json!({"keyspace-name": ["-local"]}),
     ] {

@@ -41,6 +41,12 @@ pub(crate) fn total_width(ranges: &[Range]) -> f64 {
     ranges.iter().map(width).sum()
 }
 
+/// Returns the ranges' fraction of the ring; `None` if the tokens aren't numbers.
+pub(crate) fn ring_share(ranges: &[Range]) -> Option<f64> {
+    let share = |range| measure(range).map(|(ring, _, width)| width as f64 / ring.size as f64);
+    ranges.iter().map(share).sum()
+}
+
 /// Splits a range into at least one and at most `pieces` pieces. No piece is empty, since equal
 /// ends would mean the whole ring. A range whose tokens aren't numbers stays whole.
 pub(crate) fn split(range: &Range, pieces: u32) -> Vec<Range> {
