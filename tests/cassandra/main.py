@@ -20,6 +20,7 @@ import gates
 import logins
 import lookout
 import membership
+import old_data
 import named_cluster
 import procedures
 import repairs
@@ -42,7 +43,7 @@ from scenarios import Scenario
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
 NIGHTLY += second_tries.LONG
-NIGHTLY += repairs.LONG
+NIGHTLY += old_data.LONG + repairs.LONG
 NIGHTLY += restore_indexes.LONG
 NIGHTLY += dead_nodes.LONG
 # Those of one shape share a cluster, in this order.

@@ -26,9 +26,12 @@ const KILL_POINTS: &[(&str, &str)] = &[
     ("upgrade --back", "check back:help settle"),
     ("repair", "check repair:repair repair:repair"),
     ("backup", "snapshot:snapshot upload:help upload:clearsnapshot"),
-    ("restore", "check download tables:snapshot statements load:import clear"),
+    ("restore", "check:snapshot download tables statements load:import clear"),
     ("backup --store", "begin snapshot:snapshot upload:help"),
-    ("restore --store", "check download:help tables:snapshot statements load:import clear"),
+    (
+        "restore --store",
+        "check:snapshot download:help tables:snapshot statements load:import clear",
+    ),
     ("restore-node --store", "check download:help install:start install:repair clear"),
     ("scrub --mode online", "online:scrub"),
     ("scrub --mode offline", "check offline:sstablescrub"),
@@ -273,7 +276,8 @@ async fn node_is_restored_from_the_store_and_starts_once() {
     mark_transfers(&env);
     env.sim.kill(1);
     let host = env.sim.nodes()[1].address;
-    let flags = format!("{store} --tag {tag} --host {host} --yes-through install");
+    let flags =
+        format!("{store} --tag {tag} --host {host} --allow-old-backup --yes-through install");
     run_with_kills(&env, "restore-node --store", &split_args(&flags)).await;
     assert_eq!((env.nodetool_counts("help"), env.launch_counts()), ([0, 1, 0], [0, 0, 1]));
     assert_eq!(env.order_rows(), rows);

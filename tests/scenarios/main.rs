@@ -83,6 +83,7 @@ mod repair_segments;
 mod repair_status;
 mod replace;
 mod replace_all;
+mod restore_node;
 mod returning_node;
 mod ring_views;
 mod rolling_order;

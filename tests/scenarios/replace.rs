@@ -131,7 +131,7 @@ async fn host_stays_unconfigured_until_consent() {
     continued.wait_for_line("--also-dead").await;
     assert!(env.conf_text(3, "cassandra-env.sh").contains("replace_address_first_boot"));
     env.sim.start_node(1);
-    continued.finish().await.code(0).assert_stdout("until you run `quorate repair`");
+    continued.finish().await.code(0).assert_stdout("next: run `quorate repair --node");
     assert_eq!(env.sim.ring(), [0, 1, 3]);
     assert!(env.conf_text(2, "cassandra.yaml").contains("deleted_by_quorate_job"));
     assert!(!env.sim.is_service_enabled(2));

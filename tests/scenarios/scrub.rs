@@ -1,5 +1,5 @@
 //! `scrub` where a step fails. `kills.rs` runs each mode to its end.
-use crate::procedure_helpers::split_args;
+use crate::procedure_helpers::{per_node, split_args};
 use crate::test_env::{TestEnv, files_containing};
 use quorate_sim::{NodetoolFault, SimRelease};
 
@@ -17,6 +17,8 @@ async fn failed_offline_scrub_restarts_node_and_stops_job() {
 async fn node_lacking_data_stays_out_until_repaired() {
     let env = TestEnv::installed(SimRelease::V5_0_4).await;
     let rows = env.order_rows();
+    let count = |amount| env.sim.add_to_counter("shop", "orders", amount).unwrap();
+    let mut total = count(1000);
     let fault =
         NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "error".into() };
     (0..3).for_each(|node| env.sim.break_nodetool(node, Some(fault.clone())).unwrap());
@@ -31,8 +33,23 @@ async fn node_lacking_data_stays_out_until_repaired() {
     assert_eq!(env.launch_counts(), [0, 0, 1]);
     let lacking = env.order_rows().iter().position(Vec::is_empty).unwrap();
     assert!(!env.sim.serves_clients(lacking));
+    total += count(1);
+    assert_eq!(env.sim.counter((lacking + 1) % 3, "shop", "orders"), total);
+
+    // `restart` takes its `disablebinary` back after a failed drain.
+    let fault = NodetoolFault::Refuses { command: "drain".into(), code: 2, stderr: "error".into() };
+    env.sim.break_nodetool(lacking, Some(fault)).unwrap();
+    let host = env.sim.nodes()[lacking].address.to_string();
+    env.run_job("restart", &["--host", &host])
+        .await
+        .code(1)
+        .assert_stdout("started without clients");
+    assert!(!env.sim.serves_clients(lacking));
+
     (0..3).for_each(|node| env.sim.break_nodetool(node, None).unwrap());
     env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
+    assert_eq!(count(1), 3);
+    assert_eq!(per_node(|node| env.sim.counter(node, "shop", "orders")), [total + 3; 3]);
     let repairs = env.sim.repairs();
     assert!(repairs.len() == 3 && repairs.iter().all(|repair| repair.succeeded), "{repairs:?}");
     assert_eq!(repairs[0].coordinator, lacking);

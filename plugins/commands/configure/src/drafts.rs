@@ -2,12 +2,12 @@
 use crate::{
     change::ABSENT_SUFFIX,
     diff, jvm_faults,
-    jvm_files::JvmFiles,
+    jvm_files::{ENV_SCRIPT, JvmFiles},
     keys, owner,
     request::{ConfigureRequest, FileUpload},
 };
 use quorate_confedit::{Refusal, Yaml, jvm};
-use quorate_lifecycle::{Paths, Release};
+use quorate_lifecycle::{Paths, Release, without_start_limits};
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
 pub(crate) const MAX_TEXT_BYTES: u64 = 1 << 20;
@@ -161,6 +161,9 @@ impl FileDraft {
         let content =
             DraftContent::Upload { sha256: upload.sha256.clone(), mode: mode.clone(), render };
         let old = host.stat(&path)?;
+        if old.is_some() && path.ends_with(ENV_SCRIPT) {
+            require_no_start_limit(host, &path)?;
+        }
         let draft = Self { old, path, differences: Vec::new(), owner: None, content };
         let new = draft.dry_run(host)?;
         let mut differences = match &draft.old {
@@ -183,6 +186,18 @@ impl FileDraft {
         }));
         Ok(Self { path: new.path, differences, owner: ownership.map(|it| it.new), ..draft })
     }
+}
+
+/// Refuses to replace the file that keeps an unrepaired node from starting or from serving.
+fn require_no_start_limit(host: &impl Files, path: &str) -> Result<(), Failure> {
+    let bytes = host.read(path, MAX_TEXT_BYTES)?.bytes;
+    let text = String::from_utf8_lossy(&bytes);
+    if without_start_limits(&text) == text {
+        return Ok(());
+    }
+    let why = "its lines with `# quorate until-` protect a node that is not repaired yet: finish \
+               the job that added them first";
+    Err(Failure::new("refused", why).because(path))
 }
 
 pub(crate) fn read_yaml(host: &impl Files, path: &str) -> Result<(Yaml, FileFacts), Failure> {

@@ -13,14 +13,20 @@ pub(crate) fn stage(
     dead: Option<&NodeFacts>,
 ) -> Result<Stage, Failure> {
     let change = flags::ring_change(ChangeKind::Replace, context)?;
+    let is_in_place = dead.is_some() && host == dead;
     let summary = match args.flag("delete-machines")? {
         true => "Stream the old node's data, repair it, and delete the old machine",
+        false if is_in_place => {
+            "Stream the old node's data, repair it, and then accept clients; other nodes' reads \
+             may miss rows during the repair"
+        }
         false => "Stream the old node's data, and repair it",
     };
     Ok(Stage {
         select: nodes::select(host),
         change: Some(RingChange { dead: dead.map(|dead| dead.key.clone()), ..change }),
         risks_data: true,
+        without_clients: is_in_place,
         needs_provider: args.flag("delete-machines")?,
         if_stopped: Some(
             "an unfinished join continues without quorate, but the node may miss writes until it \
@@ -42,14 +48,16 @@ pub(crate) fn run(
     let mut join = prepare::find_installation(node, args)
         .and_then(|own| Join::open(node, args, nodes, JoinKind::Replace(dead), own))
         .map_err(|failure| keep_out_on_retry(node, failure))?;
-    join.run().map_err(|failure| join.keep_out(failure))?;
+    join.run_closed().map_err(|failure| join.keep_out(failure))?;
     let mut summary = format!("replaced {}", dead.address);
     // At another address the node gets none of the old one's hints, and at the same address no
     // writes while it streams. So a short downtime does not make the repair needless.
     if args.flag("no-repair")? {
-        summary += "; it may miss writes until you run `quorate repair`";
+        summary += "; it may miss writes until it is repaired";
+        node.note(repair::next_step(node.facts()));
     } else {
         let repaired = repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
+        join.open_to_clients().map_err(|failure| join.keep_out(failure))?;
         summary += &format!(" and {repaired}");
         if args.flag("delete-machines")? {
             let deleted = delete_machine(node, dead, repaired == repair::REPAIRED);

@@ -1,8 +1,14 @@
 //! The command `restore-node`: one stopped member gets all files of its own backup.
 
+mod age;
+mod counters;
+mod host;
+mod live_schema;
 mod logic;
+mod rejoin;
 mod stages;
 
+pub use host::RestoreHost;
 pub use logic::run;
 pub use stages::{manifest, plan};
 

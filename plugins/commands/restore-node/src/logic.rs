@@ -1,18 +1,25 @@
 //! Runs the stages of `restore-node`.
-use crate::stages::tag;
+use crate::{
+    age::BackupAge,
+    counters,
+    host::RestoreHost,
+    live_schema::{self, LiveSchema},
+    rejoin,
+    stages::tag,
+};
 use quorate_backup_store::{NodeFiles, NodeSource, Store, StoreOptions};
-use quorate_bootstrap::{BootstrapHost, Installation, keep_out_on_retry, restored, stays_out};
-use quorate_lifecycle::Paths;
-use quorate_membership::{repair, text::utc};
+use quorate_bootstrap::{Installation, keep_out_on_retry, restored, stays_out};
+use quorate_lifecycle::{Paths, StartLimit, StartLimits};
+use quorate_membership::start_block;
 use quorate_node_data::predecessors;
-use quorate_sdk::{Args, Condition, Failure, Node, Outcome, STAYS_OUT};
+use quorate_sdk::{Args, Failure, Node, Outcome, STAYS_OUT};
 use quorate_service::Service;
 
 /// Runs one stage.
 ///
 /// # Errors
 /// The step that failed. No stage before `install` changes the node's data.
-pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let result = run_stage(node, args);
     match node.context().stage.as_str() {
         "install" => result.map_err(|failure| match failure.code.as_str() {
@@ -23,11 +30,11 @@ pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     }
 }
 
-fn run_stage<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let own = Installation::read(node, Paths::find_stopped(node, args.text("conf-dir")?)?)?;
     let files = NodeFiles::new(node, own.data_directories()?);
-    let restore = NodeRestore { node, args, own, files };
     let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
+    let restore = NodeRestore { node, args, own, files, store: &store };
     match node.context().stage.as_str() {
         "check" => {
             restore.check(&own_source(&store, args)?)?;
@@ -42,16 +49,13 @@ fn run_stage<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, F
         "install" => restore.install(),
         _ => {
             restore.files.clean_up()?;
-            if args.flag("no-repair")? {
-                node.warn("the node lacks newer writes: run `quorate repair` on all nodes");
-            }
             Ok(Outcome::done(format!("restored from {}", tag(args)?)))
         }
     }
 }
 
 /// The part has the node's `system.local`, so it must have the node's host id.
-fn own_source<H: BootstrapHost>(store: &Store<'_, H>, args: &Args) -> Result<NodeSource, Failure> {
+fn own_source<H: RestoreHost>(store: &Store<'_, H>, args: &Args) -> Result<NodeSource, Failure> {
     let tag = tag(args)?;
     let backup = store.find(tag)?;
     let host_id = store.node().facts().host_id.as_deref().unwrap_or_default();
@@ -70,17 +74,36 @@ struct NodeRestore<'a, H> {
     args: &'a Args,
     own: Installation,
     files: NodeFiles<'a, H>,
+    store: &'a Store<'a, H>,
 }
 
-impl<H: BootstrapHost> NodeRestore<'_, H> {
+impl<H: RestoreHost> NodeRestore<'_, H> {
     fn check(&self, source: &NodeSource) -> Result<(), Failure> {
         source.check_release(&restored::check_stopped(self.node, &self.own)?)?;
+        if self.own.yaml.has(start_block::KEY) {
+            let (path, key) = (&self.own.paths.yaml, start_block::KEY);
+            let why = format!(
+                "{path} has the key {key}, so Cassandra cannot start: remove it only if no other \
+                 host is replacing this node"
+            );
+            return Err(Failure::new("refused", why));
+        }
         let manifest = &source.manifest;
         let (partitioner, mode) =
             (manifest.partitioner.as_deref(), manifest.storage_mode.as_deref());
         restored::check_settings(self.node, &self.own, partitioner, mode)?;
         self.check_ring(source)?;
-        self.check_age(source)
+        StartLimits::new(self.node, &self.own.paths).check()?;
+        let members = rejoin::members(self.node)?;
+        let live = live_schema::read(self.node, &members);
+        self.check_age(source, &live)?;
+        if self.args.flag("no-repair")? {
+            return counters::check_no_repair(self.node, &live);
+        }
+        if let Some(warning) = counters::find_missing_replica(self.node, &members, &live)? {
+            self.node.warn(&warning);
+        }
+        Ok(())
     }
 
     fn check_ring(&self, source: &NodeSource) -> Result<(), Failure> {
@@ -105,27 +128,25 @@ impl<H: BootstrapHost> NodeRestore<'_, H> {
         Ok(())
     }
 
-    /// The other replicas have forgotten deletes that are older than `gc_grace_seconds`.
-    fn check_age(&self, source: &NodeSource) -> Result<(), Failure> {
-        let NodeSource { manifest, shortest_grace: (seconds, table), .. } = source;
-        let age_ms = self.node.host().now_ms().saturating_sub(manifest.origin.time_ms);
-        if age_ms / 1000 < *seconds || self.args.flag("allow-old-backup")? {
+    fn check_age(&self, source: &NodeSource, live: &LiveSchema) -> Result<(), Failure> {
+        if self.args.flag("allow-old-backup")? {
             return Ok(());
         }
-        let why = format!(
-            "the backup is from {}, which is longer ago than gc_grace_seconds ({seconds} in \
-             {table}), so deleted rows could come back: use `quorate replace`, or add \
-             --allow-old-backup",
-            utc(manifest.origin.time_ms)
-        );
-        Err(Failure::new("refused", why))
+        let age = BackupAge {
+            time_ms: source.manifest.origin.time_ms,
+            shortest_grace: source.shortest_grace.clone(),
+            schema: &|| self.store.schema(&self.store.find(&source.manifest.tag)?),
+        };
+        age.check(self.node, live)
     }
 
     fn install(&self) -> Result<Outcome, Failure> {
-        let (node, own) = (self.node, &self.own);
-        self.files.place(|source| {
+        let (node, own, repairs) = (self.node, &self.own, !self.args.flag("no-repair")?);
+        let (limits, mut is_checked) = (StartLimits::new(node, &own.paths), false);
+        let source = self.files.place(|source| {
             // The job may have stood before this stage for days.
             self.check(source)?;
+            is_checked = true;
             restored::block_start(node, own)?;
             let places = own.move_data_aside(node)?;
             if !places.is_empty() {
@@ -133,14 +154,21 @@ impl<H: BootstrapHost> NodeRestore<'_, H> {
             }
             Ok(())
         })?;
-        let repaired =
-            restored::start(node, self.args, own, &Condition::Healthy {}).and_then(|()| match self
-                .args
-                .flag("no-repair")?
-            {
-                true => Ok("not repaired".into()),
-                false => repair::all_keyspaces(node),
-            });
+        let is_stopped = is_checked || !own.is_running(node)?;
+        if !is_checked && (is_stopped || limits.has(StartLimit::NoJoin)?) {
+            self.check_age(&source, &live_schema::read(node, &rejoin::members(node)?))?;
+        }
+        // Also in a retry, because a configuration manager may have replaced the file.
+        if is_stopped {
+            limits.reset_to_no_clients()?;
+            if repairs {
+                limits.add(&[StartLimit::NoJoin])?;
+            }
+        }
+        let repaired = match repairs {
+            true => rejoin::with_repair(node, self.args, own),
+            false => rejoin::without_repair(node, self.args, own),
+        };
         let repaired = repaired.map_err(|failure| stays_out(node, failure))?;
         Ok(Outcome::done(format!("started from the backup; {repaired}")))
     }

@@ -13,9 +13,10 @@ pub fn manifest() -> Manifest {
     let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`");
     let mut arguments = vec![Argument { required: true, ..tag }];
     arguments.extend(StoreOptions::arguments("off"));
+    let risky = |name, help| Argument { needs_approval: true, ..argument(name, Flag, help) };
     arguments.extend([
-        argument("allow-old-backup", Flag, "Accept a backup older than gc_grace_seconds"),
-        argument("other-ring", Flag, "Continue even if nodes joined or left since the backup"),
+        risky("allow-old-backup", "Accept a backup older than gc_grace_seconds"),
+        risky("other-ring", "Continue even if nodes joined or left since the backup"),
         argument("no-repair", Flag, "Do not repair the node after its start"),
         Service::argument(),
         Paths::argument(),
@@ -24,6 +25,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         lighter_stages: ["check", "download", "clear"].map(Into::into).into(),
+        optional_cql: true,
         programs: vec!["service".into()],
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
@@ -55,18 +57,34 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             format!("{} is up: stop it first, or load tables with `quorate restore`", up.address),
         ));
     }
+    let reads = match args.flag("no-repair")? {
+        true => "Until you repair it, reads may miss newer writes, even at QUORUM",
+        false => {
+            "It counts as down during a first repair, and accepts no clients until the end of a \
+             second one. During the second, other nodes' reads at ONE may miss recent writes. If \
+             members have changed since the backup, it may have to join before any repair"
+        }
+    };
     let install = Stage {
-        no_way_back: Some(
-            "The node starts with the data of the backup; its present data is renamed. Until it \
-             is repaired, reads may miss newer writes, even at QUORUM"
+        no_way_back: Some(format!(
+            "The node starts with the data of the backup; its present data is renamed. {reads}"
+        )),
+        if_stopped: Some(
+            "the node may be unable to start, or closed to clients; `quorate continue JOB \
+             --retry-failed` finishes the work"
                 .into(),
         ),
+        without_clients: true,
+        all_ranges: true,
         risks_data: true,
         needs_stable_ring: true,
         ..Stage::new("install", "Put the files into place, start the node and repair it")
     };
     let stages = vec![
-        Stage::at_once("check", "Check that the backup is this node's, and recent enough"),
+        Stage {
+            all_ranges: true,
+            ..Stage::at_once("check", "Check that the backup is this node's, and recent enough")
+        },
         Stage::at_once("download", "Download and verify the files"),
         install,
         Stage::at_once("clear", "Remove the job's directories"),

@@ -2,12 +2,12 @@
 //! again.
 use crate::{
     options::ScrubOptions,
-    table::{TableFiles, start, start_after_failure, stop},
+    table::{NO_START, TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
-use quorate_lifecycle::{Release, check_repairable, full_repair_options, repair};
+use quorate_lifecycle::{StartLimit, check_repairable};
 use quorate_sdk::{
-    Args, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas, STAYS_OUT,
-    Script, Shell,
+    Args, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas, Script,
+    Shell,
 };
 use quorate_service::Service;
 
@@ -52,25 +52,15 @@ fn find_unavailable_node<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<St
     }))
 }
 
-/// Every failure has the code [`STAYS_OUT`] unless the node is known to have its data.
+/// Every failure keeps the node out unless it is known to have its data.
 pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
     let mut may_lack_data = node.context().attempt > 1;
-    quarantine_and_repair(node, args, options, &mut may_lack_data).map_err(|failure| {
-        if !may_lack_data {
-            return failure;
-        }
-        let what = format!(
-            "the node may be missing data of {}, and counts as unavailable until `quorate \
-             continue {} --retry-failed` has repaired it",
-            options.qualified_table(),
-            node.context().job
-        );
-        Failure { code: STAYS_OUT.into(), ..failure.because(what) }
-    })
+    quarantine_and_repair(node, args, options, &mut may_lack_data)
+        .map_err(|failure| if may_lack_data { stays_out(node, options, failure) } else { failure })
 }
 
 /// A retry restarts the node too, which ends whatever repair an earlier attempt has left running.
@@ -81,15 +71,17 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
     may_lack_data: &mut bool,
 ) -> Result<Outcome, Failure> {
     let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
+    let name = options.qualified_table();
+    let no_clients = StartLimit::NoClients { table: Some(&name) };
     let state = table.query("state")?;
     *may_lack_data = state == "lacking";
     match state.as_str() {
         "empty" => return Ok(Outcome::skipped("the table has no SSTable on this node")),
         "repaired" => {
-            // Only letting clients in has failed; a restart does that from any state.
+            // Only letting clients in has failed; a restart allows that from any state.
             stop(node, &service)?;
             start(node, &service, options)?;
-            return Ok(repaired_outcome(options, &table.query("repaired")?));
+            return open(&table, options, &table.query("repaired")?);
         }
         _ => check_sources(node, options)?,
     }
@@ -97,40 +89,38 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
         // A compaction may have taken the file while the job stood before this stage.
         table.query("names")?;
     }
+    // An offline scrub may have closed the node, and then only a repair may open it.
+    let was_closed = table.limits.has(no_clients)?;
     stop(node, &service)?;
+    let limited = table.limits.add(&[no_clients, NO_START]);
+    limited.map_err(|failure| failure.because("Cassandra is stopped"))?;
     node.progress("moving SSTables into quarantine");
     *may_lack_data = true;
     if let Err(failure) = table.call("move").check() {
         if failure.code == "exit" && table.query("state").is_ok_and(|state| state == "whole") {
-            *may_lack_data = false;
+            let added = if was_closed { vec![NO_START] } else { vec![no_clients, NO_START] };
+            table.limits.remove(&added)?;
+            *may_lack_data = was_closed;
             return Err(start_after_failure(node, &service, options, failure));
         }
-        return Err(failure.because("Cassandra is stopped"));
+        return Err(failure.because("Cassandra is stopped, and cannot start"));
     }
-    // A node that isn't healthy may serve clients all the same.
-    let started = start(node, &service, options);
-    if let Err(failure) = node.nodetool(["disablebinary"]).on_lost(OnLost::Again).check() {
-        node.warn(&format!("cannot disable client connections: {failure}"));
-    }
-    started?;
-    node.progress("repairing");
-    let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
-    words.extend([options.keyspace_name().to_owned(), options.table().to_owned()]);
-    repair(node, &words, None)?;
+    table.limits.remove(&[NO_START])?;
+    start(node, &service, options)?;
+    repair_table(node, options)?;
     let quarantine = table.query("repaired")?;
     *may_lack_data = false;
-    node.progress("accepting client connections again");
-    let opened = node.nodetool(["enablebinary"]).on_lost(OnLost::Again).check();
-    opened.map_err(|failure| {
-        failure.because("the table is repaired, but client connections are still disabled")
-    })?;
-    Ok(repaired_outcome(options, &quarantine))
+    open(&table, options, &quarantine)
 }
 
-fn repaired_outcome(options: &ScrubOptions, quarantine: &str) -> Outcome {
-    let quarantine = quarantine.replace('\n', ", ");
-    Outcome::done(format!(
-        "repaired {}; the old files are in {quarantine}",
-        options.qualified_table()
-    ))
+fn open<H: Host + Nodetool + Files>(
+    table: &TableFiles<'_, H>,
+    options: &ScrubOptions,
+    quarantine: &str,
+) -> Result<Outcome, Failure> {
+    let (name, quarantine) = (options.qualified_table(), quarantine.replace('\n', ", "));
+    table.limits.open_to_clients(Some(&name)).map_err(|failure| {
+        failure.because("the table is repaired, but client connections are still disabled")
+    })?;
+    Ok(Outcome::done(format!("repaired {name}; the old files are in {quarantine}")))
 }

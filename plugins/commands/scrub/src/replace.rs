@@ -21,9 +21,10 @@ pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Fa
         select,
         change: Some(flags::ring_change(ChangeKind::Replace, context)?),
         risks_data: true,
+        without_clients: true,
         no_way_back: Some(
             "writes to any table that reached no other replica are lost, and reads may miss rows \
-             until the node is repaired"
+             until the node is repaired: it accepts no clients, but other nodes read from it"
                 .into(),
         ),
         if_stopped: Some(
@@ -54,7 +55,8 @@ pub(crate) fn run(
         return Ok(Outcome::done("found no problem"));
     }
     let mut join = join.map_err(|failure| keep_out_on_retry(node, failure))?;
-    let result = join.run().and_then(|()| repair::all_keyspaces(node));
+    let result = join.run_closed().and_then(|()| repair::all_keyspaces(node));
+    let result = result.and_then(|repaired| join.open_to_clients().map(|()| repaired));
     let repaired = result.map_err(|failure| join.keep_out(failure))?;
     Ok(Outcome::done(format!("replaced and {repaired}; the old data is in {}", join.moved_data())))
 }

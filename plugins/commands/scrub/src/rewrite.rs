@@ -1,10 +1,13 @@
 //! The modes `online` and `offline`, in which Cassandra rewrites what it can read.
 use crate::{
+    delete::check_sources,
     options::ScrubOptions,
-    table::{TableFiles, start, start_after_failure, stop},
+    table::{NO_START, TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
+use quorate_lifecycle::StartLimit;
 use quorate_sdk::{
-    Args, Failure, Files, Finished, Host, Node, Nodetool, OnLost, Outcome, Script, Shell,
+    Args, Failure, Files, Finished, Host, Node, Nodetool, OnLost, Outcome, Replicas, ResultNote,
+    Script, Shell,
 };
 use quorate_service::Service;
 
@@ -22,7 +25,7 @@ pub(crate) fn online<H: Host + Nodetool>(
     words.extend(options.skip_corrupted.then_some("-s"));
     words.extend(["-j", &jobs, options.keyspace_name(), options.table()]);
     let Err(failure) = node.nodetool(words).check().and_then(require_no_skipped_sstable) else {
-        return Ok(scrubbed_outcome(options));
+        return Ok(scrubbed_outcome(node, options));
     };
     // The server's scrub outlives its nodetool, and the node stays busy for that long.
     Err(match wait_for_scrubs(node) {
@@ -42,27 +45,65 @@ fn wait_for_scrubs<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
     }
 }
 
-pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files>(
+/// Returns `true` if an offline scrub may drop counter shards that other replicas still have. The
+/// node must then be repaired before it accepts clients, so this fails if no repair is possible.
+pub(crate) fn needs_repair<H: Host + Nodetool + Replicas>(
+    node: &Node<H>,
+    options: &ScrubOptions,
+) -> Result<bool, Failure> {
+    if !options.skip_corrupted {
+        return Ok(false);
+    }
+    let keyspaces = node.host().keyspaces()?;
+    match keyspaces.iter().find(|keyspace| keyspace.name == options.keyspace_name()) {
+        Some(keyspace) if keyspace.replicas > 1 => check_sources(node, options).map(|()| true),
+        _ => Ok(false),
+    }
+}
+
+pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
     let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
+    let (name, repairs) = (options.qualified_table(), needs_repair(node, options)?);
     stop(node, &service)?;
+    let mut limits = vec![NO_START];
+    limits.extend(repairs.then_some(StartLimit::NoClients { table: Some(&name) }));
+    table.limits.add(&limits).map_err(|failure| failure.because("Cassandra is stopped"))?;
+    let scrubbed = scrub_and_start(node, &service, &table, options);
+    if !repairs {
+        return scrubbed.map(|()| scrubbed_outcome(node, options));
+    }
+    scrubbed
+        .and_then(|()| repair_table(node, options))
+        .and_then(|()| table.limits.open_to_clients(Some(&name)))
+        .map_err(|failure| stays_out(node, options, failure))?;
+    Ok(Outcome::done(format!("scrubbed and repaired {name}; clear the snapshot pre-scrub-*")))
+}
+
+fn scrub_and_start<H: Host + Shell + Script + Files>(
+    node: &Node<H>,
+    service: &Service,
+    table: &TableFiles<'_, H>,
+    options: &ScrubOptions,
+) -> Result<(), Failure> {
     node.progress("scrubbing");
     let flags = [(!options.validate).then_some("-n"), options.skip_corrupted.then_some("-s")];
     let flags = Vec::from_iter(flags.into_iter().flatten()).join(" ");
     let scrub = table.call("scrub").env("FLAGS", flags).titled("sstablescrub");
     let scrub = options.heap.iter().fold(scrub, |call, heap| call.env("SCRUB_HEAP", heap));
-    if let Err(failure) = scrub.check().and_then(require_no_skipped_sstable) {
-        return Err(match table.query("idle") {
-            Ok(_) => start_after_failure(node, &service, options, failure),
-            Err(_) => failure
-                .because("Cassandra stays stopped, because sstablescrub may still be running"),
-        });
+    let failure = scrub.check().and_then(require_no_skipped_sstable).err();
+    if let Some(failure) = failure.clone().filter(|_| table.query("idle").is_err()) {
+        let state = "Cassandra stays stopped, because sstablescrub may still be running";
+        return Err(failure.because(state));
     }
-    start(node, &service, options)?;
-    Ok(scrubbed_outcome(options))
+    table.limits.remove(&[NO_START]).map_err(|failure| failure.because("Cassandra is stopped"))?;
+    match failure {
+        Some(failure) => Err(start_after_failure(node, service, options, failure)),
+        None => start(node, service, options),
+    }
 }
 
 /// Fails if the output reports a skipped SSTable. Both tools may exit with 0 in that case: see
@@ -77,7 +118,16 @@ fn require_no_skipped_sstable(end: Finished) -> Result<(), Failure> {
     }
 }
 
-fn scrubbed_outcome(options: &ScrubOptions) -> Outcome {
+fn scrubbed_outcome(node: &Node<impl Host>, options: &ScrubOptions) -> Outcome {
+    let scope = match node.context().target_count {
+        1 => format!(" --node {}", node.facts().address),
+        _ => String::new(),
+    };
+    node.note(ResultNote::next_step(format!(
+        "run `quorate repair{scope} --keyspace-name {} --table {}`",
+        options.keyspace_name(),
+        options.table()
+    )));
     let table = options.qualified_table();
     Outcome::done(format!(
         "scrubbed {table}; repair the table, then clear the snapshot pre-scrub-*"

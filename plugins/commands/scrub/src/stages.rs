@@ -48,7 +48,23 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let check = Stage::at_once("check", "Check the table's files and the required tools");
     let stages = match options.mode()? {
         ScrubMode::Online => {
-            vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "Run nodetool scrub") }]
+            let risk = "a serving node that drops a counter overwrites its value on all replicas \
+                        at the next write; --mode offline repairs the node first";
+            vec![Stage {
+                impact: Some(Impact::Load),
+                ..Stage::new(
+                    "online",
+                    &match options.skip_corrupted {
+                        true => format!("Run nodetool scrub. Warning: {risk}"),
+                        false => "Run nodetool scrub".into(),
+                    },
+                )
+            }]
+        }
+        ScrubMode::Offline if options.skip_corrupted => {
+            let summary = "Drain, stop, sstablescrub, start, repair; until then, other nodes' \
+                           reads may miss rows";
+            vec![check, repairing_stage("offline", summary)]
         }
         ScrubMode::Offline => {
             vec![check, Stage::new("offline", "Drain, stop, sstablescrub, start")]
@@ -60,21 +76,33 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
                 false => "; deleted rows come back if their tombstones were only in these files",
             };
             let delete = Stage {
-                strategy: Some("one".into()),
-                max_concurrency: Some(1),
-                refresh: true,
-                risks_data: true,
                 no_way_back: Some(format!(
                     "writes to {} that reached no other replica are lost, and reads may \
-                     miss rows until the node is repaired{revived}",
+                     miss rows until the node is repaired: it accepts no clients, but other nodes \
+                     read from it{revived}",
                     options.qualified_table()
                 )),
-                ..Stage::new("delete", "Drain, stop, move SSTables into quarantine, start, repair")
+                ..repairing_stage(
+                    "delete",
+                    "Drain, stop, move SSTables into quarantine, start, repair",
+                )
             };
             vec![check, delete]
         }
     };
     Ok(PlanDocument { stages })
+}
+
+/// Returns a stage whose nodes are closed to clients until a repair, which needs all replicas.
+fn repairing_stage(name: &str, summary: &str) -> Stage {
+    Stage {
+        strategy: Some("one".into()),
+        max_concurrency: Some(1),
+        refresh: true,
+        risks_data: true,
+        without_clients: true,
+        ..Stage::new(name, summary)
+    }
 }
 
 /// One node's part of a stage.
@@ -86,15 +114,20 @@ pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     match (options.mode()?, node.context().stage.as_str()) {
         (ScrubMode::Online, _) => rewrite::online(node, &options),
         (ScrubMode::Offline, "check") => {
-            TableFiles::find(node, args, &options)?.query("tool")?;
+            rewrite::needs_repair(node, &options)?;
+            let table = TableFiles::find(node, args, &options)?;
+            table.query("tool")?;
             Service::read(args)?.check(node)?;
+            table.limits.check()?;
             Ok(Outcome::done("found the table and sstablescrub"))
         }
         (ScrubMode::Offline, _) => rewrite::offline(node, args, &options),
         (ScrubMode::Delete, "check") => {
             delete::check_sources(node, &options)?;
-            TableFiles::find(node, args, &options)?.query("names")?;
+            let table = TableFiles::find(node, args, &options)?;
+            table.query("names")?;
             Service::read(args)?.check(node)?;
+            table.limits.check()?;
             Ok(Outcome::done("found the files, and all other nodes are up"))
         }
         (ScrubMode::Replace, _) => replace::run(node, args, options.node()?),

@@ -1,18 +1,21 @@
 //! Operations on a table's files on a node, and the stop and start around them.
 use crate::options::ScrubOptions;
-use quorate_lifecycle::Paths;
+use quorate_lifecycle::{Paths, Release, StartLimit, StartLimits, full_repair_options, repair};
 use quorate_sdk::{
-    Args, Call, Condition, Failure, Files, Host, Node, Nodetool, OnLost, Script, Shell,
+    Args, Call, Condition, Failure, Files, Host, Node, Nodetool, OnLost, STAYS_OUT, Script, Shell,
 };
 use quorate_service::Service;
 
 pub(crate) const SCRIPT: &str = include_str!("table.sh");
+/// Keeps a reboot, an operator or another job from starting Cassandra on half-changed files.
+pub(crate) const NO_START: StartLimit<'static> = StartLimit::NoStart { activity: "scrubbed" };
 /// How long Cassandra may go on answering after its service has stopped.
 const STOP_TIMEOUT_MS: u64 = 120_000;
 
 /// Runs the verbs of `table.sh`.
 pub(crate) struct TableFiles<'a, H> {
     node: &'a Node<H>,
+    pub(crate) limits: StartLimits<'a, H>,
     directories: Vec<String>,
     variables: [(&'static str, String); 7],
 }
@@ -26,6 +29,7 @@ impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
     ) -> Result<Self, Failure> {
         let paths = Paths::find(node, args)?;
         let directories = paths.directory_settings(node)?.sstables()?;
+        let limits = StartLimits::new(node, &paths);
         let chosen =
             if options.all_sstables { "all".into() } else { options.sstables()?.join(" ") };
         let variables = [
@@ -37,7 +41,7 @@ impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
             ("CONF_DIR", paths.conf_dir),
             ("HOME_DIR", paths.home.unwrap_or_default()),
         ];
-        Ok(Self { node, directories, variables })
+        Ok(Self { node, limits, directories, variables })
     }
 
     pub(crate) fn call(&self, verb: &str) -> Call<'a> {
@@ -82,7 +86,33 @@ pub(crate) fn start_after_failure<H: Host + Shell>(
     failure: Failure,
 ) -> Failure {
     match start(node, service, options) {
-        Ok(()) => failure.because("the node is serving again, but the table is not fixed"),
+        Ok(()) => failure.because("the node is running again, but the table is not fixed"),
         Err(down) => failure.because(format_args!("{down}; the first error was")),
     }
+}
+
+/// Repairs all of the node's ranges of the table.
+pub(crate) fn repair_table<H: Host + Nodetool>(
+    node: &Node<H>,
+    options: &ScrubOptions,
+) -> Result<(), Failure> {
+    node.progress("repairing");
+    let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
+    words.extend([options.keyspace_name().to_owned(), options.table().to_owned()]);
+    repair(node, &words, None)
+}
+
+/// Makes a failure keep the node out, because it may lack data of the table.
+pub(crate) fn stays_out(
+    node: &Node<impl Host>,
+    options: &ScrubOptions,
+    failure: Failure,
+) -> Failure {
+    let what = format!(
+        "the node may be missing data of {}, and counts as unavailable until `quorate continue {} \
+         --retry-failed` has repaired it",
+        options.qualified_table(),
+        node.context().job
+    );
+    Failure { code: STAYS_OUT.into(), ..failure.because(what) }
 }

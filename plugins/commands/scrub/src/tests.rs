@@ -1,8 +1,8 @@
 //! The command against a scripted host.
 use crate::{plan, run};
 use quorate_sdk::{
-    Args, CallError, Content, Failure, Node, NodeFacts, Outcome, PlanContext, RunContext,
-    STAYS_OUT,
+    Args, CallError, Content, Failure, FileFacts, Node, NodeFacts, Outcome, PlanContext,
+    RunContext, STAYS_OUT,
     testing::{Reply, Scripted, exit, facts, ok, printed},
 };
 use serde_json::{Value, json};
@@ -10,6 +10,10 @@ use std::collections::BTreeMap;
 
 type Calls = Vec<(&'static str, Reply)>;
 const REPAIR: &str = "nodetool repair -full shop orders";
+const CLOSED: &str = "JVM_OPTS=\"$JVM_OPTS -Dcassandra.start_native_transport=false \
+                      -Dcassandra.start_rpc=false\" # quorate until-repaired:shop.orders\n";
+const BLOCKED: &str = "JVM_OPTS=\"$JVM_OPTS -Dcassandra.config.loader=\
+                       being_scrubbed_by_quorate_job_job\" # quorate until-scrubbed\n";
 
 fn arguments(given: Value) -> BTreeMap<String, Value> {
     let usual = json!({"keyspace-name": "shop", "table": "orders", "mode": "delete"});
@@ -17,7 +21,10 @@ fn arguments(given: Value) -> BTreeMap<String, Value> {
 }
 
 fn run_stage(mode: &str, attempt: u32, calls: &[Calls]) -> Result<Outcome, Failure> {
-    let host = Scripted::new(calls.concat());
+    run_on(&Scripted::new(calls.concat()), mode, attempt)
+}
+
+fn run_on(host: &Scripted, mode: &str, attempt: u32) -> Result<Outcome, Failure> {
     let context = RunContext { attempt, ..host.node_in(mode, "UN").context().clone() };
     let args = Args::new(arguments(json!({"mode": mode, "all-sstables": mode == "delete"})));
     let end = run(&Node::new(host.clone(), facts("UN"), context), &args);
@@ -53,8 +60,30 @@ fn stopped() -> Calls {
     ]
 }
 
-fn started() -> Calls {
+fn read_env(text: &str) -> Calls {
+    let content = Content { bytes: text.into(), facts: FileFacts::default() };
+    vec![("read /c/cassandra-env.sh", Reply::Content(content))]
+}
+
+fn edited_env(before: &str) -> Calls {
+    let write = ("write /c/cassandra-env.sh", Reply::Json(json!(FileFacts::default())));
+    [read_env(before), vec![write]].concat()
+}
+
+fn unblocked() -> Calls {
+    edited_env(&[CLOSED, BLOCKED].concat())
+}
+
+fn launched() -> Calls {
     vec![("shell service cassandra start", ok()), ("wait healthy", up())]
+}
+
+fn started() -> Calls {
+    [unblocked(), launched()].concat()
+}
+
+fn opened() -> Calls {
+    [edited_env(CLOSED), found().split_off(1), vec![("nodetool enablebinary", ok())]].concat()
 }
 
 fn state(word: &str) -> Calls {
@@ -75,33 +104,50 @@ fn status_calls(status: &str) -> Calls {
 
 fn moved(before: &str, reply: Reply) -> Calls {
     let call = vec![("script [] move /d", reply)];
-    [found(), state(before), status_calls("UN  192.0.2.2  1 GiB"), stopped(), call].concat()
+    [
+        found(),
+        state(before),
+        status_calls("UN  192.0.2.2  1 GiB"),
+        read_env(""),
+        stopped(),
+        edited_env(""),
+        call,
+    ]
+    .concat()
 }
 
 #[test]
 fn clients_return_after_repair_in_any_attempt() {
     for (attempt, before) in [(1, "whole"), (2, "lacking")] {
         let rest = vec![
-            ("nodetool disablebinary", ok()),
             (REPAIR, printed("Repair completed successfully")),
             ("script [] repaired /d", printed("/q\n")),
-            ("nodetool enablebinary", ok()),
         ];
-        let end = run_stage("delete", attempt, &[moved(before, ok()), started(), rest]);
+        let host = Scripted::new([moved(before, ok()), started(), rest, opened()].concat());
+        let end = run_on(&host, "delete", attempt);
+        let texts = host.written().into_iter().map(|(bytes, _)| String::from_utf8(bytes).unwrap());
+        assert_eq!(Vec::from_iter(texts), [[CLOSED, BLOCKED].concat().as_str(), CLOSED, ""]);
         assert_eq!(end, Ok(Outcome::done("repaired shop.orders; the old files are in /q")));
     }
     let kept = vec![("script [] repaired /d", printed("/q\n"))];
-    run_stage("delete", 2, &[found(), state("repaired"), stopped(), started(), kept]).unwrap();
+    run_stage("delete", 2, &[found(), state("repaired"), stopped(), launched(), kept, opened()])
+        .unwrap();
 }
 
 #[test]
 fn a_node_that_may_lack_data_stays_out() {
-    let shut = || ("nodetool disablebinary", ok());
     for (attempt, calls) in [
         (1, vec![moved("whole", lost())]),
         (1, vec![moved("whole", exit(1, "")), state("lacking")]),
-        (1, vec![moved("whole", ok()), vec![("shell service cassandra start", lost()), shut()]]),
-        (1, vec![moved("whole", ok()), started(), vec![shut(), (REPAIR, ok())]]),
+        (
+            1,
+            vec![
+                moved("whole", ok()),
+                unblocked(),
+                vec![("shell service cassandra start", lost())],
+            ],
+        ),
+        (1, vec![moved("whole", ok()), started(), vec![(REPAIR, ok())]]),
         (1, vec![found(), state("lacking"), replicas(3), neighbour("DN")]),
         (2, vec![vec![("script [] paths", lost())]]),
     ] {
@@ -127,7 +173,8 @@ fn nothing_is_stopped_without_other_replicas() {
 
 #[test]
 fn cassandra_is_started_only_when_sstablescrub_has_ended() {
-    let scrub = |reply| [found(), stopped(), vec![("script [] scrub /d", reply)]].concat();
+    let scrub =
+        |reply| [found(), stopped(), edited_env(""), vec![("script [] scrub /d", reply)]].concat();
     let idle = |reply| vec![("script [] idle /d", reply)];
     run_stage("offline", 1, &[scrub(ok()), started()]).unwrap();
     run_stage("offline", 1, &[scrub(exit(1, "")), idle(ok()), started()]).unwrap_err();
@@ -203,15 +250,25 @@ fn repair_before_4_0_names_the_data_centers() {
     let mut stop = moved("whole", ok());
     stop.retain(|(call, _)| *call != "nodetool disablebinary --force");
     let rest = vec![
-        ("nodetool disablebinary", ok()),
         ("topology", Reply::Node(peer)),
         ("nodetool repair -full -dc east shop orders", printed("Repair completed successfully")),
         ("script [] repaired /d", printed("/q\n")),
-        ("nodetool enablebinary", ok()),
     ];
-    let host = Scripted::new([stop, started(), rest].concat());
+    let host = Scripted::new([stop, started(), rest, opened()].concat());
     let context = host.node_in("delete", "UN").context().clone();
     let args = Args::new(arguments(json!({"all-sstables": true})));
     run(&Node::new(host.clone(), old, context), &args).unwrap();
+    host.assert_finished();
+}
+
+#[test]
+fn dropped_counters_are_repaired_before_clients_return() {
+    let before = [found(), replicas(3), status_calls(""), stopped(), edited_env("")].concat();
+    let scrub = vec![("script [] scrub /d", ok())];
+    let repair = vec![(REPAIR, printed("Repair completed successfully"))];
+    let host = Scripted::new([before, scrub, started(), repair, opened()].concat());
+    let args = Args::new(arguments(json!({"mode": "offline", "skip-corrupted": true})));
+    run(&host.node_in("offline", "UN"), &args).unwrap();
+    assert_eq!(host.written()[0].0, [BLOCKED, CLOSED].concat().as_bytes());
     host.assert_finished();
 }

@@ -6,8 +6,10 @@ use crate::{
     record::{DirectoryLayout, UpgradePhase, UpgradeRecord},
     server::{self, UpgradeHost},
 };
-use quorate_lifecycle::{Release, Started, full_repair_options, try_start};
-use quorate_sdk::{Failure, Node, Outcome, STAYS_OUT};
+use quorate_lifecycle::{
+    Release, StartLimit, StartLimits, Started, full_repair_options, start_limit_ms, try_start,
+};
+use quorate_sdk::{Condition, Failure, Node, Outcome, STAYS_OUT};
 
 /// The stage `check` of `--back`.
 pub(crate) fn check(
@@ -135,7 +137,8 @@ fn needs_snapshot(
             return Err(Failure::new("no-way-back", format!("{why}; {way}")));
         }
     }
-    data::require_snapshot(node, record).map(|()| true)
+    data::require_snapshot(node, record)?;
+    StartLimits::new(node, &record.paths).check().map(|()| true)
 }
 
 /// Returns a stopped node to the old release. If its data comes from the snapshot, the result is
@@ -152,7 +155,9 @@ pub(crate) fn revert(
         return end.and_then(|()| record.save_phase(node, UpgradePhase::Old));
     }
     let (from, job) = (&record.from, &node.context().job);
-    let next = format!("it runs {from}; repair it with `quorate continue {job} --retry-failed`");
+    let next = format!(
+        "it runs {from} without clients; repair it with `quorate continue {job} --retry-failed`"
+    );
     Err(stays_out(record, &end.map_or_else(|failure| failure.message, |()| next)))
 }
 
@@ -167,15 +172,21 @@ fn reinstall(
         node,
         if restores { UpgradePhase::Restoring } else { UpgradePhase::Changing },
     )?;
+    let limits = StartLimits::new(node, &record.paths);
+    let restore_configuration = || {
+        record.restore_configuration(node)?;
+        if restores { limits.reset_to_no_clients() } else { Ok(()) }
+    };
     if restores {
+        limits.add(&[StartLimit::NoStart { activity: "restored" }])?;
         data::restore(node, record)?;
     }
     // Before the install for one that starts the service, and after it for one that writes files.
-    record.restore_configuration(node)?;
+    restore_configuration()?;
     let installed = record.install(node, &options.installer, &record.from);
     server::halt(node, &options.service, record)?;
     installed?;
-    record.restore_configuration(node)?;
+    restore_configuration()?;
     record.restore_service(node)?;
     java::restore(node, options, record)?;
     if restores { record.save_phase(node, UpgradePhase::Unrepaired) } else { Ok(()) }
@@ -186,6 +197,9 @@ fn start(
     options: &UpgradeOptions,
     record: &UpgradeRecord,
 ) -> Result<(), Failure> {
+    if record.phase.lacks_data() {
+        return start_closed(node, options, record);
+    }
     match try_start(node, &options.service, &record.paths, options.limit_ms)? {
         Started::Healthy(_) => server::require_release(node, &record.from),
         Started::Not(failure) => {
@@ -193,6 +207,20 @@ fn start(
                 .because(format!("the node isn't healthy on the old version {}", record.from)))
         }
     }
+}
+
+/// Starts a node that has the snapshot's data. Without clients, it cannot pass the health checks.
+fn start_closed(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    StartLimits::new(node, &record.paths).reset_to_no_clients()?;
+    options.service.bring_up(node)?;
+    let limit_ms = Some(start_limit_ms(node, options.limit_ms));
+    node.wait(Condition::Mode { is: "NORMAL".into() }, limit_ms)?;
+    node.wait(Condition::State { is: "UN".into() }, limit_ms)?;
+    server::require_release(node, &record.from)
 }
 
 /// Continues with a node that lacks data: finishes its restore, or else repairs it.
@@ -226,8 +254,10 @@ fn repair(
     options.service.check(node)?;
     server::stop_with_optional_drain(node, &options.service, record)?;
     start(node, options, record)?;
+    node.wait(Condition::SchemaAgreed {}, Some(options.limit_ms))?;
     node.progress("repairing");
-    quorate_lifecycle::repair(node, &full_repair_options(node, Some(&record.from))?, None)
+    quorate_lifecycle::repair(node, &full_repair_options(node, Some(&record.from))?, None)?;
+    StartLimits::new(node, &record.paths).open_to_clients(None)
 }
 
 fn stays_out(record: &UpgradeRecord, what: &str) -> Failure {

@@ -136,7 +136,14 @@ fn restart_stage(name: &str, summary: &str) -> Stage {
 
 /// A stage that replaces a node's release, and with `--from-snapshot` maybe its data.
 fn replace_stage(options: &UpgradeOptions, name: &str, summary: &str) -> Stage {
-    Stage { risks_data: options.from_snapshot, ..restart_stage(name, summary) }
+    let warning = match options.from_snapshot {
+        true => "; other nodes read old data from a node that is on its snapshot, until its repair",
+        false => "",
+    };
+    Stage {
+        risks_data: options.from_snapshot,
+        ..restart_stage(name, &format!("{summary}{warning}"))
+    }
 }
 
 fn install_stages(options: &UpgradeOptions) -> impl Iterator<Item = Stage> {

@@ -9,6 +9,7 @@ use crate::{
     scripts::{BootstrapHost, probe_peer, storage},
 };
 use quorate_confedit::{Refusal, Yaml, properties};
+use quorate_lifecycle::without_start_limits;
 use quorate_membership::endpoint::Endpoint;
 use quorate_sdk::{Failure, Node, NodeFacts, WriteOptions};
 
@@ -61,7 +62,7 @@ impl ConfigDraft {
 
         let (mut files, gossips) = (Vec::new(), snitch(&yaml) == GOSSIPING_SNITCH);
         for (access, name) in donor.listing.values("file").filter_map(|it| it.rsplit_once(' ')) {
-            let text = read(&model.conf_file(name))?;
+            let text = without_start_limits(&read(&model.conf_file(name))?);
             let text = match name {
                 TOPOLOGY_FILE if gossips => continue,
                 RACK_FILE if gossips => with_location(&text, host),

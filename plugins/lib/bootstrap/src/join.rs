@@ -17,7 +17,7 @@ use crate::{
     watch::{LogEvents, STREAM_FAILED, WRONG_RACK, abort_join, await_join},
 };
 use quorate_confedit::{env, properties};
-use quorate_lifecycle::{Line, Release, ScriptReport};
+use quorate_lifecycle::{Line, Release, ScriptReport, StartLimits};
 use quorate_membership::{
     dead::{check_also_dead, check_removable},
     endpoint::Endpoint,
@@ -54,6 +54,8 @@ pub struct Join<'a, H> {
     service: Service,
     own: Installation,
     record: ScriptReport,
+    /// The node starts closed to clients.
+    awaits_repair: bool,
 }
 
 impl<'a, H: BootstrapHost> Join<'a, H> {
@@ -66,7 +68,16 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         own: Installation,
     ) -> Result<Self, Failure> {
         let record = ScriptReport(String::new());
-        let mut join = Self { node, args, nodes, kind, service: Service::read(args)?, own, record };
+        let mut join = Self {
+            node,
+            args,
+            nodes,
+            kind,
+            service: Service::read(args)?,
+            own,
+            record,
+            awaits_repair: false,
+        };
         if node.context().attempt > 1 {
             join.append(&[])?;
         }
@@ -160,6 +171,22 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         Ok(())
     }
 
+    /// Lets clients in after the repair, if [`Self::run_closed`] has kept them out.
+    pub fn open_to_clients(&self) -> Result<(), Failure> {
+        match self.awaits_repair {
+            true => StartLimits::new(self.node, &self.own.paths).open_to_clients(None),
+            false => Ok(()),
+        }
+    }
+
+    /// Like [`Self::run`], but a node that replaces itself accepts no clients until
+    /// [`Self::open_to_clients`]: it keeps its counter id, and may get outdated shards. Its stage
+    /// needs `without_clients`.
+    pub fn run_closed(&mut self) -> Result<(), Failure> {
+        self.awaits_repair = self.is_in_place();
+        self.run()
+    }
+
     fn first_attempt(&mut self) -> Result<(), Failure> {
         if self.is_in_place() {
             self.edit_own_configuration()?;
@@ -173,6 +200,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             }
             self.await_topology_check()?;
             self.append(&["stopped yes".into()])?;
+            self.close_to_clients()?;
             self.move_data_aside()?;
         }
         self.start_empty()
@@ -389,8 +417,16 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         self.start(true)
     }
 
+    fn close_to_clients(&self) -> Result<(), Failure> {
+        match self.awaits_repair {
+            true => StartLimits::new(self.node, &self.own.paths).reset_to_no_clients(),
+            false => Ok(()),
+        }
+    }
+
     /// Starts the service. `is_empty` says that the node has no data.
     fn start(&mut self, is_empty: bool) -> Result<(), Failure> {
+        self.close_to_clients()?;
         if self.has("started") || matches!(self.kind, JoinKind::Replace(_)) && self.is_in_place() {
             // systemd shows an init script as active after its process has died, and would ignore
             // the start. Other services fail to stop what is dead, so the status means nothing.

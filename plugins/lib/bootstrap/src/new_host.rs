@@ -6,6 +6,7 @@ use crate::{
     installation::{Installation, edit_yaml, in_file, refuse_problems},
     preflight::{GossipFacts, Preflight, installed_releases},
     prepare::{find_installation, not_installed},
+    restored,
     scripts::{BootstrapHost, probe_peer},
 };
 use quorate_install::{InstallTarget, Installer};
@@ -187,8 +188,9 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
         let summary = if survey.keeps_files {
             survey.draft.create_directories(self.node, &self.donor)?;
             edit_yaml(self.node, &survey.draft.installation.paths.yaml, &|yaml| {
-                // An abandoned replacement may have blocked the node. It has no old data now.
+                // An abandoned job may have blocked the node. It has no old data now.
                 yaml.unset(start_block::KEY)?;
+                yaml.unset(restored::BLOCK_KEY)?;
                 yaml.set("num_tokens", &tokens)
             })?;
             "kept the node's own configuration".into()

@@ -14,7 +14,7 @@ use quorate_sdk::{Args, Condition, Failure, Node};
 use quorate_service::Service;
 
 /// Cassandra exits on a key that it does not know, and names that key in its log.
-const BLOCK_KEY: &str = "being_restored_by_quorate_job";
+pub(crate) const BLOCK_KEY: &str = "being_restored_by_quorate_job";
 const DATA_KEY: &str = "data_file_directories";
 
 /// Checks that Cassandra is stopped, and returns the installed release.

@@ -11,6 +11,7 @@ mod repairs;
 mod report;
 pub mod settings;
 mod start;
+mod start_limits;
 
 pub use names::{check_keyspace, check_table, check_tag};
 pub use paths::{Directories, DirectorySettings, Paths, free_bytes};
@@ -21,3 +22,4 @@ pub use repairs::{
 };
 pub use report::ScriptReport;
 pub use start::{Started, start_limit_ms, try_start};
+pub use start_limits::{StartLimit, StartLimits, without_start_limits};

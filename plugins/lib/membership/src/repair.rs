@@ -1,7 +1,9 @@
 //! Full repairs after a change of the ring.
 use crate::nodes;
 use quorate_lifecycle::{Release, full_repair_options, repair};
-use quorate_sdk::{Condition, Failure, Host, Node, NodeFactsExt, Nodetool, Replicas};
+use quorate_sdk::{
+    Condition, Failure, Host, Node, NodeFacts, NodeFactsExt, Nodetool, Replicas, ResultNote,
+};
 
 /// The result of [`all_keyspaces`] if no keyspace was left out.
 pub const REPAIRED: &str = "repaired";
@@ -21,13 +23,28 @@ pub fn keyspaces(host: &impl Replicas) -> Result<Vec<String>, Failure> {
     Ok(names.filter(|name| name != "system_traces" && name != "system_distributed").collect())
 }
 
+/// Returns the note that tells the operator to repair a node.
+pub fn next_step(node: &NodeFacts) -> ResultNote {
+    ResultNote::next_step(format!("run `quorate repair --node {}`", node.address))
+}
+
 /// Repairs all ranges of the run's node with the replicas that are up. Returns the words for the
 /// run's summary, which name the keyspaces that could not be repaired.
 ///
 /// # Errors
 /// The first repair that fails.
 pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<String, Failure> {
-    let all = node.host().topology()?.nodes;
+    all_keyspaces_among(node, &node.host().topology()?.nodes)
+}
+
+/// Like [`all_keyspaces`], for a caller that knows newer states of the nodes than the job does.
+///
+/// # Errors
+/// The first repair that fails.
+pub fn all_keyspaces_among<H: Host + Nodetool + Replicas>(
+    node: &Node<H>,
+    all: &[NodeFacts],
+) -> Result<String, Failure> {
     // The facts of the run's node date from before it joined.
     let others = || all.iter().filter(|it| nodes::is_member(it) && it.key != node.facts().key);
     let options = if others().all(NodeFactsExt::is_up) {
@@ -50,17 +67,21 @@ pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<St
             Err(failure) if failure.message.contains("Specified hosts [") => {
                 node.warn(&format!(
                     "{name} is not repaired, because a range has no other live replica: run \
-                     `quorate repair` when all nodes are up"
+                     `quorate repair --node {}` when all nodes are up",
+                    node.facts().address
                 ));
                 unrepaired.push(name);
             }
             Err(failure) => return Err(failure),
         }
     }
-    Ok(match unrepaired.is_empty() {
-        true => REPAIRED.into(),
-        false => format!("could not repair {}", unrepaired.join(", ")),
-    })
+    if unrepaired.is_empty() {
+        return Ok(REPAIRED.into());
+    }
+    let summary = format!("could not repair {}", unrepaired.join(", "));
+    node.note(ResultNote::partial(&summary));
+    node.note(next_step(node.facts()));
+    Ok(summary)
 }
 
 #[cfg(test)]

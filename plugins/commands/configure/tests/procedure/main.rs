@@ -299,3 +299,11 @@ fn uncontrollable_service_is_refused_before_any_write() {
         assert_eq!((count(&node, "write"), count(&node, "drain")), (0, 0));
     }
 }
+
+#[test]
+fn upload_cannot_open_an_unrepaired_node() {
+    let (node, args) = (machine(), json!({"file": file("A=1", "cassandra-env.sh")}));
+    let closed = "JVM_OPTS=\"$JVM_OPTS -Da=b\" # quorate until-repaired\n";
+    node.state().set("/c/cassandra-env.sh", closed);
+    assert_contains(&node.run("check", &args), "not repaired yet");
+}

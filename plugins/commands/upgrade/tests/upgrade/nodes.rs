@@ -155,6 +155,7 @@ fn cleared_snapshot_is_taken_again() {
 #[test]
 fn snapshot_rollback_stays_out_until_repaired() {
     let machine = MockNode::on("3.11.17");
+    machine.write("conf/cassandra-env.sh", "A=1\n");
     let writes =
         "cd data; echo log >commitlog/1; cd data/shop/t-1; rm me-*; echo new >nb-2-big-Data.db";
     let args = upgrade_args("4.0.17", &format!("{BREAK}; {writes}"));
@@ -171,13 +172,15 @@ fn snapshot_rollback_stays_out_until_repaired() {
     for obstacle in
         ["echo 4.0.17 >neighbour", "mv neighbour refuses-repair", "mv refuses-repair loses-server"]
     {
+        machine.sh("grep -q start_native_transport=false conf/cassandra-env.sh");
         machine.sh(obstacle);
         assert_eq!(machine.run("back", &args).unwrap_err().code, STAYS_OUT);
     }
     machine.sh("rm loses-server");
     machine.run("back", &args).unwrap();
     // Before 4.0, a repair that names no data center would mark the data as repaired.
-    assert!(machine.calls().ends_with("start, repair -full -dc dc1"));
+    assert!(machine.calls().ends_with("start, repair -full -dc dc1, enablebinary"));
+    assert_eq!(machine.sh("cat conf/cassandra-env.sh"), "A=1");
 }
 
 #[test]

@@ -1,0 +1,128 @@
+//! Brings a node with the files of a backup back into service.
+//!
+//! The first repair runs before the node joins, so that no other node reads old data from it. It
+//! gets no writes in that time, which a second repair makes up for. Clients come last.
+use crate::{counters, host::RestoreHost, live_schema};
+use quorate_bootstrap::{Installation, restored};
+use quorate_lifecycle::{StartLimit, StartLimits};
+use quorate_membership::{nodes, repair};
+use quorate_sdk::{
+    Args, Condition, Failure, NODETOOL_CALL, Node, NodeFacts, NodeFactsExt, OnLost, ResultNote,
+};
+
+/// The whole output of a large ring is more than a plugin gets.
+const COUNT_UP_NODES: &str = r#"#!/bin/sh
+"$@" status | grep -c '^U[NJLM] '
+"#;
+/// Each pause is a second longer than the last, so these polls take half an hour.
+const GOSSIP_POLLS: u64 = 60;
+/// The polls in which a node that gossips already may miss some members.
+const INCOMPLETE_POLLS: u64 = 15;
+
+/// Returns the members. Those that the job knows as down are asked, because a retry may come after
+/// their return.
+pub(crate) fn members(node: &Node<impl RestoreHost>) -> Result<Vec<NodeFacts>, Failure> {
+    let is_normal = |facts: &NodeFacts| {
+        facts.live.as_ref().is_some_and(|live| live.mode.as_deref() == Some("NORMAL"))
+    };
+    let update = |member: NodeFacts| {
+        if node.context().attempt == 1 || member.is_up() || member.key == node.facts().key {
+            return member;
+        }
+        node.host().refresh(&member.key).ok().filter(is_normal).unwrap_or(member)
+    };
+    Ok(node.host().topology()?.nodes.into_iter().filter(nodes::is_member).map(update).collect())
+}
+
+/// Starts, repairs and opens the node, from any state that an earlier attempt has left. Returns the
+/// words for the run's summary.
+pub(crate) fn with_repair(
+    node: &Node<impl RestoreHost>,
+    args: &Args,
+    own: &Installation,
+) -> Result<String, Failure> {
+    let (limits, members) = (StartLimits::new(node, &own.paths), members(node)?);
+    // A configuration manager may have removed the line since the start.
+    let is_unjoined = || node.wait(Condition::Mode { is: "STARTING".into() }, Some(0)).is_ok();
+    if limits.has(StartLimit::NoJoin)? || is_unjoined() {
+        restored::start(node, args, own, &Condition::SchemaAgreed {})?;
+        if await_gossip(node, &members)? {
+            repair_all(node, &members)?;
+        } else {
+            node.warn(
+                "the node cannot see all members from outside the ring, so it joins before its \
+                 repair: until that ends, reads may miss newer writes, even at QUORUM",
+            );
+        }
+        join(node)?;
+        limits.remove(&[StartLimit::NoJoin])?;
+        node.wait(Condition::Healthy {}, None)?;
+    } else {
+        restored::start(node, args, own, &Condition::Healthy {})?;
+    }
+    let repaired = repair_all(node, &members)?;
+    let live = live_schema::read(node, &members);
+    if let Some(why) = counters::find_missing_replica(node, &members, &live)? {
+        return Err(Failure::new("not-ready", why));
+    }
+    limits.open_to_clients(None)?;
+    Ok(repaired)
+}
+
+/// Starts the node, and opens it only if it is known that it has no counters to destroy.
+pub(crate) fn without_repair(
+    node: &Node<impl RestoreHost>,
+    args: &Args,
+    own: &Installation,
+) -> Result<String, Failure> {
+    let limits = StartLimits::new(node, &own.paths);
+    restored::start(node, args, own, &Condition::Healthy {})?;
+    node.note(ResultNote::partial("the node lacks the writes since the backup"));
+    if counters::are_absent(&live_schema::read(node, &members(node)?)) {
+        limits.open_to_clients(None)?;
+        node.note(repair::next_step(node.facts()));
+        return Ok("not repaired".into());
+    }
+    node.note(ResultNote::partial("it accepts no clients"));
+    node.note(ResultNote::next_step(limits.manual_opening()));
+    Ok("not repaired, and closed to clients".into())
+}
+
+/// With the backup's schema, the repair would leave out the tables that were created since.
+fn repair_all(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<String, Failure> {
+    node.progress("waiting for schema agreement");
+    node.wait(Condition::SchemaAgreed {}, None)?;
+    repair::all_keyspaces_among(node, members)
+}
+
+/// Waits until the node sees the live members. No health check can pass before it has joined.
+///
+/// Returns `false` if it sees only some. Members need not gossip to a node outside the ring, so it
+/// may never learn of an address that is newer than the backup.
+fn await_gossip(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<bool, Failure> {
+    node.progress("waiting until it sees the other nodes");
+    let key = &node.facts().key;
+    let expected = members.iter().filter(|member| member.is_up() || member.key == *key).count();
+    let mut incomplete_polls = 0;
+    for poll in 1..=GOSSIP_POLLS {
+        let output = node.peer_script(key, COUNT_UP_NODES, [NODETOOL_CALL]).finish()?.stdout;
+        let up: usize = output.last_line().and_then(|line| line.parse().ok()).unwrap_or(0);
+        incomplete_polls += u64::from(up > 0);
+        if up >= expected || incomplete_polls > INCOMPLETE_POLLS {
+            return Ok(up >= expected);
+        }
+        node.sleep_ms(poll * 1000);
+        // This wait fails if Cassandra has died.
+        node.wait(Condition::SchemaAgreed {}, None)?;
+    }
+    Err(Failure::new("timed-out", "`nodetool status` on this node shows no node as up"))
+}
+
+fn join(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
+    node.progress("joining the ring");
+    let Err(failure) = node.nodetool(["join"]).on_lost(OnLost::Again).check() else {
+        return Ok(());
+    };
+    // nodetool also fails if an earlier attempt, or the operator, has made the node join.
+    node.wait(Condition::Mode { is: "NORMAL".into() }, Some(0)).map(drop).map_err(|_| failure)
+}
