@@ -41,7 +41,10 @@ const KILL_POINTS: &[(&str, &str)] = &[
         "check seeds:reloadseeds replace:stop replace:start replace:repair seeds-again",
     ),
     ("grow", "check install configure join:start seeds cleanup:cleanup"),
-    ("replace", "check seeds install configure join:start join:repair seeds-again:reloadseeds"),
+    (
+        "replace",
+        "check seeds install configure block-old join:start join:repair seeds-again:reloadseeds",
+    ),
     (
         "replace --yes-through join",
         "check seeds:reloadseeds configure join:start join:repair seeds-again:reloadseeds",
