@@ -10,6 +10,7 @@
 //! - `wait_conditions` waits for conditions, and reads fresh facts of a node.
 //! - `claim_calls` answers calls for token ranges, claims on replicas and tunables.
 //! - `repair_calls` journals repaired ranges, and returns those that are left.
+//! - `backup_calls` journals reports about backups, and tells their rings apart.
 //! - `peer_calls` runs scripts and reads files on other targets.
 //! - `machine_calls` creates, stops and deletes machines.
 //! - `cql_calls` runs CQL statements.
@@ -21,6 +22,7 @@ mod action_builder;
 mod action_command_line;
 mod action_digest;
 mod action_runner;
+mod backup_calls;
 mod call_log;
 mod claim_calls;
 pub(crate) mod connection_release;
@@ -64,6 +66,7 @@ use crate::{
 };
 use action_admission::AdmissionControl;
 use action_runner::ActionRunner;
+use backup_calls::BackupCalls;
 use call_log::CallLog;
 use claim_calls::ReplicaClaims;
 use cql_calls::CqlCalls;
@@ -73,8 +76,8 @@ use peer_calls::PeerCalls;
 use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
 use quorate_ports::{
-    ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, CqlStatements, HostCalls,
-    ProgressCount,
+    ActionOutcome, ActionRequest, BackupHistory, BoxFuture, CallError, CqlCall, CqlStatements,
+    HostCalls, ProgressCount,
 };
 use quorate_ring::NodeId;
 use repair_calls::RepairCalls;
@@ -97,6 +100,7 @@ pub(crate) struct JobResources {
     pub(crate) uploads: Uploads,
     pub(crate) peers: Arc<PeerTargets>,
     pub(crate) machines: Option<Arc<MachineDirectory>>,
+    pub(crate) backup_history: Option<Arc<dyn BackupHistory>>,
     pub(crate) statements: Option<Arc<dyn CqlStatements>>,
     pub(crate) forgets: CleanupTasks,
     pub(crate) handed_on: Arc<UnsettledActions>,
@@ -113,6 +117,7 @@ pub(crate) struct NodeCalls {
     pub(crate) peers: PeerCalls,
     machines: MachineCalls,
     repairs: RepairCalls,
+    backups: BackupCalls,
     statements: Option<Arc<dyn CqlStatements>>,
     conditions: ConditionWaiter,
 }
@@ -148,6 +153,7 @@ impl NodeCalls {
     ) -> Self {
         let JobResources {
             statements,
+            backup_history,
             journal,
             ranges,
             repairs,
@@ -225,6 +231,8 @@ impl NodeCalls {
             log: log.clone(),
             directory: machines,
         };
+        let backups =
+            BackupCalls { history: backup_history, access: access.clone(), log: log.clone() };
         let repairs = RepairCalls {
             job: repairs,
             access: access.clone(),
@@ -243,6 +251,7 @@ impl NodeCalls {
             statements,
             machines,
             repairs,
+            backups,
             conditions,
         }
     }
@@ -314,7 +323,7 @@ impl HostCalls for NodeCalls {
     }
 
     fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
-        Box::pin(self.claims.answer_job_call(call, &self.machines, &self.repairs))
+        Box::pin(self.claims.answer_job_call(call, &self.machines, &self.repairs, &self.backups))
     }
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {

@@ -163,6 +163,10 @@ impl Client for ServerClient {
         Some(ssh)
     }
 
+    fn has_approvals(&self) -> bool {
+        true
+    }
+
     /// Never returns `None`: the cluster files of the server's account must not be used.
     fn cluster_definition(&self, _name: &str) -> Option<ClusterDefinition> {
         let ring = self.state.fleet().clusters.get(&self.cluster).and_then(ring_of);

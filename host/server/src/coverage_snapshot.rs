@@ -20,7 +20,10 @@ impl CoverageSnapshot {
     ) -> Self {
         let status = RepairStatus::new(&history, &cluster.spec.no_repair_alarm(), now);
         let last_backup = history.last_backup.as_ref().map(|backup| backup.began_at);
-        Self { backup_deadline: fleet.backup_deadline(cluster, last_backup), status, history }
+        // A cluster that has lost all of its backups cannot wait for the schedule's second slot.
+        let lost_at = history.all_backups_lost_at().unwrap_or(u64::MAX);
+        let backup_deadline = fleet.backup_deadline(cluster, last_backup).map(|at| at.min(lost_at));
+        Self { backup_deadline, status, history }
     }
 
     pub(crate) fn is_backup_overdue(&self) -> bool {

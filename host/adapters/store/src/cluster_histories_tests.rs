@@ -42,6 +42,7 @@ async fn add_job(
 ) {
     let mut created = created_record(ring.clone(), Policy::default());
     (created.job, created.command.name) = (JobId(id.into()), command.into());
+    created.command.reports_backups = (command == "reporter").then_some(true);
     let writer = store.create(&created.job).await.unwrap();
     let records = [Record::Created(Box::new(created))].into_iter().chain(rest);
     writer.append(records.map(|record| JournalEntry { at: 99, record }).collect()).await.unwrap();
@@ -80,6 +81,31 @@ async fn repairs_and_backups_outlive_their_jobs() {
     }
     assert_eq!(repaired_at(&store, &ring).await, Some(10));
     assert_eq!(history(&store, &ring).await.last_backup.unwrap().job.0, "third");
+}
+
+#[tokio::test]
+async fn reports_reach_the_ring_of_the_backup_at_once() {
+    let ((_directory, store), own, other) = (open(), ring(["a", "b"]), ring(["x", "y"]));
+    let report = |report| {
+        let report = serde_json::from_value(report).unwrap();
+        vec![Record::BackupReported { node: NodeId(0), report }]
+    };
+    let made = [report(json!({"event": "made", "complete": true})), completed_steps()].concat();
+    let removed = |ring: Option<&Topology>| {
+        let ring = ring.map(quorate_journal::coverage::ring_record);
+        report(json!({"event": "changed", "backups": [99], "to": "removed", "ring": ring}))
+    };
+    for (job, ring, records, has_backup) in [
+        (("made", "reporter"), &own, made, true),
+        (("forbidden", "plugin"), &own, removed(None), true),
+        (("elsewhere", "reporter"), &other, removed(None), true),
+        (("named", "reporter"), &other, removed(Some(&own)), false),
+    ] {
+        add_job(&store, job, ring, records).await;
+        store.update_histories().await.unwrap();
+        assert_eq!(history(&store, &own).await.last_backup.is_some(), has_backup, "{job:?}");
+    }
+    assert!(!history(&store, &other).await.is_of(&own.identity()));
 }
 
 #[tokio::test]

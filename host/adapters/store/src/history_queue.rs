@@ -2,7 +2,7 @@
 use crate::history_rows::{HistoryChange, HistoryError, unreadable};
 use quorate_journal::{
     FoldError, JobView, JournalEntry, Record,
-    coverage::{BACKUP_COMMAND, CompleteBackup},
+    coverage::{BackupReports, ChangedBackups},
 };
 use quorate_ports::{JobId, StoreError};
 use quorate_sql::{Connection, sql};
@@ -34,6 +34,26 @@ pub(crate) fn add_queued(
     Ok(messages)
 }
 
+/// Returns `true` for a report about backups. Writers queue these records themselves, since the
+/// trigger in `cluster_histories.sql` is part of a released schema.
+pub(crate) fn is_backup_report(body: &str) -> bool {
+    body[..body.floor_char_boundary(80)].contains(r#""record":{"backup-reported":"#)
+}
+
+/// Adds a change that names its ring to that ring's history, if there is one.
+fn add_to_named_ring(
+    database: &mut dyn Connection,
+    changed: &ChangedBackups,
+) -> Result<(), HistoryError> {
+    while let Some(mut change) = HistoryChange::of_known(database, changed.ring.as_slice())? {
+        change.history.change_backups(changed);
+        if change.commit(database, None)?.is_some() {
+            break;
+        }
+    }
+    Ok(())
+}
+
 struct QueuedJob<'a> {
     reader: RecordReader<'a>,
     job: &'a JobId,
@@ -53,6 +73,7 @@ impl QueuedJob<'_> {
         &self,
         database: &dyn Connection,
         first: &JournalEntry,
+        reports: &mut BackupReports,
     ) -> Result<JobView, HistoryError> {
         let invalid = |error: FoldError| unreadable(database, error);
         let (mut view, mut length) = (JobView::new(first).map_err(invalid)?, 1);
@@ -62,6 +83,7 @@ impl QueuedJob<'_> {
                 return Ok(view);
             }
             page.iter().try_for_each(|entry| view.apply(entry)).map_err(invalid)?;
+            page.iter().for_each(|entry| reports.apply(&view, entry));
             length += page.len() as u64;
         }
     }
@@ -76,8 +98,12 @@ impl QueuedJob<'_> {
         let topology = &definition.topology;
         // A job that adds hosts may replace all nodes, and only its journal links both rings.
         let needs_fold =
-            definition.command.name == BACKUP_COMMAND || !topology.new_hosts.is_empty();
-        let view = needs_fold.then(|| self.fold(database, &first)).transpose()?;
+            BackupReports::count_for(&definition.command) || !topology.new_hosts.is_empty();
+        let mut reports = BackupReports::default();
+        let view = needs_fold.then(|| self.fold(database, &first, &mut reports)).transpose()?;
+        for changed in &reports.changes {
+            add_to_named_ring(database, changed)?;
+        }
         let last_ring = view.as_ref().map(|view| view.job.topology().identity());
         let mut rings = Vec::from_iter([topology.identity()].into_iter().chain(last_ring));
         rings.retain(|ring| !ring.members.is_empty());
@@ -100,8 +126,11 @@ impl QueuedJob<'_> {
                 let of_keyspace = change.repairs_of(database, &repaired.keyspace)?;
                 of_keyspace.add(topology.partitioner, repaired, *at);
             }
-            if let Some(backup) = view.as_ref().and_then(CompleteBackup::of) {
+            if let Some(backup) = view.as_ref().and_then(|view| reports.complete_backup(view)) {
                 change.history.add_backup(backup);
+            }
+            for changed in reports.changes.iter().filter(|changed| changed.ring.is_none()) {
+                change.history.change_backups(changed);
             }
             if change.commit(database, Some(dequeue.clone()))?.is_some() {
                 return Ok(());

@@ -114,6 +114,20 @@ impl<'a> HistoryChange<'a> {
         Ok(Self { rings, revision, history, repairs: BTreeMap::new() })
     }
 
+    /// Like [`Self::begin`], for rings that a command has named: creates no history, and adds no
+    /// node to one.
+    pub(crate) fn of_known(
+        database: &mut dyn Connection,
+        rings: &'a [RingIdentity],
+    ) -> Result<Option<Self>, HistoryError> {
+        Ok(find(database, rings)?.map(|(revision, history)| Self {
+            rings,
+            revision: Some(revision),
+            history,
+            repairs: BTreeMap::new(),
+        }))
+    }
+
     pub(crate) fn repairs_of(
         &mut self,
         database: &mut dyn Connection,

@@ -2,6 +2,7 @@
 use crate::{
     append_receipts::AppendReceipts,
     encoded_append::{EncodedAppend, WriterIdentity},
+    history_queue::is_backup_report,
     journal_owner::{FIRST_EPOCH, append_refusal},
     write_thread::WriteThread,
 };
@@ -78,6 +79,11 @@ impl EncodedAppend {
         )?;
         for (at, body) in &self.lines {
             insert.execute(params![job.0, *at as i64, body])?;
+            if is_backup_report(body) {
+                let queue = "INSERT OR IGNORE INTO history_queue (job, seq)
+                             SELECT ?1, max(seq) FROM record WHERE job = ?1";
+                transaction.execute(queue, params![job.0])?;
+            }
         }
         let receipts = serde_json::to_string(&receipts)
             .map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;

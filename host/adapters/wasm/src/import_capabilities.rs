@@ -97,6 +97,7 @@ pub(crate) enum ContractInterface {
     Cluster,
     Replicas,
     Repairs,
+    Backups,
     Tunables,
     Granted(Capability),
 }
@@ -216,6 +217,7 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "cluster" => ContractInterface::Cluster,
             "replicas" => ContractInterface::Replicas,
             "repairs" => ContractInterface::Repairs,
+            "backups" => ContractInterface::Backups,
             "tunables" => ContractInterface::Tunables,
             "nodetool" => ContractInterface::Granted(Capability::Nodetool),
             "shell" => ContractInterface::Granted(Capability::Shell),
@@ -246,6 +248,7 @@ fn check_strategy_imports(interfaces: &[ContractInterface]) -> Result<(), String
         ContractInterface::Cluster => Some("cluster"),
         ContractInterface::Replicas => Some("replicas"),
         ContractInterface::Repairs => Some("repairs"),
+        ContractInterface::Backups => Some("backups"),
         ContractInterface::Tunables => Some("tunables"),
         ContractInterface::Granted(capability) => Some(capability.name()),
     });

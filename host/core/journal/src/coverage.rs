@@ -8,12 +8,15 @@
 //!
 //! Records may be added in any order, and more than once. Times are milliseconds since 1970.
 mod backup;
+mod backup_rings;
 mod cluster_history;
 mod keyspace_repairs;
+mod known_backups;
 mod repair_times;
 mod table_status;
 
-pub use backup::{BACKUP_COMMAND, CompleteBackup};
+pub use backup::{BackupReports, ChangedBackups, CompleteBackup};
+pub use backup_rings::{group_rings, ring_record};
 pub use cluster_history::{ClusterHistory, TableSchema, identity_keys};
 pub use keyspace_repairs::KeyspaceRepairs;
 pub use table_status::{IgnoreReason, RepairState, TableStatus};

@@ -139,6 +139,7 @@ impl NoticeState {
             | Record::Answered { .. }
             | Record::Blob(_)
             | Record::Diverged { .. }
+            | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Noted { .. }
             | Record::Observed { .. }

@@ -1,6 +1,6 @@
 //! Host calls of a component and their answers. Both are journalled, so that an interrupted run can
 //! be replayed.
-use crate::{CqlCall, Exit, RepairCall};
+use crate::{BackupCall, CqlCall, Exit, RepairCall};
 use core::fmt;
 use quorate_contract::{Claim, Condition, CqlRows, NodeFacts, OnLost, Topology, WaitResult};
 use serde::{Deserialize, Serialize};
@@ -101,6 +101,8 @@ pub enum JobCall {
     Machine(MachineCall),
     /// A call about the job's repairs.
     Repairs(RepairCall),
+    /// A call about the cluster's backups.
+    Backups(BackupCall),
 }
 
 /// A call of `machines`. Nodes are named by their keys.
@@ -390,6 +392,7 @@ impl fmt::Display for CallRequest {
             }
             Self::Job(JobCall::Release(ms)) => write!(f, "unlock replicas, then wait {ms} ms"),
             Self::Job(JobCall::Tunables) => f.write_str("tunables"),
+            Self::Job(JobCall::Backups(call)) => call.fmt(f),
             Self::Job(JobCall::Repairs(call)) => call.fmt(f),
             Self::Job(JobCall::Machine(call)) => match call.parts() {
                 (verb, None) => write!(f, "machines {verb}"),

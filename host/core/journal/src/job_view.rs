@@ -248,6 +248,7 @@ impl JobView {
             }
             Record::Run { .. }
             | Record::Answered { .. }
+            | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Observed { .. }
             | Record::ReceiversChanged(_)

@@ -8,6 +8,7 @@
 mod action;
 mod action_usage;
 mod apply_amendments;
+mod backup_call;
 mod component_replacement;
 pub mod coverage;
 mod cql_call;
@@ -27,6 +28,7 @@ mod sudo_service_correction;
 
 pub use action::{ActionId, BootId, Exit, Nonce};
 pub use action_usage::{ActionUsage, action_usage};
+pub use backup_call::BackupCall;
 pub use component_replacement::{ComponentReplacement, ComponentRole};
 pub use cql_call::CqlCall;
 pub use due_notices::{DueNotice, NoticeState};

@@ -3,7 +3,7 @@ use crate::{
     ActionId, Blob, BootId, CallAnswer, CallRequest, ComponentReplacement, Exit, Nonce, Notice,
     ProgressCount, RecordError, RecordValue,
 };
-use quorate_contract::{NodeFacts, RepairedRanges, ResultNote};
+use quorate_contract::{BackupReport, NodeFacts, RepairedRanges, ResultNote};
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
 use quorate_spec::{ClusterSelection, ExecutionSite, NotifySettings, Spec};
@@ -131,6 +131,13 @@ pub enum Record {
         node: NodeId,
         /// All notes of the run.
         notes: Vec<ResultNote>,
+    },
+    /// A component reported on backups. Written together with the answer to its call.
+    BackupReported {
+        /// The node whose run reported it.
+        node: NodeId,
+        /// The report.
+        report: Box<BackupReport>,
     },
     /// A long value. Later records refer to it by its digest.
     Blob(Blob),

@@ -142,6 +142,7 @@ impl RunHistory {
                 | Record::Connection { .. }
                 | Record::Observed { .. }
                 | Record::Diverged { .. }
+                | Record::BackupReported { .. }
                 | Record::Repaired { .. }
                 | Record::Noted { .. }
                 | Record::Log { .. }

@@ -1,6 +1,7 @@
 //! The traits through which the runner uses its adapters, and the types that they exchange. This
 //! crate holds no implementations and makes no decisions.
 
+mod backup_history;
 mod clock;
 mod cluster;
 mod command;
@@ -21,6 +22,7 @@ mod store_error;
 mod strategy;
 mod transport;
 
+pub use backup_history::BackupHistory;
 pub use clock::{Clock, UnixMs};
 pub use cluster::{
     Cluster, ClusterError, ClusterErrorKind, CommandLine, DiscoveredTopology, ReplicationOverrides,
@@ -42,9 +44,9 @@ pub use provider::{MachineRequest, ProvidedMachine, Provider, ProviderError, Pro
 pub use quorate_contract::OnLost;
 pub use quorate_journal::coverage::TableSchema;
 pub use quorate_journal::{
-    ActionId, ActionKind, ActionOutcome, ActionRequest, BootId, CallError, CapturedOutput, CqlCall,
-    Exit, JobCall, LogLevel, MachineCall, NodeHost, Nonce, PastAction, PeerRead, PeerScript,
-    ProgressCount, RepairCall,
+    ActionId, ActionKind, ActionOutcome, ActionRequest, BackupCall, BootId, CallError,
+    CapturedOutput, CqlCall, Exit, JobCall, LogLevel, MachineCall, NodeHost, Nonce, PastAction,
+    PeerRead, PeerScript, ProgressCount, RepairCall,
 };
 pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, Gauge, Instruction, IssuedInstruction, JobId,

@@ -93,6 +93,7 @@ pub(crate) fn event_text(
         Record::Run { .. }
         | Record::Intended { .. }
         | Record::Answered { .. }
+        | Record::BackupReported { .. }
         | Record::Repaired { .. }
         | Record::Noted { .. }
         | Record::Observed { .. }

@@ -71,7 +71,7 @@ pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
             at(node, "found", json!({ "address": address.to_string(), "host": host }))
         }
         // Its call is reported.
-        Record::Repaired { .. } | Record::Noted { .. } => None,
+        Record::BackupReported { .. } | Record::Repaired { .. } | Record::Noted { .. } => None,
         // Reported through their consequences, and by `plugin why`.
         Record::Addresses(_) | Record::Granted(_) => None,
         // A warning follows it.

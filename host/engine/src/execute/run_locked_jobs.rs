@@ -1,5 +1,6 @@
 //! Runs journalled jobs to their end: one job, or those of several clusters in parallel. Connects
 //! each runner to the client's display and to the job's notifier.
+use super::backup_history::SessionHistory;
 use crate::{
     EngineError, JobDisplay, JobOwner, Session,
     clusters::lifecycle::after_run,
@@ -184,6 +185,7 @@ impl JobExecutor<'_> {
             clock: self.session.clock.clone(),
             cluster: self.cluster.clone(),
             variables,
+            backup_history: Some(Arc::new(SessionHistory(self.session.clone()))),
             statements: self.statements.clone(),
             uploads: self.uploads.clone(),
             lease_config,

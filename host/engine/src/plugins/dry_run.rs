@@ -470,6 +470,7 @@ impl HostCalls for DryRunCalls {
                 .map(|it| json!(it)),
             JobCall::Claim(_) => Ok(json!(Claimed::default())),
             JobCall::Release(_) => Ok(Value::Null),
+            JobCall::Backups(call) => Ok(self.ring.answer_backups(call)),
             JobCall::Tunables => Ok(json!({})),
             JobCall::Repairs(call) => {
                 let now = START_MS.saturating_add(self.slept_ms.load(Ordering::Relaxed));

@@ -112,6 +112,11 @@ pub trait Client: Send + Sync {
         None
     }
 
+    /// Returns `true` if the client makes arguments with `needs-approval` wait for an approval.
+    fn has_approvals(&self) -> bool {
+        false
+    }
+
     /// Returns the named cluster; `None` if it is to be read from its file.
     fn cluster_definition(&self, _name: &str) -> Option<ClusterDefinition> {
         None

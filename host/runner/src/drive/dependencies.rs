@@ -2,8 +2,8 @@
 use super::lease_renewal::LeaseConfig;
 use crate::action_io::upload_content::Uploads;
 use quorate_ports::{
-    Clock, Cluster, CommandHost, CqlStatements, InstructionSource, JournalWriter, Outputs,
-    Provider, StrategyHost, Transport,
+    BackupHistory, Clock, Cluster, CommandHost, CqlStatements, InstructionSource, JournalWriter,
+    Outputs, Provider, StrategyHost, Transport,
 };
 use quorate_ring::NodeId;
 use std::{collections::BTreeMap, sync::Arc};
@@ -33,6 +33,8 @@ pub struct RunnerDeps {
     pub cluster: Arc<dyn Cluster>,
     /// Runs the command's CQL statements; `None` if it has none.
     pub statements: Option<Arc<dyn CqlStatements>>,
+    /// Answers the questions of `backups`; with `None`, they fail.
+    pub backup_history: Option<Arc<dyn BackupHistory>>,
     /// Variables of single nodes: in the environment of every action there. They may hold secrets,
     /// and aren't journalled.
     pub variables: BTreeMap<NodeId, Vec<(String, String)>>,

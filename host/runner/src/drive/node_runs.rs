@@ -280,6 +280,7 @@ impl Driver {
             repairs: self.repairs.clone(),
             readings: self.readings.clone(),
             uploads: self.deps.uploads.clone(),
+            backup_history: self.deps.backup_history.clone(),
             statements: self.deps.statements.clone(),
             peers: self.peers.clone(),
             machines: self.machines.clone(),

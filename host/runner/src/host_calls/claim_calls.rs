@@ -1,5 +1,6 @@
 //! Host calls that the job answers: token ranges, claims on replicas, and changed arguments.
 use super::{
+    backup_calls::BackupCalls,
     call_log::CallLog,
     driver_link::{DriverLink, DriverMessage},
     machine_calls::MachineCalls,
@@ -75,6 +76,7 @@ impl ReplicaClaims {
         call: JobCall,
         machines: &MachineCalls,
         repairs: &RepairCalls,
+        backups: &BackupCalls,
     ) -> Result<Value, CallError> {
         let mut released = None;
         let result = match &call {
@@ -94,6 +96,7 @@ impl ReplicaClaims {
             }
             JobCall::Machine(call) => machines.answer(call).await,
             JobCall::Repairs(call) => return repairs.answer(call.clone()).await,
+            JobCall::Backups(call) => return backups.answer(call).await,
             JobCall::Tunables => {
                 let (reply, response) = oneshot::channel();
                 self.link.send(DriverMessage::QueryTunables(reply));

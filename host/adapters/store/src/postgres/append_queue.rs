@@ -204,7 +204,7 @@ impl Group {
             return Err(StoreError::Exists(job.clone()));
         }
         for (_, body) in &append.lines {
-            if is_for_history(body) {
+            if is_for_history(body) || crate::history_queue::is_backup_report(body) {
                 self.for_histories.0.push(id.clone());
                 self.for_histories.1.push(row.length as i64);
             }

@@ -1,5 +1,6 @@
 //! The host side of version 0.1 of the contract, `wit/0.1`. An incompatible later version gets its
 //! own module next to this one, so that 0.1 components keep working.
+mod backup_imports;
 mod cql_imports;
 mod file_imports;
 mod guest_exports;
@@ -17,8 +18,8 @@ use crate::{
     wasi_linker,
 };
 use bindings::quorate::plugin::{
-    cluster, cql, cql_change, flow, log, machines, nodetool, peer_files, peer_script, repairs,
-    replicas, script, shell, tunables, types,
+    backups, cluster, cql, cql_change, flow, log, machines, nodetool, peer_files, peer_script,
+    repairs, replicas, script, shell, tunables, types,
 };
 use wasmtime::{
     Engine,
@@ -37,6 +38,7 @@ mod bindings {
                 include quorate:plugin/command@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
                 import quorate:plugin/repairs@0.1.0;
+                import quorate:plugin/backups@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
                 import quorate:plugin/nodetool@0.1.0;
                 import quorate:plugin/shell@0.1.0;
@@ -96,6 +98,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         }
         ContractInterface::Repairs => {
             repairs::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Backups => {
+            backups::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Tunables => {
             tunables::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

@@ -267,6 +267,7 @@ impl HostCalls for CaseHost {
             JobCall::Ranges(keyspace) => format!("ranges {keyspace}"),
             JobCall::Claim(claim) => format!("claim {}", serde_json::to_string(&claim).unwrap()),
             JobCall::Release(rest_ms) => format!("release {rest_ms}"),
+            JobCall::Backups(call) => call.to_string(),
             JobCall::Tunables => "tunables".into(),
             JobCall::Repairs(call) => format!("repairs {}", serde_json::to_string(&call).unwrap()),
             JobCall::Machine(call) => match call.parts() {

@@ -1,11 +1,14 @@
-//! Decides whether a job made a complete backup.
-use crate::JobView;
+//! Collects what one job says about backups: the one that it made, and changes of earlier ones.
+use super::backup_rings::recorded_identity;
+use crate::{JobCommand, JobView, JournalEntry, Record};
+use quorate_contract::{BackupChange, BackupReport};
+use quorate_ring::RingIdentity;
 use quorate_schedule::{JobEnd, JobId, NodePhase};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The command whose jobs are backups.
-pub const BACKUP_COMMAND: &str = "backup";
+/// Before commands could report a backup, the jobs of this one counted as backups.
+const UNREPORTED_COMMAND: &str = "backup";
 
 /// A backup of all keyspaces on all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -17,15 +20,55 @@ pub struct CompleteBackup {
     pub job: JobId,
 }
 
-impl CompleteBackup {
-    /// Returns the backup that a job has made; `None` if it is no backup, or left something out.
-    pub fn of(view: &JobView) -> Option<Self> {
+/// Backups that were purged or checked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangedBackups {
+    /// The times at which their jobs began.
+    pub backups: Vec<u64>,
+    /// Their ring; `None` for that of the reporting job.
+    pub ring: Option<RingIdentity>,
+    /// Their new state.
+    pub to: BackupChange,
+    /// The time as of which they have that state.
+    pub at: u64,
+}
+
+/// The reports in one journal.
+#[derive(Clone, Debug, Default)]
+pub struct BackupReports {
+    /// `None` if the job has reported no backup of its own.
+    made_complete: Option<bool>,
+    /// The changes of earlier backups.
+    pub changes: Vec<ChangedBackups>,
+}
+
+impl BackupReports {
+    /// Returns `true` if the jobs of this command may change a history's backups.
+    pub fn count_for(command: &JobCommand) -> bool {
+        command.reports_backups.unwrap_or(command.name == UNREPORTED_COMMAND)
+    }
+
+    /// Adds a record of the job, if it is a report.
+    pub fn apply(&mut self, view: &JobView, entry: &JournalEntry) {
+        let Record::BackupReported { report, .. } = &entry.record else { return };
+        if !Self::count_for(&view.definition.command) {
+            return;
+        }
+        match &**report {
+            BackupReport::Made { complete } => self.made_complete = Some(*complete),
+            BackupReport::Changed { backups, ring, to } => self.changes.push(ChangedBackups {
+                backups: backups.clone(),
+                ring: ring.as_ref().map(recorded_identity),
+                to: *to,
+                // Damage that another node or job has found during the check must prevail.
+                at: if *to == BackupChange::Intact { view.created_at } else { entry.at },
+            }),
+        }
+    }
+
+    /// Returns the backup that the job has made; `None` if it made none, or left something out.
+    pub fn complete_backup(&self, view: &JobView) -> Option<CompleteBackup> {
         let (definition, job) = (&view.definition, &view.job);
-        let is_given = |name: &&str| match definition.command.arguments.get(*name) {
-            None | Some(Value::Null | Value::Bool(false)) => false,
-            Some(Value::Array(values)) => !values.is_empty(),
-            Some(_) => true,
-        };
         // A node that joined or left meanwhile has moved data between the nodes' snapshots.
         let mut members = definition.topology.ids().chain(job.topology().ids());
         // A stage for one node skips that node if it fails, and takes another.
@@ -33,11 +76,22 @@ impl CompleteBackup {
         let ended = stages.filter(|(run, stage)| run.ended_at.is_some() && !stage.planned.once);
         let phases = ended.flat_map(|(run, _)| run.nodes.values().copied());
         let mut phases = phases.chain(job.nodes().values().map(|run| run.phase));
-        let is_complete = definition.command.name == BACKUP_COMMAND
+        let is_complete = Self::count_for(&definition.command)
+            && self.made_complete.unwrap_or_else(|| is_unreported_backup(&definition.command))
             && job.end() == Some(&JobEnd::Completed)
-            && !["keyspace-name", "table", "list"].iter().any(is_given)
             && members.all(|node| definition.targets.contains(&node))
             && phases.all(|phase| phase == NodePhase::Done);
-        is_complete.then(|| Self { began_at: view.created_at, job: definition.job.clone() })
+        is_complete
+            .then(|| CompleteBackup { began_at: view.created_at, job: definition.job.clone() })
     }
+}
+
+/// Judges the journals and plugins of released versions, which have no reports.
+fn is_unreported_backup(command: &JobCommand) -> bool {
+    let is_given = |name: &&str| match command.arguments.get(*name) {
+        None | Some(Value::Null | Value::Bool(false)) => false,
+        Some(Value::Array(values)) => !values.is_empty(),
+        Some(_) => true,
+    };
+    command.name == UNREPORTED_COMMAND && !["keyspace-name", "table", "list"].iter().any(is_given)
 }

@@ -1,7 +1,8 @@
 //! The facts about one cluster that outlive its jobs: its nodes, tables, repairs and last backup.
 use super::{
-    backup::CompleteBackup,
+    backup::{ChangedBackups, CompleteBackup},
     keyspace_repairs::{KeyspaceRepairs, KeyspaceSummary},
+    known_backups::KnownBackups,
 };
 use quorate_ring::{ClusterName, HostId, MemberIdentity, Replication, RingIdentity, Topology};
 use serde::{Deserialize, Serialize};
@@ -98,8 +99,10 @@ pub struct ClusterHistory {
     pub tables_read_at: Option<u64>,
     /// The reason why the latest try to read its tables failed.
     pub tables_problem: Option<String>,
-    /// Its newest complete backup.
+    /// Its newest complete backup that was neither purged nor found damaged.
     pub last_backup: Option<CompleteBackup>,
+    #[serde(default, skip_serializing_if = "KnownBackups::is_empty")]
+    backups: KnownBackups,
     pub(super) keyspaces: BTreeMap<String, KnownKeyspace>,
     /// By keyspace, and then by name.
     pub(super) tables: BTreeMap<String, BTreeMap<String, KnownTable>>,
@@ -110,13 +113,18 @@ pub struct ClusterHistory {
 impl ClusterHistory {
     /// Returns `true` if the ring is this cluster's, now or at an earlier time.
     pub fn is_of(&self, ring: &RingIdentity) -> bool {
+        self.identity().compare(ring).shared_member().is_some()
+    }
+
+    /// Returns every node that the cluster has or had.
+    pub(super) fn identity(&self) -> RingIdentity {
         let members = self.members.iter().map(|(host_id, (address, first_token))| MemberIdentity {
             host_id: host_id.clone(),
             address: address.clone(),
             first_token: first_token.clone(),
         });
         let cluster = ClusterName::new(&self.cassandra_name);
-        RingIdentity { cluster, members: members.collect() }.compare(ring).shared_member().is_some()
+        RingIdentity { cluster, members: members.collect() }
     }
 
     /// Adds the nodes of a ring, so that the cluster is recognised after all others are replaced.
@@ -128,9 +136,30 @@ impl ClusterHistory {
         }
     }
 
-    /// Adds a backup, unless a newer one is known.
+    /// Adds a backup that a job has completed.
     pub fn add_backup(&mut self, backup: CompleteBackup) {
-        self.last_backup = self.last_backup.take().max(Some(backup));
+        self.edit_backups(|backups| backups.add(backup));
+    }
+
+    /// Records that backups were purged or checked.
+    pub fn change_backups(&mut self, changed: &ChangedBackups) {
+        self.edit_backups(|backups| backups.change(changed));
+    }
+
+    fn edit_backups(&mut self, edit: impl FnOnce(&mut KnownBackups)) {
+        // An older quorate stores only the last backup.
+        if let Some(last) = self.last_backup.take() {
+            self.backups.add(last);
+        }
+        edit(&mut self.backups);
+        self.backups.prune();
+        self.last_backup = self.backups.newest_usable();
+    }
+
+    /// Returns since when all complete backups are purged or damaged; `None` if one is left, or the
+    /// cluster never had one.
+    pub fn all_backups_lost_at(&self) -> Option<u64> {
+        self.backups.last_loss().filter(|_| self.last_backup.is_none())
     }
 
     /// Replaces the summary of a keyspace's repairs, and drops those that no longer matter.

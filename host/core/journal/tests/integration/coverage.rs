@@ -4,7 +4,7 @@ use quorate_fixtures::{ClusterFixture, TestRng, created_record, view_of};
 use quorate_journal::{
     JobDefinition, JournalEntry, Record,
     coverage::{
-        ClusterHistory, CompleteBackup, IgnoreReason, KeyspaceRepairs, RepairState, TableSchema,
+        BackupReports, ClusterHistory, IgnoreReason, KeyspaceRepairs, RepairState, TableSchema,
         TableStatus,
     },
 };
@@ -331,13 +331,14 @@ fn backup_is_complete_only_with_all_nodes_and_keyspaces() {
         for step in steps {
             view.apply(&JournalEntry { at: START + DAY, record: Record::Step(step) }).unwrap();
         }
-        CompleteBackup::of(&view).map(|backup| backup.began_at)
+        BackupReports::default().complete_backup(&view).map(|backup| backup.began_at)
     };
     let (done, completed) = (|| Outcome::Done("".into()), || Some(JobEnd::Completed));
     assert_eq!(began(&|_| {}, done(), completed()), Some(START));
     assert_eq!(began(&|_| {}, done(), None), None);
     assert_eq!(began(&|_| {}, Outcome::Skipped("it is down".into()), completed()), None);
     assert_eq!(began(&|it| it.command.name = "snapshot".into(), done(), completed()), None);
+    assert_eq!(began(&|job| job.command.reports_backups = Some(false), done(), completed()), None);
     assert_eq!(began(&|it| it.targets.retain(|id| id.0 > 0), done(), completed()), None);
     for (name, value) in [("keyspace-name", json!(["shop"])), ("list", json!(true))] {
         let give = |it: &mut JobDefinition| {

@@ -193,6 +193,7 @@ fn other_records() -> Vec<Record> {
             | Record::Observed { .. }
             | Record::Answered { .. }
             | Record::Diverged { .. }
+            | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Noted { .. }
             | Record::Log { .. }

@@ -1,5 +1,9 @@
 //! The ranges of a dry run's ring, and the repairs that its runs have added.
-use quorate_journal::{CallError, NodeHost, RepairCall};
+use quorate_contract::{BackupContext, JobState};
+use quorate_journal::{
+    BackupCall, CallError, NodeHost, RepairCall,
+    coverage::{group_rings, ring_record},
+};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{PrimaryRanges, RepairProgress, StageNodes};
 use serde_json::{Value, json};
@@ -10,6 +14,7 @@ pub(super) struct SimulatedRing {
     pub(super) ranges: PrimaryRanges,
     repairs: Mutex<RepairProgress>,
     nodes: StageNodes,
+    topology: Arc<Topology>,
 }
 
 impl SimulatedRing {
@@ -18,6 +23,19 @@ impl SimulatedRing {
             ranges: PrimaryRanges::new(topology.clone()),
             repairs: RepairProgress::new(topology.clone(), topology.nodes.len()).into(),
             nodes: topology.ids().map(|id| (id, true)).collect(),
+            topology: topology.clone(),
+        }
+    }
+
+    /// Answers as for a cluster without a history or other jobs.
+    pub(super) fn answer_backups(&self, call: &BackupCall) -> Value {
+        match call {
+            BackupCall::Context => {
+                json!(BackupContext { ring: ring_record(&self.topology), has_approvals: false })
+            }
+            BackupCall::GroupRings(records) => json!(group_rings(&self.topology, None, records)),
+            BackupCall::JobState(_) => json!(JobState::Unknown),
+            BackupCall::Report(_) => Value::Null,
         }
     }
 

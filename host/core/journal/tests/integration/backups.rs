@@ -1,0 +1,74 @@
+//! The rings of stored backups, and a history's last backup after purges and checks.
+use quorate_contract::{BackupChange, RingRecord};
+use quorate_fixtures::ClusterFixture;
+use quorate_journal::coverage::{
+    ChangedBackups, ClusterHistory, CompleteBackup, group_rings, ring_record,
+};
+use quorate_ring::{HostId, Topology};
+use quorate_schedule::JobId;
+
+const COUNTER: &str = "6d194555-f6eb-41d0-c000-00000000000";
+
+/// Returns a ring whose host ids begin with `prefix`. All have the same name, addresses and tokens,
+/// like a cluster and its restored copy.
+fn ring(prefix: &str) -> Topology {
+    let mut topology = ClusterFixture::new("dc1 r1 3").vnodes(4).topology();
+    for (number, node) in topology.nodes.iter_mut().enumerate() {
+        node.host_id = Some(HostId::new(format!("{prefix}{number}")));
+    }
+    topology
+}
+
+#[test]
+fn ring_survives_its_nodes_but_a_copy_is_another() {
+    let rings = ["old", "new", "copy", "copy"].map(ring);
+    let mut records = rings.each_ref().map(ring_record);
+    assert_eq!(group_rings(&rings[1], None, &records), [1, 0, 3, 3]);
+    let mut history = ClusterHistory::default();
+    rings[..2].iter().for_each(|ring| history.add_ring(&ring.identity()));
+    assert_eq!(group_rings(&rings[1], Some(&history), &records), [0, 0, 3, 3]);
+    // A home without that history relies on the id that the backups have kept.
+    records[..2].iter_mut().for_each(|record| record.id = Some("first".into()));
+    assert_eq!(group_rings(&rings[1], None, &records), [0, 0, 3, 3]);
+    assert_eq!(group_rings(&rings[2], None, &records), [1, 1, 0, 0]);
+}
+
+#[test]
+fn counter_host_ids_need_a_token_of_their_node() {
+    let own = ring(COUNTER);
+    let with_tokens = |token: &dyn Fn(usize) -> Option<String>| -> RingRecord {
+        let mut record = ring_record(&own);
+        record.members.iter_mut().enumerate().for_each(|(at, member)| member.token = token(at));
+        record
+    };
+    let last = |at| own.ring.owned().iter().rfind(|(_, owner)| owner.index() == at);
+    let records = [
+        with_tokens(&|at| last(at).map(|(token, _)| token.to_string())),
+        with_tokens(&|at| Some(format!("7{at}"))),
+        with_tokens(&|_| None),
+    ];
+    assert_ne!(records[0], ring_record(&own));
+    assert_eq!(group_rings(&own, None, &records), [0, 2, 3]);
+}
+
+#[test]
+fn last_backup_is_the_newest_that_can_be_restored() {
+    let backup = |began_at| CompleteBackup { began_at, job: JobId("job".into()) };
+    let mut history = ClusterHistory::default();
+    // As a released version has stored it.
+    history.last_backup = Some(backup(1));
+    let mut change = |backups: &[u64], to, at| {
+        history.change_backups(&ChangedBackups { backups: backups.into(), ring: None, to, at });
+        // A backup's job may be added late, and more than once.
+        [2, 3].into_iter().for_each(|began_at| history.add_backup(backup(began_at)));
+        (history.last_backup.as_ref().map(|last| last.began_at), history.all_backups_lost_at())
+    };
+    assert_eq!(change(&[2, 3], BackupChange::Damaged, 10), (Some(1), None));
+    assert_eq!(change(&[2], BackupChange::Intact, 9), (Some(1), None));
+    assert_eq!(change(&[2], BackupChange::Intact, 11), (Some(2), None));
+    assert_eq!(change(&[1, 2], BackupChange::Removed, 12), (None, Some(12)));
+    assert_eq!(change(&[2], BackupChange::Intact, 13), (None, Some(12)));
+
+    let sample = include_str!("../../../../../tests/golden/unreleased/backup-history.json");
+    assert_eq!(serde_json::from_str::<ClusterHistory>(sample).unwrap(), history);
+}
