@@ -82,7 +82,12 @@ pub(super) async fn cancel(client: &ApiClient, args: &CancelArgs) -> Result<u8, 
     let task = Task::find_to_change(client, &args.job, "cancel")?;
     let body = json!({ "instruction": "cancel", "kill": args.kill });
     let confirm = |_: Vec<&str>| verbs::cancel::confirmation(&task.job_id(), args.kill);
-    if !instruct(client, &task, &body, confirm)? || !args.kill {
+    let is_followed = instruct(client, &task, &body, confirm)?;
+    // A task that has never begun has no job, and leaves nothing.
+    if let Ok(view) = History::read(client, &task).and_then(|history| history.required_view()) {
+        verbs::cancel::print_leftovers(&view);
+    }
+    if !is_followed || !args.kill {
         return Ok(0);
     }
     let mut follower = Follower::start(client, vec![History::read(client, &task)?], None)?;

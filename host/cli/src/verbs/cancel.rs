@@ -23,10 +23,18 @@ pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
     if response == InstructionDelivery::Followed {
         unconfirmed_node_lines(&handle.view().await?).iter().for_each(|line| print_line(line));
     }
+    print_leftovers(&handle.view().await?);
     if args.kill && response == InstructionDelivery::Followed {
         print_killed_nodes(&handle.session.wait_until_released(job).await?);
     }
     Ok(0)
+}
+
+/// Says what the job leaves on the nodes, in its command's words.
+pub(crate) fn print_leftovers(view: &JobView) {
+    if let Some(line) = quorate_views::if_stopped_line(view) {
+        print_line(&with_server_flag(&line));
+    }
 }
 
 /// Says what is left to do for a cancelled job that no process runs.

@@ -73,6 +73,7 @@ pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
 pub use repair_status::{RepairStatus, gc_grace_text, repair_remarks};
+pub use ring_change_text::if_stopped_line;
 pub use ring_overview::{
     FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOutages, RingOverview,
 };

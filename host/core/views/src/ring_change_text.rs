@@ -102,10 +102,14 @@ pub(crate) fn unfinished_job_lines(view: &JobView) -> Vec<String> {
         }
     }
     lines.extend(unused_machines_line(view));
-    let advice = view.job.stage().and_then(|stage| stage.planned.if_stopped.as_ref());
-    let job = &view.definition.job;
-    lines.extend(advice.map(|text| format!("if you stop here: {}", text.replace("JOB", &job.0))));
+    lines.extend(if_stopped_line(view));
     lines
+}
+
+/// Returns the command's advice for a job that ends in its current stage, if it has any.
+pub fn if_stopped_line(view: &JobView) -> Option<String> {
+    let advice = view.job.stage()?.planned.if_stopped.as_ref()?;
+    Some(format!("if you stop here: {}", advice.replace("JOB", &view.definition.job.0)))
 }
 
 #[cfg(test)]
