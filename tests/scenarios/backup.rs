@@ -63,6 +63,14 @@ async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await;
     let output = output.assert_stderr("cannot begin its next stage");
     assert!(!output.out.contains("--yes-through"), "{}", output.out);
+
+    let upload = ["--upload", &upload_command(&env)];
+    let output = env.run_job_on_seed("backup", &upload).await.code(0);
+    output.assert_stdout(&format!("the snapshot {tag} still takes space"));
+    let output = env.run_cli(&["cancel", tag.trim_start_matches("backup-")]).await;
+    output.code(0).assert_stdout(&format!("keep the snapshot {tag}"));
+    env.run_job_on_seed("backup", &upload).await.code(0);
+    assert!(env.sim.disk(0).snapshots().is_empty());
     env.shutdown_unharmed().await;
 }
 

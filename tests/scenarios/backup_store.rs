@@ -39,7 +39,10 @@ async fn backup_is_complete_only_with_every_node() {
     fs::write(&outage, "").unwrap();
     let job = env.run_job("backup", &["--store", &store, "--via", "nodetool"]).await;
     let job = job.code(1).assert_stdout("its snapshot is kept").job_id();
-    env.run_job_on_seed("backup", &["--store", &store]).await.code(0).assert_stdout("1 of 3 nodes");
+    env.run_job_on_seed("backup", &["--store", &store])
+        .await
+        .code(0)
+        .assert_stdout("partial result: the backup covers only 1 of 3 nodes");
     assert_eq!(states(&env, &store).await, ["incomplete", "partial"]);
     backups(&env, &store, &["purge", "--keep-last", "1"]).await.code(0).assert_stdout("removed 0");
 

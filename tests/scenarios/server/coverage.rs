@@ -35,3 +35,22 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     assert_eq!(server.json("repairs status -c prod").await["last_backup"]["job"], job["job"]);
     server.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn purge_of_the_last_backup_needs_a_flag_and_alarms() {
+    let (env, store) = crate::backup_store::with_store().await;
+    let server = ServerEnv::without_cluster(env, &[]).await;
+    server.add_cluster("prod", &server.env).await;
+    let backup = format!("backup -c prod --store {store}");
+    server.run(&format!("schedule add yearly --cron '0 0 1 7 *' -- {backup}")).await.code(0);
+    server.run(&backup).await.code(0);
+    let job = server.json("show last").await["job"].as_str().unwrap().to_owned();
+    let purge = format!("backups purge -c prod --store {store} --tag backup-{job}");
+    server.run(&purge).await.code(1).assert_stderr("add --allow-last");
+    server.run("repairs status -c prod").await.assert_stdout(&format!("(job {job})"));
+    server.run(&format!("{purge} --allow-last")).await.code(0);
+    server.wait_for_log("prod: the backup is overdue").await;
+    assert!(!server.run("repairs status -c prod").await.out.contains(&job));
+    server.shutdown().await;
+}

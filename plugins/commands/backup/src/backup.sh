@@ -61,7 +61,10 @@ find_missing() {
         }'
 }
 
-read_draft() { cat "$work/draft.json"; }
+read_draft() {
+    [ -f "$work/draft.json" ] || fail "the snapshot $TAG has been cleared: make a new backup"
+    cat "$work/draft.json"
+}
 
 # Links a data directory's part of the snapshot into a tree KEYSPACE/TABLE. Each data directory has
 # a tree of its own, since a link can't leave its file system.

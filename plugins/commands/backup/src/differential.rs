@@ -1,8 +1,8 @@
 //! The stages of `backup --store`.
 use crate::snapshot::{NodeSnapshot, SCRIPT};
 use quorate_backup_store::{
-    Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, SchemaObject, StartRecord, Store,
-    to_json_line,
+    Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
+    StartRecord, Store, to_json_line,
 };
 use quorate_lifecycle::{DirectorySettings, Line, Release};
 use quorate_membership::{nodes::is_member, text::bytes};
@@ -10,8 +10,8 @@ use quorate_node_data::{
     BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
 };
 use quorate_sdk::{
-    Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, NodeFacts, Nodetool, Outcome, Replicas,
-    Script,
+    BackupReport, Backups, Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, NodeFacts,
+    Nodetool, Outcome, Replicas, Script,
 };
 
 const RECORDS: &str = include_str!("records.sh");
@@ -26,7 +26,7 @@ pub(crate) fn owns_data(node: &NodeFacts) -> bool {
 }
 
 /// Records in the store that the backup has begun, with the ring and the schema.
-pub(crate) fn begin<H: Host + Script + Files + Cql>(
+pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
     store: &Store<'_, H>,
     tag: &str,
     scope: &Transfer,
@@ -56,7 +56,15 @@ pub(crate) fn begin<H: Host + Script + Files + Cql>(
         members: members.len() as u32,
         has_schema: schema.is_ok(),
     };
-    let mut input = to_json_line(&start)? + &to_json_line(&members)?;
+    let (inventory, ring) = (store.inventory()?, node.host().backup_context()?.ring);
+    let rings = inventory.rings();
+    if !rings.is_empty() && !rings.contains(&OWN_RING) {
+        node.warn(
+            "the store has backups of another ring with this cluster_name; a purge of this ring \
+             keeps them, unless it has --all-rings",
+        );
+    }
+    let mut input = inventory.start_line(&start, ring)? + &to_json_line(&members)?;
     if let Ok(schema) = &schema {
         input += &to_json_line(schema)?;
         input.extend(schema.iter().flat_map(|object| [&object.statements, "\n\n"]));
@@ -102,7 +110,7 @@ pub(crate) struct NodeUpload<'a, H> {
     pub(crate) snapshot: NodeSnapshot<'a, H>,
 }
 
-impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         let NodeSnapshot { tag, directories, .. } = &self.snapshot;
         let script = [RECORDS, SCRIPT, include_str!("differential.sh")].concat();
@@ -128,14 +136,13 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
     /// Uploads the files that the store lacks, or with `is_full` all, and then the node's records.
     pub(crate) fn upload(&self, is_full: bool) -> Result<String, Failure> {
         let node = self.store.node();
-        let mut manifest = BackupManifest::parse_stored(&self.snapshot.read_draft()?)?;
+        let draft = answer(self.step("read_draft_unless_purged"))?;
+        let mut manifest = BackupManifest::parse_stored(&draft)?;
         let name = part_name(&manifest.origin.identity);
         node.progress("hashing and uploading");
         let call = self.step("upload_once").env("PART", &name);
         let output = answer(call.env("FULL", if is_full { "yes" } else { "" }))?;
-        if output.lines().any(|line| line == "no cache") {
-            node.warn("cannot write to ~/.quorate-backups, so each backup reads all files");
-        }
+        output.lines().filter_map(upload_warning).for_each(|text| node.warn(text));
         let mut lines = output.lines().rev();
         let [uploaded, sums, digest] = [(); 3].map(|()| lines.next().unwrap_or_default());
         let files = FileList::parse(&format!("{digest} {sums}"))?;
@@ -165,9 +172,22 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeUpload<'_, H> {
     }
 }
 
+/// Returns the warning for a line that the upload has printed, if there is one.
+fn upload_warning(line: &str) -> Option<&'static str> {
+    match line {
+        "no cache" => Some("cannot write to ~/.quorate-backups, so each backup reads all files"),
+        "mended" => Some(
+            "replaced damaged files of earlier backups; each counts again once it passes \
+             `quorate backups verify --tag TAG`",
+        ),
+        "not mended" => Some("cannot replace damaged files of earlier backups in the store"),
+        _ => None,
+    }
+}
+
 /// Writes the node's record. The last node of the stage also finishes the backup, so that a retry
 /// of a failed upload can. Returns the words that end the run's summary.
-pub(crate) fn finish_node<H: Host + Script + Files>(
+pub(crate) fn finish_node<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     tag: &str,
     content: Option<(Part, &BackupManifest)>,
@@ -191,6 +211,8 @@ pub(crate) fn finish_node<H: Host + Script + Files>(
     let finish = FinishRecord::new(job_ms, &store.members(tag)?, &records);
     let input = to_json_line(&finish)? + &to_json_line(&records)?;
     store.step(RECORDS, "finish_backup", &[]).env("TAG", tag).stdin(input).check()?;
+    let complete = finish.coverage == Coverage::Ring && backup.start.keyspaces.is_empty();
+    node.host().report_backups(&BackupReport::Made { complete })?;
     if finish.coverage == Coverage::Ring {
         return Ok("; the backup is complete");
     }

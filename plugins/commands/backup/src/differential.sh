@@ -9,6 +9,16 @@ claim_tag_in_store() {
     open_store
     list_backup
     claim_tag "$@"
+    printf '%s\n' "$STORE/$CLUSTER" >"$work/store"
+}
+
+# A purge of the backup also clears its snapshot.
+read_draft_unless_purged() {
+    if [ ! -f "$work/draft.json" ]; then
+        open_store
+        list_backup
+    fi
+    read_draft
 }
 
 # Prints `IDENTITY BYTES KEYSPACE/TABLE-ID/FILE SOURCE` for each file of the snapshot. Cassandra's
@@ -134,6 +144,20 @@ claim_objects() {
         $1 in retired || !($1 in present)' "$scratch/retired" "$scratch/objects" "$scratch/reused" >"$scratch/lost"
 }
 
+# Writes the files that were just uploaded over their damaged copies too, which earlier backups use.
+mend_objects() (
+    [ -d "$scratch/notices" ] || get_directory "retired/$PART" "$scratch/notices"
+    find "$scratch/notices" -name 'damaged-*.txt' -exec awk 1 {} + |
+        grep -xE '[0-9a-f]{64}\.[0-9a-f]{16}' | sort -u >"$scratch/damaged"
+    awk 'FILENAME == ARGV[1] { source[substr($2, 1, 64)] = substr($0, length($1 $2) + 3); next }
+        substr($0, 1, 64) in source { print $0, source[substr($0, 1, 64)] }' \
+        "$scratch/new" "$scratch/damaged" >"$scratch/mendable"
+    [ -s "$scratch/mendable" ] || exit 0
+    link_sources "$scratch/to-mend" <"$scratch/mendable" &&
+        gently put_directory "$scratch/to-mend" "data/$PART" --copy-links --ignore-times --bwlimit "$BANDWIDTH" &&
+        echo mended
+)
+
 upload_objects() {
     open_store
     snapshot_files "$@" | cmp -s - "$work/snapshot" ||
@@ -158,6 +182,7 @@ upload_objects() {
         is_in_rclone_conf '^upload_cutoff' || export RCLONE_S3_UPLOAD_CUTOFF="${RCLONE_S3_UPLOAD_CUTOFF:-1G}"
         gently put_directory "$scratch/to-upload" "data/$PART" --copy-links --size-only \
             --transfers 8 --bwlimit "$BANDWIDTH"
+        mend_objects || echo "not mended"
     fi
     {
         sum_up_list "$entries"

@@ -6,18 +6,19 @@ use crate::{
     snapshot::NodeSnapshot,
     stages::{Method, label},
 };
-use quorate_backup_store::Store;
+use quorate_backup_store::{OldSnapshots, Store};
 use quorate_lifecycle::{DirectorySettings, Paths, check_tag};
 use quorate_node_data::Transfer;
 use quorate_sdk::{
-    Args, Cql, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script, Shell,
+    Args, BackupReport, Backups, Cql, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
+    Script, Shell,
 };
 
 /// Runs one stage on one node.
 ///
 /// # Errors
 /// The step that failed. After a failed upload the snapshot stays, for the next attempt.
-pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql>(
+pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backups>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -28,7 +29,16 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql>(
     // With the job's id in the tag, no job clears another's snapshot or overwrites its backup.
     let tag = format!("{}-{}", label(args)?, node.context().job);
     check_tag(&tag)?;
-    match Method::read(args)? {
+    let method = Method::read(args)?;
+    // In a store, the node that finishes the backup knows whether it is complete.
+    if stage == "snapshot"
+        && node.context().target_index == 0
+        && !matches!(method, Method::Store(_))
+    {
+        let complete = Transfer::read(args)?.keyspaces.is_empty();
+        node.host().report_backups(&BackupReport::Made { complete })?;
+    }
+    match method {
         Method::Medusa if stage == "snapshot" => medusa::take_snapshot(node, &tag),
         Method::Medusa => medusa::upload(node, &tag),
         Method::Command(command) => run_with_command(node, args, tag, command),
@@ -48,7 +58,21 @@ fn find_snapshot<'a, H: Host + Script + Files>(
     Ok((NodeSnapshot { node, tag, directories: settings.sstables()? }, settings))
 }
 
-fn run_with_command<H: Host + Nodetool + Replicas + Script + Files>(
+/// Clears the snapshots of abandoned backups, and names those that stay. No backup fails over them.
+fn clear_old_snapshots<H: Host + Nodetool + Script + Files + Backups>(
+    own: &NodeSnapshot<'_, H>,
+    store: Option<&Store<'_, H>>,
+) {
+    match OldSnapshots::new(own.node, &own.directories, store).clear_abandoned(None) {
+        Ok(kept) => {
+            let others = kept.iter().filter(|(tag, _)| *tag != own.tag);
+            others.for_each(|(_, text)| own.node.warn(text));
+        }
+        Err(failure) => own.node.warn(&format!("cannot look for abandoned snapshots: {failure}")),
+    }
+}
+
+fn run_with_command<H: Host + Nodetool + Replicas + Script + Files + Backups>(
     node: &Node<H>,
     args: &Args,
     tag: String,
@@ -56,7 +80,10 @@ fn run_with_command<H: Host + Nodetool + Replicas + Script + Files>(
 ) -> Result<Outcome, Failure> {
     let ((snapshot, settings), scope) = (find_snapshot(node, args, tag)?, Transfer::read(args)?);
     match node.context().stage.as_str() {
-        "snapshot" => by_command::take_snapshot(&snapshot, &scope, &settings),
+        "snapshot" => {
+            clear_old_snapshots(&snapshot, None);
+            by_command::take_snapshot(&snapshot, &scope, &settings)
+        }
         "upload" => snapshot.upload_and_clear(NodeSnapshot::clear, || {
             by_command::upload(&snapshot, command, &scope)
         }),
@@ -68,7 +95,7 @@ fn run_with_command<H: Host + Nodetool + Replicas + Script + Files>(
     }
 }
 
-fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql>(
+fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups>(
     store: &Store<'_, H>,
     args: &Args,
     tag: String,
@@ -85,7 +112,10 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql>(
             let (snapshot, settings) = find_snapshot(node, args, tag)?;
             let (part, is_full) = (NodeUpload { store, snapshot }, args.flag("full")?);
             match stage {
-                "snapshot" => part.take_snapshot(&scope, &settings),
+                "snapshot" => {
+                    clear_old_snapshots(&part.snapshot, Some(store));
+                    part.take_snapshot(&scope, &settings)
+                }
                 _ => part.snapshot.upload_and_clear(NodeSnapshot::remove, || part.upload(is_full)),
             }
         }

@@ -1,8 +1,16 @@
 //! The stages of `backup --tool medusa`.
+use quorate_backup_store::job_of_tag;
+use quorate_lifecycle::check_tag;
 use quorate_node_data::answer;
-use quorate_sdk::{Failure, Host, Node, Nodetool, Outcome, Shell};
+use quorate_sdk::{
+    Backups, Failure, Host, JobState, NODETOOL_CALL, Node, Nodetool, Outcome, Script, Shell,
+};
 
 const USE_SNAPSHOT: &str = "--use-existing-snapshot";
+/// nodetool prints a row for each table of each snapshot, which is more than the host hands over.
+const LIST_TAGS: &str = r#"rows=$("$@" listsnapshots) || exit
+printf '%s\n' "$rows" | awk 'sub(/^medusa-/, "", $1) && !seen[$1]++ { print $1 }'
+"#;
 
 fn can_use_snapshot<H: Host + Shell>(node: &Node<H>) -> Result<bool, Failure> {
     Ok(answer(node.shell(["medusa", "backup", "--help"]))?.contains(USE_SNAPSHOT))
@@ -12,14 +20,35 @@ fn clear_snapshot<H: Host + Nodetool>(node: &Node<H>, tag: &str) -> Result<(), F
     answer(node.nodetool(["clearsnapshot", "-t", &format!("medusa-{tag}")])).map(drop)
 }
 
+/// Clears the snapshots that jobs which are over have taken for Medusa. Its own have no such job.
+fn clear_abandoned<H: Host + Nodetool + Script + Backups>(node: &Node<H>) -> Result<(), Failure> {
+    let tags = answer(node.script(LIST_TAGS, [NODETOOL_CALL]).titled("listing the snapshots"))?;
+    for tag in tags.lines().filter(|tag| check_tag(tag).is_ok()) {
+        match job_of_tag(node.host(), tag)? {
+            Some((_, JobState::Closed)) => {
+                clear_snapshot(node, tag)?;
+                node.info(&format!("cleared the abandoned snapshot medusa-{tag}"));
+            }
+            Some((job, _)) if job != node.context().job => node.warn(&format!(
+                "the snapshot medusa-{tag} still takes space: finish or cancel job {job}"
+            )),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
 /// Takes the snapshot under the name that Medusa expects, so that all nodes take theirs together.
-pub(crate) fn take_snapshot<H: Host + Nodetool + Shell>(
+pub(crate) fn take_snapshot<H: Host + Nodetool + Script + Shell + Backups>(
     node: &Node<H>,
     tag: &str,
 ) -> Result<Outcome, Failure> {
     if !can_use_snapshot(node)? {
         node.warn(&format!("this Medusa lacks {USE_SNAPSHOT}: it takes the snapshot later"));
         return Ok(Outcome::done("left the snapshot to Medusa"));
+    }
+    if let Err(failure) = clear_abandoned(node) {
+        node.warn(&format!("abandoned snapshots may remain: {failure}"));
     }
     if node.context().attempt > 1 {
         clear_snapshot(node, tag)?;

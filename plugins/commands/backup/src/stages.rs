@@ -1,12 +1,14 @@
 //! The arguments and the stages of `backup`.
+use crate::differential::owns_data;
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
 use quorate_sdk::{
     AfterFailure, Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, Stage, argument,
+    Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, ResultNote, Stage, argument,
 };
+use std::collections::BTreeSet;
 
 const DEFAULT_LABEL: &str = "backup";
 /// Leaves room for the job's id and the endings of the store's file names.
@@ -85,6 +87,16 @@ impl<'a> Method<'a> {
     }
 }
 
+/// Returns a note if some nodes that own data are no targets.
+fn partial_note(context: &PlanContext) -> Option<ResultNote> {
+    let targets = BTreeSet::from_iter(&context.targets);
+    let members = || context.nodes.iter().filter(|node| owns_data(node));
+    let (some, all) =
+        (members().filter(|node| targets.contains(&node.key)).count(), members().count());
+    (some < all)
+        .then(|| ResultNote::partial(format!("the backup covers only {some} of {all} nodes")))
+}
+
 /// Plans a snapshot on all nodes and then their uploads, or `list` alone. A failed node does not
 /// hold back the others.
 ///
@@ -99,16 +111,28 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     check_tag(label(&args)?)?;
     let max_concurrency = Some(Transfer::read(&args)?.nodes);
     let after_failure = AfterFailure::GoOn;
+    let method = Method::read(&args)?;
+    let if_stopped = Some(format!(
+        "nodes that have not uploaded keep the snapshot {}{}-JOB; once the job is cancelled, the \
+         next backup clears it",
+        if matches!(method, Method::Medusa) { "medusa-" } else { "" },
+        label(&args)?
+    ));
     let bounded = |name, summary| Stage {
+        if_stopped: if_stopped.clone(),
+        notes: Vec::from_iter(partial_note(context)),
         max_concurrency,
         keeps_serving: true,
         read_only: true,
         after_failure,
         ..Stage::new(name, summary)
     };
-    let snapshot =
-        Stage { after_failure, ..Stage::at_once("snapshot", "Flush and take a snapshot") };
-    let stages = match Method::read(&args)? {
+    let snapshot = Stage {
+        after_failure,
+        if_stopped: if_stopped.clone(),
+        ..Stage::at_once("snapshot", "Flush and take a snapshot")
+    };
+    let stages = match method {
         Method::Medusa => vec![snapshot, bounded("medusa", "Run medusa backup")],
         Method::Command(command) => {
             Transfer::check_command("upload", command)?;

@@ -3,8 +3,8 @@
 use command_backup::{plan, run};
 use quorate_node_data::{BackupManifest, testing::Machine};
 use quorate_sdk::{
-    Failure, Node, NodeFacts, Outcome, PlanContext, RunContext,
-    testing::{Scripted, args, ok, printed},
+    BackupReport, Failure, Node, NodeFacts, Outcome, PlanContext, ResultNote, RunContext,
+    testing::{Reply, Scripted, args, facts, ok, printed},
 };
 use serde_json::json;
 
@@ -81,19 +81,27 @@ fn unrestorable_snapshot_is_not_uploaded() {
 #[test]
 fn medusa_uploads_the_common_snapshot_if_it_can() {
     let help = |text| ("shell medusa backup --help", printed(text));
+    let report = || ("backups report", Reply::Json(json!(null)));
     let new = vec![
+        report(),
         help("  --use-existing-snapshot"),
+        ("script [] {quorate:nodetool}", printed("backup-cancelled\nby-hand\n")),
+        ("backups job-state cancelled", Reply::Json(json!("closed"))),
+        ("nodetool clearsnapshot -t medusa-backup-cancelled", ok()),
+        ("backups job-state hand", Reply::Json(json!("unknown"))),
         ("nodetool snapshot -t medusa-backup-job", ok()),
         help("  --use-existing-snapshot"),
         ("shell medusa backup --backup-name backup-job --use-existing-snapshot", ok()),
     ];
-    let old = vec![help(""), help(""), ("shell medusa backup --backup-name backup-job", ok())];
+    let old =
+        vec![report(), help(""), help(""), ("shell medusa backup --backup-name backup-job", ok())];
     for calls in [new, old] {
         let (host, given) = (Scripted::new(calls), [("tool".into(), json!("medusa"))]);
         let context = PlanContext { arguments: given.into(), ..Default::default() };
         for stage in plan(&context).unwrap().stages {
             run(&host.node_in(&stage.name, "UN"), &args([("tool", json!("medusa"))])).unwrap();
         }
+        assert_eq!(host.backup_reports(), [BackupReport::Made { complete: true }]);
         host.assert_finished();
     }
 }
@@ -201,4 +209,39 @@ fn work_directory_belongs_to_cassandra_not_to_root() {
         echo 'echo "$2" >>owners' >bin/chown; chmod +x bin/*"#);
     stage(&machine, "snapshot").unwrap();
     assert_eq!(machine.sh("cat owners"), "999:998\n999:998");
+}
+
+#[test]
+fn next_backup_clears_only_snapshots_of_closed_jobs() {
+    let machine = Machine::default();
+    for job in ["old", "not-old", "foreign"] {
+        let usual = machine.node("snapshot");
+        let context = RunContext { job: job.into(), ..usual.context().clone() };
+        let node = Node::new(&machine, usual.facts().clone(), context);
+        run(&node, &args([("upload", json!(UPLOAD))])).unwrap();
+    }
+    machine.sh(r#"echo '"closed"' >job-old; echo '"open"' >job-not-old"#);
+    stage(&machine, "snapshot").unwrap();
+    assert_eq!(machine.sh("ls d1/*/*/snapshots"), "backup-foreign\nbackup-job\nbackup-not-old");
+    assert_eq!(machine.sh("find d1 d2/ -name '*backup-old'"), "");
+}
+
+#[test]
+fn plan_names_the_snapshot_and_missing_nodes() {
+    let upload = |targets: &[&str]| {
+        let nodes = [("a", "UN"), ("b", "DN"), ("c", "UJ")];
+        let context = PlanContext {
+            arguments: [("upload".into(), json!("x"))].into(),
+            nodes: nodes.map(|(key, state)| NodeFacts { key: key.into(), ..facts(state) }).into(),
+            targets: targets.iter().map(|key| key.to_string()).collect(),
+            ..Default::default()
+        };
+        plan(&context).unwrap().stages.remove(1)
+    };
+    assert_eq!(upload(&["a", "b"]).notes, []);
+    assert_eq!(
+        upload(&["a", "c"]).notes,
+        [ResultNote::partial("the backup covers only 1 of 2 nodes")]
+    );
+    assert!(upload(&["a"]).if_stopped.unwrap().contains("the snapshot backup-JOB"));
 }

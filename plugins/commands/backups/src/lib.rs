@@ -4,6 +4,7 @@
 
 mod options;
 mod purge;
+mod purge_choice;
 mod report;
 mod retention;
 mod stages;

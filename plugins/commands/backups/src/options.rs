@@ -1,7 +1,7 @@
 //! The arguments of `backups`.
 use crate::retention::Retention;
 use quorate_backup_store::StoreOptions;
-use quorate_lifecycle::check_tag;
+use quorate_lifecycle::{Paths, check_tag};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Integer, Text},
@@ -30,6 +30,12 @@ pub(crate) fn arguments() -> Vec<Argument> {
         keep("keep-last", "purge: keep the newest N backups"),
         keep("keep-days", "purge: keep the backups of the last N days"),
         keep("keep-incomplete-days", "purge: keep unfinished backups for N days [default: 7]"),
+        argument("all-rings", Flag, "purge: include other rings with this cluster_name"),
+        Argument {
+            needs_approval: true,
+            ..argument("allow-last", Flag, "purge: let a server remove the last complete backup")
+        },
+        Paths::argument(),
         argument("dry-run", Flag, "purge: only print what would be removed"),
         argument(
             "cluster-name",
@@ -47,11 +53,19 @@ pub(crate) enum PurgeTarget<'a> {
     Expired(Retention),
 }
 
+/// The arguments of `purge`.
+pub(crate) struct Purge<'a> {
+    pub(crate) target: PurgeTarget<'a>,
+    pub(crate) is_dry_run: bool,
+    pub(crate) takes_all_rings: bool,
+    pub(crate) allows_last: bool,
+}
+
 pub(crate) enum Action<'a> {
     List,
     Show { is_schema: bool },
     Verify { is_quick: bool },
-    Purge { target: PurgeTarget<'a>, is_dry_run: bool },
+    Purge(Purge<'a>),
 }
 
 pub(crate) struct Options<'a> {
@@ -74,7 +88,12 @@ impl<'a> Options<'a> {
             "purge" => {
                 let target =
                     tag.map_or_else(|| read_retention(args), |it| Ok(PurgeTarget::Tag(it)));
-                Action::Purge { target: target?, is_dry_run: args.flag("dry-run")? }
+                Action::Purge(Purge {
+                    target: target?,
+                    is_dry_run: args.flag("dry-run")?,
+                    takes_all_rings: args.flag("all-rings")?,
+                    allows_last: args.flag("allow-last")?,
+                })
             }
             other => {
                 let why = format!("unknown action '{other}': use list, show, verify or purge");
@@ -82,7 +101,13 @@ impl<'a> Options<'a> {
             }
         };
         // The keep flags may be saved with the cluster, so every action accepts them.
-        for (flag, owner) in [("schema", "show"), ("quick", "verify"), ("dry-run", "purge")] {
+        for (flag, owner) in [
+            ("schema", "show"),
+            ("quick", "verify"),
+            ("dry-run", "purge"),
+            ("all-rings", "purge"),
+            ("allow-last", "purge"),
+        ] {
             if args.flag(flag)? && args.text("action")? != Some(owner) {
                 return Err(Failure::usage(format!("--{flag} is only for `backups {owner}`")));
             }

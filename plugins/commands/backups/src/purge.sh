@@ -16,17 +16,42 @@ read_tags() {
         fail "the store's index has no backup, so nothing is removed"
 }
 
-# Reads tags, and removes these backups and the records of all that were removed before.
+# Fails unless each `need` line has an undamaged backup that no purge has chosen. Each purge announces
+# its choice before it looks, so two of them cannot rely on each other's backups.
+check_needed() {
+    mkdir "$scratch/choice"
+    sed -n "s/^remove \(.*\)/\1.purging.$JOB_MS.json/p" "$scratch/input" >"$scratch/names"
+    while read -r name; do echo '{}' >"$scratch/choice/$name"; done <"$scratch/names"
+    put_records "$scratch/choice" index
+    read_tags
+    awk 'FILENAME == ARGV[1] {
+            if (sub(/\.started\.json$/, "")) exists[$0] = 1
+            else if (sub(/\.(purging\.[0-9]+|damaged\.token_[^.]*)\.json$/, "")) unusable[$0] = 1
+            next
+        }
+        $1 == "need" {
+            for (at = 2; at <= NF; at++) if ($at in exists && !($at in unusable)) next
+            exit 1
+        }' "$scratch/index" "$scratch/input" && return
+    delete_files index "$scratch/names"
+    fail "no complete backup would be left, because another job purges or has marked the others:" \
+        "make a new backup first, or add --allow-last"
+}
+
+# Reads lines `remove TAG` and `need TAG...`. Removes the first backups, and the records of all that
+# were removed before.
 remove_backups() {
     open_store
-    sed 's/$/.started.json/' >"$scratch/starts"
+    cat >"$scratch/input"
+    if grep -q '^need ' "$scratch/input"; then check_needed; fi
+    sed -n 's/^remove \(.*\)/\1.started.json/p' "$scratch/input" >"$scratch/starts"
     delete_files index "$scratch/starts"
     list_directories backups >"$scratch/directories"
     list_files index >"$scratch/records"
     read_tags
     awk 'FILENAME == ARGV[1] { exists[$0] = 1; next }
         { tag = $2 }
-        sub(/\.(finished|damaged\.token_[^.]*)\.json$/, "", tag) && !(tag in exists) { print $2 }' \
+        sub(/\.(finished|purging\.[0-9]+|damaged\.token_[^.]*)\.json$/, "", tag) && !(tag in exists) { print $2 }' \
         "$scratch/tags" "$scratch/records" >"$scratch/names"
     delete_files index "$scratch/names"
     valid_names <"$scratch/directories" | sort | comm -23 - "$scratch/tags" >"$scratch/removed"
@@ -67,6 +92,8 @@ remove_old_notices() {
     [ -n "$(ls "$scratch/notices")" ] || return 0
     list_files "data/$1" >"$scratch/objects"
     for file in "$scratch/notices"/*; do
+        # The next backup may still bring back the missing objects of damaged backups.
+        case ${file##*/} in damaged-*) ! grep -qF ".damaged.$1.json" "$scratch/index" || continue ;; esac
         awk -v name="${file##*/}" 'FILENAME == ARGV[1] { present[$2] = 1; next }
             $0 in present { is_needed = 1 }
             { last = $0 }

@@ -1,9 +1,11 @@
 //! The output of `backups list` and `backups show`, and the choice of a backup.
 use crate::options::Options;
-use quorate_backup_store::{Backup, BackupState, Part, Store};
+use quorate_backup_store::{Backup, BackupState, OWN_RING, Part, Store};
 use quorate_membership::text::{bytes, utc};
-use quorate_sdk::{Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
+use quorate_sdk::{Backups, Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
 use serde_json::{Value, json};
+
+const HEADING: &str = "TAG|STATE|STARTED|NODES|SIZE|UPLOADED|CONTENT";
 
 /// Prints text on the run's standard output.
 pub(crate) fn print<H: Host + Script>(node: &Node<H>, text: String) -> Result<(), Failure> {
@@ -12,43 +14,73 @@ pub(crate) fn print<H: Host + Script>(node: &Node<H>, text: String) -> Result<()
 }
 
 /// Returns the backup of `--tag`, or else the newest that was finished when the job was created.
-/// All runs of a job thus choose the same one.
-pub(crate) fn choose<H: Host + Script + Files>(
+/// All runs of a job thus choose the same one. Other rings count only if its own has no backup.
+pub(crate) fn choose<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     options: &Options<'_>,
 ) -> Result<Backup, Failure> {
     if let Some(tag) = options.tag {
         return store.find(tag);
     }
-    let (backups, created_ms) = (store.backups()?, store.node().context().created_ms);
+    let (inventory, created_ms) = (store.inventory()?, store.node().context().created_ms);
+    let (backups, has_own) = (&inventory.backups, inventory.rings().contains(&OWN_RING));
+    let is_other = |backup: &Backup| inventory.ring_of(backup).is_some_and(|ring| ring != OWN_RING);
     let is_usable = |backup: &&Backup| {
         backup.state() != BackupState::Unreadable
+            && !(has_own && is_other(backup))
             && backup.finish.as_ref().is_some_and(|finish| finish.finished_ms <= created_ms)
     };
     match backups.iter().rfind(is_usable) {
-        Some(backup) => Ok(backup.clone()),
+        Some(backup) => {
+            if is_other(backup) && options.cluster_name.is_none() {
+                let tag = &backup.start.tag;
+                store.node().warn(&format!("this ring has no backup; {tag} is of another ring"));
+            }
+            Ok(backup.clone())
+        }
         None if backups.is_empty() => Err(Failure::new("absent", store.describe_empty()?)),
         None => Err(Failure::new("absent", "no backup is finished yet: choose one with --tag")),
     }
 }
 
-pub(crate) fn list<H: Host + Script + Files>(
+pub(crate) fn list<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     is_json: bool,
 ) -> Result<Outcome, Failure> {
-    let backups = store.backups()?;
+    let inventory = store.inventory()?;
+    let (backups, rings) = (&inventory.backups, inventory.rings());
+    let ring_name = |backup: &Backup| match inventory.ring_of(backup) {
+        None => "unknown".to_owned(),
+        Some(OWN_RING) => "this".to_owned(),
+        Some(ring) => format!("other-{}", rings.range(OWN_RING + 1..=ring).count()),
+    };
+    let with_ring = |backup: &Backup| {
+        let mut all = to_json(backup);
+        all["ring_name"] = ring_name(backup).into();
+        all
+    };
     // Also for JSON, since this fails if the store does not exist.
     let empty = backups.is_empty().then(|| store.describe_empty()).transpose()?;
     let text = match empty {
-        _ if is_json => json_line(&json!({"backups": Vec::from_iter(backups.iter().map(to_json))})),
+        _ if is_json => {
+            json_line(&json!({"backups": Vec::from_iter(backups.iter().map(with_ring))}))
+        }
         Some(text) => text + "\n",
-        None => backup_table(&backups),
+        None if rings.iter().all(|ring| *ring == OWN_RING) => backup_table(backups),
+        None => {
+            let row = |backup: &Backup| {
+                let mut row = backup_row(backup);
+                row.insert(2, ring_name(backup));
+                row
+            };
+            table(&HEADING.replace("STATE", "STATE|RING"), backups.iter().map(row))
+        }
     };
     print(store.node(), text)?;
     Ok(Outcome::done("listed the backups"))
 }
 
-pub(crate) fn show<H: Host + Script + Files>(
+pub(crate) fn show<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     options: &Options<'_>,
     is_schema: bool,
@@ -135,23 +167,20 @@ fn node_row((member, part): (&NodeFacts, Option<&Part>)) -> Vec<String> {
 }
 
 pub(crate) fn backup_table<'a>(backups: impl IntoIterator<Item = &'a Backup>) -> String {
-    let row = |backup: &Backup| {
-        let Backup { start, finish, .. } = backup;
-        let mut row = vec![start.tag.clone(), backup.state_word().into()];
-        if backup.state() != BackupState::Unreadable {
-            row.push(utc(start.started_ms));
-            row.extend(finish.as_ref().map_or(["-"; 3].map(Into::into), |it| {
-                [
-                    format!("{}/{}", it.nodes, start.members),
-                    bytes(it.bytes),
-                    bytes(it.uploaded_bytes),
-                ]
-            }));
-            row.push(backup.content());
-        }
-        row
-    };
-    table("TAG|STATE|STARTED|NODES|SIZE|UPLOADED|CONTENT", backups.into_iter().map(row))
+    table(HEADING, backups.into_iter().map(backup_row))
+}
+
+fn backup_row(backup: &Backup) -> Vec<String> {
+    let Backup { start, finish, .. } = backup;
+    let mut row = vec![start.tag.clone(), backup.state_word().into()];
+    if backup.state() != BackupState::Unreadable {
+        row.push(utc(start.started_ms));
+        row.extend(finish.as_ref().map_or(["-"; 3].map(Into::into), |it| {
+            [format!("{}/{}", it.nodes, start.members), bytes(it.bytes), bytes(it.uploaded_bytes)]
+        }));
+        row.push(backup.content());
+    }
+    row
 }
 
 /// Aligns rows below a heading, whose columns are separated by `|`.

@@ -4,8 +4,8 @@ use crate::{
     purge, report, verify,
 };
 use quorate_sdk::{
-    AfterFailure, Args, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt, Outcome,
-    Permission, PlanContext, PlanDocument, Script, Select, Stage,
+    AfterFailure, Args, Backups, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt,
+    Nodetool, Outcome, Permission, PlanContext, PlanDocument, Script, Select, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -64,10 +64,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Action::List => vec![on_one("list", "List the backups")],
         Action::Show { .. } => vec![on_one("show", "Describe the backup")],
         Action::Verify { .. } => vec![on_all("verify", "Read the backup's files from the store")],
-        Action::Purge { is_dry_run: true, .. } => {
+        Action::Purge(purge) if purge.is_dry_run => {
             vec![on_one("expire", "Print the backups that a purge would remove")]
         }
-        Action::Purge { .. } => vec![
+        Action::Purge(_) => vec![
             on_one("expire", "Remove the backups from the store's index"),
             on_all("sweep", "Delete the files that no backup needs"),
         ],
@@ -79,18 +79,21 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The store cannot be read or changed, or the backup is damaged.
-pub fn run<H: Host + Script + Files>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: Host + Script + Files + Nodetool + Backups>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     let options = Options::read(args)?;
     let store = options.store.open(node, options.cluster_name.unwrap_or(&node.context().cluster));
     match &options.action {
         Action::List => report::list(&store, options.is_json),
-        Action::Show { is_schema } => report::show(&store, &options, *is_schema),
+        Action::Show { is_schema } => report::show(&store, &options, *is_schema)
+            .inspect_err(|failure| store.report_damage_after(failure)),
         Action::Verify { is_quick } => verify::run(&store, &options, *is_quick),
-        Action::Purge { target, .. } if node.context().stage == "sweep" => {
-            purge::sweep(&store, target)
+        Action::Purge(purge) if node.context().stage == "sweep" => {
+            purge::clear_snapshots(&store, &purge.target, args);
+            purge::sweep(&store, &purge.target)
         }
-        Action::Purge { target, is_dry_run } => {
-            purge::expire(&store, target, *is_dry_run, options.is_json)
-        }
+        Action::Purge(purge) => purge::expire(&store, purge, options.is_json),
     }
 }

@@ -3,19 +3,47 @@ use crate::{
     options::Options,
     report::{choose, json_line, print},
 };
-use quorate_backup_store::{BackupState, Store};
+use quorate_backup_store::{Backup, BackupState, Store};
 use quorate_membership::text::bytes;
-use quorate_sdk::{Failure, Files, Host, Outcome, Script};
+use quorate_sdk::{BackupChange, Backups, Failure, Files, Host, Outcome, ResultNote, Script};
 use serde_json::json;
 
-/// Verifies the run's share of the parts. The first target also verifies the schema and the ring.
-pub(crate) fn run<H: Host + Script + Files>(
+/// Verifies the run's share of a backup, and reports to the history what has changed.
+pub(crate) fn run<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     options: &Options<'_>,
     is_quick: bool,
 ) -> Result<Outcome, Failure> {
-    let (node, backup) = (store.node(), choose(store, options)?);
-    let parts = store.parts(&backup)?;
+    let (backup, mut damaged) = (choose(store, options)?, Vec::new());
+    let result = verify_share(store, options, &backup, is_quick, &mut damaged);
+    let outcome = result.inspect_err(|_| store.report_damage(&damaged))?;
+    let (node, tag) = (store.node(), &backup.start.tag);
+    if backup.is_damaged && is_quick {
+        store.report_damage(&[]);
+        let why = format!("{tag} is marked as damaged: verify it without --quick");
+        return Err(Failure::new("damaged", why));
+    }
+    if backup.is_damaged {
+        if node.context().target_index == 0 {
+            store.step("", "remove_document_mark", &[]).env("TAG", tag).check()?;
+        }
+        let inventory = store.inventory()?;
+        let intact = inventory.backups.iter().find(|now| now.start.tag == *tag && !now.is_damaged);
+        inventory.report(node.host(), intact, BackupChange::Intact)?;
+    }
+    Ok(outcome)
+}
+
+/// Verifies the run's share of the parts. The first target also verifies the schema and the ring.
+/// Adds the tags of damaged backups to `damaged`, since a read-only store cannot mark them.
+fn verify_share<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    options: &Options<'_>,
+    backup: &Backup,
+    is_quick: bool,
+    damaged: &mut Vec<String>,
+) -> Result<Outcome, Failure> {
+    let (node, parts) = (store.node(), store.parts(backup)?);
     let is_whole = backup.finish.as_ref().is_some_and(|it| it.nodes as usize == parts.len());
     let (tag, share) = (&backup.start.tag, store.share_of(parts));
     let (mut problems, mut passed) = (Vec::new(), String::new());
@@ -28,25 +56,30 @@ pub(crate) fn run<H: Host + Script + Files>(
         let call = call.env("QUICK", switch(is_quick)).env("JSON", switch(options.is_json));
         let call = call.env("WAS_DAMAGED", switch(backup.is_damaged));
         let (files, size) = (part.files.count, part.files.bytes);
-        match call.titled(format!("the part of {address}")).check() {
-            Ok(_) if options.is_json => {
-                passed += &json_line(&json!({
-                    "tag": tag, "node": address, "result": "ok", "files": files, "bytes": size,
-                }))
-            }
-            Ok(_) => passed += &format!("{address}: ok: {files} files, {}\n", bytes(size)),
-            Err(failure) if failure.code == "exit" => problems.push(failure.message),
-            Err(failure) => return Err(failure),
+        let title = format!("the part of {address}");
+        let end = call.titled(&title).finish()?;
+        if !end.succeeded() {
+            problems.push(format!("{title}: {}", end.describe()));
+            let errors = end.stderr.text().unwrap_or_default();
+            let tags = errors.lines().filter_map(|line| line.strip_prefix("damaged backup: "));
+            damaged.extend(tags.map(String::from));
+        } else if options.is_json {
+            passed += &json_line(&json!({
+                "tag": tag, "node": address, "result": "ok", "files": files, "bytes": size,
+            }));
+        } else {
+            passed += &format!("{address}: ok: {files} files, {}\n", bytes(size));
         }
     }
     if node.context().target_index == 0 {
-        let errors = [store.members(tag).err(), store.schema(&backup).err()];
-        let errors = errors.into_iter().chain([store.schema_text(&backup).err()]).flatten();
+        let errors = [store.members(tag).err(), store.schema(backup).err()];
+        let errors = errors.into_iter().chain([store.schema_text(backup).err()]).flatten();
         problems.extend(errors.map(|failure| failure.message));
         if !is_whole {
             problems.push("it is incomplete; `backups show` names the missing nodes".into());
         } else if backup.state() == BackupState::Partial {
             node.warn(&format!("{tag} is partial; `backups show` names the missing nodes"));
+            node.note(ResultNote::partial(format!("the backup {tag} lacks some nodes")));
         }
     }
     if !passed.is_empty() {

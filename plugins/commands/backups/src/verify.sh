@@ -50,19 +50,11 @@ verify_part() {
         find_bad_objects "$scratch/part/$TAG.txt" >"$scratch/problems"
     fi
     check_record "$TAG.json" "$MANIFEST_SHA256" manifest >>"$scratch/problems"
-    mark=$TAG.damaged.$PART.json
     if [ ! -s "$scratch/problems" ]; then
-        [ -z "$WAS_DAMAGED" ] || [ -n "$QUICK" ] || echo "$mark" >"$scratch/marks"
-        delete_files index "$scratch/marks"
+        [ -z "$WAS_DAMAGED" ] || [ -n "$QUICK" ] || remove_mark "$PART"
         return
     fi
     print_problems <"$scratch/problems"
-    summary="bad files: $(wc -l <"$scratch/problems")"
-    # Otherwise a purge would count this backup, and later backups would reuse the damaged objects.
-    echo '{}' >"$scratch/$mark"
-    sed -n 's|^damaged .* data/.*/||p' "$scratch/problems" >"$scratch/damaged"
-    (put_records "$scratch/$mark" index &&
-        { [ ! -s "$scratch/damaged" ] || retire_objects "$PART" "$scratch/damaged"; }) ||
-        fail "$summary; they cannot be marked in the store, so make a new backup now, with --full"
-    fail "$summary; make a new backup now"
+    sed -n 's|^[^ ]* [^ ]* data/.*/||p' "$scratch/problems" >"$scratch/damaged"
+    fail_damaged "$scratch/damaged" "bad files: $(wc -l <"$scratch/problems")"
 }

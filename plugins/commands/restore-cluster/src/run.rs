@@ -6,8 +6,8 @@ use quorate_lifecycle::Release;
 use quorate_membership::{machines, seeds};
 use quorate_node_data::Identity;
 use quorate_sdk::{
-    Args, Condition, Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Healthy, Machines, Node,
-    NodeFacts, Outcome,
+    Args, Backups, Condition, Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Healthy,
+    Machines, Node, NodeFacts, Outcome,
 };
 
 const HEALTH_TIMEOUT_MS: u64 = 600_000;
@@ -16,7 +16,7 @@ const HEALTH_TIMEOUT_MS: u64 = 600_000;
 ///
 /// # Errors
 /// The step that failed.
-pub fn run<H: BootstrapHost + Cql + Machines>(
+pub fn run<H: BootstrapHost + Cql + Machines + Backups>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -42,8 +42,12 @@ pub fn run<H: BootstrapHost + Cql + Machines>(
             let cluster = args.text("from-cluster")?.unwrap_or(&context.cluster);
             let store = StoreOptions::require(args)?.open(node, cluster);
             let backup = store.find(tag(args)?)?;
-            let source = NodeSource::read(&store, &backup, choose_part(&store, &backup, &hosts)?)?;
-            HostRestore { node, args, store: &store, backup: &backup, source }.run()
+            choose_part(&store, &backup, &hosts)
+                .and_then(|part| NodeSource::read(&store, &backup, part))
+                .and_then(|source| {
+                    HostRestore { node, args, store: &store, backup: &backup, source }.run()
+                })
+                .inspect_err(|failure| store.report_damage_after(failure))
         }
     }
 }

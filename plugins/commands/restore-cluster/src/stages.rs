@@ -44,7 +44,11 @@ pub fn manifest() -> Manifest {
         lighter_stages: own.into_iter().chain(shared).map(Into::into).collect(),
         programs: vec!["service".into()],
         optional_cql: true,
-        permissions: vec![Permission::ChangeRing, Permission::DefaultLogin],
+        permissions: vec![
+            Permission::ChangeRing,
+            Permission::DefaultLogin,
+            Permission::ReportBackups,
+        ],
         ..quorate_sdk::manifest("restore-cluster", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }

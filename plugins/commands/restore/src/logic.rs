@@ -10,7 +10,7 @@ use quorate_backup_store::{DOWNLOAD_SCRIPT, Store};
 use quorate_lifecycle::{DirectorySettings, Paths, Release};
 use quorate_node_data::{BackupManifest, FileList, Origin, answer, part_name, place, step};
 use quorate_sdk::{
-    Args, Call, Cql, CqlChange, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
+    Args, Backups, Call, Cql, CqlChange, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
     ResultNote, Script,
 };
 
@@ -18,7 +18,20 @@ use quorate_sdk::{
 ///
 /// # Errors
 /// The step that failed. No stage before `load` changes what the node serves.
-pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
+pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange + Backups>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
+    let options = RestoreOptions::read(args)?;
+    run_stage(node, args).inspect_err(|failure| {
+        if let Source::Store(store) = &options.source {
+            let cluster = options.from_cluster.unwrap_or(&node.context().cluster);
+            store.open(node, cluster).report_damage_after(failure);
+        }
+    })
+}
+
+fn run_stage<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {

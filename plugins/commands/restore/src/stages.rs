@@ -6,7 +6,8 @@ use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, PlanContext, PlanDocument, ResultNote, Select, Stage, argument,
+    Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, ResultNote, Select, Stage,
+    argument,
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
@@ -48,6 +49,7 @@ pub fn manifest() -> Manifest {
             .map(Into::into)
             .into(),
         optional_cql: true,
+        permissions: vec![Permission::NodetoolFiles, Permission::ReportBackups],
         ..quorate_sdk::manifest(
             "restore",
             env!("CARGO_PKG_VERSION"),

@@ -15,7 +15,7 @@ pub struct Backup {
     pub start: StartRecord,
     /// `None` until the uploads have ended.
     pub finish: Option<FinishRecord>,
-    /// `verify` has found a missing or damaged file.
+    /// `verify` or a restore has found a missing or damaged file.
     pub is_damaged: bool,
 }
 
@@ -69,7 +69,7 @@ impl Backup {
 }
 
 /// Parses the lines `NAME CONTENT` of the index. Returns the backups, oldest first.
-fn parse_index(text: &str) -> Vec<Backup> {
+pub(crate) fn parse_index(text: &str) -> Vec<Backup> {
     let files: BTreeMap<_, _> = text.lines().filter_map(|line| line.split_once(' ')).collect();
     let backup = |(name, content): (&&str, &&str)| {
         let tag = name.strip_suffix(".started.json").filter(|tag| check_tag(tag).is_ok())?;
@@ -93,7 +93,11 @@ impl<H: Host + Script + Files> Store<'_, H> {
     /// # Errors
     /// The store cannot be read.
     pub fn backups(&self) -> Result<Vec<Backup>, Failure> {
-        Ok(parse_index(&self.document(self.step("", "read_index", &[]))?))
+        Ok(parse_index(&self.read_index()?))
+    }
+
+    pub(crate) fn read_index(&self) -> Result<String, Failure> {
+        self.document(self.step("", "read_index", &[]))
     }
 
     /// Says that the cluster has no backups, and names the clusters that have some.

@@ -6,14 +6,17 @@
 download_part() {
     get_part "$PART" "$1"
     if [ ! -f "$1/$TAG.json" ] || [ ! -f "$1/$TAG.txt" ]; then
+        [ -z "${LIST_SHA256-}" ] || fail_damaged /dev/null "the store has lost the part $PART of the backup $TAG"
         fail "the store has no finished part $PART of the backup $TAG"
     fi
     mv "$1/$TAG.json" "$1/manifest.json"
     mv "$1/$TAG.txt" "$1/objects.txt"
     [ -z "${MANIFEST_SHA256-}" ] || [ "$(sha256_of "$1/manifest.json")" = "$MANIFEST_SHA256" ] ||
-        fail "the manifest of $PART is damaged"
+        fail_damaged /dev/null "the manifest of $PART is damaged"
     [ -z "${LIST_SHA256-}" ] || [ "$(sha256_of "$1/objects.txt")" = "$LIST_SHA256" ] ||
-        fail "the file list of $PART is damaged"
+        fail_damaged /dev/null "the file list of $PART is damaged"
+    grep -qF "$(sha256_of "$1/objects.txt")" "$1/manifest.json" ||
+        fail_damaged /dev/null "the file list or the manifest of $PART is damaged"
     check_object_list "$1/objects.txt"
 }
 
@@ -48,7 +51,7 @@ download_files() {
         cut -d ' ' -f 1 "$scratch/bad" | sort -u >"$scratch/wanted"
         (cd "$objects" && xargs rm -f) <"$scratch/wanted"
         [ $try = first ] ||
-            fail "$(awk 'NR == 1 { printf "%s is %s in the store", $3, $2 }
+            fail_damaged "$scratch/wanted" "$(awk 'NR == 1 { printf "%s is %s in the store", $3, $2 }
                 END { if (NR > 1) printf ", and %d more files are missing or damaged", NR - 1 }' "$scratch/bad")"
     done
     rm -rf "$2"

@@ -6,16 +6,20 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod catalog;
+mod inventory;
 mod node_files;
 mod node_source;
+mod old_snapshots;
 mod records;
 mod schema;
 mod store;
 mod url;
 
 pub use catalog::{Backup, BackupState};
+pub use inventory::{Inventory, OWN_RING};
 pub use node_files::NodeFiles;
 pub use node_source::NodeSource;
+pub use old_snapshots::{OldSnapshots, job_of_tag};
 pub use records::{Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, StartRecord};
 pub use schema::SchemaObject;
 pub use store::{DOWNLOAD_SCRIPT, Store, StoreOptions, to_json_line};

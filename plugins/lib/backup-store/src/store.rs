@@ -78,12 +78,18 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
         self.node
     }
 
-    pub(crate) fn cluster(&self) -> &str {
+    /// Returns the `cluster_name` of the backups.
+    pub fn cluster(&self) -> &str {
         &self.cluster
     }
 
     pub(crate) fn directory(&self) -> String {
         path_component(&self.cluster)
+    }
+
+    /// Returns `$STORE/$CLUSTER` of the scripts.
+    pub(crate) fn location(&self) -> String {
+        format!("{}/{}", self.options.url.path, self.directory())
     }
 
     /// Returns the name of the file that has the record of the run's node.
@@ -102,7 +108,8 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
     /// function must be safe to run twice.
     pub fn step(&self, script: &str, name: &str, arguments: &[String]) -> Call<'a> {
         let StoreOptions { url, bandwidth } = &self.options;
-        step(self.node, &[include_str!("store.sh"), script].concat(), name, arguments)
+        let script = [include_str!("store.sh"), include_str!("damage.sh"), script].concat();
+        step(self.node, &script, name, arguments)
             .env("STORE", &url.path)
             .env("BACKEND", url.default_backend)
             .env("CLUSTER", self.directory())

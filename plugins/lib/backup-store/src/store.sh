@@ -95,10 +95,10 @@ random_suffix() { od -An -N8 -tx1 /dev/urandom | tr -d ' \n'; }
 
 sha256_of() { sha256sum <"$1" | cut -c -64; }
 
-# retire_objects PART FILE_OF_NAMES: tells backups not to use these objects. Sets $notice to the
-# name of the list in the store. Its last line shows that it is whole.
+# retire_objects PART FILE_OF_NAMES [PREFIX]: tells backups not to use these objects. Sets $notice
+# to the name of the list in the store. Its last line shows that it is whole.
 retire_objects() {
-    notice=$(random_suffix).txt
+    notice=${3-}$(random_suffix).txt
     { cat "$2" && echo end; } >"$scratch/$notice"
     put_records "$scratch/$notice" "retired/$1"
 }
@@ -143,6 +143,13 @@ read_index() {
     hand_over "$scratch/records"
 }
 
+# Prints those of the given tags that are not in the index. Fails if the index cannot be read.
+find_purged() {
+    open_store
+    run_rclone lsf --files-only "$root/index" >"$scratch/index"
+    for tag; do grep -qxF "$tag.started.json" "$scratch/index" || echo "$tag"; done
+}
+
 list_clusters() {
     open_store
     run_rclone lsf --dirs-only --dir-slash=false "$base" >"$scratch/clusters"
@@ -160,8 +167,9 @@ read_node_records() {
 read_document() {
     open_store
     get_directory "backups/$TAG" "$scratch/backup" --include "/$1" --include /SHA256SUMS
-    [ -f "$scratch/backup/$1" ] || fail "$1 of the backup $TAG is missing"
+    [ -f "$scratch/backup/$1" ] || fail_document "$1 of the backup $TAG is missing"
+    : >>"$scratch/backup/SHA256SUMS"
     expected=${2:-$(awk -v name="$1" '$2 == name { print $1 }' "$scratch/backup/SHA256SUMS")}
-    [ "$(sha256_of "$scratch/backup/$1")" = "$expected" ] || fail "$1 of the backup $TAG is damaged"
+    [ "$(sha256_of "$scratch/backup/$1")" = "$expected" ] || fail_document "$1 of the backup $TAG is damaged"
     hand_over "$scratch/backup/$1"
 }

@@ -1,9 +1,10 @@
 //! A node in a temporary directory: scripts really run, and `testing.sh` plays Cassandra.
 #![allow(clippy::unwrap_used)]
 use quorate_sdk::{
-    CallError, Claim, Claimed, Condition, Content, Cql, CqlChange, CqlOptions, CqlRows, Exit,
-    FileFacts, Files, Finished, Host, Keyspace, Level, Node, NodeFacts, NodeFactsExt, Nodetool,
-    Output, Range, Replicas, Request, Script, Shell, Topology, WaitResult, WriteOptions,
+    BackupContext, BackupReport, Backups, CallError, Claim, Claimed, Condition, Content, Cql,
+    CqlChange, CqlOptions, CqlRows, Exit, FileFacts, Files, Finished, Host, JobState, Keyspace,
+    Level, Node, NodeFacts, NodeFactsExt, Nodetool, Output, Range, Replicas, Request, RingRecord,
+    RingRecordMember, Script, Shell, Topology, WaitResult, WriteOptions,
     testing::{BEGIN_OF_2026, Scripted, facts},
 };
 use std::{
@@ -61,6 +62,10 @@ impl Machine {
         let end = self.run(&format!("set -e; {line}"), &[], &Request::default());
         assert!(end.succeeded(), "{line}: {}", end.describe());
         end.stdout.text().unwrap().trim_end().into()
+    }
+
+    fn file(&self, name: &str) -> Option<String> {
+        fs::read_to_string(format!("{}/{name}", self.root)).ok()
     }
 
     fn facts(&self) -> NodeFacts {
@@ -142,6 +147,39 @@ impl Replicas for &Machine {
     }
     fn release(&self, _: u64) -> Result<(), CallError> {
         denied()
+    }
+}
+
+/// The file `ring` gives the node another host id, `approvals` plays a server, and `job-ID` holds a
+/// job's state as JSON. Reports are added to `reports`.
+impl Backups for &Machine {
+    fn backup_context(&self) -> Result<BackupContext, CallError> {
+        let address = self.facts().address;
+        let host_id = self.file("ring").unwrap_or_else(|| "a".into());
+        let members = vec![RingRecordMember { host_id, address, token: None }];
+        let ring = RingRecord { id: None, cluster: "test".into(), members };
+        Ok(BackupContext { ring, has_approvals: self.file("approvals").is_some() })
+    }
+    fn group_rings(&self, rings: &[RingRecord]) -> Result<Vec<u32>, CallError> {
+        let own = self.backup_context()?.ring;
+        let number = |ring: &RingRecord| {
+            [&own]
+                .into_iter()
+                .chain(rings)
+                .position(|other| other.members[0].host_id == ring.members[0].host_id)
+                .unwrap()
+        };
+        Ok(rings.iter().map(|ring| number(ring) as u32).collect())
+    }
+    fn job_state(&self, job: &str) -> Result<JobState, CallError> {
+        let state = self.file(&format!("job-{job}"));
+        Ok(state.map_or(JobState::Unknown, |text| serde_json::from_str(&text).unwrap()))
+    }
+    fn report_backups(&self, report: &BackupReport) -> Result<(), CallError> {
+        let path = format!("{}/reports", self.root);
+        let mut file = fs::File::options().create(true).append(true).open(path).unwrap();
+        file.write_all((serde_json::to_string(report).unwrap() + "\n").as_bytes()).unwrap();
+        Ok(())
     }
 }
 

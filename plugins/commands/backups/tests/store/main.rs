@@ -4,6 +4,7 @@
 
 mod commands;
 mod interleaving;
+mod last_good;
 mod released;
 mod restores;
 mod site;

@@ -41,7 +41,7 @@ impl Site {
         let (usual, arguments) = (self.machine.node(stage), self.arguments(given.clone()));
         let context = RunContext {
             job: job.into(),
-            created_ms: BEGIN_OF_2026,
+            created_ms: BEGIN_OF_2026 + job.parse().unwrap_or(0),
             arguments: arguments.clone(),
             ..usual.context().clone()
         };

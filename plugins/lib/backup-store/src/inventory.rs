@@ -1,0 +1,203 @@
+//! The backups in a cluster's directory with their rings, and the reports to the rings' histories.
+//!
+//! Rings with one `cluster_name` share a directory, such as a cluster and its restored copy.
+use crate::{Backup, BackupState, StartRecord, Store, catalog::parse_index, to_json_line};
+use quorate_lifecycle::check_tag;
+use quorate_node_data::answer;
+use quorate_sdk::{
+    BackupChange, BackupReport, Backups, Failure, Files, Host, RingRecord, RingRecordMember, Script,
+};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of the job's ring.
+pub const OWN_RING: u32 = 0;
+
+/// The backups in a cluster's directory.
+#[derive(Clone, Debug)]
+pub struct Inventory {
+    /// The backups of all rings, oldest first.
+    pub backups: Vec<Backup>,
+    /// The number and the record of each tag's ring.
+    rings: BTreeMap<String, (u32, RingRecord)>,
+    /// The tag and the part of each mark whose bad files may be in unmarked backups.
+    unspread_marks: Vec<(String, String)>,
+}
+
+impl Inventory {
+    /// Returns a number that the backups of one ring share; `None` if the ring is unreadable.
+    pub fn ring_of(&self, backup: &Backup) -> Option<u32> {
+        self.rings.get(&backup.start.tag).map(|(number, _)| *number)
+    }
+
+    /// Returns the numbers of the rings that have a backup.
+    pub fn rings(&self) -> BTreeSet<u32> {
+        self.rings.values().map(|(number, _)| *number).collect()
+    }
+
+    /// Returns the text of the start record for a new backup of the job's ring. The ring keeps the
+    /// id of its earlier backups, which links them even after all nodes are replaced.
+    ///
+    /// # Errors
+    /// Those of the JSON encoder.
+    pub fn start_line(&self, start: &StartRecord, mut ring: RingRecord) -> Result<String, Failure> {
+        #[derive(Serialize)]
+        struct StartWithRing<'a> {
+            #[serde(flatten)]
+            start: &'a StartRecord,
+            ring: RingRecord,
+        }
+        let own = self.rings.values().filter(|(number, _)| *number == OWN_RING);
+        let known = own.filter_map(|(_, record)| record.id.clone()).min();
+        ring.id = known.or_else(|| Some(format!("{}-{}", start.job_ms, start.tag)));
+        to_json_line(&StartWithRing { start, ring })
+    }
+
+    /// Counts the backups with these tags as damaged.
+    pub fn add_damaged<'t>(&mut self, tags: impl IntoIterator<Item = &'t str>) {
+        let tags = BTreeSet::from_iter(tags);
+        for backup in &mut self.backups {
+            backup.is_damaged |= tags.contains(backup.start.tag.as_str());
+        }
+    }
+
+    /// Reports the new state of these backups, each to the history of its ring.
+    ///
+    /// # Errors
+    /// The host refuses a report.
+    pub fn report<'b>(
+        &self,
+        host: &impl Backups,
+        backups: impl IntoIterator<Item = &'b Backup>,
+        to: BackupChange,
+    ) -> Result<(), Failure> {
+        let mut by_ring = BTreeMap::<Option<&RingRecord>, Vec<u64>>::new();
+        for Backup { start, .. } in backups.into_iter().filter(|backup| backup.start.job_ms > 0) {
+            let other = self.rings.get(&start.tag).filter(|(number, _)| *number != OWN_RING);
+            by_ring.entry(other.map(|(_, record)| record)).or_default().push(start.job_ms);
+        }
+        for (ring, backups) in by_ring {
+            host.report_backups(&BackupReport::Changed { backups, ring: ring.cloned(), to })?;
+        }
+        Ok(())
+    }
+
+    /// Reports all damaged backups.
+    ///
+    /// # Errors
+    /// The host refuses a report.
+    pub fn report_damaged(&self, host: &impl Backups) -> Result<(), Failure> {
+        let damaged = self.backups.iter().filter(|backup| backup.is_damaged);
+        self.report(host, damaged, BackupChange::Damaged)
+    }
+}
+
+/// Returns the tag and the ring of a line of the index, if it is a start record with a ring.
+fn recorded_ring(line: &str) -> Option<(String, RingRecord)> {
+    #[derive(Deserialize)]
+    struct WithRing {
+        ring: RingRecord,
+    }
+    let (tag, content) = line.split_once(".started.json ")?;
+    Some((tag.into(), serde_json::from_str::<WithRing>(content).ok()?.ring))
+}
+
+fn unspread_mark(line: &str) -> Option<(String, String)> {
+    let (name, content) = line.split_once(".json ")?;
+    let (tag, token) = name.rsplit_once(".damaged.token_")?;
+    (check_tag(tag).and(check_tag(&format!("token_{token}"))).is_ok()
+        && !content.contains("\"spread\":true"))
+    .then(|| (tag.into(), format!("token_{token}")))
+}
+
+fn parse_member(word: &str) -> Option<RingRecordMember> {
+    let mut fields = word.split(',').map(String::from);
+    let (host_id, address) = (fields.next()?, fields.next()?);
+    Some(RingRecordMember {
+        host_id,
+        address,
+        token: fields.next().filter(|text| !text.is_empty()),
+    })
+}
+
+impl<H: Host + Script + Files + Backups> Store<'_, H> {
+    /// Reads the backups and their rings.
+    ///
+    /// # Errors
+    /// The store or the cluster's history cannot be read.
+    pub fn inventory(&self) -> Result<Inventory, Failure> {
+        let index = self.read_index()?;
+        let backups = parse_index(&index);
+        let mut records = BTreeMap::from_iter(index.lines().filter_map(recorded_ring));
+        self.add_old_rings(&backups, &mut records)?;
+        let distinct = Vec::from_iter(BTreeSet::from_iter(records.values().cloned()));
+        let numbers = self.node().host().group_rings(&distinct)?;
+        let numbered = |(tag, record): (String, RingRecord)| {
+            Some((tag, (*numbers.get(distinct.binary_search(&record).ok()?)?, record)))
+        };
+        Ok(Inventory {
+            backups,
+            rings: records.into_iter().filter_map(numbered).collect(),
+            unspread_marks: index.lines().filter_map(unspread_mark).collect(),
+        })
+    }
+
+    /// Adds the rings of the backups that an older quorate has made.
+    fn add_old_rings(
+        &self,
+        backups: &[Backup],
+        records: &mut BTreeMap<String, RingRecord>,
+    ) -> Result<(), Failure> {
+        let readable = backups.iter().filter(|backup| backup.state() != BackupState::Unreadable);
+        let old = readable.filter(|backup| !records.contains_key(&backup.start.tag));
+        let tags = String::from_iter(old.flat_map(|backup| [&backup.start.tag, "\n"]));
+        if tags.is_empty() {
+            return Ok(());
+        }
+        let call = self.step(include_str!("old_rings.sh"), "read_old_rings", &[]).stdin(tags);
+        for (tags, members) in self.document(call)?.lines().filter_map(|line| line.split_once(' '))
+        {
+            let members = members.split(' ').filter_map(parse_member).collect();
+            let record = RingRecord { id: None, cluster: self.cluster().into(), members };
+            records.extend(tags.split_terminator(',').map(|tag| (tag.into(), record.clone())));
+        }
+        Ok(())
+    }
+
+    /// Marks the backups that share a bad file with one that an older quorate, or a check that was
+    /// killed, has marked. A dry run marks them only in `inventory`.
+    ///
+    /// # Errors
+    /// The store cannot be read or written.
+    pub fn spread_damage(
+        &self,
+        inventory: &mut Inventory,
+        is_dry_run: bool,
+    ) -> Result<(), Failure> {
+        for (tag, part) in std::mem::take(&mut inventory.unspread_marks) {
+            let call = self.step("", "spread_damage", &[]).env("TAG", tag).env("PART", part);
+            let tags = answer(call.env("DRY_RUN", if is_dry_run { "yes" } else { "" }))?;
+            inventory.add_damaged(tags.lines());
+        }
+        Ok(())
+    }
+
+    /// Reports the backups that the store marks as damaged, and those with the tags `also`. Call it
+    /// after a step that reads a backup has failed. Its own failure is only a warning.
+    pub fn report_damage(&self, also: &[String]) {
+        let reported = self.inventory().and_then(|mut inventory| {
+            inventory.add_damaged(also.iter().map(String::as_str));
+            inventory.report_damaged(self.node().host())
+        });
+        if let Err(failure) = reported {
+            self.node().warn(&format!("cannot check the store for damaged backups: {failure}"));
+        }
+    }
+
+    /// Like [`Self::report_damage`], if a script of the run has failed, and so may have set marks.
+    pub fn report_damage_after(&self, failure: &Failure) {
+        if failure.code == "exit" {
+            self.report_damage(&[]);
+        }
+    }
+}
