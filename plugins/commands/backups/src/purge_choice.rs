@@ -52,9 +52,15 @@ pub(crate) fn choose(
             Ok(Choice { removed: backups, of_other_rings: 0 })
         }
         PurgeTarget::Expired(retention) => {
-            backups.retain(is_included);
-            let removed = retention.expired(&backups, now_ms).into_iter().cloned().collect();
-            Ok(Choice { removed, of_other_rings: inventory.backups.len() - backups.len() })
+            let mut choice = Choice { removed: Vec::new(), of_other_rings: backups.len() };
+            // A backup supersedes only those of its own ring, also with `--all-rings`.
+            for number in ring.map_or_else(|| inventory.rings(), |number| [number].into()) {
+                let mut of_ring = backups.clone();
+                of_ring.retain(|backup| inventory.ring_of(backup) == Some(number));
+                choice.removed.extend(retention.expired(&of_ring, now_ms).into_iter().cloned());
+                choice.of_other_rings -= of_ring.len();
+            }
+            Ok(choice)
         }
     }
 }

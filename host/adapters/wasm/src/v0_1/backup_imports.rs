@@ -37,11 +37,10 @@ impl backups::Host for GuestState {
     }
 
     async fn report(&mut self, report: String) -> ImportResult<()> {
-        let (name, rules) = ("backups.report", self.rules());
+        let name = "backups.report";
+        let permitted = self.rules().map(|rules| rules.require(Permission::ReportBackups, name));
         let read = || {
-            if let Some(rules) = rules {
-                rules.require(Permission::ReportBackups, name)?;
-            }
+            permitted.transpose()?;
             wishes::read(&report).map(BackupCall::Report).map_err(|what| invalid(name, what))
         };
         Ok(self.call_backups(name, report.len(), read).await?.map(drop))
