@@ -154,15 +154,21 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
         if backup.finish.is_none() {
             self.node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
         }
-        self.transfer("download_manifest", now).map_err(|failure| {
-            match failure.message.contains("has no finished part") {
-                true if is_complete => self.options.ring_refusal(),
-                true => failure.because(
-                    "no part has this node's tokens (to load the other parts, use --stream \
-                     --accept-incomplete)",
-                ),
-                false => failure,
+        let result = self.transfer("download_manifest", now);
+        if result.as_ref().is_err_and(|failure| failure.message.contains("has no finished part")) {
+            // If the backup had this part, the store has lost it. This read then marks the damage.
+            let name = part_name(&now.identity);
+            if let Some(part) = store.parts(&backup)?.iter().find(|part| part.name == name) {
+                store.manifest(tag, part)?;
             }
+        }
+        result.map_err(|failure| match failure.message.contains("has no finished part") {
+            true if is_complete => self.options.ring_refusal(),
+            true => failure.because(
+                "no part has this node's tokens (to load the other parts, use --stream \
+                     --accept-incomplete)",
+            ),
+            false => failure,
         })
     }
 
