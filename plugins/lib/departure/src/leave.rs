@@ -5,10 +5,12 @@ use quorate_membership::{
     MembershipHost, gossip, probe, repair, text,
     wait::{Backoff, holds_within},
 };
-use quorate_sdk::{Condition, Failure, NODETOOL_CALL, Node, NodeFacts, Outcome};
+use quorate_sdk::{Condition, Failure, NODETOOL_CALL, Node, NodeFacts, Outcome, ResultNote};
 
 pub(crate) const DECOMMISSIONED: &str = "DECOMMISSIONED";
 pub(crate) const FOLLOW: &str = include_str!("follow.sh");
+/// The code of a failure because the decommission in progress loses data.
+pub(crate) const SKIPS_RANGES: &str = "skips-ranges";
 const OBSERVERS: usize = 3;
 /// The observers that are tried, since some may not answer.
 const MAX_OBSERVERS_ASKED: usize = 10;
@@ -59,15 +61,20 @@ pub(crate) fn forget_aborted_streams(
                  loses data if it finishes. Restart Cassandra on this node now; then {}",
                 retry_hint(node)
             );
-            return Err(Failure::new("refused", message));
+            return Err(Failure::new(SKIPS_RANGES, message));
         }
         Ok(true) => node.warn("the ranges of an earlier, aborted decommission are streamed again"),
         // A later attempt resumes a decommission that this job has checked or warned of.
-        Err(failure) if node.context().attempt == 1 => node.warn(&format!(
-            "this decommission began before the job. If it was started by hand after an aborted \
-             one, it skips data: then restart Cassandra on this node now. This job cannot check \
-             that: {failure}"
-        )),
+        Err(failure) if node.context().attempt == 1 => {
+            node.note(ResultNote::next_step(
+                "run `quorate repair`, because a decommission from before the job was not checked",
+            ));
+            node.warn(&format!(
+                "this decommission began before the job. If it was started by hand after an \
+                 aborted one, it skips data: then restart Cassandra on this node now. This job \
+                 cannot check that: {failure}"
+            ));
+        }
         Ok(false) | Err(_) => {}
     }
     Ok(FirstCall::Follow)

@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod leave;
+mod skip_marker;
 mod stages;
 mod stop;
 #[cfg(test)]

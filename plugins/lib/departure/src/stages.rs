@@ -115,7 +115,8 @@ fn check_and_leave(
     access: TableAccess,
 ) -> Result<Outcome, Failure> {
     crate::leave::check_start(node)?;
-    crate::leave::run(node, observers, crate::leave::forget_aborted_streams(node, access)?)
+    let checked = crate::leave::forget_aborted_streams(node, access);
+    crate::leave::run(node, observers, crate::skip_marker::apply(node, checked)?)
 }
 
 /// Stops and disables the service of a node that has left, and applies `--wipe`.
