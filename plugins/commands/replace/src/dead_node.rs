@@ -166,18 +166,11 @@ pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines>(
             old_machine::check_dead(node, args, dead()?)?;
             machines::find_dead(node, dead()?, args.flag("delete-machines")?)
         }
-        "block-old" | "power-off" if is_address_reused(&nodes, dead()?) => {
-            Ok(Outcome::skipped("the dead node's machine is gone, and the new one has its address"))
-        }
         "block-old" => old_machine::block_start(node, args),
         "power-off" => old_machine::power_off(node, args, dead()?),
         "join" => join::run(node, args, &nodes, dead()?),
         _ => prepare::run(node, args, &nodes, Some(dead()?)),
     }
-}
-
-fn is_address_reused(nodes: &[NodeFacts], dead: &NodeFacts) -> bool {
-    nodes.iter().any(|node| node.address == dead.address && node.key != dead.key)
 }
 
 #[cfg(test)]
