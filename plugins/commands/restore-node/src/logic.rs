@@ -12,20 +12,24 @@ use quorate_bootstrap::{Installation, keep_out_on_retry, restored, stays_out};
 use quorate_lifecycle::{Paths, StartLimit, StartLimits};
 use quorate_membership::start_block;
 use quorate_node_data::predecessors;
-use quorate_sdk::{Args, Failure, Node, Outcome, STAYS_OUT};
+use quorate_sdk::{Args, Backups, Failure, Node, Outcome, STAYS_OUT};
 use quorate_service::Service;
 
 /// Runs one stage.
 ///
 /// # Errors
 /// The step that failed. No stage before `install` changes the node's data.
-pub fn run<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: RestoreHost + Backups>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let result = run_stage(node, args);
     match node.context().stage.as_str() {
         "install" => result.map_err(|failure| match failure.code.as_str() {
             STAYS_OUT => failure,
             _ => keep_out_on_retry(node, failure),
         }),
+        "check" | "download" => {
+            let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
+            result.inspect_err(|failure| store.report_damage_after(failure))
+        }
         _ => result,
     }
 }

@@ -4,7 +4,8 @@ use quorate_lifecycle::{Paths, check_tag};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, NodeFactsExt, PlanContext, PlanDocument, Stage, argument,
+    Failure, Impact, Manifest, NodeFactsExt, Permission, PlanContext, PlanDocument, Stage,
+    argument,
 };
 use quorate_service::Service;
 
@@ -27,6 +28,7 @@ pub fn manifest() -> Manifest {
         lighter_stages: ["check", "download", "clear"].map(Into::into).into(),
         optional_cql: true,
         programs: vec!["service".into()],
+        permissions: vec![Permission::ReportBackups],
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }
