@@ -3,7 +3,7 @@
 //! Both sides come from the `schema.cql` of a snapshot, so this needs no CQL access.
 use crate::{
     schema_differences::{Difference, Effect, compare},
-    table_schema::TableSchema,
+    table_schema::{SaiIndex, TableSchema},
 };
 use quorate_lifecycle::Release;
 use quorate_node_data::answer;
@@ -133,23 +133,20 @@ impl SchemaReport {
         self.chosen.iter().filter(|table| !views.contains_key(table)).map(line).collect()
     }
 
-    /// Returns the quoted names of the SAI indexes that make Cassandra refuse an SSTable which a
+    /// Returns each SAI index, with its keyspace, that makes Cassandra refuse an SSTable which a
     /// loader sends whole. With a view or CDC, Cassandra writes each row anew instead.
-    pub(crate) fn indexes_that_block_streams(&self) -> Vec<String> {
+    pub(crate) fn indexes_that_block_streams(&self) -> Vec<(String, SaiIndex)> {
         let bases = BTreeSet::from_iter(self.views().map(|(_, base)| base));
-        let mut names = Vec::new();
+        let mut indexes = Vec::new();
         for (table, schema) in &self.live {
             if self.chosen.contains(table) && !bases.contains(table) && !schema.has_cdc {
                 let keyspace = table.split('.').next().unwrap_or_default();
-                names.extend(
-                    schema
-                        .sai_indexes
-                        .iter()
-                        .map(|index| format!("\"{keyspace}\".\"{}\"", index.name)),
+                indexes.extend(
+                    schema.sai_indexes.iter().map(|index| (keyspace.to_owned(), index.clone())),
                 );
             }
         }
-        names
+        indexes
     }
 }
 
@@ -194,7 +191,8 @@ mod tests {
                      |CREATE CUSTOM INDEX i ON k.t (a) USING 'StorageAttachedIndex';\n";
         let view = "live k.v\n|CREATE MATERIALIZED VIEW k.v AS SELECT * FROM k.t PRIMARY KEY (a);";
         let blocking = |text: &str| SchemaReport::parse(text).indexes_that_block_streams();
-        assert_eq!(blocking(table), [r#""k"."i""#]);
+        let (keyspace, index) = blocking(table).remove(0);
+        assert_eq!([keyspace, index.name], ["k", "i"]);
         assert!(blocking(&format!("{table}{view}")).is_empty());
         assert!(blocking(&table.replace("false", "true")).is_empty());
         assert!(blocking(&table.replace("StorageAttached", "SASI")).is_empty());

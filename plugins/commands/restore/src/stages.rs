@@ -123,8 +123,10 @@ impl<'a> RestoreOptions<'a> {
                 let tables = self.transfer.tables.iter().filter_map(|name| name.split_once('.'));
                 let tables =
                     Vec::from_iter(tables.map(|(_, name)| format!(" --table {name}"))).concat();
+                let from = self.from_cluster.map(|name| name.replace('\'', r"'\''"));
+                let from = from.map(|name| format!(" --from-cluster '{name}'")).unwrap_or_default();
                 format!(
-                    "run `quorate restore --stream --tag {}{}{tables}` with the same cluster \
+                    "run `quorate restore --stream --tag {}{}{tables}{from}` with the same cluster \
                      and store",
                     self.tag,
                     keyspace_flags(&self.transfer)

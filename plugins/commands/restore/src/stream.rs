@@ -5,6 +5,7 @@ use crate::{
     schema,
     schema_report::{SchemaReport, check_differences, with_snapshot},
     stages::RestoreOptions,
+    table_schema::SaiIndex,
 };
 use quorate_backup_store::{Backup, DOWNLOAD_SCRIPT, Part, Store};
 use quorate_lifecycle::{DirectorySettings, Line, Paths, Release};
@@ -227,18 +228,22 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
 
     /// sstableloader ignores `stream_entire_sstables`, and a running Cassandra cannot change it.
     /// Dropping an index fails its queries, so the operator must choose.
-    fn check_indexes(&self, blocking: &[String]) -> Result<(), Failure> {
+    fn check_indexes(&self, blocking: &[(String, SaiIndex)]) -> Result<(), Failure> {
         if blocking.is_empty()
             || (self.loader()? == "jmx" && !self.settings.streams_entire_sstables()?)
         {
             return Ok(());
         }
-        let drops = Vec::from_iter(blocking.iter().map(|name| format!("DROP INDEX {name};")));
+        let mut drops = Vec::new();
+        for (keyspace, SaiIndex { name, statement, .. }) in blocking {
+            drops.push(format!("DROP INDEX \"{keyspace}\".\"{name}\";"));
+            self.store.node().warn(&format!("keep the definition of this index: {statement}"));
+        }
         let message = format!(
             "Cassandra refuses whole SSTables for a table with an SAI index. Run `{}` and retry: \
-             after the load, the job creates the indexes that the backup's CQL schema has. To keep \
-             the indexes in use, run `quorate configure --set stream_entire_sstables=false`, and \
-             restore with --loader jmx",
+             after the load, the job creates the indexes that the backup's CQL schema has, and you \
+             must create any others. To keep the indexes in use, run `quorate configure --set \
+             stream_entire_sstables=false`, and restore with --loader jmx",
             drops.join(" ")
         );
         Err(Failure::new("refused", message))

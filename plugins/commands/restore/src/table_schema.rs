@@ -42,6 +42,8 @@ pub(crate) struct SaiIndex {
     pub(crate) column: String,
     /// The column, or a part of it such as `keys(tags)`.
     pub(crate) target: String,
+    /// The CQL that creates it.
+    pub(crate) statement: String,
 }
 
 impl SaiIndex {
@@ -62,6 +64,7 @@ impl SaiIndex {
             table: unquoted(before(tokens, "(").last()?),
             column: unquoted(before(target, ")").last()?),
             target: target.concat(),
+            statement: format!("CREATE CUSTOM INDEX{};", join(before(tokens, ";"))),
         })
     }
 }
@@ -174,6 +177,18 @@ fn tokenize(text: &str) -> Vec<&str> {
     tokens
 }
 
+/// Joins tokens to CQL that begins with a space.
+fn join(tokens: &[&str]) -> String {
+    let mut text = String::new();
+    for token in tokens {
+        if !text.ends_with(['.', '(']) && !matches!(*token, "." | ")" | "," | ":") {
+            text.push(' ');
+        }
+        text.push_str(token);
+    }
+    text
+}
+
 /// Returns the bytes of the quoted text at the start. A doubled quote continues it.
 fn quoted_length(text: &str, quote: char) -> usize {
     let mut end = 0;
@@ -242,7 +257,9 @@ mod tests {
         assert_eq!((masked.cql_type.as_str(), masked.dropped_at_micros), ("text", Some(5)));
         assert_eq!(schema.user_types["place"], ["text", "int"]);
         let [name, table, column, target] = ["i", "T", "m", "keys(m)"].map(String::from);
-        assert_eq!(schema.sai_indexes, [SaiIndex { name, table, column, target }]);
+        let statement =
+            r#"CREATE CUSTOM INDEX IF NOT EXISTS i ON k."T" (keys (m)) USING 'sai';"#.to_owned();
+        assert_eq!(schema.sai_indexes, [SaiIndex { name, table, column, target, statement }]);
     }
 
     #[test]
