@@ -40,6 +40,11 @@ impl<'a> UpgradeOptions<'a> {
             ..argument(name, kind, help)
         };
         let to = argument("to", Text, "Cassandra version to install, such as 5.0.4");
+        let from_snapshot = argument(
+            "from-snapshot",
+            Flag,
+            "Allow a rollback that loses writes since the snapshot; run a repair afterwards",
+        );
         let mut all = vec![Argument { required: true, ..to }];
         all.extend(Installer::arguments());
         all.extend([
@@ -50,11 +55,7 @@ impl<'a> UpgradeOptions<'a> {
                 "Roll back a node that is not up after this time",
             ),
             argument("back", Flag, "Roll back the last upgrade; --to is the old version"),
-            argument(
-                "from-snapshot",
-                Flag,
-                "Allow a rollback that loses writes since the snapshot; run a repair afterwards",
-            ),
+            Argument { needs_approval: true, ..from_snapshot },
             argument("any-java", Flag, "Skip the check of the nodes' Java version"),
             argument(
                 IGNORE_FLAG,

@@ -1,7 +1,7 @@
 //! The arguments of bundled commands that need a shell permission, and references to blobs.
 use crate::fixtures::from_json;
 use quorate_contract::{Argument, ArgumentKind};
-use quorate_fleet::{BlobReference, needs_shell, takes_file};
+use quorate_fleet::{BlobReference, needs_shell, overrides_check, takes_file};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -18,7 +18,32 @@ const SCRIPTS: [&str; 8] = [
     include_str!("../../../../../plugins/scripts/upgradesstables.sh"),
 ];
 
-/// Returns the arguments of all bundled commands and scripts that take a text or a file.
+/// The arguments that override a check against lost or outdated data, or against an outage.
+const WITH_APPROVAL: &str = "\
+    accept-data-loss accept-fewer-replicas accept-loss allow-clients allow-last allow-old-backup \
+    allow-rack-change also-dead assume-stopped from-snapshot ignore-check other-ring";
+
+/// The arguments that one operator may give alone.
+const WITHOUT_APPROVAL: &str = "\
+    accept-incomplete action admin admin-password-from all all-rings all-sstables \
+    allow-unknown-settings any-java apply argv await-mounts back bandwidth beside-auto-repair \
+    canary cassandra-version check-space clients-are-local cluster-name command \
+    compaction-parameters-json conf-dir config-script confirm days delete-machines disk-margin \
+    download dry-run except exclude-table fail-when-busy fetch-script file finish from \
+    from-cluster full heap hung-after ignore-clients ignore-mounts \
+    ignore-startup-check in-dc include-all include-twcs incremental install install-script \
+    intensity interpreter into jmxterm-jar-location job-threads jobs json jvm keep-days \
+    keep-incomplete-days keep-last keep-seeds keep-tags keyspace-name label link list loader \
+    major-compaction-flags max-pending-compactions max-segments max-wait mode name new-host \
+    new-hosts new-machine new-machines no-auth no-cleanup no-drain no-repair node num-tokens \
+    on-host only-dc only-rack other-host-ids parallelism per-dc purge quick quiet-time \
+    reboot-command render replication roles roll-back-after schema script seed seeds-per-dc \
+    segment-size segment-timeout segments service set settle sha256 skip-corrupted skip-jvm-check \
+    skip-twcs soak-time source-dc split-output sstable sstable-jobs sstables stall-after \
+    stop-compactions storage-mode store stream table tag tarball tarball-url to tool transfers \
+    ttl unset upload validate wait-timeout whole wipe";
+
+/// Returns the arguments of all bundled commands and scripts.
 fn bundled_arguments() -> Vec<Argument> {
     let manifests: Vec<Value> = serde_json::from_str(MANIFESTS).unwrap();
     let of_commands = manifests.iter().filter_map(|it| it["arguments"].as_array()).flatten();
@@ -28,14 +53,26 @@ fn bundled_arguments() -> Vec<Argument> {
         let name = header["option"].as_str().unwrap().trim_start_matches('-');
         json!({"name": name, "kind": "text", "help": "", "default": header["default"]})
     });
-    let all = of_commands.cloned().chain(of_scripts).map(from_json::<Argument>);
-    all.filter(|it| it.kind == ArgumentKind::Text || takes_file(it)).collect()
+    of_commands.cloned().chain(of_scripts).map(from_json::<Argument>).collect()
 }
 
 /// Returns the names of the arguments that take this value without a shell permission.
 fn open_to(value: &str) -> String {
-    let open = bundled_arguments().into_iter().filter(|it| !needs_shell(it, value));
+    let takes_text = |it: &Argument| it.kind == ArgumentKind::Text || takes_file(it);
+    let all = bundled_arguments().into_iter();
+    let open = all.filter(|it| takes_text(it) && !needs_shell(it, value));
     Vec::from_iter(BTreeSet::from_iter(open.map(|it| it.name))).join(" ")
+}
+
+/// Add a new argument to one of the lists. For the first, declare `needs_approval` too.
+#[test]
+fn every_argument_is_classified_for_approvals() {
+    for argument in bundled_arguments() {
+        let is_in = |list: &str| list.split(' ').any(|name| name == argument.name);
+        let needs_approval = overrides_check(&argument);
+        let listed = (is_in(WITH_APPROVAL), is_in(WITHOUT_APPROVAL));
+        assert_eq!(listed, (needs_approval, !needs_approval), "--{}", argument.name);
+    }
 }
 
 /// Before a name is added here, read how its command uses the value.
