@@ -6,7 +6,7 @@ use std::time::Duration;
 /// What is repaired; the same for the whole job.
 #[derive(Arguments)]
 pub(crate) struct RepairScope {
-    /// Keyspace to repair (default: all replicated keyspaces).
+    /// Keyspace to repair (default: all replicated ones).
     pub(crate) keyspace_name: Vec<String>,
     /// Only this table (needs exactly one --keyspace-name).
     pub(crate) table: Vec<String>,

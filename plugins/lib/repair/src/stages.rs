@@ -24,7 +24,7 @@ impl<H: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables> RepairHo
 pub fn manifest() -> Manifest {
     let summary = "Repair all data, in small token ranges";
     let node =
-        argument("node", ArgumentKind::Text, "Repair all ranges of this node (address or host id)");
+        argument("node", ArgumentKind::Text, "Repair all ranges of one node (address or id)");
     Manifest {
         arguments: [vec![node], RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
