@@ -86,7 +86,7 @@ def counters_survive(cluster: Cluster, quorate: Quorate) -> None:
     assert refused.matching("has counters"), refused.tail()
     with counters.counting():
         quorate.perform(*restore)
-    assert node.count_logged("Joining ring by operator request"), "peers could read from the node before its repair"
+    assert node.count_logged("Not joining ring as requested"), "peers could read from the node before its repair"
     counters.check()
     oracle.check()
 

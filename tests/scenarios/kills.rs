@@ -270,7 +270,7 @@ async fn backup_to_the_store_uploads_once_and_restore_loads_once() {
 
 #[tokio::test]
 #[ignore = "needs rclone"]
-async fn node_is_restored_from_the_store_and_starts_once() {
+async fn node_is_restored_from_the_store_and_joins_once() {
     let (env, store) = with_store().await;
     let rows = env.order_rows();
     let job = env.spawn_job("backup", &["--store", &store]).wait_with_output().await.unwrap();
@@ -282,7 +282,8 @@ async fn node_is_restored_from_the_store_and_starts_once() {
     let flags =
         format!("{store} --tag {tag} --host {host} --allow-old-backup --yes-through install");
     run_with_kills(&env, "restore-node --store", &split_args(&flags)).await;
-    assert_eq!((env.nodetool_counts("help"), env.launch_counts()), ([0, 1, 0], [0, 0, 1]));
+    // It starts once outside the ring, and once to join.
+    assert_eq!((env.nodetool_counts("help"), env.launch_counts()), ([0, 1, 0], [0, 0, 2]));
     assert_eq!(env.order_rows(), rows);
     env.shutdown().await;
 }

@@ -36,7 +36,8 @@ async fn old_data_never_overwrites_new_data() {
     env.wait_until(|sim| sim.held_calls() > 0).await;
     total += count(1);
     assert_eq!(env.sim.counter(1, "shop", "orders"), 30, "its peers must treat it as down");
-    let fault = NodetoolFault::Refuses { command: "join".into(), code: 2, stderr: "error".into() };
+    let fault =
+        NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "error".into() };
     env.sim.break_nodetool(1, Some(fault)).unwrap();
     env.sim.release_all();
     let job = wait_for_exit(child).await.code(1).job_id();

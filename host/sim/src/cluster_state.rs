@@ -86,7 +86,7 @@ pub(crate) struct NodeState {
     pub(crate) binary_disabled: bool,
     /// The process has opened its CQL port, so it leads counter writes. `disablebinary` keeps this.
     pub(crate) rpc_ready: bool,
-    /// Started with `join_ring=false`: down for its peers until `nodetool join`.
+    /// Started with `join_ring=false`: down for its peers until a start without that.
     pub(crate) awaits_join: bool,
     pub(crate) schema_disagrees: bool,
     /// Its data directory is empty, or isn't mounted: a process that starts begins as a new node.

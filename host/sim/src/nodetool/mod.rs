@@ -258,7 +258,7 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
         return drain(world, node).await;
     }
     world.with_cluster(|cluster, now| {
-        if let Some(reply) = apply_change(cluster, now, node, command, rest) {
+        if let Some(reply) = apply_change(cluster, node, command, rest) {
             if *command == "enablebinary" {
                 cluster.judge_served_rows(now, node);
             }
@@ -346,7 +346,6 @@ fn usage() -> String {
 /// Commands that change something at once; `None` for those that only show.
 fn apply_change(
     cluster: &mut ClusterState,
-    now: Duration,
     node: usize,
     command: &str,
     rest: &[&str],
@@ -359,10 +358,8 @@ fn apply_change(
             ProcessPhase::Drained => return Some(not_started("the node was drained")),
             _ => (state.native_off, state.binary_disabled, state.rpc_ready) = (false, false, true),
         },
-        "join" => match std::mem::take(&mut state.awaits_join) {
-            true => cluster.enter_service(now, node),
-            false => return Some(usage_error("This node has already joined the ring.")),
-        },
+        // Also with `join_ring=false`: nodetool asks only whether the node has tokens.
+        "join" => return Some(usage_error("This node has already joined the ring.")),
         "setcompactionthroughput" => match rest.first().and_then(|value| value.parse().ok()) {
             Some(value) => state.compaction_throughput = value,
             None => {

@@ -7,8 +7,9 @@ use quorate_bootstrap::{Installation, restored};
 use quorate_lifecycle::{StartLimit, StartLimits};
 use quorate_membership::{nodes, repair};
 use quorate_sdk::{
-    Args, Condition, Failure, NODETOOL_CALL, Node, NodeFacts, NodeFactsExt, OnLost, ResultNote,
+    Args, Condition, Failure, NODETOOL_CALL, Node, NodeFacts, NodeFactsExt, ResultNote,
 };
+use quorate_service::Service;
 
 /// The whole output of a large ring is more than a plugin gets.
 const COUNT_UP_NODES: &str = r#"#!/bin/sh
@@ -54,8 +55,12 @@ pub(crate) fn with_repair(
                  repair: until that ends, reads may miss newer writes, even at QUORUM",
             );
         }
-        join(node)?;
+        // `nodetool join` refuses a node that has tokens, so only a restart makes it join.
+        let service = Service::read(args)?;
+        service.halt(node)?;
         limits.remove(&[StartLimit::NoJoin])?;
+        service.bring_up(node)?;
+        node.progress("joining the ring");
         node.wait(Condition::Healthy {}, None)?;
     } else {
         restored::start(node, args, own, &Condition::Healthy {})?;
@@ -116,13 +121,4 @@ fn await_gossip(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<
         node.wait(Condition::SchemaAgreed {}, None)?;
     }
     Err(Failure::new("timed-out", "`nodetool status` on this node shows no node as up"))
-}
-
-fn join(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
-    node.progress("joining the ring");
-    let Err(failure) = node.nodetool(["join"]).on_lost(OnLost::Again).check() else {
-        return Ok(());
-    };
-    // nodetool also fails if an earlier attempt, or the operator, has made the node join.
-    node.wait(Condition::Mode { is: "NORMAL".into() }, Some(0)).map(drop).map_err(|_| failure)
 }

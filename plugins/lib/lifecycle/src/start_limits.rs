@@ -31,8 +31,8 @@ pub enum StartLimit<'a> {
         /// The `KEYSPACE.TABLE` that needs a repair; `None` for all data.
         table: Option<&'a str>,
     },
-    /// The other nodes treat the node as down until `nodetool join`, and send it neither reads nor
-    /// writes. It can still coordinate a repair.
+    /// The other nodes treat the node as down, and send it neither reads nor writes. It can still
+    /// coordinate a repair.
     NoJoin,
 }
 
