@@ -7,10 +7,12 @@ pub mod made;
 #[allow(unused_imports, reason = "only one of the test binaries builds projects")]
 pub use guests::clear_build_env;
 use guests::{build_guests, guest_folder, read_guest};
-use quorate_contract::{Condition, NodeFacts, NodeState, RunContext, Topology, WaitResult};
+use quorate_contract::{
+    Condition, CqlRows, NodeFacts, NodeState, RunContext, Topology, WaitResult,
+};
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
-    Exit, HostCalls, LogLevel, ProgressCount, RunInput,
+    CqlCall, Exit, HostCalls, LogLevel, ProgressCount, RunInput,
 };
 use quorate_wasm::{GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions};
 use std::{
@@ -266,6 +268,11 @@ impl HostCalls for FakeCalls {
         self.record("topology".into());
         let topology = Topology { cluster: "test".into(), nodes: vec![facts("UN")] };
         Box::pin(std::future::ready(Ok(topology)))
+    }
+
+    fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {
+        self.record(format!("{} {}", call.interface(), call.statement));
+        Box::pin(std::future::ready(Ok(CqlRows::default())))
     }
 
     fn job_call(
