@@ -249,6 +249,19 @@ async fn restart_during_join_loses_no_write() {
     env.shutdown().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn skipped_member_holds_the_cleanup() {
+    let env = TestEnv::with_spares(V4_1_9, 1).await;
+    env.kill_during_join("grow --new-host @3 --keep-seeds", 3).await;
+    env.sim.start_node(3);
+    env.wait_until(|sim| sim.serves_clients(3)).await;
+    env.expect_cli("skip last @3", 0, "").await;
+    let continued = env.run_cli(&["continue", "last"]).await;
+    assert_ne!(continued.assert_stdout("before its join was checked").code, 0);
+    assert_eq!(env.nodetool_counts("cleanup"), [0; 3]);
+    env.shutdown().await;
+}
+
 /// Cassandra says "A node with address ... already exists", and the usual advice is removenode.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wiped_member_is_sent_to_replace() {

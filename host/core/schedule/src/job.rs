@@ -543,6 +543,7 @@ impl Job {
         self.stop_after_failed_change(now);
         self.stop_without_replacement(now);
         self.stop_before_needless_replacement(now);
+        self.stop_after_skipped_host(now);
         self.start_admitted(now);
         self.readmit_waiting_runs(now);
         self.stop_if_change_is_refused(now);

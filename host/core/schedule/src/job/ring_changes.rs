@@ -4,7 +4,7 @@ use crate::{
     GateFailure, HoldReason, NodePhase, NodeRun, Outcome, Round, StageChange, StopCause, Transition,
 };
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
-use quorate_contract::STAYS_OUT;
+use quorate_contract::{ChangeKind, STAYS_OUT};
 use quorate_ring::NodeId;
 
 /// How long a Cassandra that was just started may need until the ring lists it as joining.
@@ -128,6 +128,60 @@ impl Job {
             );
             self.stop(StopCause::ChangeRefused(text), now);
         }
+    }
+
+    /// Stops the job before runs that are safe only with a host that the operator has skipped.
+    pub(super) fn stop_after_skipped_host(&mut self, now: u64) {
+        if self.state.dropped.is_empty() || self.in_phase(NodePhase::Waiting).next().is_none() {
+            return;
+        }
+        let text = if let Some(host) = self.skipped_successor() {
+            format!(
+                "the replacement {} was skipped: cancel this job, and run the command again",
+                self.topology.node(host).address
+            )
+        } else if let Some(host) = self.unconfirmed_member() {
+            format!(
+                "{0} is in the ring, but was skipped before its join was checked, so it may lack \
+                 writes: cancel this job, and run no cleanup until you have repaired or removed {0}",
+                self.topology.node(host).address
+            )
+        } else {
+            return;
+        };
+        self.stop(StopCause::ChangeRefused(text), now);
+    }
+
+    /// Finds a skipped host that a later stage needs to replace a dead node. The stages before that
+    /// one may power the dead node off. A job that stops live nodes has its own rule.
+    fn skipped_successor(&self) -> Option<NodeId> {
+        let stages = &self.policy.stages;
+        if self.stage().is_none() || stages.iter().any(|stage| stage.stops_for_replacement()) {
+            return None;
+        }
+        let later = stages.iter().skip(self.state.stages.len());
+        later
+            .filter_map(|stage| stage.change.as_ref())
+            .filter(|change| change.kind == ChangeKind::Replace && change.dead.is_some())
+            .flat_map(|change| change.order.iter().copied())
+            .find(|host| self.is_dropped(*host))
+    }
+
+    /// Finds a member whose join was skipped unfinished, if the present stage needs a stable ring.
+    /// Such a stage may delete the former replicas' copies of that member's data.
+    fn unconfirmed_member(&self) -> Option<NodeId> {
+        self.stage().filter(|stage| stage.planned.needs_stable_ring)?;
+        let ended = self.state.stages.iter().take_while(|run| run.ended_at.is_some());
+        self.policy.stages.iter().zip(ended).find_map(|(stage, run)| {
+            let change = stage.change.as_ref()?;
+            let takes_ranges = change.kind == ChangeKind::Join && !change.whole_data_center;
+            change.order.iter().copied().find(|host| {
+                takes_ranges
+                    && self.is_dropped(*host)
+                    && !self.topology.gone.contains(host)
+                    && run.nodes.get(host) != Some(&NodePhase::Done)
+            })
+        })
     }
 
     /// Stops the job before it creates or prepares a host for a node that it will no longer stop.

@@ -72,6 +72,20 @@ fn node_keeps_running_if_its_replacement_is_skipped() {
 }
 
 #[test]
+fn dead_node_is_untouched_without_its_replacement() {
+    let cluster = || ring().status(2, "DN");
+    let stages =
+        json!([light("check", &[0]), light("power-off", &[1]), change("replace", &[5], Some(2))]);
+    let mut world =
+        staged_world(cluster(), topology_with(&cluster(), &[5]), Policy::default(), stages);
+    world.begin(None);
+    world.instruct(Instruction::Skip(NodeId(5)));
+    finish(&mut world, 0);
+    assert_refused(&world, "was skipped");
+    assert_eq!(world.start_order(), [0]);
+}
+
+#[test]
 fn no_host_is_prepared_for_skipped_node() {
     let (stop, replace) = (change("stop", &[2], None), change("replace", &[5], Some(2)));
     let stages = json!([light("check", &[0]), light("machine", &[5]), stop, replace]);
