@@ -5,7 +5,7 @@ use quorate_membership::{flags, machines, nodes};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
+    Cql, Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
     PlanDocument, argument,
 };
 
@@ -49,6 +49,7 @@ pub fn manifest() -> Manifest {
         lighter_stages: on_hosts.into_iter().chain(at_provider).map(Into::into).collect(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing],
+        optional_cql: true,
         ..quorate_sdk::manifest("replace", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
@@ -78,7 +79,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: BootstrapHost + PeerFiles + Machines>(
+pub fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {

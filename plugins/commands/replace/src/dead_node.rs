@@ -3,7 +3,7 @@ use crate::{join, old_machine};
 use quorate_bootstrap::{BootstrapHost, prepare, temporary_seed};
 use quorate_membership::{machines, nodes, seeds, start_block};
 use quorate_sdk::{
-    Args, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
+    Args, Cql, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
     PlanDocument, Stage,
 };
 
@@ -45,7 +45,9 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
             ),
             "the ring is unchanged, but the dead node may be blocked from starting and powered off",
         );
-        stages.splice(configure..configure, [block_stage(dead), power_off]);
+        // A script may bring the service and the files that `configure` then checks.
+        let index = configure + usize::from(args.text("config-script")?.is_some());
+        stages.splice(index..index, [block_stage(dead), power_off]);
     } else {
         // The job must not wait for consent with a configured host, which a reboot would make join.
         stages[configure].no_way_back = Some(format!("the join follows at once. {CONSEQUENCE}"));
@@ -147,7 +149,7 @@ fn choose_host<'a>(
     }
 }
 
-pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines>(
+pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -191,6 +193,17 @@ mod tests {
             Vec::from_iter(stages_with_machine().into_iter().map(|stage| stage.name)).join(" "),
             "find-machines machines check seeds block-old power-off configure join seeds-again"
         );
+    }
+
+    #[test]
+    fn power_off_follows_a_config_script() {
+        let script = ("config-script", "#!/bin/sh\ntrue\n".into());
+        let args = args([("node", "n2".into()), ("new-machine", true.into()), script]);
+        let mut context = plan_context(&["UN", "DN", "--"]);
+        context.new_hosts.push("n3".into());
+        let stages = super::plan(&context, &args).unwrap().stages;
+        let names = Vec::from_iter(stages.into_iter().map(|stage| stage.name)).join(" ");
+        assert!(names.contains("configure block-old power-off join"), "{names}");
     }
 
     #[test]

@@ -1,8 +1,10 @@
 //! The stage in which a host takes over a stopped node's tokens.
+use crate::counters;
 use quorate_bootstrap::{BootstrapHost, Join, JoinKind, keep_out_on_retry, prepare};
 use quorate_membership::{flags, machines, nodes, repair};
 use quorate_sdk::{
-    Args, ChangeKind, Failure, Machines, Node, NodeFacts, Outcome, PlanContext, RingChange, Stage,
+    Args, ChangeKind, Cql, Failure, Machines, Node, NodeFacts, Outcome, PlanContext, RingChange,
+    Stage,
 };
 
 /// Plans the stage `join`. The nodes are `None` in the argument check.
@@ -40,7 +42,7 @@ pub(crate) fn stage(
 
 /// Joins and repairs the run's node, and only then applies `--delete-machines`.
 pub(crate) fn run(
-    node: &Node<impl BootstrapHost + Machines>,
+    node: &Node<impl BootstrapHost + Machines + Cql>,
     args: &Args,
     nodes: &[NodeFacts],
     dead: &NodeFacts,
@@ -56,8 +58,14 @@ pub(crate) fn run(
         summary += "; it may miss writes until it is repaired";
         node.note(repair::next_step(node.facts()));
     } else {
-        let repaired = repair::all_keyspaces(node).map_err(|failure| join.keep_out(failure))?;
-        join.open_to_clients().map_err(|failure| join.keep_out(failure))?;
+        let members = node.host().topology().map_err(|error| join.keep_out(error.into()))?.nodes;
+        let repaired = repair::all_keyspaces_among(node, &members)
+            .map_err(|failure| join.keep_out(failure))?;
+        if dead.key == node.facts().key && counters::may_be_outdated(node, &members) {
+            counters::report_closed(node, args)?;
+        } else {
+            join.open_to_clients().map_err(|failure| join.keep_out(failure))?;
+        }
         summary += &format!(" and {repaired}");
         if args.flag("delete-machines")? {
             let deleted = delete_machine(node, dead, repaired == repair::REPAIRED);

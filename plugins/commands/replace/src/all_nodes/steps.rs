@@ -4,10 +4,10 @@ use crate::join;
 use quorate_bootstrap::{BootstrapHost, prepare};
 use quorate_lifecycle::Paths;
 use quorate_membership::{gossip, machines, nodes, probe, seeds, start_block};
-use quorate_sdk::{Args, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles};
+use quorate_sdk::{Args, Cql, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles};
 use quorate_service::Service;
 
-pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines>(
+pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
