@@ -18,6 +18,7 @@ function split(line) {
 }
 
 export class ServiceCommand {
+  /** @type {string[]} */
   #words;
 
   /** @param {import('./index.js').Args} args */
@@ -50,7 +51,7 @@ export class ServiceCommand {
     try {
       node.wait({ condition: 'stopped' }, STOP_MS);
     } catch (error) {
-      if (!(error instanceof Failure && error.code === 'timed-out')) throw error;
+      if (!(error instanceof Failure && 'code' in error && error.code === 'timed-out')) throw error;
       node.log('cannot confirm that Cassandra has stopped', 'warn');
     }
   }

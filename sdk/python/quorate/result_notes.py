@@ -1,11 +1,10 @@
 """Statements for the last line of the job: for `Node.note`, or for the `notes` of a stage."""
 
 import math
-from typing import Union
 
 from .sent import told
 
-ResultNote = dict[str, Union[str, int]]
+ResultNote = dict[str, str | int]
 
 
 def partial_result(text: str) -> ResultNote:
