@@ -10,7 +10,7 @@ use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
     ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts, Permission, PlanContext,
-    PlanDocument, RingChange, Stage, argument,
+    PlanDocument, ResultNote, RingChange, Stage, argument,
 };
 
 const WHILE_CLOSED: &str = "the nodes that run serve no client, and lack the rows of the other \
@@ -113,6 +113,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             keeps_serving: true,
             refresh: true,
             max_concurrency: Some(16),
+            // The nodes took their snapshots moments apart, so the replicas differ.
+            notes: vec![ResultNote::next_step("run `quorate repair` on the new cluster")],
             ..on("verify", "Check each node's health and tokens", &hosts)
         },
     ]);
