@@ -223,6 +223,10 @@ fn lease_held_error(
          frees the lock after its current work. If it waits for that node, run `quorate skip \
          {job} NODE`"
     ))
+    .hint(
+        "a paused job keeps the lock while one of its nodes may lack data, or has failed and looks \
+         up: then start the dead node's service by hand, or take the lock to replace that node",
+    )
     .hint(format!(
         "to take the lock now, add --steal-lease {job}: that job then finishes its current nodes \
          and stops"
