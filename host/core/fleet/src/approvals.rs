@@ -57,6 +57,11 @@ impl Task {
         if self.has_job && self.result == Some(TaskResult::Failed) && !next.retry_failed {
             passed.push("continuing after a failure".into());
         }
+        // This also reopens a task that was done long ago.
+        passed.extend(next.retry.iter().map(|node| format!("continuing with --retry {node}")));
+        if next.retry_lost {
+            passed.push("continuing with --retry-lost".into());
+        }
         passed
     }
 

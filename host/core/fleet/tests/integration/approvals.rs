@@ -86,6 +86,15 @@ fn passing_a_failed_node_needs_another_approval() {
 }
 
 #[test]
+fn retry_does_not_reuse_an_approval() {
+    let (mut fleet, task) = submit(&admin(), TaskRequest { force: true, ..request("restart") });
+    let task = try_once(&mut fleet, &task.id, RunOutcome::Ended(DONE));
+    let flags = |options| to_approve(&fleet, &task, options);
+    assert_eq!(flags(json!({"retry": ["n1"]})), "--force, continuing with --retry n1");
+    assert!(flags(json!({"retry": ["n1"], "retry_lost": true})).contains("--retry-lost"));
+}
+
+#[test]
 fn only_an_admin_loosens_an_approved_job() {
     use JobSetting::{MaxConcurrency, MaxFailures, NodeDonePause};
     let between = vec!["22:00-05:00 UTC".parse().unwrap()];
