@@ -16,8 +16,8 @@ read_tags() {
         fail "the store's index has no backup, so nothing is removed"
 }
 
-# Fails unless each `need` line has an undamaged backup that no purge has chosen. Each purge announces
-# its choice before it looks, so two of them cannot rely on each other's backups.
+# Fails unless each `need` line has an undamaged backup that no purge has chosen. Each purge
+# announces its choice before it looks, so two of them cannot rely on each other's backups.
 check_needed() {
     mkdir "$scratch/choice"
     sed -n "s/^remove \(.*\)/\1.purging.$JOB_MS.json/p" "$scratch/input" >"$scratch/names"

@@ -2,7 +2,8 @@
 # the chosen tables, and $work/data has the backup's files.
 # shellcheck disable=SC2154 # $work and $list are set by restore.sh.
 
-# Copies each schema.cql of the job's snapshot to $work/schemas/KEYSPACE.TABLE. Takes the data directories.
+# Copies each schema.cql of the job's snapshot to $work/schemas/KEYSPACE.TABLE.
+# Takes the data directories.
 save_live_schemas() {
     rm -rf "$work/schemas"
     mkdir "$work/schemas"
@@ -22,7 +23,8 @@ inspect_tables() {
     find_tables "$@"
 }
 
-# print_schema SIDE KEYSPACE.TABLE FILE: the prefix keeps a table's comment from posing as a heading.
+# print_schema SIDE KEYSPACE.TABLE FILE: the prefix keeps a table's comment from posing as a
+# heading.
 print_schema() {
     echo "$1 $2"
     [ ! -f "$3" ] || awk '{ print "|" $0 }' "$3"

@@ -1,4 +1,4 @@
-# Marks backups as damaged, so that no purge counts on them. Follows store.sh, and needs TAG and PART.
+# Marks backups as damaged, so that no purge counts on them. Needs store.sh, TAG and PART.
 # shellcheck disable=SC2154 # $root and $scratch are set by open_store.
 
 # The content of a mark once all backups that share its bad objects have one too. Before, it is {}.

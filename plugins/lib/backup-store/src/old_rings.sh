@@ -19,8 +19,8 @@ read_old_rings() {
     cat >"$scratch/tags"
     sed 's|$|/ring.json|' "$scratch/tags" >"$scratch/names"
     get_directory backups "$scratch/rings" --no-traverse --files-from-raw "$scratch/names"
-    # The host ids of Cassandra 6 repeat in every cluster, so these rings need the tokens in nodes.json.
-    # That file also has the host ids that the ring did not show.
+    # The host ids of Cassandra 6 repeat in every cluster, so these rings need the tokens in
+    # nodes.json. That file also has the host ids that the ring did not show.
     (cd "$scratch/rings" && grep -rlE '"host-id":(null|"6d194555-f6eb-41d0-c000-)' .) |
         sed 's|^\./||; s|ring\.json$|nodes.json|' >"$scratch/names"
     [ ! -s "$scratch/names" ] ||

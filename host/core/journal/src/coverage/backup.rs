@@ -1,8 +1,7 @@
 //! Collects what one job says about backups: the one that it made, and changes of earlier ones.
-use super::backup_rings::recorded_identity;
 use crate::{JobCommand, JobView, JournalEntry, Record};
-use quorate_contract::{BackupChange, BackupReport};
-use quorate_ring::RingIdentity;
+use quorate_contract::{BackupChange, BackupReport, RingRecord};
+use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
 use quorate_schedule::{JobEnd, JobId, NodePhase};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -84,6 +83,16 @@ impl BackupReports {
         is_complete
             .then(|| CompleteBackup { began_at: view.created_at, job: definition.job.clone() })
     }
+}
+
+/// Returns the identity in a record.
+pub(super) fn recorded_identity(record: &RingRecord) -> RingIdentity {
+    let members = record.members.iter().map(|member| MemberIdentity {
+        host_id: HostId::new(&member.host_id),
+        address: member.address.clone(),
+        first_token: member.token.clone(),
+    });
+    RingIdentity { cluster: ClusterName::new(&record.cluster), members: members.collect() }
 }
 
 /// Judges the journals and plugins of released versions, which have no reports.

@@ -1,7 +1,7 @@
 //! Decides which stored backups are of one ring.
-use super::cluster_history::ClusterHistory;
+use super::{backup::recorded_identity, cluster_history::ClusterHistory};
 use quorate_contract::{RingRecord, RingRecordMember};
-use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity, Topology};
+use quorate_ring::{MemberIdentity, RingIdentity, Topology};
 use std::collections::BTreeMap;
 
 /// The nodes in a record. A few are enough, because the history knows those that have left.
@@ -17,16 +17,6 @@ pub fn ring_record(topology: &Topology) -> RingRecord {
         token: member.first_token,
     });
     RingRecord { id: None, cluster: cluster.to_string(), members: members.collect() }
-}
-
-/// Returns the identity in a record.
-pub(super) fn recorded_identity(record: &RingRecord) -> RingIdentity {
-    let members = record.members.iter().map(|member| MemberIdentity {
-        host_id: HostId::new(&member.host_id),
-        address: member.address.clone(),
-        first_token: member.token.clone(),
-    });
-    RingIdentity { cluster: ClusterName::new(&record.cluster), members: members.collect() }
 }
 
 /// A record may have any token of a node. Replaces it with the first one of its present owner.
