@@ -14,18 +14,25 @@ use quorate_service::Service;
 /// The pause between polls of a scrub, which may last for days.
 const POLL_MS: u64 = 60_000;
 
-pub(crate) fn online<H: Host + Nodetool>(
+pub(crate) fn online<H: Host + Nodetool + Replicas>(
     node: &Node<H>,
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
+    // The flag affects only damaged counters. A serving node that dropped one would overwrite its
+    // value on all replicas at the next write, so Cassandra has to fail instead.
+    let keeps_counters = options.skip_corrupted && is_replicated(node, options)?;
     wait_for_scrubs(node)?;
     node.progress("scrubbing");
     let jobs = options.jobs.unwrap_or(1).to_string();
     let mut words = vec!["scrub"];
-    words.extend(options.skip_corrupted.then_some("-s"));
+    words.extend((options.skip_corrupted && !keeps_counters).then_some("-s"));
     words.extend(["-j", &jobs, options.keyspace_name(), options.table()]);
     let Err(failure) = node.nodetool(words).check().and_then(require_no_skipped_sstable) else {
         return Ok(scrubbed_outcome(node, options));
+    };
+    let failure = match keeps_counters {
+        true => failure.because("only --mode offline can drop damaged counters that have replicas"),
+        false => failure,
     };
     // The server's scrub outlives its nodetool, and the node stays busy for that long.
     Err(match wait_for_scrubs(node) {
@@ -47,18 +54,25 @@ fn wait_for_scrubs<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
 
 /// Returns `true` if an offline scrub may drop counter shards that other replicas still have. The
 /// node must then be repaired before it accepts clients, so this fails if no repair is possible.
-pub(crate) fn needs_repair<H: Host + Nodetool + Replicas>(
+pub(crate) fn needs_repair<H: Host + Nodetool + Replicas + Script + Files>(
     node: &Node<H>,
+    table: &TableFiles<'_, H>,
     options: &ScrubOptions,
 ) -> Result<bool, Failure> {
-    if !options.skip_corrupted {
+    if !options.skip_corrupted || !is_replicated(node, options)? || table.query("counters")? == "no"
+    {
         return Ok(false);
     }
+    let why = "--skip-corrupted needs a repair afterwards";
+    check_sources(node, options).map(|()| true).map_err(|failure| failure.because(why))
+}
+
+fn is_replicated(
+    node: &Node<impl Host + Replicas>,
+    options: &ScrubOptions,
+) -> Result<bool, Failure> {
     let keyspaces = node.host().keyspaces()?;
-    match keyspaces.iter().find(|keyspace| keyspace.name == options.keyspace_name()) {
-        Some(keyspace) if keyspace.replicas > 1 => check_sources(node, options).map(|()| true),
-        _ => Ok(false),
-    }
+    Ok(keyspaces.iter().any(|it| it.name == options.keyspace_name() && it.replicas > 1))
 }
 
 pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files + Replicas>(
@@ -67,7 +81,7 @@ pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
     let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
-    let (name, repairs) = (options.qualified_table(), needs_repair(node, options)?);
+    let (name, repairs) = (options.qualified_table(), needs_repair(node, &table, options)?);
     stop(node, &service)?;
     let mut limits = vec![NO_START];
     limits.extend(repairs.then_some(StartLimit::NoClients { table: Some(&name) }));

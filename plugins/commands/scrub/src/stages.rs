@@ -48,22 +48,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let check = Stage::at_once("check", "Check the table's files and the required tools");
     let stages = match options.mode()? {
         ScrubMode::Online => {
-            let risk = "a serving node that drops a counter overwrites its value on all replicas \
-                        at the next write; --mode offline repairs the node first";
-            vec![Stage {
-                impact: Some(Impact::Load),
-                ..Stage::new(
-                    "online",
-                    &match options.skip_corrupted {
-                        true => format!("Run nodetool scrub. Warning: {risk}"),
-                        false => "Run nodetool scrub".into(),
-                    },
-                )
-            }]
+            vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "Run nodetool scrub") }]
         }
         ScrubMode::Offline if options.skip_corrupted => {
-            let summary = "Drain, stop, sstablescrub, start, repair; until then, other nodes' \
-                           reads may miss rows";
+            let summary = "Drain, stop, sstablescrub, start, repair counters; until then, other \
+                           nodes' reads may miss rows";
             vec![check, repairing_stage("offline", summary)]
         }
         ScrubMode::Offline => {
@@ -114,8 +103,8 @@ pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     match (options.mode()?, node.context().stage.as_str()) {
         (ScrubMode::Online, _) => rewrite::online(node, &options),
         (ScrubMode::Offline, "check") => {
-            rewrite::needs_repair(node, &options)?;
             let table = TableFiles::find(node, args, &options)?;
+            rewrite::needs_repair(node, &table, &options)?;
             table.query("tool")?;
             Service::read(args)?.check(node)?;
             table.limits.check()?;

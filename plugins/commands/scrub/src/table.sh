@@ -97,7 +97,19 @@ find_tool() {
     runuser -u "$owner" -- test -x "$tool" || fail "runuser can't run $tool as $owner"
 }
 
+# The header in a Statistics.db names the type of each column.
+read_types() {
+    if grep -qs CounterColumnType "$file"; then counters=yes
+    elif [ $counters = unknown ] && grep -qs 'db[.]marshal' "$file"; then counters=no
+    fi
+}
+
 case $verb in
+counters)
+    counters=unknown SSTABLES=all
+    each read_types Statistics.db "$@"
+    echo $counters
+    ;;
 state)
     found=0
     each count Data.db "$@"

@@ -122,3 +122,16 @@ fn sstablescrub_gets_the_heap() {
     );
     assert_eq!(disk.run("scrub", "").unwrap(), "4G");
 }
+
+#[test]
+fn counters_are_unknown_without_a_header() {
+    let disk = TestDisk::new();
+    for (header, answer) in [
+        ("damaged", "unknown"),
+        ("\0db.marshal.UTF8Type", "no"),
+        ("\0db.marshal.CounterColumnType", "yes"),
+    ] {
+        disk.write("b/shop/orders-1/nb-11-big-Statistics.db", header);
+        assert_eq!(disk.run("counters", "").unwrap(), answer);
+    }
+}

@@ -94,6 +94,10 @@ fn replicas(count: u32) -> Calls {
     vec![("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": count}])))]
 }
 
+fn counters(answer: &str) -> Calls {
+    vec![("script [] counters /d", printed(answer))]
+}
+
 fn neighbour(state: &str) -> Calls {
     vec![("topology", Reply::Node(NodeFacts { key: "n2".into(), ..facts(state) }))]
 }
@@ -263,7 +267,9 @@ fn repair_before_4_0_names_the_data_centers() {
 
 #[test]
 fn dropped_counters_are_repaired_before_clients_return() {
-    let before = [found(), replicas(3), status_calls(""), stopped(), edited_env("")].concat();
+    let before =
+        [found(), replicas(3), counters("yes\n"), status_calls(""), stopped(), edited_env("")]
+            .concat();
     let scrub = vec![("script [] scrub /d", ok())];
     let repair = vec![(REPAIR, printed("Repair completed successfully"))];
     let host = Scripted::new([before, scrub, started(), repair, opened()].concat());
@@ -271,4 +277,28 @@ fn dropped_counters_are_repaired_before_clients_return() {
     run(&host.node_in("offline", "UN"), &args).unwrap();
     assert_eq!(host.written()[0].0, [BLOCKED, CLOSED].concat().as_bytes());
     host.assert_finished();
+}
+
+#[test]
+fn table_without_counters_needs_no_other_replica() {
+    let before = [found(), replicas(3), counters("no\n"), stopped(), edited_env("")].concat();
+    let host = Scripted::new([before, vec![("script [] scrub /d", ok())], started()].concat());
+    let args = Args::new(arguments(json!({"mode": "offline", "skip-corrupted": true})));
+    run(&host.node_in("offline", "UN"), &args).unwrap();
+    host.assert_finished();
+}
+
+#[test]
+fn serving_node_drops_no_replicated_counter() {
+    let args = Args::new(arguments(json!({"mode": "online", "skip-corrupted": true})));
+    let idle = || ("nodetool compactionstats", ok());
+    for (count, line) in
+        [(3, "nodetool scrub -j 1 shop orders"), (1, "nodetool scrub -s -j 1 shop orders")]
+    {
+        let calls = vec![idle(), (line, exit(2, "corrupt")), idle()];
+        let host = Scripted::new([replicas(count), calls].concat());
+        let failure = run(&host.node_in("online", "UN"), &args).unwrap_err();
+        assert_eq!(failure.message.contains("--mode offline"), count > 1, "{failure}");
+        host.assert_finished();
+    }
 }
