@@ -1,6 +1,6 @@
 //! The arguments and the stages of `restore-node`.
 use quorate_backup_store::StoreOptions;
-use quorate_lifecycle::{Paths, check_tag};
+use quorate_lifecycle::{Paths, check_repairable, check_tag};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
@@ -60,8 +60,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ));
     }
     let reads = match args.flag("no-repair")? {
-        true => "Until you repair it, reads may miss newer writes, even at QUORUM",
+        true => "Until `quorate repair --node` has run, reads may miss writes, even at QUORUM",
         false => {
+            check_repairable(&context.nodes)?;
             "It counts as down during a first repair, and accepts no clients until the end of a \
              second one. During the second, other nodes' reads at ONE may miss recent writes. If \
              members have changed since the backup, it may have to join before any repair"
@@ -92,4 +93,22 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Stage::at_once("clear", "Remove the job's directories"),
     ];
     Ok(PlanDocument { stages })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::{NodeFacts, testing::facts};
+
+    #[test]
+    fn refuses_a_repair_between_release_lines() {
+        let node = |version: &str| NodeFacts { version: Some(version.into()), ..facts("DN") };
+        let arguments = [("tag", "t"), ("store", "file:///s")];
+        let context = PlanContext {
+            arguments: arguments.map(|(name, value)| (name.into(), value.into())).into(),
+            nodes: vec![node("4.1.9"), node("5.0.4")],
+            ..PlanContext::default()
+        };
+        assert!(plan(&context).is_err_and(|failure| failure.message.contains("4.1 and 5.0")));
+    }
 }

@@ -43,7 +43,7 @@ impl<'a> UpgradeOptions<'a> {
         let from_snapshot = argument(
             "from-snapshot",
             Flag,
-            "Allow a rollback that loses writes since the snapshot; run a repair afterwards",
+            "Allow a rollback that loses writes since the snapshot",
         );
         let mut all = vec![Argument { required: true, ..to }];
         all.extend(Installer::arguments());
