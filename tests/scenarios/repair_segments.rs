@@ -39,6 +39,7 @@ async fn segments_follow_the_data_and_not_the_tokens() {
         let found = segments(&env, flags, "leaving out tables of shop: events").await;
         assert!(found.len() == 1 && found[0].tables == ["items"], "{flags}: {found:?}");
     }
+    env.expect_line(&format!("{SHOP} --skip-twcs"), 0, "partial result: the repair leaves").await;
     env.expect_line(&format!("{SHOP} --exclude-table evnets"), 1, "no such table").await;
     env.shutdown_unharmed().await;
 }
@@ -144,5 +145,7 @@ async fn partial_repairs_state_their_share() {
     }
     let output = env.expect_line(SHOP, 0, "2 stages done").await;
     assert!(!output.out.contains("partial"), "{}", output.out);
+    env.kill_node(5).await;
+    env.expect_line(&format!("{SHOP} --node @5"), 3, "quorate restart --host").await;
     env.shutdown_unharmed().await;
 }

@@ -10,8 +10,8 @@ use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_membership::nodes;
 use quorate_sdk::{
     AfterFailure, Args, ArgumentKind, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace,
-    Manifest, Node, NodeFacts, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs,
-    Replicas, ResultNote, Script, Select, Stage, Tunables, argument,
+    Manifest, Node, NodeFacts, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext,
+    PlanDocument, Repairs, Replicas, ResultNote, Script, Select, Stage, Tunables, argument,
 };
 use std::rc::Rc;
 
@@ -76,6 +76,10 @@ fn one_node_stage(
     }
     if scope.in_dc.as_ref().is_some_and(|center| *center != node.data_center) {
         return Err(usage("is not in the data center of --in-dc"));
+    }
+    if !node.is_up() {
+        let why = format!("{0} is down: start it with `quorate restart --host {0}`", node.address);
+        return Err(Failure::new("refused", why));
     }
     Ok(Stage {
         select: nodes::select([node]),

@@ -6,7 +6,9 @@ use crate::{
     table_facts::{Table, TableFacts},
     tokens::{ring_share, total_width},
 };
-use quorate_sdk::{Cql, Failure, Host, Keyspace, Node, Range, RepairQuery, Replicas, Script};
+use quorate_sdk::{
+    Cql, Failure, Host, Keyspace, Node, Range, RepairQuery, Replicas, ResultNote, Script,
+};
 
 /// Cassandra's default, which is assumed without CQL.
 const DEFAULT_GC_GRACE_SECONDS: u64 = 864_000;
@@ -115,6 +117,7 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
         let is_excluded = |table: &&Table| {
             skips_twcs && table.is_twcs == Some(true) || names.iter().any(|it| is_named(table, it))
         };
+        let mut excluded_count = 0;
         all.retain_mut(|work| {
             let own = tables.iter().filter(|table| includes(work, table));
             let (excluded, kept): (Vec<_>, Vec<_>) = own.partition(is_excluded);
@@ -125,8 +128,13 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
             (work.excluded_tables, work.query.tables) = (names(excluded), names(kept));
             let (keyspace, list) = (&work.query.keyspace, work.excluded_tables.join(", "));
             self.node.info(&format!("leaving out tables of {keyspace}: {list}"));
+            excluded_count += work.excluded_tables.len();
             !work.query.tables.is_empty()
         });
+        if excluded_count > 0 {
+            let text = "the repair leaves out the tables of --skip-twcs or --exclude-table";
+            self.node.note(ResultNote::partial(text));
+        }
         Ok(())
     }
 
