@@ -43,7 +43,10 @@ async fn purge_of_the_last_backup_needs_a_flag_and_alarms() {
     let server = ServerEnv::without_cluster(env, &[]).await;
     server.add_cluster("prod", &server.env).await;
     let backup = format!("backup -c prod --store {store}");
-    server.run(&format!("schedule add yearly --cron '0 0 1 7 *' -- {backup}")).await.code(0);
+    server
+        .run(&format!("schedule add yearly --zone UTC --cron '0 0 1 7 *' -- {backup}"))
+        .await
+        .code(0);
     server.run(&backup).await.code(0);
     let job = server.json("show last").await["job"].as_str().unwrap().to_owned();
     let purge = format!("backups purge -c prod --store {store} --tag backup-{job}");
