@@ -37,7 +37,7 @@ def examples(release: Path, language: str) -> list[Path]:
 
 
 def check_rust(release: Path) -> None:
-    """Checks every released command, strategy and library as a user of today's libraries."""
+    """Checks the released commands, strategies and libraries as users of today's libraries."""
     plugins = release / "plugins"
     manifest = (plugins / "Cargo.toml").read_text()
     for old, new in [
@@ -49,8 +49,9 @@ def check_rust(release: Path) -> None:
         assert old in manifest, old
         manifest = manifest.replace(old, new)
     (plugins / "Cargo.toml").write_text(manifest)
-    for library in plugins.glob("lib/*/Cargo.toml"):
-        library.write_text(library.read_text().replace("../../../wit", f"{ROOT}/wit"))
+    # This library does not use the SDK, and names every field of `Manifest`, which compatibility.md tells plugins
+    # not to do. The plugin `script` is checked against today's version of it.
+    shutil.rmtree(plugins / "lib/script-header")
     for number, example in enumerate(examples(release, "rust")):
         package = shutil.copytree(example, plugins / f"examples/{number}")
         (package / "Cargo.toml").write_text(RUST_EXAMPLE.format(number=number))
