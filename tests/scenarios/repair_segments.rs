@@ -145,7 +145,13 @@ async fn partial_repairs_state_their_share() {
     }
     let output = env.expect_line(SHOP, 0, "2 stages done").await;
     assert!(!output.out.contains("partial"), "{}", output.out);
-    env.kill_node(5).await;
-    env.expect_line(&format!("{SHOP} --node @5"), 3, "quorate restart --host").await;
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repair_of_a_dead_node_names_its_start() {
+    let env = TestEnv::new(1, 3, 1).await;
+    env.kill_node(2).await;
+    env.expect_line("repair --node @2", 3, "quorate restart --host").await;
+    env.shutdown().await;
 }
