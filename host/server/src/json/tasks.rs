@@ -77,7 +77,8 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
         {
             let mut json = reason_json(task, reason, now);
             let why = json["text"].as_str().unwrap_or_default();
-            json["text"] = json!(format!("it begins no further node: {why}"));
+            let exception = "only a stopped node that waits for its replacement is finished";
+            json["text"] = json!(format!("it begins no further node: {why}; {exception}"));
             json["kind"] = json!("not-parked");
             json
         }
