@@ -49,8 +49,8 @@ def check_rust(release: Path) -> None:
         assert old in manifest, old
         manifest = manifest.replace(old, new)
     (plugins / "Cargo.toml").write_text(manifest)
-    # This library does not use the SDK, and names every field of `Manifest`, which compatibility.md tells plugins
-    # not to do. The plugin `script` is checked against today's version of it.
+    # This library does not use the SDK, and names every field of `Manifest`, which
+    # compatibility.md tells plugins not to do. The plugin `script` is checked against today's.
     shutil.rmtree(plugins / "lib/script-header")
     for number, example in enumerate(examples(release, "rust")):
         package = shutil.copytree(example, plugins / f"examples/{number}")
