@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod dependencies;
+mod doc_examples;
 mod documented_tests;
 mod exhaustive_matches;
 mod files;
