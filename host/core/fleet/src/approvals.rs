@@ -53,12 +53,15 @@ impl Task {
                 Some(_) => {}
             }
         }
-        // A new run counts its failures from zero.
-        if self.has_job && self.result == Some(TaskResult::Failed) && !next.retry_failed {
+        // A new run counts its failures from zero, whether or not it retries the failed nodes.
+        if self.has_job && self.result == Some(TaskResult::Failed) {
             passed.push("continuing after a failure".into());
         }
         // This also reopens a task that was done long ago.
         passed.extend(next.retry.iter().map(|node| format!("continuing with --retry {node}")));
+        if self.has_job && next.retry_failed {
+            passed.push("continuing with --retry-failed".into());
+        }
         if next.retry_lost {
             passed.push("continuing with --retry-lost".into());
         }

@@ -37,6 +37,13 @@ fn to_approve(fleet: &Fleet, task: &Task, options: Value) -> String {
     task.approval.map(|approval| approval.flags.join(", ")).unwrap_or_default()
 }
 
+/// Queues a task, and returns it after it was halted there.
+fn halted(fleet: &mut Fleet, task: Task, halt: Halt) -> Task {
+    fleet.apply(&queued(task.clone()), START);
+    let records = fleet.halt(&admin(), &task, (halt, String::new())).unwrap();
+    fleet.tasks_after(&records, START).remove(&task.id).unwrap()
+}
+
 fn canary(force: bool) -> TaskRequest {
     TaskRequest { force, stop_after: Some(1), ..request("restart") }
 }
@@ -69,9 +76,8 @@ fn plain_canary_continues_without_an_approval() {
 
 #[test]
 fn limit_binds_before_the_first_run() {
-    let (fleet, task) = submit(&admin(), canary(true));
-    let records = fleet.halt(&admin(), &task, (Halt::Stop, String::new())).unwrap();
-    let task = &fleet.tasks_after(&records, START)[&task.id];
+    let (mut fleet, task) = submit(&admin(), canary(true));
+    let task = &halted(&mut fleet, task, Halt::Stop);
     assert_eq!(to_approve(&fleet, task, json!({})), "");
     assert!(to_approve(&fleet, task, json!({"stop_after": 2})).contains("--stop-after 2"));
 }
@@ -82,7 +88,10 @@ fn passing_a_failed_node_needs_another_approval() {
     let failed = RunOutcome::Ended(JobReport { result: TaskResult::Failed, ..DONE });
     let task = try_once(&mut fleet, &task.id, failed);
     assert_eq!(to_approve(&fleet, &task, json!({})), "--force, continuing after a failure");
-    assert_eq!(to_approve(&fleet, &task, json!({"retry_failed": true})), "");
+    assert_eq!(
+        to_approve(&fleet, &task, json!({"retry_failed": true})),
+        "--force, continuing after a failure, continuing with --retry-failed"
+    );
 }
 
 #[test]
