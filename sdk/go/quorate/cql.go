@@ -25,7 +25,7 @@ type CQLLogin struct {
 
 // CQLOptions are the coordinator, login and limits of a statement.
 type CQLOptions struct {
-	Node        string    `json:"node,omitempty"`        // a target's key; empty: the current node
+	Node        string    `json:"node,omitempty"`        // any member, or a target for a change; empty: this node
 	Consistency string    `json:"consistency,omitempty"` // empty: `LOCAL_QUORUM`
 	Login       *CQLLogin `json:"login,omitempty"`       // replaces the job's CQL login
 	Loopback    bool      `json:"loopback,omitempty"`    // 127.0.0.1 on the node, through SSH

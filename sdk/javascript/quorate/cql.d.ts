@@ -22,7 +22,7 @@ export interface CqlLogin {
 
 /** The coordinator, login and limits of a statement. */
 export interface CqlOptions {
-  /** The key of the target that coordinates the statement. If absent, the current node. */
+  /** The coordinator's key; for a change, that of a target. If absent, the current node. */
   node?: string;
   /** If absent, `LOCAL_QUORUM`. */
   consistency?: string;

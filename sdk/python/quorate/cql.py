@@ -44,7 +44,7 @@ class CqlOptions:
     """The coordinator, login and limits of a statement."""
 
     node: str | None = None
-    """The key of the target that coordinates the statement. If None, the current node."""
+    """The coordinator's key; for a change, that of a target. If None, the current node."""
     consistency: str | None = None
     """If None, `LOCAL_QUORUM`."""
     login: CqlLogin | None = field(default=None, metadata={"kind": CqlLogin})

@@ -77,7 +77,7 @@ impl fmt::Display for Capability {
                 "run any script on any target without a quorum check or a check that it only reads"
             }
             Self::PeerFiles => "read any file on any target",
-            Self::Cql => "read any table that your CQL login may read",
+            Self::Cql => "read any table that your CQL login may read, on any node of the cluster",
             Self::CqlChange => {
                 "change or delete any data, schema and roles that your CQL login may change"
             }
