@@ -173,6 +173,11 @@ export async function secondOperatorApproves() {
   await see(own, "#state", "needs approval");
   assert.ok(await own.getByRole("button", { name: "Approve…" }).isDisabled());
   const other = await logIn("/queues", second);
+  await other.getByRole("button", { name: "Approve…" }).click();
+  await api("POST", `tasks/${id}/instructions`, { instruction: "stop" }, first);
+  await api("POST", `tasks/${id}/continue`, { allow_long_down: true }, first);
+  await see(other, "main", "--revision 2");
+  assert.equal(await other.locator(".dialog:popover-open").count(), 0);
   await confirm(other, "Approve");
   await see(own, "#state", "done");
   await see(other, "main", "All queues are empty");

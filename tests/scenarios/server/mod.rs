@@ -1,5 +1,6 @@
 //! The command line as a client of `quorate serve`, and the fixture that starts a server.
 mod administration;
+mod approvals;
 mod blocked_commands;
 mod brakes_and_alarms;
 mod commands;

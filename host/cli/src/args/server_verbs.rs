@@ -58,6 +58,9 @@ pub(crate) enum QueueVerb {
     Approve {
         /// Task id, or a prefix of it
         task: String,
+        /// Revision of the task that you have read, as `quorate queue` names it [default: 1]
+        #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+        revision: Option<u32>,
     },
 }
 

@@ -14,8 +14,11 @@ const UNFINISHED_STATES: [&str; 5] = ["queued", "running", "parked", "interrupte
 
 pub(super) fn run(args: QueueArgs, client: &ApiClient) -> Result<(), EngineError> {
     let (task, action, result) = match args.verb {
-        Some(QueueVerb::Front { task }) => (task, "front", "is at the front of its queue"),
-        Some(QueueVerb::Approve { task }) => (task, "approve", "is approved"),
+        Some(QueueVerb::Front { task }) => (task, "front".into(), "is at the front of its queue"),
+        Some(QueueVerb::Approve { task, revision }) => {
+            let query = revision.map(|number| ("revision", number.to_string()));
+            (task, with_query("approve", query), "is approved")
+        }
         None => {
             let queues = match &args.cluster {
                 Some(cluster) => vec![read_queue(client, cluster)?],

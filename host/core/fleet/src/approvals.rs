@@ -9,6 +9,7 @@ use crate::{
     token::{Role, Token},
 };
 use quorate_schedule::{JobSetting, Policy};
+use std::collections::BTreeSet;
 
 impl Token {
     /// Returns the approval that this caller needs for flags that weaken a safety check.
@@ -32,6 +33,38 @@ impl Token {
 }
 
 impl Task {
+    /// Returns the approval that the task waits for in its queue.
+    pub fn pending_approval(&self) -> Option<&Approval> {
+        self.approval.as_ref().filter(|_| self.phase == Phase::Waiting)
+    }
+
+    /// Returns the number, from 1, by which an approver names the request that they have read.
+    pub fn revision(&self) -> u64 {
+        u64::from(self.approval_changes) + 1
+    }
+
+    /// Returns the command line that approves the current revision, and no later one.
+    pub fn approve_command(&self) -> String {
+        match self.revision() {
+            1 => format!("quorate queue approve {}", self.id),
+            revision => format!("quorate queue approve {} --revision {revision}", self.id),
+        }
+    }
+
+    /// Sets the approval that the task waits for. One that differs from the last is a new revision.
+    /// With `is_further_work`, so is an equal one, as for one more node after `--stop-after 1`.
+    pub(crate) fn ask_for(&mut self, approval: Option<Approval>, is_further_work: bool) {
+        // The tasks of earlier releases have no `asked_flags`.
+        self.asked_flags.extend(self.approval.take().into_iter().flat_map(|last| last.flags));
+        if let Some(approval) = &approval {
+            let flags = BTreeSet::from_iter(approval.flags.iter().cloned());
+            let has_changed = is_further_work || flags != self.asked_flags;
+            self.approval_changes += u32::from(has_changed && !self.asked_flags.is_empty());
+            self.asked_flags = flags;
+        }
+        self.approval = approval;
+    }
+
     /// Returns all known ways in which the task weakens a safety check.
     pub(crate) fn weakenings(&self, cluster: &Cluster) -> Vec<String> {
         let flags = self.request.weakening_flags(&cluster.spec);
@@ -76,7 +109,7 @@ impl Task {
         (task.is_interrupted, task.has_failed_recovery, task.parking) = (false, false, None);
         task.risks.extend(risks.iter().cloned());
         let requested_by = self.scheduled_by.as_ref().unwrap_or(&self.by).clone();
-        task.approval = (!self.is_by_admin).then_some(Approval { requested_by, flags: risks });
+        task.ask_for((!self.is_by_admin).then_some(Approval { requested_by, flags: risks }), false);
         Record::TaskQueued(Box::new(task))
     }
 }

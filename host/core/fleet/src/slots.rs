@@ -117,7 +117,9 @@ impl Fleet {
         let cluster = self.cluster_for(caller, &task.cluster)?;
         let approval = caller.approval_for(task.request.weakening_flags(&cluster.spec));
         let is_by_admin = caller.role == Role::Admin;
-        Ok(Task { by: caller.name.clone(), approval, is_by_admin, scheduled_by: None, ..task })
+        let mut task = Task { by: caller.name.clone(), is_by_admin, scheduled_by: None, ..task };
+        task.ask_for(approval, false);
+        Ok(task)
     }
 
     fn tasks_of_schedule(&self, schedule: &Schedule) -> impl Iterator<Item = &Task> {

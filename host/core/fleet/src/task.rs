@@ -203,6 +203,12 @@ pub struct Task {
     /// The approval that it waits for.
     #[serde(default, skip_serializing_if = "is_default")]
     pub approval: Option<Approval>,
+    /// The flags of the last approval that it asked for, also after that was given.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub asked_flags: BTreeSet<String>,
+    /// The number of times that it has asked for another approval than the one before.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub approval_changes: u32,
     /// The risks that its command declares or plans. Each is approved, or is in `approval`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub risks: BTreeSet<String>,
@@ -320,6 +326,8 @@ impl Task {
             schedule: None,
             canary: None,
             approval: None,
+            asked_flags: BTreeSet::new(),
+            approval_changes: 0,
             risks: BTreeSet::new(),
             is_by_admin: false,
             scheduled_by: None,

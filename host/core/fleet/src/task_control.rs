@@ -71,20 +71,26 @@ impl Fleet {
                 Task::new(numbers.next(now), &name, (request.clone(), needs), &caller.name, now);
             task.risks.extend(risks.iter().cloned());
             task.is_by_admin = caller.role == Role::Admin;
-            let approval = caller.approval_for(task.weakenings(cluster));
+            task.ask_for(caller.approval_for(task.weakenings(cluster)), false);
             let plan_digest = plan_digest.clone();
-            tasks.push(Task { approval, canary, fails_fast, plan_digest, ..task });
+            tasks.push(Task { canary, fails_fast, plan_digest, ..task });
         }
         Ok(tasks)
     }
 
-    /// Approves a task that weakens a safety check.
+    /// Approves a task that weakens a safety check. `revision` is the one that the caller has read;
+    /// `None` stands for the first.
     ///
     /// # Errors
-    /// It needs no approval, or the caller asked for it.
-    pub fn approve(&self, caller: &Token, task: &Task) -> Result<Record, Refusal> {
+    /// It needs no approval, the caller asked for it, or it has another revision.
+    pub fn approve(
+        &self,
+        caller: &Token,
+        task: &Task,
+        revision: Option<u64>,
+    ) -> Result<Record, Refusal> {
         self.check_control(caller, task)?;
-        match task.approval.as_ref().filter(|_| task.phase == Phase::Waiting) {
+        match task.pending_approval() {
             None => {
                 let message = format!("task {} is not waiting for an approval", task.id);
                 Err(Refusal::conflict("wrong-state", message, "see `quorate queue`"))
@@ -92,6 +98,20 @@ impl Fleet {
             Some(approval) if approval.requested_by == caller.name => {
                 let hint = format!("ask a colleague to run `quorate queue approve {}`", task.id);
                 Err(Refusal::forbidden("own-task", "you cannot approve your own request", &hint))
+            }
+            Some(approval) if revision.unwrap_or(1) != task.revision() => {
+                let message = format!(
+                    "cannot approve revision {} of task {}: it now asks for {}: {}",
+                    revision.unwrap_or(1),
+                    task.id,
+                    approval.flags.join(", "),
+                    task.request.command_line()
+                );
+                let hint = format!(
+                    "if you agree, run `{}`, or approve it in the dashboard",
+                    task.approve_command()
+                );
+                Err(Refusal::conflict("task-changed", message, &hint))
             }
             Some(_) => Ok(Record::task(task, TaskChange::Approved)),
         }
@@ -197,18 +217,24 @@ impl Fleet {
         // An approval that was never given is still needed.
         let mut flags = options.weakening_flags();
         flags.extend(task.approval.iter().flat_map(|approval| approval.flags.clone()));
+        // The task's command line shows only the job that the request named.
+        if options.steal_lease != task.request.steal_lease {
+            flags.extend(options.steal_lease.iter().map(|job| format!("taking the lock of {job}")));
+        }
         let weakenings = task.weakenings(self.cluster_for(caller, &task.cluster)?);
         let passed = task.passed_limits(&options);
+        let is_further_work = task.approval.is_none() && !passed.is_empty();
         // A cancellation has withdrawn the approval.
         if !weakenings.is_empty() && (is_cancelled || !passed.is_empty()) {
             flags.extend(weakenings.into_iter().chain(passed));
         }
         flags.sort();
         flags.dedup();
+        let mut task = task.clone();
+        task.ask_for(caller.approval_for(flags), is_further_work);
         Ok(Task {
             phase: Phase::Waiting,
             position: task.number as i64,
-            approval: caller.approval_for(flags),
             is_by_admin: caller.role == Role::Admin,
             options,
             canary: None,
@@ -218,7 +244,7 @@ impl Fleet {
             ended_at: None,
             result: None,
             error: None,
-            ..task.clone()
+            ..task
         })
     }
 

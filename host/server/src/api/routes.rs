@@ -143,7 +143,8 @@ pub(super) const ROUTES: &[Route] = &[
         .input(Input::Json("Continue"))
         .query(&[("fail_fast", Kind::Switch, "As in a new task")]),
     api!(POST "/tasks/{task}/approve", Operator, task_control::approve, Json("Task"),
-        "Approve another operator's task"),
+        "Approve another operator's task")
+        .query(&[("revision", Kind::Number(1, MAX_INTEGER), "The one you read; 1 by default")]),
     api!(POST "/tasks/{task}/front", Operator, task_control::front, Json("Task"),
         "Move a task to the front of its queue"),
     api!(GET "/tasks/{task}/events", Viewer, task_stream::events, EVENTS,

@@ -95,7 +95,7 @@ fn current_task(state: &State, fleet: &Fleet, id: &str) -> Result<Task, Problem>
 /// Commits one record about the task of the path, and answers with the changed task.
 async fn change(
     call: &Call,
-    decide: fn(&Fleet, &Token, &Task) -> Result<Record, Refusal>,
+    decide: impl FnOnce(&Fleet, &Token, &Task) -> Result<Record, Refusal> + Send + 'static,
 ) -> Result<Reply, Problem> {
     let (id, state) = (call.task().await?.id, call.state.clone());
     call.commit(move |fleet, token, now| {
@@ -108,7 +108,8 @@ async fn change(
 }
 
 pub(super) async fn approve(call: Call) -> Result<Reply, Problem> {
-    change(&call, Fleet::approve).await
+    let revision = call.query.number("revision");
+    change(&call, move |fleet, token, task| fleet.approve(token, task, revision)).await
 }
 
 pub(super) async fn front(call: Call) -> Result<Reply, Problem> {

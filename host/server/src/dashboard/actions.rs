@@ -69,7 +69,10 @@ async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outco
 
     let node = query.text("node");
     let (instruction, text) = match verb {
-        "approve" => return post(verb, "", json!({})).await.map(|_| done("The job is approved.")),
+        "approve" => {
+            post(verb, &query_string([("revision", query.text("revision"))]), json!({})).await?;
+            return Ok(done("The job is approved."));
+        }
         "front" => return post(verb, "", json!({})).await.map(|_| done("The job goes first.")),
         "continue" => {
             let options = json!({

@@ -23,14 +23,19 @@ fn event(name: &'static str, audience: Audience, text: String, details: Value) -
 
 fn queued(task: &Task) -> Event {
     let (id, line) = (&task.id, task.request.command_line());
-    let details = json!({ "task": id, "schedule": task.schedule, "command": task.request.command });
+    let mut details =
+        json!({ "task": id, "schedule": task.schedule, "command": task.request.command });
     match (&task.approval, task.result) {
         (_, Some(_)) => {
             event("task-changed", Audience::Audit, format!("task {id} is changed"), details)
         }
         (Some(approval), None) => {
             let flags = approval.flags.join(", ");
-            let text = format!("task {id} needs an approval for {flags}: {line}");
+            let approve = task.approve_command();
+            let text = format!(
+                "task {id} needs an approval for {flags}: {line}; if you agree, run `{approve}`"
+            );
+            details["revision"] = json!(task.revision());
             event("approval-needed", Audience::Webhook, text, details)
         }
         (None, None) => {

@@ -13,10 +13,10 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
     let (mut other, mut until) = (None, None);
     let text = match reason {
         WaitReason::Approval(approval) => format!(
-            "{} weakens a safety check; somebody other than {} must run `quorate queue approve {}`",
+            "{} weakens a safety check; somebody other than {} must run `{}`",
             approval.flags.join(", "),
             approval.requested_by,
-            task.id
+            task.approve_command()
         ),
         WaitReason::Canary(id) => {
             format!("waiting until task {} is done on the first cluster", other.insert(id))
@@ -113,6 +113,11 @@ pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) ->
         "result": task.result,
         "reason": verdict.map(|verdict| verdict_json(task, verdict, now)),
         "error": error.map(error_json),
+        "approval": task.pending_approval().map(|approval| json!({
+            "revision": task.revision(),
+            "requested_by": approval.requested_by,
+            "flags": approval.flags,
+        })),
         "disruptive": task.needs.is_disruptive,
         "front": task.is_front(),
         "by": task.by,

@@ -23,7 +23,9 @@ fn submit(caller: &Token, request: TaskRequest) -> (Fleet, Task) {
 
 /// Lets Bob approve a task if it needs that, and returns the task after one try.
 fn try_once(fleet: &mut Fleet, id: &str, outcome: RunOutcome) -> Task {
-    commit(fleet, START, |fleet| Vec::from_iter(fleet.approve(&operator("bob"), &fleet.tasks[id])));
+    let task = &fleet.tasks[id];
+    let approved = fleet.approve(&operator("bob"), task, Some(task.revision()));
+    commit(fleet, START, |_| Vec::from_iter(approved));
     assert_eq!(commit(fleet, START, |fleet| fleet.advance_queues(START, &LIMITS)).len(), 1);
     let records = fleet.finish_try(id, outcome, START);
     let task = fleet.tasks_after(&records, START).remove(id).unwrap();
@@ -65,6 +67,64 @@ fn passing_stop_after_needs_another_approval() {
     fleet.apply(&queued(unlimited), START);
     let task = try_once(&mut fleet, &task.id, stopped(StopReason::Requested));
     assert_eq!(to_approve(&fleet, &task, json!({})), "");
+}
+
+/// Asserts that Bob can approve only this revision, and without naming it only the first.
+#[track_caller]
+fn assert_revision(fleet: &Fleet, task: &Task, current: u64) {
+    for named in [None, Some(1), Some(2), Some(3)] {
+        let code = fleet.approve(&operator("bob"), task, named).err().map(|refusal| refusal.code);
+        assert_eq!(code, (named.unwrap_or(1) != current).then_some("task-changed"), "{named:?}");
+    }
+}
+
+#[test]
+fn approval_misses_a_request_changed_after_reading() {
+    let request = TaskRequest { steal_lease: Some("j1".into()), ..canary(true) };
+    let (mut fleet, new) = submit(&operator("ann"), request);
+    let released = Task { asked_flags: Default::default(), ..new.clone() };
+    for task in [new, released] {
+        let task = halted(&mut fleet, task, Halt::Stop);
+        for (options, revision) in [
+            (json!({}), 1),
+            (json!({"steal_lease": "j1"}), 1),
+            (json!({"steal_lease": "j2"}), 2),
+            (json!({"stop_after": 9}), 2),
+            (json!({"allow_long_down": true}), 2),
+        ] {
+            let task = fleet.continue_task(&operator("ann"), &task, from_json(options)).unwrap();
+            assert_revision(&fleet, &task, revision);
+        }
+    }
+}
+
+#[test]
+fn late_approval_misses_the_risks_of_the_plan() {
+    for (force, revision) in [(false, 1), (true, 2)] {
+        let (mut fleet, task) = submit(&operator("ann"), canary(force));
+        let task = try_once(&mut fleet, &task.id, RunOutcome::NewRisks(vec![LOSS.into()]));
+        assert_revision(&fleet, &task, revision);
+    }
+}
+
+#[test]
+fn each_further_node_is_another_revision() {
+    let (mut fleet, task) = submit(&operator("ann"), canary(true));
+    for revision in [2, 3] {
+        let task = try_once(&mut fleet, &task.id, stopped(StopReason::Limit));
+        let options = from_json(json!({"stop_after": 1}));
+        let task = fleet.continue_task(&operator("ann"), &task, options).unwrap();
+        assert_revision(&fleet, &task, revision);
+        fleet.apply(&queued(task), START);
+    }
+}
+
+#[test]
+fn reopened_request_keeps_its_revision() {
+    let (mut fleet, task) = submit(&operator("ann"), canary(true));
+    let task = halted(&mut fleet, Task { approval: None, ..task }, Halt::Cancel);
+    let task = fleet.continue_task(&operator("ann"), &task, from_json(json!({"reopen": true})));
+    assert_revision(&fleet, &task.unwrap(), 1);
 }
 
 #[test]
@@ -177,7 +237,7 @@ fn risky_plan_waits_for_a_second_operator() {
     let (mut fleet, task) = submit(&operator("ann"), canary(false));
     let task = try_once(&mut fleet, &task.id, risky());
     assert_eq!(fleet.advance_queues(START, &LIMITS), []);
-    assert_eq!(fleet.approve(&operator("ann"), &task).unwrap_err().code, "own-task");
+    assert_eq!(fleet.approve(&operator("ann"), &task, None).unwrap_err().code, "own-task");
     let task = try_once(&mut fleet, &task.id, stopped(StopReason::Limit));
     assert!(to_approve(&fleet, &task, json!({})).starts_with(LOSS));
 

@@ -301,7 +301,8 @@ impl Simulation<'_> {
     fn approve(&mut self, id: &str) {
         let (caller, task) = (self.any_caller(), self.model.task(id));
         let is_other = task.unapproved_by.as_ref().is_some_and(|by| *by != caller.name);
-        let record = self.fleet.approve(&caller, &self.stored[id]).ok();
+        let stored = &self.stored[id];
+        let record = self.fleet.approve(&caller, stored, Some(stored.revision())).ok();
         assert_eq!(record.is_some(), is_other && task.result.is_none());
         task.unapproved_by.take_if(|_| record.is_some());
         self.write(record);
@@ -505,7 +506,8 @@ impl Simulation<'_> {
             self.remove_schedule(name.clone());
         }
         for id in self.ids(|it| it.unapproved_by.is_some() && it.result.is_none()) {
-            self.write([self.fleet.approve(&admin(), &self.stored[&id]).unwrap()]);
+            let revision = Some(self.stored[&id].revision());
+            self.write([self.fleet.approve(&admin(), &self.stored[&id], revision).unwrap()]);
             self.model.task(&id).unapproved_by = None;
         }
         for id in self.ids(|it| it.phase() == Phase::Blocked) {

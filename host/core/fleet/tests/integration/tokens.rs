@@ -22,7 +22,7 @@ fn refusals(caller: &Token) -> [Option<&'static str>; 7] {
     let stopped = fleet.tasks_after(&fleet.halt(&admin(), &task, stop.clone()).unwrap(), START);
     [
         fleet.submit(caller, submission("a", request("backup"), LIGHT), START).err(),
-        fleet.approve(caller, &task).err(),
+        fleet.approve(caller, &task, None).err(),
         fleet.move_to_front(caller, &task).err(),
         fleet.halt(caller, &task, stop).err(),
         fleet.continue_task(caller, &stopped[&task.id], ContinueOptions::default()).err(),

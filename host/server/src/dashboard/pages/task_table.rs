@@ -83,7 +83,7 @@ pub(super) fn short_line(line: &str) -> String {
 
 /// Renders the button that approves a task. The page's script disables it for the requester.
 pub(super) fn approve_button(task: &Task) -> Markup {
-    let Some(approval) = task.approval.as_ref().filter(|_| task.phase == Phase::Waiting) else {
+    let Some(approval) = task.pending_approval() else {
         return html! {};
     };
     let question = format!(
@@ -93,8 +93,11 @@ pub(super) fn approve_button(task: &Task) -> Markup {
         task.cluster,
         approval.flags.join(", ")
     );
-    let target = path(&["jobs", &task.id, "approve"]);
-    let action = Action::new(format!("approve-{}", task.id), "Approve", target).confirmed(question);
+    let revision = task.revision();
+    let target = format!("{}?revision={revision}", path(&["jobs", &task.id, "approve"]));
+    // With another id, a live page closes the open dialog instead of changing its text.
+    let id = format!("approve-{}-{revision}", task.id);
+    let action = Action::new(id, "Approve", target).confirmed(question);
     html! { span.approval data-requester=(approval.requested_by) { (action) } }
 }
 
