@@ -97,6 +97,7 @@ pub(crate) fn schedule_json(schedule: &Schedule) -> Value {
         "next_run_local": next.and_then(|at| schedule.timing()?.local_time(at)),
         "last_task": last.map(|(task, _)| task),
         "last_result": last.map(|(_, result)| result.as_str()),
+        "last_is_partial": schedule.is_last_partial,
         "last_success": schedule.last_success.map(timestamp),
         "overdue_from": schedule.deadline_at().map(timestamp),
         "overdue": schedule.is_overdue,

@@ -7,6 +7,7 @@ mod commands;
 mod coverage;
 mod cql_verbs;
 mod demo;
+mod partial_results;
 mod ring_changes;
 mod task_control;
 

@@ -10,7 +10,7 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::{ScheduleSpec, TaskRequest, Timing, parse_period};
-use quorate_views::table;
+use quorate_views::{listed_state, table};
 use serde_json::{Value, json};
 
 /// The number of coming runs whose gaps are compared with a deadline.
@@ -150,14 +150,17 @@ fn state(schedule: &Value) -> String {
     state.into()
 }
 
+fn last_result(schedule: &Value) -> String {
+    listed_state(&cell(&schedule["last_result"]), schedule["last_is_partial"] == true).into()
+}
+
 fn list_text(schedules: &[Value]) -> String {
     if schedules.is_empty() {
         return "there are no schedules yet; to add one, see `quorate schedule add --help`".into();
     }
     let row = |it: &Value| {
-        let [name, last, next, line] =
-            ["name", "last_result", "next_run_local", "line"].map(|key| cell(&it[key]));
-        [name, cell(&it["definition"]["cluster"]), state(it), last, next, line]
+        let [name, next, line] = ["name", "next_run_local", "line"].map(|key| cell(&it[key]));
+        [name, cell(&it["definition"]["cluster"]), state(it), last_result(it), next, line]
     };
     let titles = ["SCHEDULE", "CLUSTER", "STATE", "LAST RUN", "NEXT RUN", "COMMAND"];
     let mut text = titled_table(titles, schedules.iter().map(row));
@@ -187,7 +190,7 @@ fn show_text(schedule: &Value, slots: &[Value]) -> String {
         ("jitter", defined("jitter")),
         ("deadline", defined("deadline").zip(overdue_from).map(pair).or(defined("deadline"))),
         ("next run", given("next_run_local")),
-        ("last task", given("last_task").zip(given("last_result")).map(pair)),
+        ("last task", given("last_task").map(|task| pair((task, last_result(schedule))))),
         ("last success", Some(utc("last_success").unwrap_or("never".into()))),
         ("saved by", given("by")),
     ];

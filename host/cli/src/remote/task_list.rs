@@ -11,7 +11,7 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::TASK_STATES;
-use quorate_views::{JobFilter, JobLine, PhaseCounts, parse_date_time, timestamp};
+use quorate_views::{JobFilter, JobLine, PhaseCounts, listed_state, parse_date_time, timestamp};
 use serde_json::{Value, json};
 
 /// The most tasks that a server returns at a time.
@@ -22,7 +22,7 @@ fn line(task: &Task) -> JobLine {
     JobLine {
         job: task.id().into(),
         created_at: parse_date_time(task.text("created")).unwrap_or_default(),
-        state: task.shown_state().into(),
+        state: listed_state(task.shown_state(), job["partial"].is_array()).into(),
         counts: serde_json::from_value(job["total_counts"].clone()).ok(),
         cluster: task.cluster().into(),
         command: job["command"]["summary"].as_str().unwrap_or(task.text("line")).into(),

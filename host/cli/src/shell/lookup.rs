@@ -12,7 +12,7 @@ use crate::{
 use quorate_engine::{ClusterManager, EngineError, Session};
 use quorate_journal::JobView;
 use quorate_store::JobLock;
-use quorate_views::JobSummary;
+use quorate_views::{JobSummary, listed_state};
 use serde_json::Value;
 use std::{collections::BTreeMap, time::Duration};
 use tokio::runtime::Handle;
@@ -74,16 +74,17 @@ fn unreadable(what: &str) -> EngineError {
 }
 
 fn task_info(task: &Value) -> Result<JobInfo, EngineError> {
+    let (state, is_partial) = (text(&task["state"]), task["job"]["partial"].is_array());
     Ok(JobInfo {
         id: text(&task["id"]),
         cluster: Some(cluster_name(&task["cluster"])?),
         cassandra_name: String::new(),
-        description: format!("{}, {}", text(&task["line"]), text(&task["state"])),
+        description: format!("{}, {}", text(&task["line"]), listed_state(&state, is_partial)),
     })
 }
 
 fn job_info(session: &Session, summary: JobSummary) -> Result<JobInfo, EngineError> {
-    let state = summary.state(JobLock::is_held(&session.home, &summary.job)?);
+    let state = summary.listed_state(JobLock::is_held(&session.home, &summary.job)?);
     let description = format!("{}, {state}", summary.command_summary);
     let JobSummary { job, saved_cluster: cluster, cluster: cassandra_name, .. } = summary;
     Ok(JobInfo { id: job.0, cluster, cassandra_name, description })

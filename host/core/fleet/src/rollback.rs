@@ -25,7 +25,7 @@ fn changes_after_rollback(task: &Task) -> Vec<TaskChange> {
                 hints: vec![format!("if it is still needed: quorate continue {}", task.id)],
                 exit_code: 4,
             };
-            vec![TaskChange::Ended { result: TaskResult::Stopped, error: Some(error) }]
+            vec![TaskChange::ended(TaskResult::Stopped, Some(error))]
         }
     }
 }

@@ -51,6 +51,8 @@ pub struct JobReport {
     pub runs: u32,
     /// The result.
     pub result: TaskResult,
+    /// The job is done, but its result is partial.
+    pub is_partial: bool,
     /// The reason why the run stopped.
     pub stop_reason: StopReason,
     /// The number of nodes that the run began.
@@ -75,7 +77,8 @@ pub enum RunOutcome {
 }
 
 fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange> {
-    let JobReport { runs, result, stop_reason, starts, is_parkable, holds_queue } = report;
+    let JobReport { runs, result, is_partial, stop_reason, starts, is_parkable, holds_queue } =
+        report;
     let left = task.options.stop_after.map(|limit| limit.saturating_sub(starts));
     let is_own_stop = match stop_reason {
         StopReason::Requested => task.parking.is_some(),
@@ -89,14 +92,14 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
     let delay = LIMITED_RUN_DELAYS_MS.get(task.limited_runs as usize).filter(|_| is_limited);
     let next = match task.halt {
         None if is_limited && delay.is_none() => {
-            TaskChange::Ended { result, error: Some(lasting_obstacle_error(task)) }
+            TaskChange::ended(result, Some(lasting_obstacle_error(task)))
         }
         None if goes_on => TaskChange::Parked(left),
         Some(halt) if result == TaskResult::Stopped || halt.result() == TaskResult::Cancelled => {
             let result = if result == TaskResult::Done { result } else { halt.result() };
-            TaskChange::Ended { result, error: None }
+            TaskChange::Ended { result, error: None, is_partial }
         }
-        None | Some(_) => TaskChange::Ended { result, error: None },
+        None | Some(_) => TaskChange::Ended { result, error: None, is_partial },
     };
     let limited_runs = delay.map_or(0, |_| task.limited_runs + 1);
     let mut changes = vec![TaskChange::RunEnded { runs, holds_queue, limited_runs }, next];
@@ -135,7 +138,7 @@ fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
             let runs = run.unwrap_or(task.runs);
             vec![
                 TaskChange::RunEnded { runs, holds_queue: true, limited_runs: 0 },
-                TaskChange::Ended { result: halt.result(), error: Some(error) },
+                TaskChange::ended(halt.result(), Some(error)),
             ]
         }
         // An earlier halt asked for an orderly end, which needs the recovery.
@@ -146,14 +149,14 @@ fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
         // `finish_try` queues the task again.
         (RunOutcome::NewRisks(_), None) => Vec::new(),
         (RunOutcome::Refused(..) | RunOutcome::NewRisks(_), Some(halt)) => {
-            vec![TaskChange::Ended { result: halt.result(), error: None }]
+            vec![TaskChange::ended(halt.result(), None)]
         }
         (RunOutcome::Refused(cause, error), None) => {
             vec![match (cause, RETRY_DELAYS_MS.get(tries).filter(|_| !task.fails_fast)) {
                 (RefusalCause::Locked, _) => defer(LEASE_DELAY_MS, true, false, error),
                 (RefusalCause::Temporary, Some(delay)) => defer(*delay, false, false, error),
                 (RefusalCause::Invalid, _) | (RefusalCause::Temporary, None) => {
-                    TaskChange::Ended { result: TaskResult::Failed, error: Some(error) }
+                    TaskChange::ended(TaskResult::Failed, Some(error))
                 }
             }]
         }
@@ -189,7 +192,7 @@ impl Fleet {
                 hints: vec![format!("to run it anyway: quorate continue {}", follower.id)],
                 exit_code: 4,
             };
-            let change = TaskChange::Ended { result: TaskResult::Stopped, error: Some(error) };
+            let change = TaskChange::ended(TaskResult::Stopped, Some(error));
             records.push(Record::task(follower, change));
         }
         records

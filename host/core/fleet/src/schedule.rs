@@ -123,6 +123,9 @@ pub struct Schedule {
     pub last_success: Option<u64>,
     /// The id and the result of its last task that ended.
     pub last_task: Option<(String, TaskResult)>,
+    /// That task is done, but its job's result is partial.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_last_partial: bool,
     /// Its deadline has passed.
     pub is_overdue: bool,
     /// The number of its slots so far, by outcome.

@@ -92,6 +92,7 @@ impl Fleet {
             unknown_until: old.map_or(0, |old| old.unknown_until),
             last_success: old.and_then(|old| old.last_success),
             last_task: old.and_then(|old| old.last_task.clone()),
+            is_last_partial: old.is_some_and(|old| old.is_last_partial),
             is_overdue: old.is_some_and(|old| old.is_overdue),
             slot_counts: old.map(|old| old.slot_counts.clone()).unwrap_or_default(),
             next_slot: None,

@@ -170,7 +170,17 @@ pub enum TaskChange {
         result: TaskResult,
         /// The error that kept its job from running.
         error: Option<TaskError>,
+        /// Its job is done, but the job's result is partial.
+        #[serde(default, skip_serializing_if = "is_default")]
+        is_partial: bool,
     },
+}
+
+impl TaskChange {
+    /// Returns the end of a task whose job is not done.
+    pub(crate) fn ended(result: TaskResult, error: Option<TaskError>) -> Self {
+        Self::Ended { result, error, is_partial: false }
+    }
 }
 
 /// A task. Times are milliseconds since 1970.
@@ -442,7 +452,7 @@ impl Task {
                     ..ContinueOptions::default()
                 };
             }
-            TaskChange::Ended { result, error } => {
+            TaskChange::Ended { result, error, .. } => {
                 // An operator who cancels a running task cannot know what it will leave behind.
                 let is_settled = *result == TaskResult::Done
                     || *result == TaskResult::Cancelled && self.phase != Phase::Running;

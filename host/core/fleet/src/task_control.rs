@@ -156,7 +156,7 @@ impl Fleet {
     ) -> Result<Vec<Record>, Refusal> {
         self.check_control(caller, task)?;
         let mut changes = vec![TaskChange::Instructed { text, halt: Some(halt) }];
-        let end = TaskChange::Ended { result: halt.result(), error: None };
+        let end = TaskChange::ended(halt.result(), None);
         let is_settled = matches!(task.result, Some(TaskResult::Done | TaskResult::Cancelled));
         match (task.phase, halt) {
             (Phase::Running, _) => {}

@@ -19,7 +19,7 @@ pub struct JobLine {
     pub job: String,
     /// The time of creation, in milliseconds since 1970.
     pub created_at: u64,
-    /// The state as one word.
+    /// The state as [lists show it](crate::listed_state).
     pub state: String,
     /// The targets of all stages; `None` for a server's task that has not begun.
     pub counts: Option<PhaseCounts>,
@@ -36,7 +36,7 @@ impl JobRow<'_> {
         JobLine {
             job: summary.job.0.clone(),
             created_at: summary.created_at,
-            state: summary.state(self.running).into(),
+            state: summary.listed_state(self.running).into(),
             counts: Some(summary.total_counts),
             cluster: summary.cluster.clone(),
             command: format!("{}{}", summary.command_summary, summary.position_suffix),
@@ -46,8 +46,10 @@ impl JobRow<'_> {
 
 /// Renders one line per job, newest last.
 pub fn jobs_table(lines: &[JobLine]) -> String {
-    let mut table = String::from(
-        "JOB       CREATED (UTC)     STATE       DONE FAILED LEFT  CLUSTER: COMMAND\n",
+    let width = lines.iter().map(|line| line.state.len()).fold("interrupted".len(), usize::max);
+    let mut table = format!(
+        "JOB       CREATED (UTC)     {:<width$} DONE FAILED LEFT  CLUSTER: COMMAND\n",
+        "STATE"
     );
     for JobLine { job, created_at, state, counts, cluster, command } in lines {
         let [done, failed, left] = match counts {
@@ -60,7 +62,8 @@ pub fn jobs_table(lines: &[JobLine]) -> String {
         let created = date_time(*created_at);
         let _ = writeln!(
             table,
-            "{job:<9} {created}  {state:<11} {done:>4} {failed:>6} {left:>4}  {cluster}: {command}"
+            "{job:<9} {created}  {state:<width$} {done:>4} {failed:>6} {left:>4}  \
+             {cluster}: {command}"
         );
     }
     table

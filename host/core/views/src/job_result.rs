@@ -7,6 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of texts or nodes that one line lists.
 const MAX_LISTED: usize = 5;
 
+/// The state that lists show for a job with a partial result. In JSON and filters it is `done`.
+pub const DONE_PARTIALLY: &str = "done (partial)";
+
+/// Returns the state of a job or a task as lists show it.
+pub fn listed_state(state: &str, is_partial: bool) -> &str {
+    if is_partial && state == "done" { DONE_PARTIALLY } else { state }
+}
+
+/// Returns `true` if the job has completed with a partial result.
+pub fn has_partial_result(view: &JobView) -> bool {
+    !JobResult::new(view, view.job.end()).partial.is_empty()
+}
+
 /// The notes on a job's result, as text. Both lists are empty unless the job has completed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobResult {

@@ -1,6 +1,7 @@
 //! [`JobSummary`]: the part of a job's view that lists show, small enough to store and to send.
 use crate::{
     job_progress::{PhaseCounts, count_overall_phases, count_phases, job_state_word},
+    job_result::{JobResult, listed_state},
     json_events::phase_counts_json,
     stage_text::position_suffix,
     time_format::timestamp,
@@ -35,6 +36,8 @@ pub struct JobSummary {
     pub(crate) position_suffix: String,
     state_if_running: String,
     state_if_idle: String,
+    /// The reasons why the result is partial.
+    partial: Vec<String>,
 }
 
 impl JobSummary {
@@ -54,6 +57,7 @@ impl JobSummary {
             position_suffix: position_suffix(view),
             state_if_running: job_state_word(view, true).into(),
             state_if_idle: job_state_word(view, false).into(),
+            partial: JobResult::new(view, view.job.end()).partial,
         }
     }
 
@@ -62,9 +66,19 @@ impl JobSummary {
         if running { &self.state_if_running } else { &self.state_if_idle }
     }
 
+    /// Returns `true` if the job has completed with a partial result.
+    pub fn is_partial(&self) -> bool {
+        !self.partial.is_empty()
+    }
+
+    /// Like [`state`](Self::state), but says so if the result is partial.
+    pub fn listed_state(&self, running: bool) -> &str {
+        listed_state(self.state(running), self.is_partial())
+    }
+
     /// Returns the members that `jobs` and `show` both have in JSON.
     pub fn to_json(&self, running: bool) -> Value {
-        json!({
+        let mut value = json!({
             "job": self.job.0,
             "cluster": self.cluster,
             "command": { "name": self.command_name, "summary": self.command_summary },
@@ -73,6 +87,10 @@ impl JobSummary {
             "state": self.state(running),
             "counts": phase_counts_json(self.counts),
             "total_counts": phase_counts_json(self.total_counts),
-        })
+        });
+        if self.is_partial() {
+            value["partial"] = json!(self.partial);
+        }
+        value
     }
 }

@@ -4,7 +4,7 @@ use crate::store::EntryBody;
 use quorate_fleet::{
     DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome, Task, TaskChange, TaskResult,
 };
-use quorate_views::{counted, date_time, duration, timestamp};
+use quorate_views::{counted, date_time, duration, listed_state, timestamp};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -82,11 +82,16 @@ fn changed(id: &str, change: &TaskChange) -> Event {
         }
         TaskChange::Parkable(true) => ("task-changed", Audit, "can be parked".into()),
         TaskChange::Parkable(false) => ("task-changed", Audit, "cannot be parked now".into()),
-        TaskChange::Ended { result, error } => {
+        TaskChange::Ended { result, error, is_partial } => {
             details["result"] = json!(result);
+            details["is_partial"] = json!(is_partial);
             let verb = if *result == TaskResult::Failed { "has" } else { "is" };
             let why = error.as_ref().map(|it| format!(": {}", it.text)).unwrap_or_default();
-            ("task-ended", Webhook, format!("{verb} {}{why}", result.as_str()))
+            (
+                "task-ended",
+                Webhook,
+                format!("{verb} {}{why}", listed_state(result.as_str(), *is_partial)),
+            )
         }
     };
     event(name, audience, format!("task {id} {text}"), details)

@@ -3,7 +3,7 @@ use quorate_fleet::{JobReport, StopReason, TaskResult};
 use quorate_journal::{DueNotice, HoldCause, JobView, NoticeKind};
 use quorate_ring::NodeId;
 use quorate_schedule::{ChangeKind, Impact, JobEnd, NodePhase, StagePolicy, StopCause};
-use quorate_views::notice_text;
+use quorate_views::{has_partial_result, notice_text};
 
 /// The contract's default for the time without a streamed byte after which a change has stalled.
 const DEFAULT_STALL_MS: u64 = 1_800_000;
@@ -102,6 +102,7 @@ pub(super) fn report(view: &JobView) -> JobReport {
     JobReport {
         runs: job.run_number(),
         result,
+        is_partial: has_partial_result(view),
         stop_reason,
         starts: job.start_count(),
         is_parkable: is_parkable(view),

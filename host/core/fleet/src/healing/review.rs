@@ -231,7 +231,7 @@ impl Fleet {
         match self.tasks.get(&linked.id) {
             Some(task) if task.phase == Phase::Waiting && !task.has_job && !task.is_interrupted => {
                 let mut records = self.withdraw(finding, "the finding has ended");
-                let cancelled = TaskChange::Ended { result: TaskResult::Cancelled, error: None };
+                let cancelled = TaskChange::ended(TaskResult::Cancelled, None);
                 records.extend([Record::task(task, cancelled), ended]);
                 records
             }

@@ -23,6 +23,7 @@ pub(crate) const LIGHT: Needs = Needs { is_disruptive: false, affects_clients: f
 pub(crate) const DONE: JobReport = JobReport {
     runs: 1,
     result: TaskResult::Done,
+    is_partial: false,
     stop_reason: StopReason::Other,
     starts: 1,
     is_parkable: true,

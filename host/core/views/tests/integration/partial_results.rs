@@ -3,7 +3,7 @@ use quorate_fixtures::{ClusterFixture, created_record, view_of, with_stages};
 use quorate_journal::{JobView, JournalEntry, Record, ResultNote};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, Policy, Transition};
-use quorate_views::{JobResult, end_line, ended_json};
+use quorate_views::{JobResult, JobRow, JobSummary, end_line, ended_json, jobs_table};
 use serde_json::json;
 
 const COMPLETED: Option<&JobEnd> = Some(&JobEnd::Completed);
@@ -51,6 +51,22 @@ fn last_line_joins_plan_runs_and_skipped_nodes() {
     assert_eq!(event["partial"], json!([skipped, "only dc1"]));
     assert_eq!(event["next_steps"], json!(["repair"]));
     assert_eq!(JobResult::new(&view, None), JobResult::default());
+}
+
+#[test]
+fn list_of_jobs_marks_a_partial_result() {
+    let summaries = [vec![ResultNote::partial("only dc1")], Vec::new()].map(|notes| {
+        let mut view = job(&notes);
+        apply(&mut view, Record::Step(Transition::Finished { end: JobEnd::Completed }));
+        JobSummary::new(&view)
+    });
+    let lines = summaries.each_ref().map(|summary| JobRow { summary, running: false }.line());
+    let table = jobs_table(&lines);
+    let states = Vec::from_iter(table.lines().map(|line| line[28..43].trim_end()));
+    assert_eq!(states, ["STATE", "done (partial)", "done"]);
+    let [partial, whole] = summaries.map(|summary| summary.to_json(false));
+    assert_eq!((&partial["state"], &partial["partial"]), (&json!("done"), &json!(["only dc1"])));
+    assert!(whole.get("partial").is_none());
 }
 
 #[test]

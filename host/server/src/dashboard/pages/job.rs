@@ -20,7 +20,7 @@ use maud::{Markup, html};
 use quorate_fleet::{Phase, Task, TaskResult};
 use quorate_journal::JobView;
 use quorate_schedule::JobEnd;
-use quorate_views::{JobOverview, JobResult, StageOverview, Timeline, end_paragraph};
+use quorate_views::{JobOverview, StageOverview, Timeline, end_paragraph, has_partial_result};
 use std::collections::BTreeMap;
 
 pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
@@ -41,7 +41,8 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
     };
     let (job, mut progress) = (job.as_deref(), String::new());
     let view = job.map(|job| &job.timeline.view);
-    let badge = task_badge(task, view.is_some_and(|view| view.job.paused().is_some()));
+    let is_paused = view.is_some_and(|view| view.job.paused().is_some());
+    let badge = task_badge(task, is_paused, view.is_some_and(has_partial_result));
     let details = match job {
         None => html! { .card { (without_job(task)) } },
         Some(FollowedJob { timeline, periods, .. }) => {
@@ -124,9 +125,8 @@ fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Marku
             @if let Some(text) = &overview.halt { (notice(Tone::Pause, sentence(text))) }
         };
     }
-    let is_partial = !JobResult::new(view, view.job.end()).partial.is_empty();
     let tone = match view.job.end() {
-        Some(JobEnd::Completed) if is_partial => Tone::Warn,
+        Some(JobEnd::Completed) if has_partial_result(view) => Tone::Warn,
         Some(JobEnd::Completed) => Tone::Ok,
         Some(JobEnd::Stopped { .. }) => Tone::Pause,
         Some(JobEnd::Failed { .. }) | None => Tone::Bad,

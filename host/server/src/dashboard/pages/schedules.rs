@@ -53,7 +53,9 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
                     @if let Some(at) = next_run(schedule) { (relative(at, now)) }
                 }
                 td {
-                    @if let Some((id, result)) = &schedule.last_task { (result_link(id, *result)) }
+                    @if let Some((id, result)) = &schedule.last_task {
+                        (result_link(id, *result, schedule.is_last_partial))
+                    }
                 }
                 td data-label="last success" {
                     @match schedule.last_success {

@@ -15,7 +15,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_fleet::{Phase, Task, TaskResult};
 use quorate_ports::JobId;
-use quorate_views::JobSummary;
+use quorate_views::{DONE_PARTIALLY, JobSummary, listed_state};
 use std::collections::BTreeMap;
 
 /// The number of characters of a command line in a table.
@@ -30,7 +30,7 @@ fn result_tone(result: TaskResult) -> Tone {
     }
 }
 
-pub(super) fn task_badge(task: &Task, is_paused: bool) -> Badge {
+pub(super) fn task_badge(task: &Task, is_paused: bool, is_partial: bool) -> Badge {
     let tone = match (task.phase, task.result) {
         (Phase::Running, _) if task.is_stopping() => return Badge(Tone::Busy, "stopping"),
         (Phase::Running, _) if task.held.is_some() => return Badge(Tone::Bad, "held"),
@@ -40,6 +40,9 @@ pub(super) fn task_badge(task: &Task, is_paused: bool) -> Badge {
         }
         (Phase::Blocked, Some(TaskResult::Stopped)) => {
             return Badge(Tone::Warn, "needs a decision");
+        }
+        (Phase::Ended, Some(TaskResult::Done)) if is_partial => {
+            return Badge(Tone::Warn, DONE_PARTIALLY);
         }
         (Phase::Waiting, _) if task.is_interrupted => Tone::Warn,
         (Phase::Waiting, _) if task.is_parked => Tone::Pause,
@@ -111,8 +114,9 @@ pub(super) async fn task_table(
     let rows = html! {
         @for task in tasks {
             @let job = jobs.get(&JobId(task.id.clone()));
+            @let is_paused = job.is_some_and(|job| job.state(true) == "paused");
             tr id={ "task-" (task.id) } {
-                td { (task_badge(task, job.is_some_and(|job| job.state(true) == "paused"))) }
+                td { (task_badge(task, is_paused, job.is_some_and(JobSummary::is_partial))) }
                 td.wide {
                     a.title href=(path(&["jobs", &task.id])) {
                         (short_line(&task.request.command_line()))
@@ -148,6 +152,7 @@ pub(super) async fn task_table(
 }
 
 /// Renders a link to a task with its result.
-pub(super) fn result_link(id: &str, result: TaskResult) -> Markup {
-    html! { span.mark.(result_tone(result)) { (result.as_str()) } " " (job_link(id)) }
+pub(super) fn result_link(id: &str, result: TaskResult, is_partial: bool) -> Markup {
+    let tone = if is_partial { Tone::Warn } else { result_tone(result) };
+    html! { span.mark.(tone) { (listed_state(result.as_str(), is_partial)) } " " (job_link(id)) }
 }
