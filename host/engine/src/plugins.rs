@@ -169,7 +169,7 @@ impl PluginManager {
         &self,
         candidate: &PluginCandidate,
     ) -> Result<PluginManifest, EngineError> {
-        Ok(match self.load_sandboxed(candidate).await? {
+        Ok(match self.load_sandboxed(candidate, &[]).await? {
             SandboxedComponent::Command(command) => {
                 PluginManifest::Command(command.manifest().clone())
             }

@@ -30,16 +30,21 @@ pub enum Permissions {
 /// The manifest and nothing besides.
 impl Default for Permissions {
     fn default() -> Self {
-        Self::Plugin {
-            programs: BTreeSet::new(),
-            variables: BTreeSet::new(),
-            granted: BTreeSet::new(),
-            local_name: None,
-        }
+        Self::with_grants(&[])
     }
 }
 
 impl Permissions {
+    /// Returns the permissions of a command that is not installed: its manifest's, and these.
+    pub fn with_grants(granted: &[Permission]) -> Self {
+        Self::Plugin {
+            programs: BTreeSet::new(),
+            variables: BTreeSet::new(),
+            granted: granted.iter().copied().collect(),
+            local_name: None,
+        }
+    }
+
     /// Checks that the command has a permission. The caller has checked that the operator granted
     /// those of the manifest.
     ///
@@ -50,11 +55,14 @@ impl Permissions {
         if granted.contains(&permission) || manifest.permissions.contains(&permission) {
             return Ok(());
         }
+        let advice = match local_name {
+            Some(name) => format!("run `quorate plugin grant {name} {permission}`"),
+            None => format!("pass `--grant {permission}` to `plugin test` or `plugin add`"),
+        };
         Err(format!(
-            "the plugin needs the grant `{permission}` to {}; run `quorate plugin grant {} \
-             {permission}`, or add it to `permissions` in its manifest",
+            "the plugin needs the grant `{permission}` to {}; {advice}, or add it to `permissions` \
+             in its manifest",
             permission.description(),
-            local_name.as_ref().unwrap_or(&manifest.name),
         ))
     }
 

@@ -141,6 +141,9 @@ pub(crate) struct TestArgs {
     /// Put FILE on each mock node at PATH (repeatable)
     #[arg(long, value_name = "PATH=FILE")]
     pub(crate) node_file: Vec<String>,
+    /// Give permissions that the manifest lacks, as `plugin grant` does
+    #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
+    pub(crate) grant: Vec<String>,
     /// Flags for the plugin; a strategy takes NAME=VALUE
     #[arg(last = true, value_name = "FLAGS")]
     pub(crate) words: Vec<String>,

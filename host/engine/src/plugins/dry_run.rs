@@ -10,8 +10,8 @@ use crate::{
     prepare::{command_arguments, policy, stage_validation, upload_arguments},
 };
 use quorate_contract::{
-    AfterFailure, Claimed, Condition, CqlRows, Machine, NodeFacts, NodeState, PlanContext,
-    Proposal, RunContext, StrategyNode, StrategyView, Topology, WaitResult,
+    AfterFailure, Claimed, Condition, CqlRows, Machine, NodeFacts, NodeState, Permission,
+    PlanContext, Proposal, RunContext, StrategyNode, StrategyView, Topology, WaitResult,
 };
 use quorate_journal::{
     ActionKind, ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CapturedOutput,
@@ -56,6 +56,8 @@ pub struct DryRun {
     pub printing: Vec<(String, Vec<u8>)>,
     /// The initial files of each node: path and content.
     pub files: Vec<(String, Vec<u8>)>,
+    /// The permissions that a command's plan has besides those of its manifest.
+    pub granted: Vec<Permission>,
 }
 
 /// One thing that a component did during a dry run.
@@ -127,7 +129,8 @@ impl DryRun {
         let disks: Arc<[_]> = nodes.iter().map(|_| disk()).collect();
         let stages = stage_validation::validate_plan(command.manifest(), plan)
             .map_err(EngineError::usage)?;
-        check_plan(&Permissions::default(), command.manifest(), spec, &nodes, &stages)?;
+        let permissions = Permissions::with_grants(&self.granted);
+        check_plan(&permissions, command.manifest(), spec, &nodes, &stages)?;
         let mut policy = policy::with_stages(Policy::default(), spec, command.manifest(), &stages)?;
         policy::resolve_stage_names(&mut policy, &node_hosts(&nodes))?;
         let topology = Arc::new(simulated_topology::build_topology(&nodes)?);

@@ -1,7 +1,9 @@
 //! Loads a component, installed or not, for inspection and dry runs. It gets no access to nodes.
 use super::{PluginCandidate, PluginManager};
 use crate::{EngineError, prepare::command_arguments::check_defaults};
+use quorate_contract::Permission;
 use quorate_ports::{CommandHost, ComponentKind, StrategyHost};
+use quorate_wasm::Permissions;
 use std::sync::Arc;
 
 /// A loaded component that can report its manifest and do a dry run.
@@ -13,19 +15,22 @@ pub enum SandboxedComponent {
 }
 
 impl PluginManager {
-    /// Compiles and loads a candidate.
+    /// Compiles and loads a candidate. A command gets `granted` besides its manifest's permissions.
     ///
     /// # Errors
     /// As [`PluginManager::read_manifest`].
     pub async fn load_sandboxed(
         &self,
         candidate: &PluginCandidate,
+        granted: &[Permission],
     ) -> Result<SandboxedComponent, EngineError> {
         let engine = self.wasm_engine_for(candidate)?;
         let (source, bytes) = (candidate.source.as_str(), candidate.bytes.clone());
         let component = match candidate.kind {
             ComponentKind::Command => {
-                SandboxedComponent::Command(engine.load(source, bytes).await?)
+                let permissions = Permissions::with_grants(granted);
+                let command = engine.load_with_permissions(source, bytes, permissions).await?;
+                SandboxedComponent::Command(command)
             }
             ComponentKind::Strategy => {
                 SandboxedComponent::Strategy(engine.load_strategy(source, bytes).await?)

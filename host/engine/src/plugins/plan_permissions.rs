@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn ring_change_needs_its_permission() {
         let why = check(&[], &all_flags(), false).unwrap_err();
-        assert!(why.contains("quorate plugin grant a change-ring"), "{why}");
+        assert!(why.contains("--grant change-ring"), "{why}");
     }
 
     #[test]

@@ -9,7 +9,8 @@ pub(crate) fn grant(
     name: &str,
     names: &[String],
 ) -> Result<u8, EngineError> {
-    let permissions = names.iter().map(|name| parse(name)).collect::<Result<Vec<_>, _>>()?;
+    let permissions =
+        names.iter().map(|name| parse_permission(name)).collect::<Result<Vec<_>, _>>()?;
     plugins.grant(name, &permissions)?;
     for permission in permissions {
         print_line(&format!("{name} may now {} ({permission})", permission.description()));
@@ -17,10 +18,11 @@ pub(crate) fn grant(
     Ok(0)
 }
 
-fn parse(name: &str) -> Result<Permission, EngineError> {
+/// Parses the name of a permission that no import stands for.
+pub(super) fn parse_permission(name: &str) -> Result<Permission, EngineError> {
     Permission::from_name(name).ok_or_else(|| {
         let known = Vec::from_iter(Permission::ALL.iter().map(|known| known.name()));
-        EngineError::usage(format!("cannot grant '{name}' to an installed plugin"))
+        EngineError::usage(format!("cannot grant '{name}': it is no permission of a manifest"))
             .hint(format!("use one of: {}", known.join(", ")))
     })
 }

@@ -2,6 +2,7 @@
 //! executed. The text is deterministic, so it can be stored and compared.
 use super::{
     build::{find_project, warn_if_stale},
+    grant::parse_permission,
     transcript::{self, TranscriptGroup},
     with_compile_message,
 };
@@ -29,6 +30,7 @@ pub(crate) async fn test(plugins: &PluginManager, args: &TestArgs) -> Result<u8,
         nodes: [args.dcs, args.racks, args.nodes],
         state: args.state.clone(),
         version: args.cassandra.clone(),
+        granted: args.grant.iter().map(|name| parse_permission(name)).collect::<Result<_, _>>()?,
         failing: args.failing.clone(),
         files: args.node_file.iter().map(|text| parse_node_file(text)).collect::<Result<_, _>>()?,
         printing: args
@@ -40,7 +42,8 @@ pub(crate) async fn test(plugins: &PluginManager, args: &TestArgs) -> Result<u8,
     let dir = tempfile::tempdir().map_err(EngineError::not_started)?;
     let offer = plugins.fetch(&component_file(dir.path(), &args.file)?, None)?;
     warn_if_stale(Path::new(&args.file));
-    let result = match with_compile_message(plugins.load_sandboxed(&offer)).await? {
+    let component = with_compile_message(plugins.load_sandboxed(&offer, &dry_run.granted)).await?;
+    let result = match component {
         SandboxedComponent::Command(command) => {
             let manifest = command.manifest();
             print_line(&format!(
