@@ -15,3 +15,4 @@ func cqlHost(host Host) CQLHost             { return host.(CQLHost) }
 func cqlChangeHost(host Host) CQLChangeHost { return host.(CQLChangeHost) }
 func machinesHost(host Host) MachinesHost   { return host.(MachinesHost) }
 func repairsHost(host Host) RepairsHost     { return host.(RepairsHost) }
+func backupsHost(host Host) BackupsHost     { return host.(BackupsHost) }

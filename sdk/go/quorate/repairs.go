@@ -54,7 +54,7 @@ type RepairsHost interface {
 type Repairs struct{ host RepairsHost }
 
 // RepairsOf returns the job's repairs. It needs `import quorate:plugin/repairs@0.1.0;` in
-// wit/world.wit, and no permission.
+// wit/world.wit. Add needs the permission `report-repairs`.
 func RepairsOf(node *Node) Repairs { return Repairs{repairsHost(node.host)} }
 
 // Add journals a repair. Call it only after Cassandra has reported success.

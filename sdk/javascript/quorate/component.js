@@ -64,7 +64,7 @@ function place(error) {
 /** The host's functions with JavaScript's types. */
 function hostOf({
   log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables,
-  cql, cqlChange, machines, repairs,
+  cql, cqlChange, machines, repairs, backups,
 }) {
   const granted = (one, name) => {
     if (one) return one;
@@ -106,6 +106,10 @@ function hostOf({
     addRepaired: (repaired) => asked(() => granted(repairs, 'repairs').add(repaired)),
     remaining: (query) => asked(() => granted(repairs, 'repairs').remaining(query)),
     ring: (refresh) => asked(() => granted(repairs, 'repairs').ring(refresh)),
+    backupContext: () => asked(() => granted(backups, 'backups').context()),
+    groupRings: (rings) => asked(() => granted(backups, 'backups').groupRings(rings)),
+    jobState: (job) => asked(() => granted(backups, 'backups').jobState(job)),
+    reportBackups: (report) => asked(() => granted(backups, 'backups').report(report)),
     changed: () => asked(() => granted(tunables, 'tunables').changed()),
   };
 }

@@ -13,6 +13,7 @@
  * have to be text themselves: others are a `Failure` with the code `invalid`, and nothing runs.
  */
 
+import type { Backups } from './backups.js';
 import type { Cql } from './cql.js';
 import type { Files, Upload } from './files.js';
 import type { Machines, NewMachine } from './machines.js';
@@ -21,6 +22,7 @@ import type { Replicas } from './replicas.js';
 
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
 export { ServiceCommand } from './service.js';
+export type { BackupContext, Backups, RingRecord } from './backups.js';
 export type { Cql, CqlLogin, CqlOptions, CqlRows, CqlValue } from './cql.js';
 export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
 export type { Machine, Machines, NewMachine } from './machines.js';
@@ -333,6 +335,8 @@ export class Node {
   get replicas(): Replicas;
   /** The job's repaired and remaining ranges. wit/world.wit must import `repairs`. */
   get repairs(): Repairs;
+  /** The cluster's history of backups. wit/world.wit must import `backups`. */
+  get backups(): Backups;
   /** CQL statements. wit/world.wit must import `cql`, `cql-change` or both. */
   get cql(): Cql;
   /** The machines of the cluster's provider. wit/world.wit must import `machines`. */

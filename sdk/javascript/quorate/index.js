@@ -1,5 +1,6 @@
 // Writes commands and strategies for quorate in JavaScript. What everything is for stands in
 // index.d.ts, which editors show.
+import { backupsOf } from './backups.js';
 import { cqlOf } from './cql.js';
 import { filesOf } from './files.js';
 import { machinesOf } from './machines.js';
@@ -196,6 +197,10 @@ export class Node {
 
   get repairs() {
     return repairsOf(this.#host);
+  }
+
+  get backups() {
+    return backupsOf(this.#host);
   }
 
   get cql() {

@@ -29,7 +29,8 @@ export interface RepairKind {
 
 /**
  * Journals repairs, so that retries keep them and `quorate repairs status` counts them.
- * Needs `import quorate:plugin/repairs@0.1.0;` in wit/world.wit, and no permission.
+ * Needs `import quorate:plugin/repairs@0.1.0;` in wit/world.wit. `add` needs the permission
+ * `report-repairs`.
  */
 export interface Repairs {
   /** Journals a repair for which Cassandra has reported success. */

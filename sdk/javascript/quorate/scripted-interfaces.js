@@ -25,6 +25,8 @@ export class ScriptedInterfaces {
   claims = [];
   /** @type {import('./testing.js').Scripted['repaired']} */
   repaired = [];
+  /** @type {import('./testing.js').Scripted['backupReports']} */
+  backupReports = [];
   /** @type {import('./cql.js').CqlOptions[]} */
   cqlOptions = [];
 
@@ -87,6 +89,19 @@ export class ScriptedInterfaces {
 
   /** @type {import('./repairs.js').RepairsHost['ring']} */
   ring = (refresh) => json(this.#next(refresh ? 'repairs ring refresh' : 'repairs ring'));
+
+  backupContext = () => json(this.#next('backups context'));
+
+  groupRings = () => json(this.#next('backups group-rings'));
+
+  /** @type {import('./backups.js').BackupsHost['jobState']} */
+  jobState = (job) => json(this.#next(`backups job-state ${job}`));
+
+  /** @type {import('./backups.js').BackupsHost['reportBackups']} */
+  reportBackups = (report) => {
+    this.backupReports.push(JSON.parse(report));
+    this.#next('backups report');
+  };
 
   // The keys are the names of arguments, which keep their spelling.
   changed = () => JSON.stringify(this.#next('tunables'));

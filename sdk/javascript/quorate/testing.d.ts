@@ -26,6 +26,10 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `repairs add KEYSPACE` | none |
  * | `repairs remaining KEYSPACE` | `RemainingRanges` |
  * | `repairs ring`, `repairs ring refresh` | `RingState` |
+ * | `backups context` | `BackupContext` |
+ * | `backups group-rings` | a list of numbers |
+ * | `backups job-state JOB` | a string |
+ * | `backups report` | none |
  * | `machines create`, `machines find KEY` | `Machine`, or none if `find` finds none |
  * | `sleep MS`, `remove PATH`, `release MS`, `machines stop KEY`, `machines delete KEY` | none |
  */
@@ -43,6 +47,8 @@ export class Scripted {
   claims: { nodes: string[]; gates: string[]; patienceMs: number }[];
   /** The contract's `RepairedRanges` of each `repairs add`. */
   repaired: Record<string, unknown>[];
+  /** The contract's `BackupReport` of each `backups report`. */
+  backupReports: Record<string, unknown>[];
   /** The options of each CQL statement. */
   cqlOptions: CqlOptions[];
   /** The result of `node.now()`. It begins at 2026-01-01 and advances with each sleep. */

@@ -18,6 +18,10 @@ import json
 from dataclasses import dataclass, field
 from typing import Any, Callable, Literal, Protocol, Sequence, TypeVar, Union, cast
 
+from .backups import BackupContext as BackupContext
+from .backups import Backups as Backups
+from .backups import BackupsHost
+from .backups import RingRecord as RingRecord
 from .cql import DEFAULT_PASSWORD as DEFAULT_PASSWORD
 from .cql import RANDOM_PASSWORD as RANDOM_PASSWORD
 from .cql import Cql as Cql
@@ -294,6 +298,11 @@ class Node:
     def repairs(self) -> Repairs:
         """The job's repaired and remaining ranges. wit/world.wit must import `repairs`."""
         return Repairs(cast(RepairsHost, self._host))
+
+    @property
+    def backups(self) -> Backups:
+        """The cluster's history of backups. wit/world.wit must import `backups`."""
+        return Backups(cast(BackupsHost, self._host))
 
     @property
     def cql(self) -> Cql:

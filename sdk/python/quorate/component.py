@@ -54,6 +54,10 @@ try:
 except ImportError:
     repairs = None
 try:
+    from wit_world.imports import backups
+except ImportError:
+    backups = None
+try:
     from wit_world.imports import tunables
 except ImportError:
     tunables = None
@@ -197,6 +201,18 @@ class _Host:
 
     def ring(self, refresh: bool) -> str:
         return _asked(_granted(repairs, "repairs").ring, refresh)
+
+    def backup_context(self) -> str:
+        return _asked(_granted(backups, "backups").context)
+
+    def group_rings(self, rings: str) -> str:
+        return _asked(_granted(backups, "backups").group_rings, rings)
+
+    def job_state(self, job: str) -> str:
+        return _asked(_granted(backups, "backups").job_state, job)
+
+    def report_backups(self, report: str) -> None:
+        _asked(_granted(backups, "backups").report, report)
 
     def changed(self) -> str:
         return _asked(_granted(tunables, "tunables").changed)

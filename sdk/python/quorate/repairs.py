@@ -1,6 +1,7 @@
 """The ranges that the job has repaired, and those that are left: `node.repairs`.
 
-Needs `import quorate:plugin/repairs@0.1.0;` in wit/world.wit, and no permission.
+Needs `import quorate:plugin/repairs@0.1.0;` in wit/world.wit. `add` needs the permission
+`report-repairs`.
 """
 
 from __future__ import annotations

@@ -20,7 +20,9 @@ class ScriptedInterfaces(ABC):
     `tunables`: a dict of the changed arguments; `cql STATEMENT` and `cql-change STATEMENT`:
     `CqlRows`, or None for no rows; `machines create`: `Machine`; `machines find KEY`: `Machine` or
     None; `machines stop KEY` and `machines delete KEY`: None; `repairs add KEYSPACE`: None;
-    `repairs remaining KEYSPACE`: `RemainingRanges`; `repairs ring [refresh]`: `RingState`.
+    `repairs remaining KEYSPACE`: `RemainingRanges`; `repairs ring [refresh]`: `RingState`;
+    `backups context`: `BackupContext`; `backups group-rings`: a list of numbers;
+    `backups job-state JOB`: a string; `backups report`: None.
     """
 
     def __init__(self) -> None:
@@ -30,6 +32,8 @@ class ScriptedInterfaces(ABC):
         """The contract's `Claim` of each `claim`."""
         self.repaired: list[dict[str, Any]] = []
         """The contract's `RepairedRanges` of each `repairs add`."""
+        self.backup_reports: list[dict[str, Any]] = []
+        """The contract's `BackupReport` of each `backups report`."""
         self.cql_options: list[CqlOptions] = []
         """The options of each CQL statement."""
 
@@ -82,6 +86,19 @@ class ScriptedInterfaces(ABC):
 
     def ring(self, refresh: bool) -> str:
         return _json(self._next("repairs ring refresh" if refresh else "repairs ring"))
+
+    def backup_context(self) -> str:
+        return _json(self._next("backups context"))
+
+    def group_rings(self, rings: str) -> str:
+        return _json(self._next("backups group-rings"))
+
+    def job_state(self, job: str) -> str:
+        return _json(self._next(f"backups job-state {job}"))
+
+    def report_backups(self, report: str) -> None:
+        self.backup_reports.append(json.loads(report))
+        self._next("backups report")
 
     def changed(self) -> str:
         return _json(self._next("tunables"))

@@ -13,7 +13,7 @@ var manifest = quorate.Manifest{
 	Summary: "Any",
 	Impact:  "none",
 
-	Permissions: []string{"report-repairs"},
+	Permissions: []string{"report-repairs", "report-backups"},
 	Arguments: []quorate.Argument{
 		{Name: "jar", Kind: "upload", Help: "Any"},
 		{Name: "rest", Kind: "duration", Help: "Any", Tunable: true},
@@ -61,6 +61,8 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 		return lockRole(node, args)
 	case "machines":
 		return swapMachine(node)
+	case "backups":
+		return reportBackups(node)
 	case "repairs":
 		return addRemaining(node)
 	}
@@ -106,6 +108,15 @@ func swapMachine(node *quorate.Node) (quorate.Outcome, error) {
 	check(machines.Stop("n2"))
 	check(machines.Delete("n2"))
 	return quorate.Done(fmt.Sprintf("%s %s %s", created.Name, created.Address, old.ID))
+}
+
+func reportBackups(node *quorate.Node) (quorate.Outcome, error) {
+	backups := quorate.BackupsOf(node)
+	context := must(backups.Context())
+	groups := must(backups.GroupRings([]quorate.RingRecord{context.Ring}))
+	check(backups.ReportMade(must(backups.JobState("j1")) == "closed" && context.HasApprovals))
+	check(backups.ReportChanged([]int64{1767225600000}, "removed", nil))
+	return quorate.Done(fmt.Sprint(groups[0]))
 }
 
 func addRemaining(node *quorate.Node) (quorate.Outcome, error) {

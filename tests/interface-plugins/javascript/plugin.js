@@ -6,7 +6,7 @@ const manifest = {
   version: '0.1.0',
   summary: 'Any',
   impact: 'none',
-  permissions: ['report-repairs'],
+  permissions: ['report-repairs', 'report-backups'],
   clusterChange: 'delete',
   arguments: [
     { name: 'jar', kind: 'upload', help: 'Any' },
@@ -20,6 +20,7 @@ function run(node, args) {
   if (node.context.stage === 'cql') return lockRole(node, args);
   if (node.context.stage === 'machines') return swapMachine(node);
   if (node.context.stage === 'repairs') return addRemaining(node);
+  if (node.context.stage === 'backups') return reportBackups(node);
   const [peer] = node.newHosts;
   if (peer) {
     const text = new TextDecoder().decode(node.readPeer(peer, '/conf', 2 ** 32));
@@ -53,6 +54,14 @@ function swapMachine({ machines }) {
   machines.stop('n2');
   machines.delete('n2');
   return done(`${created.name} ${created.address} ${old.id}`);
+}
+
+function reportBackups({ backups }) {
+  const { ring, hasApprovals } = backups.context();
+  const [group] = backups.groupRings([ring]);
+  backups.reportMade({ complete: backups.jobState('j1') === 'closed' && hasApprovals });
+  backups.reportChanged([1767225600000], 'removed');
+  return done(String(group));
 }
 
 function addRemaining({ repairs }) {

@@ -41,7 +41,7 @@ def plan(_args: Args, context: dict[str, Any]) -> list[dict[str, Any]]:
     version="0.1.0",
     summary="Any",
     impact="none",
-    permissions=["report-repairs"],
+    permissions=["report-repairs", "report-backups"],
     arguments=[
         argument("jar", "upload", "Any"),
         argument("rest", "duration", "Any", tunable=True),
@@ -58,6 +58,8 @@ def run(node: Node, args: Args) -> Outcome:
         return swap_machine(node)
     if node.context["stage"] == "repairs":
         return add_remaining(node)
+    if node.context["stage"] == "backups":
+        return report_backups(node)
     if peers := node.new_hosts:
         text = node.read_peer(peers[0], "/conf", 2**32).decode()
         call = node.peer_script(peers[0], "df", text, NODETOOL_CALL, timeout_ms=5)
@@ -92,6 +94,14 @@ def swap_machine(node: Node) -> Outcome:
     node.machines.stop("n2")
     node.machines.delete("n2")
     return Done(f"{new.name} {new.address} {old.id}")
+
+
+def report_backups(node: Node) -> Outcome:
+    context = node.backups.context()
+    groups = node.backups.group_rings([context.ring])
+    node.backups.report_made(complete=node.backups.job_state("j1") == "closed" and context.has_approvals)
+    node.backups.report_changed([1767225600000], "removed")
+    return Done(str(groups[0]))
 
 
 def add_remaining(node: Node) -> Outcome:

@@ -24,6 +24,10 @@ import (
 //	repairs add KEYSPACE                    no value
 //	repairs remaining KEYSPACE              quorate.RemainingRanges
 //	repairs ring, repairs ring refresh      quorate.RingState
+//	backups context                         quorate.BackupContext
+//	backups group-rings                     []int
+//	backups job-state JOB                   string
+//	backups report                          no value
 //	remove PATH, release MS                 no value
 
 // Write is the content and the options of a `write`, `put` or `copy`. Only `write` has content.
@@ -186,4 +190,19 @@ func (s *Scripted) Ring(refresh bool) (string, error) {
 		return s.value("repairs ring refresh")
 	}
 	return s.value("repairs ring")
+}
+
+// BackupContext implements [quorate.BackupsHost].
+func (s *Scripted) BackupContext() (string, error) { return s.value("backups context") }
+
+// GroupRings implements [quorate.BackupsHost].
+func (s *Scripted) GroupRings(string) (string, error) { return s.value("backups group-rings") }
+
+// JobState implements [quorate.BackupsHost].
+func (s *Scripted) JobState(job string) (string, error) { return s.value("backups job-state " + job) }
+
+// ReportBackups implements [quorate.BackupsHost].
+func (s *Scripted) ReportBackups(report string) error {
+	s.BackupReports = append(s.BackupReports, report)
+	return s.next("backups report").Err
 }

@@ -29,6 +29,8 @@ type Scripted struct {
 
 	Repaired []quorate.RepairedRanges // each `repairs add`, in order
 
+	BackupReports []string // the JSON of each `backups report`, in order
+
 	script []Reply
 	test   testing.TB
 }

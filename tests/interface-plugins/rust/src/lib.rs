@@ -1,10 +1,10 @@
 //! Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls.
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, ChangeKind, Claim, ClusterChange, Cql, CqlChange, CqlLogin,
-    CqlOptions, Failure, Files, Host, Impact, Machines, Manifest, NODETOOL_CALL, NewMachine, Node,
-    Outcome, PeerFiles, PeerScript, Permission, PlanContext, PlanDocument, RANDOM_PASSWORD,
-    RepairQuery, RepairedRanges, Repairs, Replicas, RingChange, Select, Stage, TokenSpan, Tunables,
-    WriteOptions, argument,
+    Args, Argument, ArgumentKind, BackupChange, BackupReport, Backups, ChangeKind, Claim,
+    ClusterChange, Cql, CqlChange, CqlLogin, CqlOptions, Failure, Files, Host, Impact, JobState,
+    Machines, Manifest, NODETOOL_CALL, NewMachine, Node, Outcome, PeerFiles, PeerScript,
+    Permission, PlanContext, PlanDocument, RANDOM_PASSWORD, RepairQuery, RepairedRanges, Repairs,
+    Replicas, RingChange, Select, Stage, TokenSpan, Tunables, WriteOptions, argument,
     cql::{quote_name, quote_string},
 };
 
@@ -18,7 +18,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest, add, password],
         cluster_change: Some(ClusterChange::Delete),
-        permissions: vec![Permission::ReportRepairs],
+        permissions: vec![Permission::ReportRepairs, Permission::ReportBackups],
         ..quorate_sdk::manifest("interfaces", "0.1.0", "Any", Impact::None)
     }
 }
@@ -51,6 +51,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// Uses the interface that the stage, a new host or an upload selects, or else locks ranges.
 pub fn run<
     H: Host
+        + Backups
         + Files
         + PeerFiles
         + PeerScript
@@ -67,6 +68,7 @@ pub fn run<
     match node.context().stage.as_str() {
         "cql" => return lock_role(node.host(), args),
         "machines" => return swap_machine(node.host()),
+        "backups" => return report_backups(node.host()),
         "repairs" => return add_remaining(node.host()),
         _ => {}
     }
@@ -117,6 +119,16 @@ fn swap_machine(machines: &impl Machines) -> Result<Outcome, Failure> {
     machines.stop_machine("n2")?;
     machines.delete_machine("n2")?;
     Ok(Outcome::done(format!("{} {} {}", new.name, new.address, old.id)))
+}
+
+fn report_backups(host: &impl Backups) -> Result<Outcome, Failure> {
+    let context = host.backup_context()?;
+    let groups = host.group_rings(&[context.ring])?;
+    let complete = host.job_state("j1")? == JobState::Closed && context.has_approvals;
+    host.report_backups(&BackupReport::Made { complete })?;
+    let (backups, to) = (vec![1_767_225_600_000], BackupChange::Removed);
+    host.report_backups(&BackupReport::Changed { backups, ring: None, to })?;
+    Ok(Outcome::done(groups[0].to_string()))
 }
 
 fn add_remaining(repairs: &impl Repairs) -> Result<Outcome, Failure> {

@@ -267,7 +267,7 @@ impl HostCalls for CaseHost {
             JobCall::Ranges(keyspace) => format!("ranges {keyspace}"),
             JobCall::Claim(claim) => format!("claim {}", serde_json::to_string(&claim).unwrap()),
             JobCall::Release(rest_ms) => format!("release {rest_ms}"),
-            JobCall::Backups(call) => call.to_string(),
+            JobCall::Backups(call) => format!("backups {}", serde_json::to_string(&call).unwrap()),
             JobCall::Tunables => "tunables".into(),
             JobCall::Repairs(call) => format!("repairs {}", serde_json::to_string(&call).unwrap()),
             JobCall::Machine(call) => match call.parts() {
@@ -438,7 +438,7 @@ async fn check_interfaces(language: &str) {
     copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
     if language != "rust" {
         let world = project.join("wit/world.wit");
-        let imports = ["peer-files", "peer-script", "cql", "cql-change", "machines"]
+        let imports = ["peer-files", "peer-script", "cql", "cql-change", "machines", "backups"]
             .map(|name| format!("  import quorate:plugin/{name}@0.1.0;\n"));
         replace_in(&world, "  import quorate:plugin/nodetool@0.1.0;\n", &imports.concat());
         replace_in(&world, "plugin/shell@", "plugin/files@");
