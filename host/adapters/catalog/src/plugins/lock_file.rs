@@ -106,6 +106,10 @@ mod kind {
 }
 
 #[cfg(test)]
+#[path = "../../../../../tests/golden/samples.rs"]
+mod samples;
+
+#[cfg(test)]
 mod tests {
     use super::*;
 
@@ -144,6 +148,20 @@ at = 2026-12-20T20:15:00Z
         assert_eq!(render(read(TEXT).unwrap()).unwrap(), TEXT);
         assert!(read("").unwrap().is_empty());
         assert!(read(&render(BTreeMap::new()).unwrap()).unwrap().is_empty());
+    }
+
+    #[test]
+    fn golden_samples_keep_their_grants() {
+        let mut explicit = 0;
+        for sample in samples::of_all_releases("plugins.lock") {
+            let text = samples::text(&sample);
+            let entries = read(&text).unwrap();
+            explicit += entries.values().filter(|entry| entry.explicit_grants).count();
+            let written = render(entries).unwrap();
+            let [old, new] = [text, written].map(|text| text.parse::<toml::Table>().unwrap());
+            assert_eq!(old, new, "{}", sample.display());
+        }
+        assert!(explicit > 0, "no sample has explicit-grants");
     }
 
     #[test]
