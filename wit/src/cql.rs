@@ -15,7 +15,7 @@ pub const DEFAULT_PASSWORD: &str = "{quorate:default-password}";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CqlOptions {
-    /// The key of the target that coordinates the statement. If absent, the current node.
+    /// The key of the coordinator; for a change, that of a target. If absent, the current node.
     #[serde(skip_serializing_if = "is_default")]
     pub node: Option<String>,
     /// The consistency level. If absent, `LOCAL_QUORUM`.
