@@ -2,12 +2,16 @@
 from __future__ import annotations
 
 import functools
+import os
 import re
 import shlex
+import subprocess
 import time
 from pathlib import Path
 
 from cluster import Cluster, Shape
+from install import HERE
+from old_data import COUNTERS, Counters
 from oracle import KEYSPACE, TABLE, Oracle, harmless
 from quorate import Quorate
 from scenarios import RUN_TIMEOUT, Scenario
@@ -15,6 +19,8 @@ from scenarios import RUN_TIMEOUT, Scenario
 SHAPE = Shape(own_reads=True, second_disk=True)
 
 ROLL_BACK_SECONDS = 120
+
+PLUGINS = HERE.parents[1] / "plugins"
 
 
 def unknown_key_is_rolled_back(cluster: Cluster, quorate: Quorate) -> None:
@@ -103,6 +109,48 @@ def scrub_replaces_sstables(mode: str, args: tuple[str, ...], cluster: Cluster, 
         quorate.perform("scrub", "--host", node.address, "--mode", mode, *TABLE, *args)
     kept = before & {(path, path.stat().st_mtime_ns) for path in node.sstables(KEYSPACE)}
     assert before and not kept, f"of {len(before)} SSTables these are still there: {kept}"
+    if mode == "offline":
+        check_counter_detection(cluster)
+        check_start_block(cluster)
+
+
+def run_on_data(cluster: Cluster, script: str, *args: str, table: str = "rows") -> str:
+    """Runs a plugin's script on the data directories of the last node, and returns its output."""
+    words = ["sh", PLUGINS / script, *args, *(cluster.nodes[-1].directory / disk for disk in ("data", "data2"))]
+    variables = {"PATH": os.environ["PATH"], "KEYSPACE": KEYSPACE, "TABLE": table, "JOB": "test"}
+    return subprocess.check_output(words, env=variables, text=True, timeout=60).strip()
+
+
+def check_counter_detection(cluster: Cluster) -> None:
+    """Real files tell a counter table from another: by schema.cql at once, and by Statistics.db after a flush."""
+    node = cluster.nodes[-1]
+    node.tell("snapshot", "--skip-flush", "-t", "before", KEYSPACE)
+    Counters(cluster).add_ten_times(1)
+    node.tell("snapshot", "--skip-flush", "-t", "after", KEYSPACE)
+    for tag, wanted in (("before", ""), ("after", f"counters {KEYSPACE}")):
+        found = run_on_data(cluster, "lib/membership/src/counters.sh", tag, KEYSPACE)
+        assert found == wanted, f"the snapshot {tag} shows {found!r}"
+        node.tell("clearsnapshot", "-t", tag)
+    node.tell("flush", KEYSPACE)
+    for table, wanted in (("rows", "no"), ("counters", "yes")):
+        found = run_on_data(cluster, "commands/scrub/src/table.sh", "counters", table=table)
+        assert found == wanted, f"scrub answers {found!r} for the table {table}"
+    cluster.execute(f"DROP TABLE {COUNTERS}")
+
+
+def check_start_block(cluster: Cluster) -> None:
+    node = cluster.nodes[-1]
+    run_on_data(cluster, "commands/scrub/src/table.sh", "block")
+    try:
+        node.service("restart")
+        until = time.monotonic() + RUN_TIMEOUT
+        while node.pid():
+            assert not node.serves() and time.monotonic() < until, f"{node} runs despite the block"
+            time.sleep(0.2)
+        assert node.count_logged("being_scrubbed_by_quorate_job_test"), f"{node.log} does not name the block"
+    finally:
+        run_on_data(cluster, "commands/scrub/src/table.sh", "unblock")
+    cluster.restore()
 
 
 def flatten_keeps_the_node(cluster: Cluster, quorate: Quorate) -> None:
