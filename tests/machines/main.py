@@ -77,7 +77,7 @@ def run_suite(suite: Suite, cluster: Machines, args: argparse.Namespace) -> list
     results, began = [], time.monotonic()
     try:
         with cluster:
-            bed = Testbed(cluster, args.quorate.absolute(), args.cache.absolute() / "compiled")
+            bed = Testbed(cluster, args.quorate.absolute())
             print(f"{suite.name}: {suite.release.version} is up after {time.monotonic() - began:.0f} s", flush=True)
             for test in suite.tests:
                 results.append(run_test(suite, test, bed))

@@ -21,14 +21,10 @@ RATE = 10
 
 
 class Testbed:
-    def __init__(self, cluster: Machines, binary: Path, compiled: Path):
-        """`compiled` keeps quorate's compiled commands from one cluster to the next."""
+    def __init__(self, cluster: Machines, binary: Path):
         self.cluster = cluster
         self.nodes = cluster.nodes
         self.quorate = Quorate(binary, cluster)
-        for directory in (self.quorate.home, compiled):
-            directory.mkdir(mode=0o700, exist_ok=True)
-        (self.quorate.home / "cache").symlink_to(compiled)
         self.oracle = Oracle(cluster)
         self.sudoers: Sudoers | None = None
 

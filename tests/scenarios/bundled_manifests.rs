@@ -1,5 +1,5 @@
-//! What quorate knows about its bundled commands without compiling them. The test is here because
-//! the scenarios compile all of them anyway.
+//! The stored manifests of the bundled commands. The test compiles all commands into the shared
+//! cache, so `cargo xtask test` runs it before the other scenarios.
 use crate::shared_cache::shared_cache;
 use quorate_contract::Manifest;
 use quorate_ports::CommandHost;

@@ -1,5 +1,7 @@
 //! One cache of compiled components for all scenarios. Compiling a command takes longer than most
 //! of them.
+use quorate_bundled::Bundled;
+use quorate_fixtures::once_per_run;
 use quorate_wasm::{WasmEngine, WasmEngineOptions};
 use std::{
     fs,
@@ -19,23 +21,32 @@ pub fn home_with_shared_cache() -> TempDir {
     home
 }
 
-/// Returns the shared directory. The first call compiles the bundled commands, which tests that
-/// start together would otherwise each compile.
+/// Returns the shared directory, which the Python suites use too.
 pub fn shared_cache() -> &'static Path {
     static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
     DIRECTORY.get_or_init(|| {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled");
-        // On a thread of its own, since the caller is inside a runtime.
-        thread::scope(|scope| scope.spawn(|| compile_bundled_commands(&directory)).join().unwrap());
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(&directory).unwrap();
         directory
     })
 }
 
-#[tokio::main]
-async fn compile_bundled_commands(directory: &Path) {
-    let cache_dir = Some(directory.to_owned());
-    let engine = WasmEngine::new(WasmEngineOptions { cache_dir, ..Default::default() }).unwrap();
-    for command in quorate_bundled::commands() {
-        engine.load(command.name, command.bytes()).await.unwrap();
+/// Compiles the bundled commands that a command line names. Tests that start together would
+/// otherwise each compile them.
+pub fn compile_commands_in(words: &[&str]) {
+    for command in
+        quorate_bundled::commands().iter().filter(|command| words.contains(&command.name))
+    {
+        once_per_run(env!("CARGO_TARGET_TMPDIR"), &format!("command-{}", command.name), || {
+            // On a thread of its own, since the caller is inside a runtime.
+            thread::scope(|scope| scope.spawn(|| compile(command)).join().unwrap());
+        });
     }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn compile(command: &'static Bundled) {
+    let cache_dir = Some(shared_cache().to_owned());
+    let engine = WasmEngine::new(WasmEngineOptions { cache_dir, ..Default::default() }).unwrap();
+    engine.load(command.name, command.bytes()).await.unwrap();
 }

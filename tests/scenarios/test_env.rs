@@ -1,6 +1,6 @@
 //! The shared fixture of the scenarios: a simulated cluster, a home directory, and helpers that run
 //! the real binary.
-use crate::shared_cache::{home_with_shared_cache, shared_cache};
+use crate::shared_cache::{compile_commands_in, home_with_shared_cache, shared_cache};
 use quorate_sim::{CqlSpec, Sim, SimRelease, SimSpec, Timings};
 use std::{
     fs,
@@ -301,6 +301,7 @@ pub fn files_containing(directory: &Path, text: &str) -> Vec<PathBuf> {
 /// Builds a command with only the environment of an operator who has this home directory.
 pub fn operator_command(home: &Path, program: &Path, words: &[&str]) -> Command {
     quorate_signals::restore_defaults_for_children();
+    compile_commands_in(words);
     let mut command = Command::new(program);
     command
         .args(words)

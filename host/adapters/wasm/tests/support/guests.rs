@@ -1,5 +1,6 @@
 //! Builds the test components. The scenario tests use this file too.
-use std::path::{Path, PathBuf};
+use quorate_fixtures::once_per_run;
+use std::path::Path;
 
 /// Removes the flags and wrappers of the test build from a program's environment. They are meant
 /// for the host, not for what the program builds.
@@ -15,28 +16,29 @@ pub fn clear_build_env(program: &mut std::process::Command) {
     }
 }
 
-/// Builds the matching components of a folder of `tests`, and returns their directory.
-pub fn build_guests(folder: &str, profile: &str, pattern: &str, target: &Path) -> PathBuf {
+/// Returns a component of a folder of `tests`. It is built beside the bundled components and in
+/// their profile, so that it reuses their dependencies.
+pub fn guest(folder: &str, name: &str) -> Vec<u8> {
+    let target = std::env::current_exe().unwrap().with_file_name("../build/quorate-components");
+    once_per_run(env!("CARGO_TARGET_TMPDIR"), &format!("{folder}-{name}"), || {
+        build(folder, name, &target);
+    });
+    let path = target.join(format!("wasm32-wasip2/quick/examples/{name}.wasm"));
+    std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+fn build(folder: &str, name: &str, target: &Path) {
+    let parents = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    let mut manifests = parents.map(|parent| parent.join(format!("tests/{folder}/Cargo.toml")));
     let mut cargo = std::process::Command::new(env!("CARGO"));
     cargo
-        .args(["build", "--profile", profile, "--locked", "--example", pattern])
+        .args(["build", "--profile", "quick", "--locked", "--example", name])
         .args(["--target", "wasm32-wasip2", "--manifest-path"])
-        .arg(guest_folder(folder).join("Cargo.toml"))
+        .arg(manifests.find(|manifest| manifest.is_file()).unwrap())
         .arg("--target-dir")
         .arg(target);
     clear_build_env(&mut cargo);
     let output = cargo.output().unwrap();
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "tests/{folder} can't be built:\n{text}");
-    target.join("wasm32-wasip2").join(profile).join("examples")
-}
-
-pub fn guest_folder(folder: &str) -> PathBuf {
-    let parents = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-    parents.map(|parent| parent.join("tests").join(folder)).find(|it| it.is_dir()).unwrap()
-}
-
-pub fn read_guest(directory: &Path, name: &str) -> Vec<u8> {
-    let path = directory.join(format!("{name}.wasm"));
-    std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }

@@ -6,7 +6,7 @@ pub mod made;
 
 #[allow(unused_imports, reason = "only one of the test binaries builds projects")]
 pub use guests::clear_build_env;
-use guests::{build_guests, guest_folder, read_guest};
+use guests::guest;
 use quorate_contract::{
     Condition, CqlRows, NodeFacts, NodeState, RunContext, Topology, WaitResult,
 };
@@ -26,22 +26,14 @@ use std::{
 };
 use tokio::sync::{Notify, Semaphore};
 
-/// A component of `tests/hostile-plugins`, which is built by the first call. It is built beside the
-/// bundled components and in their profile, so that it reuses dependencies of theirs.
+/// Returns a component of `tests/hostile-plugins`.
 pub fn hostile(name: &str) -> Vec<u8> {
-    static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    let build = || {
-        let target = std::env::current_exe().unwrap().with_file_name("../build/quorate-components");
-        build_guests("hostile-plugins", "quick", "*", &target)
-    };
-    read_guest(BUILT.get_or_init(build), name)
+    guest("hostile-plugins", name)
 }
 
-/// A component of `tests/frozen-plugins`, which is built by the first call.
+/// Returns a component of `tests/frozen-plugins`.
 pub fn frozen(name: &str) -> Vec<u8> {
-    static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    let target = guest_folder("frozen-plugins").join("target");
-    read_guest(BUILT.get_or_init(|| build_guests("frozen-plugins", "release", "*", &target)), name)
+    guest("frozen-plugins", name)
 }
 
 /// Touches as much stack as a real host call may. A guest must not keep that memory.
@@ -57,15 +49,17 @@ pub fn bundled(name: &str) -> &'static [u8] {
 }
 
 /// Creates an engine that shares compiled components with the other tests of this binary. The first
-/// call in a process empties the cache, so a child process must use [`uncached_engine`].
+/// call of a run empties the cache, so a child process must use [`uncached_engine`].
 pub fn engine(limits: GuestLimits) -> WasmEngine {
     static CACHE: OnceLock<PathBuf> = OnceLock::new();
     let cache = CACHE.get_or_init(|| {
         let name = concat!("compiled-by-", env!("CARGO_CRATE_NAME"));
         let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        if cache.exists() {
-            std::fs::remove_dir_all(&cache).unwrap();
-        }
+        quorate_fixtures::once_per_run(env!("CARGO_TARGET_TMPDIR"), name, || {
+            if cache.exists() {
+                std::fs::remove_dir_all(&cache).unwrap();
+            }
+        });
         cache
     });
     let cache_dir = Some(cache.clone());
