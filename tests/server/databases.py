@@ -62,6 +62,18 @@ def bad_database_is_named_without_its_password(ground: Ground) -> None:
     assert postgres.sql("SELECT has_table_privilege('quorate', 'record', 'UPDATE, DELETE')", name) == ["f"]
 
 
+def provider_does_not_get_the_database_password(ground: Ground) -> None:
+    options = [*ground.postgres.options(ground.database)[:-1], "env:DB_LOGIN"]
+    server, seen = ground.server_in(ground.directory, *options), ground.directory / "seen"
+    server.variables = {"DB_LOGIN": ground.postgres.password, "CLOUD_LOGIN": "kept"}
+    script = f"#!/bin/sh\necho \"${{DB_LOGIN-hidden}} $CLOUD_LOGIN\" >>'{seen}'\nexit 1\n"
+    with server:
+        server.write_secret("provider", script).chmod(0o700)
+        server.add_cluster(ground.test, settings={"provider": "provider", "provider-tag": "test"})
+        server.admin.get("clusters/test/doctor")
+    assert set(seen.read_text().splitlines()) == {"hidden kept"}
+
+
 def frozen_first_host_is_passed_over(ground: Ground) -> None:
     options = ground.postgres.options(ground.database)
     # It accepts connections, and never answers.
@@ -176,6 +188,7 @@ def released_database_opens_whole(ground: Ground) -> None:
 
 TESTS = [
     bad_database_is_named_without_its_password,
+    provider_does_not_get_the_database_password,
     frozen_first_host_is_passed_over,
     home_is_tied_to_its_database,
     migration_keeps_everything,

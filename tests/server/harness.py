@@ -102,6 +102,7 @@ class Server(Process):
         self.home = directory / "home"
         self.secrets = self.home / "secrets"
         self.url = ""
+        self.variables: dict[str, str] = {}
         # Set this to a list to collect the answers of `admin`, and of the clients made from it.
         self.transcript: list[Answer] | None = None
 
@@ -123,7 +124,8 @@ class Server(Process):
 
     def start(self) -> None:
         self.make_home()
-        self.spawn([self.quorate, "serve", "--listen", self.listen, *self.options], environment(self.home))
+        env = environment(self.home) | self.variables
+        self.spawn([self.quorate, "serve", "--listen", self.listen, *self.options], env)
         try:
             self.url = self.wait_for_log(r"listening on (\S+)\n")[1]
         except BaseException:
