@@ -65,12 +65,12 @@ async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
     assert!(!output.out.contains("--yes-through"), "{}", output.out);
 
     let upload = ["--upload", &upload_command(&env)];
-    let output = env.run_job_on_seed("backup", &upload).await.code(0);
-    output.assert_stdout(&format!("the snapshot {tag} still takes space"));
-    let output = env.run_cli(&["cancel", tag.trim_start_matches("backup-")]).await;
-    output.code(0).assert_stdout(&format!("keep the snapshot {tag}"));
+    let next = env.run_job_on_seed("backup", &upload).await.code(0);
+    let cancelled = env.run_cli(&["cancel", tag.trim_start_matches("backup-")]).await;
     env.run_job_on_seed("backup", &upload).await.code(0);
-    assert!(env.sim.disk(0).snapshots().is_empty());
+    assert_eq!(Vec::from_iter(env.sim.disk(0).snapshots()), [""; 0]);
+    next.assert_stdout(&format!("the snapshot {tag} still takes space"));
+    cancelled.code(0).assert_stdout(&format!("keep the snapshot {tag}"));
     env.shutdown_unharmed().await;
 }
 
@@ -99,9 +99,10 @@ async fn backup_and_restore_run_beside_a_dead_machine() {
     let flags =
         [restore_flags(&tag, &download), split_args("--ignore-down-nodes --yes-through load")];
     let output = env.run_job("restore", &flags.concat()).await.code(0);
-    let end = format!(", 1 node skipped; partial result: {dead} was left out");
-    let job = output.assert_stdout(&end).job_id();
-    assert!(!env.run_cli(&["logs", &job]).await.code(0).out.contains("TRUNCATE"));
+    let job = output.job_id();
+    let printed = env.run_cli(&["logs", &job]).await.code(0).out;
+    assert!(!printed.contains("TRUNCATE"), "{printed}");
+    output.assert_stdout(&format!(", 1 node skipped; partial result: {dead} was left out"));
     env.run_cli(&["show", &job]).await.code(0).assert_stdout(&format!("partial  {dead}"));
     assert_eq!(env.order_rows(), [rows[0].clone(), vec![], rows[2].clone()]);
     env.shutdown().await;

@@ -172,7 +172,6 @@ async fn dead_node_is_started_beside_paused_repair() {
     env.wait_until(|sim| sim.held_calls() > 0).await;
     let (job, host) = (repair.job_id(), env.sim.nodes()[1].address.to_string());
     let refused = env.run_job("restart", &["--host", &host]).await.code(3);
-    refused.assert_stderr(&format!("`quorate pause {job}`"));
     env.run_cli(&["pause", &job]).await.code(0);
     env.sim.release_all();
     let config = env.sim.ssh_config().display().to_string();
@@ -183,6 +182,7 @@ async fn dead_node_is_started_beside_paused_repair() {
     }
     env.kill_node(1).await;
     env.run_job("restart", &["--host", &host]).await.code(0);
+    refused.assert_stderr(&format!("`quorate pause {job}`"));
     env.run_cli(&["resume", &job]).await.code(0);
     repair.finish().await.code(0);
     assert_eq!(env.sim.unrepaired("shop"), []);

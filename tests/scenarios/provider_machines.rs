@@ -93,10 +93,11 @@ async fn no_power_off_without_dead_node_and_successor() {
     let provider = TestProvider::owning_members(&env).await;
     let line = format!("{} --yes-through join", replace_line(&provider));
     (0..3).for_each(|observer| env.sim.misreport(observer, 2, Some(false)));
-    env.expect_line(&line, 1, "Cassandra still runs on @2").await;
-    assert_eq!(provider.changing_verbs(), "");
-    env.sim.kill(2);
     provider.set_quota(Some(3));
+    let refused = env.spawn_line(&line).finish().await;
+    assert_eq!(provider.changing_verbs(), "");
+    refused.code(1).assert_stdout(&env.with_addresses("Cassandra still runs on @2"));
+    env.sim.kill(2);
     env.expect_line(&line, 1, "quota").await;
     assert_eq!(provider.changing_verbs(), "create");
     env.shutdown().await;

@@ -129,20 +129,22 @@ async fn partial_repairs_state_their_share() {
     let SimSpec { data_centers, keyspaces, .. } = SimSpec::uniform(1, 3, 2);
     let spec = SimSpec { data_centers, keyspaces, ..TestEnv::installed_spec(SimRelease::V5_0_4) };
     let env = with_cql(spec).await;
-    // The two nodes of a rack hold each range once.
-    for flags in ["--node @0", "--node @1", "--host @0"] {
+    let mut widths = Vec::new();
+    for flags in ["--host @0", "--node @0", "--node @1"] {
         let before = env.sim.repairs().len();
-        let output = env.expect_line(&format!("{SHOP} {flags}"), 0, "partial result").await;
+        let output = env.expect_line(&format!("{SHOP} {flags}"), 0, "2 stages done").await;
         let ranges =
             env.sim.repairs().split_off(before).into_iter().flat_map(|repair| repair.ranges);
         let width: u128 =
             ranges.map(|(start, end)| u128::from(end.wrapping_sub(start) as u64)).sum();
         let share = format!("covers {} % of the ring", (width * 100) >> 64);
         assert!(output.out.lines().last().unwrap().contains(&share), "{share}: {}", output.out);
-        if flags == "--node @1" {
-            assert_repaired_once(&env);
-        }
+        output.assert_stdout("partial result");
+        widths.push(width);
     }
+    // The two nodes of a rack hold each range once.
+    assert_eq!(widths[1] + widths[2], 1 << 64);
+    assert_eq!(env.sim.unrepaired("shop"), []);
     let output = env.expect_line(SHOP, 0, "2 stages done").await;
     assert!(!output.out.contains("partial"), "{}", output.out);
     env.shutdown_unharmed().await;

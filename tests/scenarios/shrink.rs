@@ -85,8 +85,9 @@ async fn node_killed_while_streaming_has_not_left() {
     env.sim.start_node(2);
     env.wait_until(|sim| sim.serves_clients(2)).await;
     env.sim.write_rows();
-    env.expect_cli("continue last --retry-failed", 0, "cleared system.transferred_ranges").await;
+    let retry = env.run_cli(&["continue", "last", "--retry-failed"]).await.code(0);
     env.shutdown_with_ring(&[0, 1, 3]).await;
+    retry.assert_stdout("cleared system.transferred_ranges");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -103,7 +104,9 @@ async fn decommission_aborted_by_hand_needs_cql() {
     env.wait_until(|sim| sim.serves_clients(3) && sim.observed_up(0, 3) == Some(true)).await;
     env.sim.write_rows();
     let line = format!("{SHRINK} --keep-seeds --disk-margin 0 --via nodetool");
-    env.expect_line(&line, 1, "Run `TRUNCATE system.transferred_ranges` in cqlsh").await;
+    let refused = env.spawn_line(&line).finish().await;
+    assert_eq!([env.sim.missing_rows(), env.sim.lost_rows()].concat(), [""; 0]);
+    refused.code(1).assert_stdout("Run `TRUNCATE system.transferred_ranges` in cqlsh");
     assert_eq!(env.sim.ring_state(3), RingState::Normal);
     let (config, seed) = (env.sim.ssh_config().display().to_string(), env.sim.address(0));
     let truncate = "TRUNCATE system.transferred_ranges";

@@ -63,8 +63,9 @@ fn purge_keeps_the_backups_of_another_ring() {
     site.sh(&format!("cp -R '{GOLDEN}/1d9d2f63/backup-store/.' store; printf copy >ring"));
     site.backup("of-copy", json!({})).unwrap();
     expire(&site, json!({"keep-last": 1})).unwrap();
-    assert!(expire(&site, json!({"tag": "backup-golden"})).unwrap_err().contains("--all-rings"));
-    assert_eq!(site.complete_tags(), ["backup-golden", "backup-of-copy"]);
+    let by_tag = expire(&site, json!({"tag": "backup-golden"}));
+    assert_eq!(site.complete_tags(), ["backup-golden", "backup-of-copy"], "{by_tag:?}");
+    assert!(by_tag.unwrap_err().contains("--all-rings"));
 
     site.sh("rm ring");
     assert!(site.backups("show", json!({})).unwrap().ends_with("backup-golden"));
