@@ -1,6 +1,6 @@
 //! Schedules, tokens, approvals, the audit log and TLS, through the command line.
 use super::ServerEnv;
-use crate::test_env::{RunningCli, TestEnv};
+use crate::test_env::{RunningCli, TestEnv, send_signal};
 use quorate_sim::SimTable;
 use std::fs;
 
@@ -112,5 +112,21 @@ async fn scheduled_repair_leaves_twcs_out_by_default() {
         server.env.wait_until(|sim| sim.repairs().len() > before).await;
         assert_eq!(sim.repairs().pop().unwrap().tables, tables);
     }
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn edited_snapshot_makes_no_admin() {
+    let mut server = ServerEnv::without_cluster(TestEnv::new(1, 1, 1).await, &[]).await;
+    let secret = server.run("token create ann --role viewer").await.code(0).out;
+    send_signal(&server.process.child, "TERM");
+    server.process.child.wait().await.unwrap();
+    let path = server.home.path().join(".quorate/server/server.db");
+    let edit = "UPDATE snapshot SET body = replace(body, ?1, ?2) WHERE instr(body, ?1)";
+    let roles = [r#""role":"viewer""#, r#""role":"admin""#];
+    assert_eq!(rusqlite::Connection::open(path).unwrap().execute(edit, roles).unwrap(), 1);
+    server.restart().await;
+    server.run_with("QUORATE_TOKEN", &secret, "jobs").await.code(0);
+    server.run_with("QUORATE_TOKEN", &secret, "token create eve --role admin").await.code(3);
     server.shutdown().await;
 }
