@@ -8,6 +8,8 @@ PATH=$PATH:/usr/sbin:/sbin
 jvm_options() {
   # shellcheck disable=SC2016 # The inner shell expands these.
   CASSANDRA_CONF=$1 CASSANDRA_HOME=${2:-/usr/share/cassandra} sh -c '
+    # The stock file creates the log directory, which would then belong to this login.
+    mkdir() { :; }
     JVM_OPTS=$(cat "$CASSANDRA_CONF"/jvm.options "$CASSANDRA_CONF"/jvm*-server.options | grep "^-")
     for file in "${QUORATE_TEST_PROC:-}/etc/default/cassandra" "$CASSANDRA_CONF/cassandra-env.sh"; do
       [ ! -f "$file" ] || . "$file" >&2

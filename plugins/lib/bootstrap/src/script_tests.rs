@@ -96,6 +96,7 @@ fn log_shows_whether_a_restart_skipped_ranges() {
 #[test]
 fn only_jmx_files_in_use_are_needed() {
     const STOCK: &str = r#"J=-Dcom.sun.management.jmxremote
+        mkdir -p gc-logs
         [ "$LOCAL_JMX" != no ] || JVM_OPTS="$JVM_OPTS $J.authenticate=true"
         JVM_OPTS="$JVM_OPTS $J.password.file=/p""#;
     let machine = Machine::default();
@@ -116,4 +117,5 @@ fn only_jmx_files_in_use_are_needed() {
         let output = call.check().unwrap().stdout.text().unwrap();
         assert_eq!(output.split_once("options complete\n").unwrap().1, expected, "{options}");
     }
+    assert_eq!(machine.sh("find . -name gc-logs"), "", "a probe changes nothing");
 }
