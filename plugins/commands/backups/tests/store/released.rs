@@ -28,3 +28,30 @@ fn check_sample(release: &str) {
     site.backups("purge", json!({"keep-last": 1})).unwrap();
     assert_eq!(site.complete_tags(), ["backup-new"]);
 }
+
+#[test]
+#[ignore = "needs rclone"]
+fn golden_store_marks_are_read() {
+    let marked = |kind: &str| {
+        let site = Site::new();
+        site.sh(&format!("cp -R '{GOLDEN}/1d9d2f63/backup-store/.' store"));
+        site.sh(&format!("cp -R '{GOLDEN}/unreleased/backup-marks/{kind}/.' store/test"));
+        site
+    };
+    // Only the notice tells the next backup to upload the bad object again.
+    let bad_file = marked("bad-file");
+    bad_file.sh(&format!("echo twp >{}", bad_file.object("two")));
+    bad_file.backup("1", json!({})).unwrap();
+    for site in [bad_file, marked("bad-record")] {
+        let is_complete = || site.complete_tags().contains(&"backup-golden".into());
+        assert!(!is_complete());
+        site.backups("verify", json!({"tag": "backup-golden"})).unwrap();
+        assert!(is_complete());
+    }
+
+    let site = marked("purging");
+    site.backup("1", json!({})).unwrap();
+    site.sh(": >approvals");
+    let refusal = site.backups("purge", json!({"tag": "backup-1"})).unwrap_err();
+    assert!(refusal.message.contains("another job purges"), "{refusal}");
+}
