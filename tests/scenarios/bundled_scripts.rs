@@ -97,6 +97,23 @@ async fn compact_needs_room_for_the_table() {
     env.shutdown().await;
 }
 
+/// The default directory exists too, so a guess would measure the wrong one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn compact_refuses_an_unreadable_data_setting() {
+    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let yaml = env.sim.disk(0).yaml();
+    for text in ["  data_file_directories: [/d]\n", "{\"a\": 1, \"data_file_directories\": [/d]}\n"]
+    {
+        fs::write(&yaml, text).unwrap();
+        let refused = env.run_job_on_seed("compact", &ORDERS).await.code(1);
+        refused.assert_stdout("cannot read data_file_directories");
+    }
+    assert!(env.sim.calls_of(0, "compact").is_empty());
+    fs::write(&yaml, "# data_file_directories:\n  #data_file_directories: [/d]\n").unwrap();
+    env.run_job_on_seed("compact", &ORDERS).await.code(0);
+    env.shutdown().await;
+}
+
 /// The yaml names the data directory three times, and df has two names for its disk.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn compact_resolves_directories_and_devices() {

@@ -1,6 +1,7 @@
 # Where a node keeps its data. The configuration is found as the components find it.
 look() (
   set +eu
+. ./../lib/lifecycle/src/daemon.sh
 . ./../lib/lifecycle/src/look.sh
 )
 
@@ -60,7 +61,7 @@ each_table() {
   yaml=$(printf '%s\n' "$found" | sed -n 's/^yaml //p')
   storage=$(printf '%s\n' "$found" | sed -n 's/^storage //p')
   data=$(paths_under data_file_directories) || exit
-  [ -n "$data" ] || ! grep -q '^[^#"'\'']\{1,\}.\{0,1\}data_file_directories' "$yaml" ||
+  [ -n "$data" ] || ! grep -q '^[^#"'\''][^#]*data_file_directories' "$yaml" ||
     fail "cannot read data_file_directories in $yaml; write the key at the start of a line"
   [ -n "$data$storage" ] || fail "$yaml does not set data_file_directories, and the default is unknown"
   data=$({
