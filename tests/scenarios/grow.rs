@@ -220,14 +220,8 @@ async fn retry_keeps_data_of_joined_node() {
     let host_id = env.sim.host_id(3);
     env.kill_node(3).await;
     env.retry_failed(&failed).await.code(0).assert_stdout("started with its data");
-    let sim = &env.sim;
-    assert_eq!((sim.host_id(3), sim.ring()), (host_id, vec![0, 1, 2, 3]));
-    assert!((0..4).all(|node| sim.serves_clients(node)));
-    // The start by hand has let clients in too early, so that verdict is left out.
-    let faults =
-        [sim.missing_rows(), sim.lost_rows(), sim.quorum_losses(), sim.overlapping_changes()];
-    assert_eq!(faults.concat(), [""; 0]);
-    env.shutdown().await;
+    assert_eq!(env.sim.host_id(3), host_id);
+    env.shutdown_after_early_opening(&[0, 1, 2, 3]).await;
 }
 
 /// A supervisor starts the node again between two probes. No repair helps with one replica.
@@ -243,8 +237,9 @@ async fn restart_during_join_loses_no_write() {
     env.sim.write_rows();
     env.sim.resume_streams(3);
     env.sim.start_node(3);
-    job.finish().await.code(0).assert_stdout("joined and repaired");
+    let output = job.finish().await.code(0);
     assert_eq!([env.sim.missing_rows(), env.sim.surplus_rows()].concat(), [""; 0]);
+    output.assert_stdout("joined and repaired");
     assert!(!env.conf_text(3, "cassandra-env.sh").contains("reset_bootstrap_progress"));
     env.shutdown().await;
 }

@@ -100,13 +100,19 @@ impl TestEnv {
     /// rows, that no quorum was lost, that no two changes overlapped, and that no node was open to
     /// clients too early.
     pub async fn shutdown_with_ring(self, members: &[usize]) {
+        assert_eq!(self.sim.served_without_rows(), [""; 0]);
+        self.shutdown_after_early_opening(members).await;
+    }
+
+    /// Like [`Self::shutdown_with_ring`], for a test that has itself opened an incomplete node.
+    pub async fn shutdown_after_early_opening(self, members: &[usize]) {
         let sim = &self.sim;
         assert_eq!(sim.ring(), members);
         assert!(members.iter().all(|node| sim.serves_clients(*node)), "{:?}", sim.history());
         let faults =
             [sim.missing_rows(), sim.lost_rows(), sim.quorum_losses(), sim.overlapping_changes()];
         assert_eq!(faults.concat(), [""; 0]);
-        assert_eq!([sim.default_login_exposures(), sim.served_without_rows()].concat(), [""; 0]);
+        assert_eq!(sim.default_login_exposures(), [""; 0]);
         let home = self.home.path().join(".quorate");
         assert_eq!(files_containing(&home, NodeDisk::KEYSTORE_PASSWORD), Vec::<PathBuf>::new());
         self.shutdown().await;
