@@ -48,7 +48,11 @@ impl NodeDisk {
             }
         }
         let whole = |data: &Path| components(data).iter().all(|file| file.exists());
-        match found.iter().find(|data| format_of(data) > newest || !whole(data)) {
+        // Cassandra takes every `.db` file in a data directory for a part of an SSTable.
+        let mut outside_tables = directories.iter().flat_map(|data| entries(data));
+        let stray = outside_tables.find(|file| name_of(file).ends_with(".db"));
+        match found.iter().find(|data| format_of(data) > newest || !whole(data)).or(stray.as_ref())
+        {
             Some(data) => {
                 Err(io::Error::other(format!("Detected unreadable sstables {}", data.display())))
             }

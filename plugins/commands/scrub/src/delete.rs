@@ -2,14 +2,18 @@
 //! again.
 use crate::{
     options::ScrubOptions,
-    table::{NO_START, TableFiles, repair_table, start, start_after_failure, stays_out, stop},
+    table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
 use quorate_lifecycle::{StartLimit, check_repairable};
 use quorate_sdk::{
-    Args, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas, Script,
-    Shell,
+    Args, Condition, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas,
+    Script, Shell,
 };
 use quorate_service::Service;
+
+/// Cassandra opens CQL when gossip has settled, which takes up to a few minutes.
+const CQL_POLLS: u32 = 100;
+const CQL_PAUSE_MS: u64 = 2_000;
 
 /// Refuses where a repair couldn't bring the data back.
 pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
@@ -52,6 +56,66 @@ fn find_unavailable_node<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<St
     }))
 }
 
+/// Returns `false` if this account cannot keep CQL closed at a start, and the table can do without.
+/// Only counters are damaged by a node that opens early; other nodes read from it in any case.
+pub(crate) fn can_start_closed<H: Host + Script + Files>(
+    node: &Node<H>,
+    table: &TableFiles<'_, H>,
+    options: &ScrubOptions,
+) -> Result<bool, Failure> {
+    let refusal = match table.limits.check() {
+        Err(failure) if failure.code == "refused" => failure,
+        result => return result.map(|()| true),
+    };
+    let name = options.qualified_table();
+    let why = match table.query("counters")?.as_str() {
+        "no" if table.limits.has(StartLimit::NoClients { table: Some(&name) })? => {
+            "an earlier job has closed the node to clients".into()
+        }
+        "no" => {
+            node.warn(&format!(
+                "until its repair, the node accepts clients for a few seconds after the job starts \
+                 it, and after any other start: {refusal}"
+            ));
+            return Ok(false);
+        }
+        "yes" => format!("{name} has counters, so the node must start closed to clients"),
+        _ => format!("{name} may have counters, so the node must start closed to clients"),
+    };
+    Err(refusal.because(why))
+}
+
+/// Starts the node and closes CQL as soon as it has opened, before or after the node is healthy.
+fn start_and_close<H: Host + Nodetool + Shell>(
+    node: &Node<H>,
+    service: &Service,
+    options: &ScrubOptions,
+) -> Result<(), Failure> {
+    service.bring_up(node)?;
+    let joined = node.wait(Condition::Mode { is: "NORMAL".into() }, options.wait_ms());
+    if joined.is_ok() && !await_cql(node) {
+        node.warn("CQL has not opened yet, so it may open during the repair");
+    }
+    // After a failed wait, the node may serve clients all the same.
+    if let Err(failure) = node.nodetool(["disablebinary"]).on_lost(OnLost::Again).check() {
+        node.warn(&format!("cannot disable client connections: {failure}"));
+    }
+    joined?;
+    node.progress("waiting until healthy");
+    node.wait(Condition::Healthy {}, options.wait_ms()).map(drop)
+}
+
+/// Returns `false` if CQL does not open in time.
+fn await_cql(node: &Node<impl Host>) -> bool {
+    for _ in 0..CQL_POLLS {
+        if node.refresh().ok().and_then(|facts| facts.live?.serving) == Some(true) {
+            return true;
+        }
+        node.sleep_ms(CQL_PAUSE_MS);
+    }
+    false
+}
+
 /// Every failure keeps the node out unless it is known to have its data.
 pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     node: &Node<H>,
@@ -89,24 +153,35 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
         // A compaction may have taken the file while the job stood before this stage.
         table.query("names")?;
     }
+    let starts_closed = can_start_closed(node, &table, options)?;
     // An offline scrub may have closed the node, and then only a repair may open it.
     let was_closed = table.limits.has(no_clients)?;
     stop(node, &service)?;
-    let limited = table.limits.add(&[no_clients, NO_START]);
-    limited.map_err(|failure| failure.because("Cassandra is stopped"))?;
+    if starts_closed {
+        table
+            .limits
+            .add(&[no_clients])
+            .map_err(|failure| failure.because("Cassandra is stopped"))?;
+    }
+    table.set_start_blocked(true)?;
     node.progress("moving SSTables into quarantine");
     *may_lack_data = true;
     if let Err(failure) = table.call("move").check() {
         if failure.code == "exit" && table.query("state").is_ok_and(|state| state == "whole") {
-            let added = if was_closed { vec![NO_START] } else { vec![no_clients, NO_START] };
-            table.limits.remove(&added)?;
+            if !was_closed {
+                table.limits.remove(&[no_clients])?;
+            }
+            table.set_start_blocked(false)?;
             *may_lack_data = was_closed;
             return Err(start_after_failure(node, &service, options, failure));
         }
         return Err(failure.because("Cassandra is stopped, and cannot start"));
     }
-    table.limits.remove(&[NO_START])?;
-    start(node, &service, options)?;
+    table.set_start_blocked(false)?;
+    match starts_closed {
+        true => start(node, &service, options)?,
+        false => start_and_close(node, &service, options)?,
+    }
     repair_table(node, options)?;
     let quarantine = table.query("repaired")?;
     *may_lack_data = false;

@@ -2,7 +2,7 @@
 use crate::{
     delete::check_sources,
     options::ScrubOptions,
-    table::{NO_START, TableFiles, repair_table, start, start_after_failure, stays_out, stop},
+    table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
 use quorate_lifecycle::StartLimit;
 use quorate_sdk::{
@@ -53,7 +53,7 @@ fn wait_for_scrubs<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
 }
 
 /// Returns `true` if an offline scrub may drop counter shards that other replicas still have. The
-/// node must then be repaired before it accepts clients, so this fails if no repair is possible.
+/// node must then be repaired before it accepts clients, so this fails if that is impossible.
 pub(crate) fn needs_repair<H: Host + Nodetool + Replicas + Script + Files>(
     node: &Node<H>,
     table: &TableFiles<'_, H>,
@@ -64,7 +64,8 @@ pub(crate) fn needs_repair<H: Host + Nodetool + Replicas + Script + Files>(
         return Ok(false);
     }
     let why = "--skip-corrupted needs a repair afterwards";
-    check_sources(node, options).map(|()| true).map_err(|failure| failure.because(why))
+    let checked = check_sources(node, options).and_then(|()| table.limits.check());
+    checked.map(|()| true).map_err(|failure| failure.because(why))
 }
 
 fn is_replicated(
@@ -83,9 +84,11 @@ pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
     let (name, repairs) = (options.qualified_table(), needs_repair(node, &table, options)?);
     stop(node, &service)?;
-    let mut limits = vec![NO_START];
-    limits.extend(repairs.then_some(StartLimit::NoClients { table: Some(&name) }));
-    table.limits.add(&limits).map_err(|failure| failure.because("Cassandra is stopped"))?;
+    if repairs {
+        let closed = table.limits.add(&[StartLimit::NoClients { table: Some(&name) }]);
+        closed.map_err(|failure| failure.because("Cassandra is stopped"))?;
+    }
+    table.set_start_blocked(true)?;
     let scrubbed = scrub_and_start(node, &service, &table, options);
     if !repairs {
         return scrubbed.map(|()| scrubbed_outcome(node, options));
@@ -113,7 +116,7 @@ fn scrub_and_start<H: Host + Shell + Script + Files>(
         let state = "Cassandra stays stopped, because sstablescrub may still be running";
         return Err(failure.because(state));
     }
-    table.limits.remove(&[NO_START]).map_err(|failure| failure.because("Cassandra is stopped"))?;
+    table.set_start_blocked(false)?;
     match failure {
         Some(failure) => Err(start_after_failure(node, service, options, failure)),
         None => start(node, service, options),

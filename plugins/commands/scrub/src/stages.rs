@@ -10,7 +10,7 @@ use quorate_lifecycle::Paths;
 use quorate_membership::flags;
 use quorate_sdk::{
     Args, Arguments, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext,
-    PlanDocument, Stage,
+    PlanDocument, Repairs, Stage,
 };
 use quorate_service::Service;
 
@@ -98,7 +98,7 @@ fn repairing_stage(name: &str, summary: &str) -> Stage {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: BootstrapHost + Repairs>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let options = ScrubOptions::checked(args)?;
     match (options.mode()?, node.context().stage.as_str()) {
         (ScrubMode::Online, _) => rewrite::online(node, &options),
@@ -107,7 +107,6 @@ pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
             rewrite::needs_repair(node, &table, &options)?;
             table.query("tool")?;
             Service::read(args)?.check(node)?;
-            table.limits.check()?;
             Ok(Outcome::done("found the table and sstablescrub"))
         }
         (ScrubMode::Offline, _) => rewrite::offline(node, args, &options),
@@ -116,7 +115,7 @@ pub fn run<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
             let table = TableFiles::find(node, args, &options)?;
             table.query("names")?;
             Service::read(args)?.check(node)?;
-            table.limits.check()?;
+            delete::can_start_closed(node, &table, &options)?;
             Ok(Outcome::done("found the files, and all other nodes are up"))
         }
         (ScrubMode::Replace, _) => replace::run(node, args, options.node()?),

@@ -7,8 +7,6 @@ use quorate_sdk::{
 use quorate_service::Service;
 
 pub(crate) const SCRIPT: &str = include_str!("table.sh");
-/// Keeps a reboot, an operator or another job from starting Cassandra on half-changed files.
-pub(crate) const NO_START: StartLimit<'static> = StartLimit::NoStart { activity: "scrubbed" };
 /// How long Cassandra may go on answering after its service has stopped.
 const STOP_TIMEOUT_MS: u64 = 120_000;
 
@@ -54,6 +52,29 @@ impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
     pub(crate) fn query(&self, verb: &str) -> Result<String, Failure> {
         let finished = self.call(verb).on_lost(OnLost::Again).internal().check()?;
         Ok(finished.stdout.text()?.trim_end().into())
+    }
+
+    /// Sets whether the stopped Cassandra refuses to start. That keeps a reboot, an operator or
+    /// another job from starting it on half-changed files.
+    ///
+    /// The block is a file in the data directory, because the account may be unable to change the
+    /// configuration. If that directory is a link, it has to be a line in cassandra-env.sh.
+    pub(crate) fn set_start_blocked(&self, is_blocked: bool) -> Result<(), Failure> {
+        let stopped = |failure: Failure| failure.because("Cassandra is stopped");
+        let answer = self.query(if is_blocked { "block" } else { "unblock" }).map_err(stopped)?;
+        if answer.lines().last() != Some("link") {
+            return Ok(());
+        }
+        let limit = [StartLimit::NoStart { activity: "scrubbed" }];
+        if !is_blocked {
+            return self.limits.remove(&limit).map_err(stopped);
+        }
+        if let Err(failure) = self.limits.check() {
+            self.node
+                .warn(&format!("nothing blocks a start of Cassandra during the scrub: {failure}"));
+            return Ok(());
+        }
+        self.limits.add(&limit).map_err(stopped)
     }
 }
 

@@ -9,12 +9,17 @@ umask 022
 verb=$1
 shift
 pending=quorate-quarantine.unrepaired
+# Cassandra exits on a .db file that is not named like an SSTable, and logs its name
+# (StartupChecks.checkSSTablesFormat). The SSTable tools look only into the table's directories.
+first_data=$1
+start_block=$first_data/being_scrubbed_by_quorate_job_
 
 fail() {
     printf '%s\n' "$*" >&2
     exit 1
 }
 
+[ -w "$1" ] || fail "cannot write to $1: use --sudo"
 # From here on the arguments are the table's directories.
 for data; do
     shift
@@ -106,9 +111,20 @@ read_types() {
 
 case $verb in
 counters)
-    counters=unknown SSTABLES=all
+    counters=unknown SSTABLES=all found=0
+    each count Data.db "$@"
     each read_types Statistics.db "$@"
+    for table; do each read_types Statistics.db.quarantined "$table/$pending"/*; done
+    # A table without files has no counters to lose.
+    if [ $found = 0 ] && ! any "$pending" "$@"; then counters=no; fi
     echo $counters
+    ;;
+block | unblock)
+    # That check of Cassandra's does not follow a link.
+    if [ -L "$first_data" ]; then echo link
+    elif [ "$verb" = block ]; then touch "$start_block$JOB.db"
+    else rm -f "$start_block"*.db
+    fi
     ;;
 state)
     found=0

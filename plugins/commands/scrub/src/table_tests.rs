@@ -125,13 +125,32 @@ fn sstablescrub_gets_the_heap() {
 
 #[test]
 fn counters_are_unknown_without_a_header() {
-    let disk = TestDisk::new();
     for (header, answer) in [
         ("damaged", "unknown"),
         ("\0db.marshal.UTF8Type", "no"),
         ("\0db.marshal.CounterColumnType", "yes"),
     ] {
+        let disk = TestDisk::new();
         disk.write("b/shop/orders-1/nb-11-big-Statistics.db", header);
         assert_eq!(disk.run("counters", "").unwrap(), answer);
+        disk.run("move", "all").unwrap();
+        assert_eq!(disk.run("counters", "").unwrap(), answer, "a retry reads the quarantine");
+        disk.run("repaired", "all").unwrap();
+        assert_eq!(disk.run("counters", "").unwrap(), "no", "the table has no files");
     }
+}
+
+#[test]
+fn unblock_also_removes_the_block_of_an_abandoned_job() {
+    let disk = TestDisk::new();
+    let blocks = ["old", "j"].map(|job| format!("a */being_scrubbed_by_quorate_job_{job}.db"));
+    disk.write(&blocks[0], "");
+    for (verb, exists) in [("block", true), ("unblock", false)] {
+        disk.run(verb, "").unwrap();
+        assert!(blocks.iter().all(|block| disk.at(block).exists() == exists), "{verb}");
+    }
+    assert_eq!(disk.live(), [true; 4]);
+    fs::rename(disk.at("a *"), disk.at("c")).unwrap();
+    symlink("c", disk.at("a *")).unwrap();
+    assert_eq!(disk.run("block", "").unwrap(), "link");
 }

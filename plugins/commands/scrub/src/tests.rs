@@ -61,7 +61,12 @@ fn stopped() -> Calls {
 }
 
 fn read_env(text: &str) -> Calls {
-    let content = Content { bytes: text.into(), facts: FileFacts::default() };
+    env_file(text, true)
+}
+
+fn env_file(text: &str, replaceable: bool) -> Calls {
+    let facts = FileFacts { replaceable, ..FileFacts::default() };
+    let content = Content { bytes: text.into(), facts };
     vec![("read /c/cassandra-env.sh", Reply::Content(content))]
 }
 
@@ -70,8 +75,12 @@ fn edited_env(before: &str) -> Calls {
     [read_env(before), vec![write]].concat()
 }
 
+fn blocked() -> Calls {
+    vec![("script [] block /d", ok())]
+}
+
 fn unblocked() -> Calls {
-    edited_env(&[CLOSED, BLOCKED].concat())
+    vec![("script [] unblock /d", ok())]
 }
 
 fn launched() -> Calls {
@@ -113,8 +122,10 @@ fn moved(before: &str, reply: Reply) -> Calls {
         state(before),
         status_calls("UN  192.0.2.2  1 GiB"),
         read_env(""),
+        read_env(""),
         stopped(),
         edited_env(""),
+        blocked(),
         call,
     ]
     .concat()
@@ -130,7 +141,7 @@ fn clients_return_after_repair_in_any_attempt() {
         let host = Scripted::new([moved(before, ok()), started(), rest, opened()].concat());
         let end = run_on(&host, "delete", attempt);
         let texts = host.written().into_iter().map(|(bytes, _)| String::from_utf8(bytes).unwrap());
-        assert_eq!(Vec::from_iter(texts), [[CLOSED, BLOCKED].concat().as_str(), CLOSED, ""]);
+        assert_eq!(Vec::from_iter(texts), [CLOSED, ""]);
         assert_eq!(end, Ok(Outcome::done("repaired shop.orders; the old files are in /q")));
     }
     let kept = vec![("script [] repaired /d", printed("/q\n"))];
@@ -159,7 +170,7 @@ fn a_node_that_may_lack_data_stays_out() {
         assert_eq!(failure.code, STAYS_OUT);
         assert!(failure.message.contains("`quorate continue job --retry-failed`"), "{failure}");
     }
-    let untouched = [moved("whole", exit(1, "")), state("whole"), started()];
+    let untouched = [moved("whole", exit(1, "")), state("whole"), edited_env(CLOSED), started()];
     assert_eq!(run_stage("delete", 2, &untouched).unwrap_err().code, "exit");
 }
 
@@ -178,7 +189,7 @@ fn nothing_is_stopped_without_other_replicas() {
 #[test]
 fn cassandra_is_started_only_when_sstablescrub_has_ended() {
     let scrub =
-        |reply| [found(), stopped(), edited_env(""), vec![("script [] scrub /d", reply)]].concat();
+        |reply| [found(), stopped(), blocked(), vec![("script [] scrub /d", reply)]].concat();
     let idle = |reply| vec![("script [] idle /d", reply)];
     run_stage("offline", 1, &[scrub(ok()), started()]).unwrap();
     run_stage("offline", 1, &[scrub(exit(1, "")), idle(ok()), started()]).unwrap_err();
@@ -268,20 +279,22 @@ fn repair_before_4_0_names_the_data_centers() {
 #[test]
 fn dropped_counters_are_repaired_before_clients_return() {
     let before =
-        [found(), replicas(3), counters("yes\n"), status_calls(""), stopped(), edited_env("")]
+        [found(), replicas(3), counters("yes\n"), status_calls(""), read_env(""), stopped()]
             .concat();
     let scrub = vec![("script [] scrub /d", ok())];
     let repair = vec![(REPAIR, printed("Repair completed successfully"))];
-    let host = Scripted::new([before, scrub, started(), repair, opened()].concat());
+    let host = Scripted::new(
+        [before, edited_env(""), blocked(), scrub, started(), repair, opened()].concat(),
+    );
     let args = Args::new(arguments(json!({"mode": "offline", "skip-corrupted": true})));
     run(&host.node_in("offline", "UN"), &args).unwrap();
-    assert_eq!(host.written()[0].0, [BLOCKED, CLOSED].concat().as_bytes());
+    assert_eq!(host.written()[0].0, CLOSED.as_bytes());
     host.assert_finished();
 }
 
 #[test]
 fn table_without_counters_needs_no_other_replica() {
-    let before = [found(), replicas(3), counters("no\n"), stopped(), edited_env("")].concat();
+    let before = [found(), replicas(3), counters("no\n"), stopped(), blocked()].concat();
     let host = Scripted::new([before, vec![("script [] scrub /d", ok())], started()].concat());
     let args = Args::new(arguments(json!({"mode": "offline", "skip-corrupted": true})));
     run(&host.node_in("offline", "UN"), &args).unwrap();
@@ -301,4 +314,71 @@ fn serving_node_drops_no_replicated_counter() {
         assert_eq!(failure.message.contains("--mode offline"), count > 1, "{failure}");
         host.assert_finished();
     }
+}
+
+/// With Debian's package, the account `cassandra` cannot change the configuration.
+#[test]
+fn read_only_configuration_is_refused_only_with_counters() {
+    let check = |given, calls: &[Calls]| {
+        let host = Scripted::new(calls.concat());
+        let end = run(&host.node_in("check", "UN"), &Args::new(arguments(given)));
+        host.assert_finished();
+        end.map_err(|failure| failure.message)
+    };
+    let step = |verb| [found(), vec![(verb, ok()), ("wait service-controllable", up())]].concat();
+    let delete = |rest: &[Calls]| {
+        let calls =
+            [status_calls(""), step("script [] names /d"), env_file("", false), rest.concat()];
+        check(json!({"all-sstables": true}), &calls)
+    };
+    check(json!({"mode": "offline"}), &[step("script [] tool /d")]).unwrap();
+    delete(&[counters("no"), env_file("", false)]).unwrap();
+    let offline = [found(), replicas(3), counters("yes"), status_calls(""), env_file("", false)];
+    for refusal in [
+        delete(&[counters("yes")]),
+        delete(&[counters("unknown")]),
+        delete(&[counters("no"), env_file(CLOSED, false)]),
+        check(json!({"mode": "offline", "skip-corrupted": true}), &offline),
+    ] {
+        assert!(refusal.unwrap_err().contains("/c/cassandra-env.sh (use --sudo"));
+    }
+}
+
+#[test]
+fn read_only_configuration_closes_cql_after_the_start() {
+    let env = || env_file("", false);
+    let serving = |serving: bool| {
+        let live = serde_json::from_value(json!({"serving": serving})).unwrap();
+        ("refresh n1", Reply::Node(NodeFacts { live, ..facts("UN") }))
+    };
+    let checks = [found(), state("whole"), status_calls(""), env(), counters("no"), env(), env()];
+    let restart = [stopped(), blocked(), vec![("script [] move /d", ok())], unblocked()];
+    let repair = vec![
+        ("shell service cassandra start", ok()),
+        ("wait mode NORMAL", up()),
+        serving(false),
+        ("sleep 2000", ok()),
+        serving(true),
+        ("nodetool disablebinary", ok()),
+        ("wait healthy", up()),
+        (REPAIR, printed("Repair completed successfully")),
+        ("script [] repaired /d", printed("/q\n")),
+    ];
+    let opening = [env(), found().split_off(1), vec![("nodetool enablebinary", ok())]];
+    run_stage("delete", 1, &[checks.concat(), restart.concat(), repair, opening.concat()]).unwrap();
+}
+
+#[test]
+fn linked_data_directory_is_blocked_in_the_configuration() {
+    let scrub = |block: Calls, unblock: Calls| {
+        let before = [found(), stopped(), vec![("script [] block /d", printed("link\n"))]].concat();
+        let work = vec![("script [] scrub /d", ok()), ("script [] unblock /d", printed("link\n"))];
+        let host = Scripted::new([before, block, work, unblock, launched()].concat());
+        run_on(&host, "offline", 1).unwrap();
+        host
+    };
+    let written = scrub([read_env(""), edited_env("")].concat(), edited_env(BLOCKED)).written();
+    assert!(written[0].0 == BLOCKED.as_bytes() && written[1].0.is_empty());
+    let lines = scrub(env_file("", false), env_file("", false)).lines();
+    assert!(lines.iter().any(|line| line.starts_with("warn: nothing blocks a start")));
 }

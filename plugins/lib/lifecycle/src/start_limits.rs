@@ -21,7 +21,7 @@ pub enum StartLimit<'a> {
     /// Cassandra exits, and logs `being_ACTIVITY_by_quorate_job_ID`. Unlike an unknown key in
     /// cassandra.yaml, this leaves the SSTable tools usable.
     NoStart {
-        /// One word, such as `scrubbed`.
+        /// One word, such as `restored`.
         activity: &'a str,
     },
     /// The node accepts no clients, and so leads no counter writes. As a leader, it would add to
@@ -90,7 +90,7 @@ impl<'a, H: Host + Files> StartLimits<'a, H> {
         if content.facts.replaceable {
             return Ok(());
         }
-        Err(Failure::new("refused", format!("cannot change {} (try --sudo)", self.file)))
+        Err(Failure::new("refused", format!("cannot change {} (use --sudo, as root)", self.file)))
     }
 
     /// Returns `true` if the node has this limit.
