@@ -135,7 +135,6 @@ async fn new_job_finishes_after_a_host_is_given_up() {
     env.shutdown_with_ring(&[2, 3, 5]).await;
 }
 
-/// The host also has a newer patch release, which is only a warning.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn missing_jmx_file_stops_no_node() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
@@ -143,13 +142,48 @@ async fn missing_jmx_file_stops_no_node() {
     let options = format!("{jmx}.authenticate=true {jmx}.password.file=$CASSANDRA_HOME/logins");
     env.edit_members("cassandra-env.sh", "JMX_PORT", &format!("JVM_OPTS=\"{options}\"\nJMX_PORT"));
     let home = env.sim.disk(3).home();
-    let jar = |version| home.join(format!("lib/apache-cassandra-{version}.jar"));
-    std::fs::rename(jar("4.1.9"), jar("4.1.10")).unwrap();
     let line = format!("{ALL} --except @0 --except @1 --new-host @3 --keep-seeds");
     let missing = format!("the JMX file {}/logins is missing", home.display());
-    env.expect_line(&format!("{line} --yes-through join-1"), 1, &missing).await;
+    let refused = env.spawn_line(&format!("{line} --yes-through join-1")).finish().await;
+    assert_eq!(env.nodetool_counts("drain"), [0; 3]);
+    refused.code(1).assert_stdout(&missing);
+
+    // A newer patch release on the host is only a warning.
+    let jar = |version| home.join(format!("lib/apache-cassandra-{version}.jar"));
+    std::fs::rename(jar("4.1.9"), jar("4.1.10")).unwrap();
     std::fs::write(home.join("logins"), "").unwrap();
     env.expect_line(&line, 4, "Cassandra 4.1.10 is installed, and @0 runs 4.1.9").await;
     assert_eq!(env.nodetool_counts("drain"), [0; 3]);
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn printed_steps_bring_the_old_node_back() {
+    const BLOCK: &str = "deleted_by_quorate_job";
+    let env = TestEnv::with_spares(V4_1_9, 1).await;
+    let (yaml, broken) = (env.conf_text(2, "cassandra.yaml"), env.sim.disk(3).home());
+    std::fs::write(broken.join("lib/apache-cassandra-4.1.9.jar"), "").unwrap();
+    let line =
+        format!("{ALL} --except @0 --except @1 --new-host @3 --keep-seeds --yes-through join-1");
+    let failed = env.expect_line(&line, 1, "@2 is down, and still has its tokens").await;
+    let cancel = format!("cancel {}", failed.job_id());
+    failed.assert_stdout(&format!("`quorate {cancel}`")).assert_stdout(&format!("remove {BLOCK}"));
+    env.sim.start_node(2);
+    env.wait_until(|sim| std::fs::read_to_string(sim.disk(2).log()).unwrap().contains(BLOCK)).await;
+    assert!(!env.sim.is_live(2) && !env.sim.is_service_enabled(2));
+
+    env.sim.stop_node(3);
+    assert_eq!(env.sim.ring(), [0, 1, 2]);
+    env.expect_cli(&cancel, 0, "job").await;
+    let blocked = env.conf_text(2, "cassandra.yaml");
+    let lines = blocked.split_inclusive('\n').filter(|line| !line.contains(BLOCK));
+    std::fs::write(env.sim.disk(2).yaml(), String::from_iter(lines)).unwrap();
+    assert_eq!(env.conf_text(2, "cassandra.yaml"), yaml);
+    env.sim.start_node(2);
+    env.wait_until(|sim| {
+        sim.serves_clients(2) && (0..2).all(|peer| sim.observed_up(peer, 2) == Some(true))
+    })
+    .await;
+    env.expect_line("repair --node @2 --keyspace-name shop --segments 1", 0, "repaired").await;
+    env.shutdown_with_ring(&[0, 1, 2]).await;
 }

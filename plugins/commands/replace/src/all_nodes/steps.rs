@@ -4,10 +4,12 @@ use crate::join;
 use quorate_bootstrap::{BootstrapHost, prepare};
 use quorate_lifecycle::Paths;
 use quorate_membership::{gossip, machines, nodes, probe, seeds, start_block};
-use quorate_sdk::{Args, Cql, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles};
+use quorate_sdk::{
+    Args, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles, Repairs,
+};
 use quorate_service::Service;
 
-pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
+pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -68,6 +70,7 @@ pub(super) fn seed_candidates(
 }
 
 /// Says how to get the old node back, if its replacement has failed and no member knows of it.
+/// A supervisor may still make the replacement join, so the operator has to look again.
 fn offer_old_node(node: &Node<impl BootstrapHost>, all: &[NodeFacts], old: &NodeFacts) {
     let Some(peer) =
         nodes::observers(all, node.facts()).into_iter().find(|peer| peer.key != old.key)
@@ -76,11 +79,15 @@ fn offer_old_node(node: &Node<impl BootstrapHost>, all: &[NodeFacts], old: &Node
     };
     if gossip::state_of(node, peer, &node.facts().address) == Ok(None) {
         node.warn(&format!(
-            "{} is down, and still has its tokens and its data. If you cannot retry soon, stop and \
-             disable Cassandra on this host, cancel the job, remove {} from that node's \
-             cassandra.yaml, and enable and start its service",
-            old.address,
-            start_block::KEY
+            "{old} is down, and still has its tokens and its data. If you cannot retry soon: (1) \
+             stop and disable Cassandra on {new}; (2) wait a minute, and go on only if `nodetool \
+             status` on a member lists {old} and not {new}; (3) run `quorate cancel {job}`; (4) on \
+             {old}, remove {key} from cassandra.yaml, and enable and start the service; (5) run \
+             `quorate repair --node {old}`",
+            old = old.address,
+            new = node.facts().address,
+            job = node.context().job,
+            key = start_block::KEY
         ));
     }
 }
