@@ -3,7 +3,7 @@ use crate::kills::run_with_kills;
 use crate::procedure_helpers::{per_node, split_args};
 use crate::test_env::{RunningCli, TestEnv, files_containing, write_script};
 use quorate_sim::{
-    NodetoolFault,
+    KeyspaceSpec, NodetoolFault,
     SimRelease::{V3_11_17, V4_1_9, V5_0_4},
     SimSpec,
 };
@@ -186,4 +186,39 @@ async fn temporary_seed_is_removed_after_retry() {
     env.retry_failed(&failed).await.code(0);
     assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(0)));
     env.shutdown_with_ring(&[0, 1, 2]).await;
+}
+
+/// The upgrade cannot finish first, because no replica may restart beside the dead one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn patch_upgrade_does_not_block_a_replacement() {
+    let env =
+        TestEnv::from_spec(SimSpec { spares: 1, ..TestEnv::one_rack_spec(V3_11_17, 3) }).await;
+    let wrapper = r#"case $* in *gossipinfo*) ;; *) exec nodetool "$@" ;; esac
+        gossip=$(nodetool "$@") || exit
+        echo "$gossip" | sed '1,/RELEASE_VERSION/s/3.11.17/3.11.19/'"#;
+    env.install_program("one-upgraded", wrapper);
+    env.kill_node(2).await;
+    let line = "replace --node @2 --new-host @3 --via nodetool --nodetool one-upgraded";
+    env.expect_line(line, 4, "the nodes run Cassandra 3.11.17 and 3.11.19").await;
+    env.shutdown().await;
+}
+
+/// The nodes have no CQL. Node 1 is down and shares all ranges of `shop`, which has five replicas.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn down_replica_closes_the_node_only_with_counters() {
+    let mut keyspaces = KeyspaceSpec::stock();
+    keyspaces.push(KeyspaceSpec::network_topology("shop", &[("dc1", 5)]));
+    let env = TestEnv::from_spec(SimSpec { keyspaces, ..TestEnv::one_rack_spec(V5_0_4, 5) }).await;
+    env.kill_node(1).await;
+    env.kill_node(2).await;
+    env.sim.wipe(2);
+    let flags = format!("{SCRUB_FLAGS} --also-dead @1");
+    env.expect_line(&format!("replace {flags} --yes-through join"), 0, "replaced @2").await;
+    assert!(env.sim.serves_clients(2));
+
+    env.sim.add_to_counter("shop", "orders", 1).unwrap();
+    let line = format!("scrub --mode replace {flags} --yes-through replace");
+    env.expect_line(&line, 0, "@1 is down and may have newer counters of shop").await;
+    assert!(!env.sim.serves_clients(2));
+    env.shutdown().await;
 }

@@ -74,7 +74,10 @@ impl Sim {
         table: &str,
         amount: i64,
     ) -> Result<i64, SimError> {
-        let name = (keyspace.into(), table.into());
+        let name = (keyspace.to_owned(), table.to_owned());
+        for disk in &self.world.disks {
+            disk.counter_tables().insert(name.clone());
+        }
         self.world.schema().tables.entry(name).or_default().has_counters = true;
         let mut live = replicas(&self.world, keyspace);
         let (leaders, clock) = self.world.with_cluster(|cluster, now| {

@@ -25,6 +25,8 @@ pub struct NodeDisk {
     pub(crate) tables: Vec<DiskTable>,
     /// The keyspaces that statements have created. They have no files.
     created_keyspaces: Mutex<BTreeSet<String>>,
+    /// The keyspace and name of each counter table.
+    counter_tables: Mutex<BTreeSet<(String, String)>>,
     process: Mutex<ProcessState>,
 }
 
@@ -49,6 +51,10 @@ pub(crate) struct DiskTable {
 impl NodeDisk {
     pub(crate) fn created_keyspaces(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.created_keyspaces.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn counter_tables(&self) -> MutexGuard<'_, BTreeSet<(String, String)>> {
+        self.counter_tables.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// `CASSANDRA_HOME` of the node's logins.
@@ -193,6 +199,7 @@ mod tests {
             home: home.path().into(),
             tables: vec![local],
             created_keyspaces: Mutex::default(),
+            counter_tables: Mutex::default(),
             process: Mutex::default(),
         };
         for folder in ["conf", "lib"] {

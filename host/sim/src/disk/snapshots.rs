@@ -47,8 +47,11 @@ impl NodeDisk {
         fs::write(folder.join("manifest.json"), format!("{{\"files\":{names:?}}}\n"))?;
         let DiskTable { keyspace, name, .. } = table;
         if !keyspace.starts_with("system") {
-            let schema =
-                format!("CREATE TABLE IF NOT EXISTS {keyspace}.{name} (id text PRIMARY KEY);\n");
+            let has_counters = self.counter_tables().contains(&(keyspace.clone(), (*name).into()));
+            let counter = if has_counters { ",\n    hits counter\n" } else { "" };
+            let schema = format!(
+                "CREATE TABLE IF NOT EXISTS {keyspace}.{name} (id text PRIMARY KEY{counter});\n"
+            );
             fs::write(folder.join("schema.cql"), schema)?;
         }
         Ok(())

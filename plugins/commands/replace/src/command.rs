@@ -5,8 +5,8 @@ use quorate_membership::{flags, machines, nodes};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Cql, Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
-    PlanDocument, argument,
+    Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
+    PlanDocument, Repairs, argument,
 };
 
 /// Returns the manifest of `replace`.
@@ -49,7 +49,6 @@ pub fn manifest() -> Manifest {
         lighter_stages: on_hosts.into_iter().chain(at_provider).map(Into::into).collect(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing],
-        optional_cql: true,
         ..quorate_sdk::manifest("replace", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
@@ -79,7 +78,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
+pub fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {

@@ -1,10 +1,9 @@
 //! The stage in which a host takes over a stopped node's tokens.
-use crate::counters;
 use quorate_bootstrap::{BootstrapHost, Join, JoinKind, keep_out_on_retry, prepare};
 use quorate_membership::{flags, machines, nodes, repair};
 use quorate_sdk::{
-    Args, ChangeKind, Cql, Failure, Machines, Node, NodeFacts, Outcome, PlanContext, RingChange,
-    Stage,
+    Args, ChangeKind, Failure, Machines, Node, NodeFacts, Outcome, PlanContext, Repairs,
+    RingChange, Stage,
 };
 
 /// Plans the stage `join`. The nodes are `None` in the argument check.
@@ -29,6 +28,7 @@ pub(crate) fn stage(
         change: Some(RingChange { dead: dead.map(|dead| dead.key.clone()), ..change }),
         risks_data: true,
         without_clients: is_in_place,
+        all_ranges: is_in_place,
         needs_provider: args.flag("delete-machines")?,
         if_stopped: Some(
             "an unfinished join continues without quorate, but the node may miss writes until it \
@@ -42,7 +42,7 @@ pub(crate) fn stage(
 
 /// Joins and repairs the run's node, and only then applies `--delete-machines`.
 pub(crate) fn run(
-    node: &Node<impl BootstrapHost + Machines + Cql>,
+    node: &Node<impl BootstrapHost + Machines + Repairs>,
     args: &Args,
     nodes: &[NodeFacts],
     dead: &NodeFacts,
@@ -61,11 +61,7 @@ pub(crate) fn run(
         let members = node.host().topology().map_err(|error| join.keep_out(error.into()))?.nodes;
         let repaired = repair::all_keyspaces_among(node, &members)
             .map_err(|failure| join.keep_out(failure))?;
-        if dead.key == node.facts().key && counters::may_be_outdated(node, &members) {
-            counters::report_closed(node, args)?;
-        } else {
-            join.open_to_clients().map_err(|failure| join.keep_out(failure))?;
-        }
+        join.open_to_clients(&members).map_err(|failure| join.keep_out(failure))?;
         summary += &format!(" and {repaired}");
         if args.flag("delete-machines")? {
             let deleted = delete_machine(node, dead, repaired == repair::REPAIRED);

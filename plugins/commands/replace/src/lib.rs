@@ -5,7 +5,6 @@
 
 mod all_nodes;
 mod command;
-mod counters;
 mod dead_node;
 mod join;
 mod old_machine;

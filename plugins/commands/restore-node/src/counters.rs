@@ -1,15 +1,18 @@
-//! Decides whether a restored node may lead counter writes, which it does once CQL is open. It
-//! needs the newest copy of its own shards first.
-use crate::live_schema::LiveSchema;
-use quorate_membership::repair;
-use quorate_sdk::{Failure, Host, Node, NodeFacts, NodeFactsExt, RepairQuery, Repairs, Replicas};
+//! Finds the counter tables, whose values a restored node would overwrite before its repair.
+use crate::{
+    host::RestoreHost,
+    live_schema::{self, LiveSchema},
+};
+use quorate_lifecycle::Paths;
+use quorate_membership::counters::read_keyspaces;
+use quorate_sdk::{Failure, Host, Node, NodeFacts};
 
 /// Refuses `--no-repair` if a replicated table has counters, and warns if that is unknown.
 pub(crate) fn check_no_repair(node: &Node<impl Host>, live: &LiveSchema) -> Result<(), Failure> {
     if let Err(why) = live {
         node.warn(&format!(
-            "cannot check for counter tables over CQL ({why}), so with --no-repair the node will \
-             stay closed to clients"
+            "cannot check for counter tables over CQL ({why}), so the job checks after the \
+             start: with counters, --no-repair leaves the node closed to clients"
         ));
     }
     live.iter().flatten().find(|table| table.has_counters).map_or(Ok(()), |table| {
@@ -22,48 +25,25 @@ pub(crate) fn check_no_repair(node: &Node<impl Host>, live: &LiveSchema) -> Resu
     })
 }
 
-/// Returns `true` if it is known that no replicated table has counters.
-pub(crate) fn are_absent(live: &LiveSchema) -> bool {
-    live.as_ref().is_ok_and(|tables| !tables.iter().any(|table| table.has_counters))
+/// Returns the replicated keyspaces with counter tables, as CQL has shown them.
+pub(crate) fn keyspaces_in(live: LiveSchema) -> Result<Vec<String>, Failure> {
+    Ok(live?.into_iter().filter(|table| table.has_counters).map(|table| table.keyspace).collect())
 }
 
-/// Describes a replica that is down and may have newer shards than all others, if there is one. The
-/// stage needs `all_ranges`.
-pub(crate) fn find_missing_replica(
-    node: &Node<impl Host + Repairs + Replicas>,
+/// Reads those keyspaces over CQL, or else from the schema of the node, which has started.
+pub(crate) fn keyspaces_after_start(
+    node: &Node<impl RestoreHost>,
+    paths: &Paths,
     members: &[NodeFacts],
-    live: &LiveSchema,
-) -> Result<Option<String>, Failure> {
-    let is_down = |member: &&NodeFacts| !member.is_up() && member.key != node.facts().key;
-    let down = Vec::from_iter(members.iter().filter(is_down));
-    if down.is_empty() {
-        return Ok(None);
-    }
-    for keyspace in repair::keyspaces(node.host())? {
-        let mut tables = live.iter().flatten().filter(|table| table.keyspace == keyspace);
-        if live.is_ok() && !tables.any(|table| table.has_counters) || keyspace == "system_auth" {
-            continue;
-        }
-        let query = RepairQuery { keyspace, ..RepairQuery::default() };
-        let ranges = node.host().remaining(&query)?.ranges;
-        let is_replica = |key| ranges.iter().any(|range| range.replicas.contains(key));
-        if let Some(member) = down.iter().find(|member| is_replica(&member.key)) {
-            return Ok(Some(format!(
-                "{} is down and may have newer counters of {}, so CQL stays closed on this node \
-                 until that one is started, restored, replaced or removed",
-                member.address, query.keyspace
-            )));
-        }
-    }
-    Ok(None)
+) -> Result<Vec<String>, Failure> {
+    keyspaces_in(live_schema::read(node, members)).or_else(|_| read_keyspaces(node, paths, members))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::live_schema::LiveTable;
-    use quorate_sdk::testing::{Reply, Scripted, facts};
-    use serde_json::json;
+    use quorate_sdk::testing::Scripted;
 
     fn schema(has_counters: bool) -> LiveSchema {
         let (keyspace, name) = ("shop".into(), "hits".into());
@@ -77,27 +57,9 @@ mod tests {
     #[test]
     fn no_repair_is_refused_only_with_counters() {
         let node = Scripted::default().node("DN");
-        let verdict = |live| (check_no_repair(&node, &live).is_ok(), are_absent(&live));
+        let verdict =
+            |live| (check_no_repair(&node, &live).is_ok(), keyspaces_in(live) == Ok(Vec::new()));
         let verdicts = [schema(true), schema(false), unknown()].map(verdict);
         assert_eq!(verdicts, [(false, false), (true, true), (true, false)]);
-    }
-
-    #[test]
-    fn only_a_down_replica_of_counters_is_missed() {
-        for (live, down, is_missed) in [
-            (schema(true), "n2", true),
-            (unknown(), "n2", true),
-            (schema(true), "n3", false),
-            (schema(false), "n2", false),
-        ] {
-            let range = json!({"start": "0", "end": "9", "replicas": ["n1", "n2"]});
-            let host = Scripted::new([
-                ("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": 2}]))),
-                ("repairs remaining shop", Reply::Json(json!({"ranges": [range]}))),
-            ]);
-            let members = [facts("DN"), NodeFacts { key: down.into(), ..facts("DN") }];
-            let found = find_missing_replica(&host.node("DN"), &members, &live);
-            assert_eq!(found.map(|text| text.is_some()), Ok(is_missed));
-        }
     }
 }

@@ -10,7 +10,7 @@ use crate::{
 use quorate_backup_store::{NodeFiles, NodeSource, Store, StoreOptions};
 use quorate_bootstrap::{Installation, keep_out_on_retry, restored, stays_out};
 use quorate_lifecycle::{Paths, StartLimit, StartLimits};
-use quorate_membership::start_block;
+use quorate_membership::{counters::find_missing_replica, start_block};
 use quorate_node_data::predecessors;
 use quorate_sdk::{Args, Backups, Failure, Node, Outcome, STAYS_OUT};
 use quorate_service::Service;
@@ -97,6 +97,7 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
             (manifest.partitioner.as_deref(), manifest.storage_mode.as_deref());
         restored::check_settings(self.node, &self.own, partitioner, mode)?;
         self.check_ring(source)?;
+        start_block::check(self.node, &self.own.paths)?;
         StartLimits::new(self.node, &self.own.paths).check()?;
         let members = rejoin::members(self.node)?;
         let live = live_schema::read(self.node, &members);
@@ -104,8 +105,9 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         if self.args.flag("no-repair")? {
             return counters::check_no_repair(self.node, &live);
         }
-        if let Some(warning) = counters::find_missing_replica(self.node, &members, &live)? {
-            self.node.warn(&warning);
+        let keyspaces = || counters::keyspaces_in(live);
+        if let Some(why) = find_missing_replica(self.node, &members, keyspaces)? {
+            self.node.warn(&format!("{why}, so this node may have to stay closed to clients"));
         }
         Ok(())
     }

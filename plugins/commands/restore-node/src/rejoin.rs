@@ -2,10 +2,10 @@
 //!
 //! The first repair runs before the node joins, so that no other node reads old data from it. It
 //! gets no writes in that time, which a second repair makes up for. Clients come last.
-use crate::{counters, host::RestoreHost, live_schema};
+use crate::{counters, host::RestoreHost};
 use quorate_bootstrap::{Installation, restored};
 use quorate_lifecycle::{StartLimit, StartLimits};
-use quorate_membership::{nodes, repair};
+use quorate_membership::{counters::find_missing_replica, nodes, repair};
 use quorate_sdk::{
     Args, Condition, Failure, NODETOOL_CALL, Node, NodeFacts, NodeFactsExt, ResultNote,
 };
@@ -66,8 +66,12 @@ pub(crate) fn with_repair(
         restored::start(node, args, own, &Condition::Healthy {})?;
     }
     let repaired = repair_all(node, &members)?;
-    let live = live_schema::read(node, &members);
-    if let Some(why) = counters::find_missing_replica(node, &members, &live)? {
+    let keyspaces = || counters::keyspaces_after_start(node, &own.paths, &members);
+    if let Some(missing) = find_missing_replica(node, &members, keyspaces)? {
+        let why = format!(
+            "{missing}, so CQL stays closed on this node until that one is started, restored, \
+             replaced or removed"
+        );
         return Err(Failure::new("not-ready", why));
     }
     limits.open_to_clients(None)?;
@@ -83,12 +87,19 @@ pub(crate) fn without_repair(
     let limits = StartLimits::new(node, &own.paths);
     restored::start(node, args, own, &Condition::Healthy {})?;
     node.note(ResultNote::partial("the node lacks the writes since the backup"));
-    if counters::are_absent(&live_schema::read(node, &members(node)?)) {
-        limits.open_to_clients(None)?;
-        node.note(repair::next_step(node.facts()));
-        return Ok("not repaired".into());
-    }
-    node.note(ResultNote::partial("it accepts no clients"));
+    let why = match counters::keyspaces_after_start(node, &own.paths, &members(node)?).as_deref() {
+        Ok([]) => {
+            limits.open_to_clients(None)?;
+            node.note(repair::next_step(node.facts()));
+            return Ok("not repaired".into());
+        }
+        Ok([keyspace, ..]) => format!("{keyspace} has counters"),
+        Err(failure) => {
+            node.warn(&format!("cannot check for counter tables: {failure}"));
+            "it may have counters".into()
+        }
+    };
+    node.note(ResultNote::partial(format!("it accepts no clients, because {why}")));
     node.note(ResultNote::next_step(limits.manual_opening()));
     Ok("not repaired, and closed to clients".into())
 }

@@ -5,7 +5,7 @@ use crate::{
     schema_differences::{Difference, Effect, compare},
     table_schema::{SaiIndex, TableSchema},
 };
-use quorate_lifecycle::Release;
+use quorate_lifecycle::with_schema_snapshot;
 use quorate_node_data::answer;
 use quorate_sdk::{Call, Failure, Files, Host, Node, Nodetool, ResultNote};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,24 +15,20 @@ const MAX_REPORT_BYTES: u64 = 16 << 20;
 /// The maximum number of differences that one message names.
 const MAX_NAMED: usize = 3;
 
-/// Runs a step while the keyspaces have the job's snapshot, and returns its output. A dropped table
-/// leaves its directory behind, but a snapshot appears only in live tables.
+/// Runs a step while the keyspaces have the job's snapshot, and returns its output.
 pub(crate) fn with_snapshot<H: Host + Nodetool>(
     node: &Node<H>,
     keyspaces: &[String],
     step: impl FnOnce() -> Result<String, Failure>,
 ) -> Result<String, Failure> {
     let name = format!("restore-{}", node.context().job);
-    let clear = || answer(node.nodetool(["clearsnapshot", "-t", &name]));
-    clear()?;
-    let skips = Release::of(node.facts()).is_ok_and(|release| release.has_skip_flush());
-    let words = ["snapshot"].into_iter().chain(skips.then_some("--skip-flush"));
-    let words = words.chain(["-t", &name]).chain(keyspaces.iter().map(String::as_str));
-    let output = (node.nodetool(words).check())
-        .map_err(|failure| failure.because("every keyspace must exist before the restore"))
-        .and_then(|_| step());
-    let cleared = clear();
-    output.and_then(|output| cleared.map(|_| output))
+    with_schema_snapshot(
+        node,
+        &name,
+        keyspaces,
+        "every keyspace must exist before the restore",
+        step,
+    )
 }
 
 /// The output of the step `report_schemas`. Tables are named `KEYSPACE.TABLE`.

@@ -5,7 +5,7 @@ use quorate_bootstrap::{
 };
 use quorate_lifecycle::Paths;
 use quorate_membership::{flags, nodes, repair};
-use quorate_sdk::{Args, ChangeKind, Failure, Node, Outcome, PlanContext, Stage};
+use quorate_sdk::{Args, ChangeKind, Failure, Node, Outcome, PlanContext, Repairs, Stage};
 
 pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Failure> {
     nodes::require_all_targets(context)?;
@@ -22,6 +22,7 @@ pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Fa
         change: Some(flags::ring_change(ChangeKind::Replace, context)?),
         risks_data: true,
         without_clients: true,
+        all_ranges: true,
         no_way_back: Some(
             "writes to any table that reached no other replica are lost, and reads may miss rows \
              until the node is repaired: it accepts no clients, but other nodes read from it"
@@ -39,7 +40,7 @@ pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Fa
 }
 
 pub(crate) fn run(
-    node: &Node<impl BootstrapHost>,
+    node: &Node<impl BootstrapHost + Repairs>,
     args: &Args,
     name: &str,
 ) -> Result<Outcome, Failure> {
@@ -55,8 +56,11 @@ pub(crate) fn run(
         return Ok(Outcome::done("found no problem"));
     }
     let mut join = join.map_err(|failure| keep_out_on_retry(node, failure))?;
-    let result = join.run_closed().and_then(|()| repair::all_keyspaces(node));
-    let result = result.and_then(|repaired| join.open_to_clients().map(|()| repaired));
+    let result = join.run_closed().and_then(|()| {
+        let members = node.host().topology()?.nodes;
+        let repaired = repair::all_keyspaces_among(node, &members)?;
+        join.open_to_clients(&members).map(|()| repaired)
+    });
     let repaired = result.map_err(|failure| join.keep_out(failure))?;
     Ok(Outcome::done(format!("replaced and {repaired}; the old data is in {}", join.moved_data())))
 }

@@ -19,11 +19,14 @@ use crate::{
 use quorate_confedit::{env, properties};
 use quorate_lifecycle::{Line, Release, ScriptReport, StartLimits};
 use quorate_membership::{
+    counters,
     dead::{check_also_dead, check_removable},
     endpoint::Endpoint,
     gossip, seeds,
 };
-use quorate_sdk::{Args, Condition, Failure, Node, NodeFacts, OnLost, STAYS_OUT};
+use quorate_sdk::{
+    Args, Condition, Failure, Node, NodeFacts, OnLost, Repairs, ResultNote, STAYS_OUT,
+};
 use quorate_service::Service;
 
 pub(crate) const DEFAULT_RING_DELAY_MS: u64 = 30_000;
@@ -172,16 +175,30 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     }
 
     /// Lets clients in after the repair, if [`Self::run_closed`] has kept them out.
-    pub fn open_to_clients(&self) -> Result<(), Failure> {
-        match self.awaits_repair {
-            true => StartLimits::new(self.node, &self.own.paths).open_to_clients(None),
-            false => Ok(()),
+    ///
+    /// The node stays closed if a replica that is down may have newer counters. That is a partial
+    /// result and no failure, so that another job can replace that replica.
+    pub fn open_to_clients(&self, members: &[NodeFacts]) -> Result<(), Failure>
+    where
+        H: Repairs,
+    {
+        if !self.awaits_repair {
+            return Ok(());
         }
+        let (node, limits) = (self.node, StartLimits::new(self.node, &self.own.paths));
+        let keyspaces = || counters::read_keyspaces(node, &self.own.paths, members);
+        let Some(why) = counters::find_missing_replica(node, members, keyspaces)? else {
+            return limits.open_to_clients(None);
+        };
+        node.note(ResultNote::partial(format!("the node accepts no clients, because {why}")));
+        let opening = limits.manual_opening();
+        node.note(ResultNote::next_step(format!("when its replicas are up, {opening}")));
+        Ok(())
     }
 
     /// Like [`Self::run`], but a node that replaces itself accepts no clients until
     /// [`Self::open_to_clients`]: it keeps its counter id, and may get outdated shards. Its stage
-    /// needs `without_clients`.
+    /// needs `without_clients` and `all_ranges`.
     pub fn run_closed(&mut self) -> Result<(), Failure> {
         self.awaits_repair = self.is_in_place();
         self.run()

@@ -9,6 +9,7 @@ mod process;
 mod release;
 mod repairs;
 mod report;
+mod schema_snapshot;
 pub mod settings;
 mod start;
 mod start_limits;
@@ -21,5 +22,6 @@ pub use repairs::{
     check_repairable, full_repair_options, range_options, repair, repairs_by_itself,
 };
 pub use report::ScriptReport;
+pub use schema_snapshot::with_schema_snapshot;
 pub use start::{Started, start_limit_ms, try_start};
 pub use start_limits::{StartLimit, StartLimits, without_start_limits};

@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod clients;
+pub mod counters;
 pub mod dead;
 pub mod disk;
 pub mod endpoint;
