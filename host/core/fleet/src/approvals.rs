@@ -90,6 +90,10 @@ impl Task {
         if self.has_job && self.result == Some(TaskResult::Failed) {
             passed.push("continuing after a failure".into());
         }
+        // A cancel replaces the result, so the job may have failed before it.
+        if self.has_job && self.result == Some(TaskResult::Cancelled) {
+            passed.push("continuing after a cancel".into());
+        }
         // This also reopens a task that was done long ago.
         passed.extend(next.retry.iter().map(|node| format!("continuing with --retry {node}")));
         if self.has_job && next.retry_failed {

@@ -96,7 +96,7 @@ impl Fleet {
                 Err(Refusal::conflict("wrong-state", message, "see `quorate queue`"))
             }
             Some(approval) if approval.requested_by == caller.name => {
-                let hint = format!("ask a colleague to run `quorate queue approve {}`", task.id);
+                let hint = format!("ask a colleague to run `{}`", task.approve_command());
                 Err(Refusal::forbidden("own-task", "you cannot approve your own request", &hint))
             }
             Some(approval) if revision.unwrap_or(1) != task.revision() => {

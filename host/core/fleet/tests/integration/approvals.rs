@@ -120,7 +120,19 @@ fn each_further_node_is_another_revision() {
 }
 
 #[test]
-fn reopened_request_keeps_its_revision() {
+fn cancel_does_not_hide_a_failure_from_the_approver() {
+    let ann = operator("ann");
+    let (mut fleet, task) = submit(&ann, TaskRequest { force: true, ..request("restart") });
+    let failed = RunOutcome::Ended(JobReport { result: TaskResult::Failed, ..DONE });
+    let task = try_once(&mut fleet, &task.id, failed);
+    let task = halted(&mut fleet, task, Halt::Cancel);
+    let task = fleet.continue_task(&ann, &task, from_json(json!({"reopen": true}))).unwrap();
+    assert_revision(&fleet, &task, 2);
+    assert!(fleet.approve(&ann, &task, Some(2)).unwrap_err().hint.contains("--revision 2"));
+}
+
+#[test]
+fn reopened_request_without_a_job_keeps_its_revision() {
     let (mut fleet, task) = submit(&operator("ann"), canary(true));
     let task = halted(&mut fleet, Task { approval: None, ..task }, Halt::Cancel);
     let task = fleet.continue_task(&operator("ann"), &task, from_json(json!({"reopen": true})));
