@@ -195,7 +195,7 @@ async fn patch_upgrade_does_not_block_a_replacement() {
         TestEnv::from_spec(SimSpec { spares: 1, ..TestEnv::one_rack_spec(V3_11_17, 3) }).await;
     let wrapper = r#"case $* in *gossipinfo*) ;; *) exec nodetool "$@" ;; esac
         gossip=$(nodetool "$@") || exit
-        echo "$gossip" | sed '1,/RELEASE_VERSION/s/3.11.17/3.11.19/'"#;
+        printf '%s\n\n' "$gossip" | sed '1,/RELEASE_VERSION/s/3.11.17/3.11.19/'"#;
     env.install_program("one-upgraded", wrapper);
     env.kill_node(2).await;
     let line = "replace --node @2 --new-host @3 --via nodetool --nodetool one-upgraded";
