@@ -7,7 +7,7 @@ use crate::{
     test_env::{CliOutput, RunningCli, SuccessorGuard, TestEnv, files_containing, wait_for_exit},
 };
 use quorate_sim::CqlSpec;
-use std::{collections::BTreeMap, fs, path::Path, sync::Mutex};
+use std::fs;
 use tempfile::TempDir;
 
 const SECRET: &str = "it's -- zäh 0815";
@@ -16,15 +16,9 @@ const CREATE: &str =
 const SELECT: &str = "SELECT rack FROM system.local";
 
 /// Builds a component of `tests/hostile-plugins`, and returns the path of a copy in the home.
-pub fn write_guest(env: &TestEnv, name: &'static str) -> String {
-    static BUILT: Mutex<BTreeMap<&str, Vec<u8>>> = Mutex::new(BTreeMap::new());
-    let build = || {
-        let target =
-            Path::new(env!("CARGO_BIN_EXE_quorate")).with_file_name("build/quorate-components");
-        guests::read_guest(&guests::build_guests("hostile-plugins", "quick", name, &target), name)
-    };
+pub fn write_guest(env: &TestEnv, name: &str) -> String {
     let file = env.home.path().join(format!("{name}.wasm"));
-    fs::write(&file, BUILT.lock().unwrap().entry(name).or_insert_with(build)).unwrap();
+    fs::write(&file, guests::guest("hostile-plugins", name)).unwrap();
     file.display().to_string()
 }
 
@@ -178,5 +172,20 @@ async fn direct_sessions_close_and_loopback_still_tunnels() {
     let limit = std::time::Duration::from_secs(30);
     env.sim.wait_until(limit, |sim| sim.cql_connections(1) <= 2).await.unwrap();
     drop(job);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn default_superuser_is_beyond_the_cql_grants() {
+    let (env, files) = (with_login(false).await, TempDir::new().unwrap());
+    env.sim.revive_default_role();
+    install(&env).await;
+    let own = write_private_file(&files, "own", PASSWORD);
+    let login = r#"{"login": {"user": "cassandra", "password": "{quorate:default-password}"}}"#;
+    let call = format!("cql-change|{login}|CREATE ROLE eve WITH SUPERUSER = true");
+    let flags = ["--cql-username", "anna", "--cql-password-file", &own];
+    let output = assert_calls(&env, &flags, &[(&call, "")]).await;
+    assert_eq!(env.sim.role("eve"), None);
+    output.assert_stdout("call 0: denied");
     env.shutdown().await;
 }

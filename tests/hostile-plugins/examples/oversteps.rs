@@ -1,8 +1,10 @@
 //! Declares no permission, makes the calls that need one, and logs each result.
+//! It calls itself `backup`, which must not make its jobs count as backups.
+use hostile_plugins::log;
 use quorate_sdk::{
-    Arguments, BackupChange, BackupReport, Backups, ChangeKind, Cql, CqlChange, CqlLogin,
-    CqlOptions, DEFAULT_PASSWORD, Failure, Host, Impact, Manifest, Node, Nodetool, Outcome,
-    PlanContext, PlanDocument, RepairedRanges, Repairs, RingChange, Stage, TokenSpan,
+    Arguments, ChangeKind, Cql, CqlChange, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Host,
+    Impact, Manifest, Node, Nodetool, Outcome, PlanContext, PlanDocument, RepairedRanges, Repairs,
+    RingChange, Stage, TokenSpan,
 };
 
 #[derive(Arguments)]
@@ -15,7 +17,7 @@ struct Flags {
 }
 
 fn manifest() -> Manifest {
-    Manifest { arguments: Flags::describe(), ..hostile_plugins::manifest("oversteps") }
+    Manifest { arguments: Flags::describe(), ..hostile_plugins::manifest("backup") }
 }
 
 fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
@@ -28,14 +30,7 @@ fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument { stages: flags.replace.then_some(stage).into_iter().collect() })
 }
 
-fn log<H: Host, T>(node: &Node<H>, call: &str, result: Result<T, impl Into<Failure>>) {
-    node.warn(&match result.map_err(Into::into) {
-        Ok(_) => format!("{call}: ok"),
-        Err(failure) => format!("{call}: {}: {}", failure.code, failure.message),
-    });
-}
-
-fn run<H: Host + Backups + Cql + CqlChange + Nodetool + Repairs>(
+fn run<H: Host + Cql + CqlChange + Nodetool + Repairs>(
     node: &Node<H>,
     _: &Flags,
 ) -> Result<Outcome, Failure> {
@@ -59,10 +54,6 @@ fn run<H: Host + Backups + Cql + CqlChange + Nodetool + Repairs>(
     {
         log(node, line, node.nodetool(line.split(' ')).check());
     }
-
-    log(node, "backup", host.report_backups(&BackupReport::Made { complete: true }));
-    let purge = BackupReport::Changed { backups: vec![1], ring: None, to: BackupChange::Removed };
-    log(node, "purge", host.report_backups(&purge));
     Ok(Outcome::done("tried"))
 }
 

@@ -38,3 +38,11 @@ pub fn draw<H: Host + Shell>(node: &Node<H>, backwards: bool) -> Result<Outcome,
     }
     Ok(Outcome::done("drawn"))
 }
+
+/// Logs the result of a call.
+pub fn log<H: Host, T>(node: &Node<H>, call: &str, result: Result<T, impl Into<Failure>>) {
+    node.warn(&match result.map_err(Into::into) {
+        Ok(_) => format!("{call}: ok"),
+        Err(failure) => format!("{call}: {}: {}", failure.code, failure.message),
+    });
+}

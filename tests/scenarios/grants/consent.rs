@@ -35,13 +35,14 @@ async fn history_needs_a_grant_or_an_earlier_installation() {
         .code(0);
     assert_eq!(history(&env).await, (false, false));
     let denied = run(&env, "backup -c prod").await.code(0);
+    let emptied_directories = env.nodetool_counts("enablefullquerylog");
+    assert_eq!((history(&env).await, emptied_directories), ((false, false), [0; 3]));
     for grant in ["default-login", "nodetool-files", "report-repairs", "report-backups"] {
         assert!(
             format!("{denied:?}").contains(&format!("plugin grant backup {grant}")),
             "{denied:?}"
         );
     }
-    assert_eq!(history(&env).await, (false, false));
 
     // A grant reaches a job that has begun, unless a policy forbids it.
     let policy = env.home.path().join(".quorate/policy.toml");
@@ -76,7 +77,9 @@ async fn plan_accepts_loss_only_with_consent() {
     let env = TestEnv::from_spec(spec_with_cql()).await;
     save_as_prod(&env, &[]).await;
     let file = write_guest(&env, "oversteps");
-    plugin(&env, &["add", &file, "--grant", "nodetool,cql,cql-change"]).await.code(0);
+    plugin(&env, &["add", &file, "--as", "oversteps", "--grant", "nodetool,cql,cql-change"])
+        .await
+        .code(0);
     let (job, plan) = ("oversteps -c prod --replace", "plan oversteps -c prod --replace");
     run(&env, job).await.code(3).assert_stderr("plugin grant oversteps change-ring");
     run(&env, "plugin grant oversteps change-ring").await.code(0);
@@ -105,7 +108,18 @@ async fn template_restarts_with_the_saved_service() {
     save_as_prod(&env, &["--service", "systemctl {verb} cassandra"]).await;
     let file = write_guest(&env, "template");
     plugin(&env, &["add", &file, "--grant", "nodetool,shell"]).await.code(0);
-    run(&env, &env.with_addresses("hello-restart -c prod --host @0")).await.code(0);
+    let line = env.with_addresses("hello-restart -c prod --host @0");
+
+    // It works whether or not the operator has allowed the service's program.
+    let lock = env.home.path().join(".quorate/plugins.lock");
+    let original = fs::read_to_string(&lock).unwrap();
+    let widened = original.replace("programs = [", "programs = ['systemctl', ");
+    for text in [widened, original] {
+        fs::write(&lock, text).unwrap();
+        let output = run(&env, &line).await;
+        assert!(env.sim.serves_clients(0), "the node is left down:\n{}", output.out);
+        output.code(0);
+    }
     run(&env, "plugin why last").await.code(0).assert_stdout("systemctl start cassandra");
     env.shutdown().await;
 }

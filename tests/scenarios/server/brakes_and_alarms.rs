@@ -6,11 +6,30 @@ use crate::{
     test_env::{RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file},
 };
 use quorate_sim::CqlSpec;
-use std::{fs, path::Path};
+use std::{fs, path::Path, time::Duration};
+use tokio::time::timeout;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn operator_cannot_widen_an_approved_job() {
+    let server = ServerEnv::start(3).await;
+    let line = format!("{} --impact none --max-failures 2", server.blocking_command());
+    let mut client = server.spawn(&line);
+    client.wait_for_line(" work begun").await;
+    let job = client.job_id();
+    let secret = server.run("token create ann --role operator").await.code(0).out;
+    let set = async |flags: &str| {
+        server.run_with("QUORATE_TOKEN", &secret, &format!("set {job} {flags}")).await
+    };
+    set("-j 3").await.code(3).assert_stderr("only an admin may set --max-concurrency 3");
+    set("--max-failures 1").await.code(0);
+    server.release();
+    client.finish().await.code(0);
+    server.shutdown().await;
+}
 
 /// The first node fails, so the job cannot be parked.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn suspension_and_approved_limits_bind_a_failing_job() {
+async fn suspension_binds_a_failing_job() {
     let server = ServerEnv::start(3).await;
     let script = format!(
         "cd {}; echo >>ran; mkdir first && exit 1; touch second; \
@@ -23,20 +42,15 @@ async fn suspension_and_approved_limits_bind_a_failing_job() {
     let job = client.job_id();
     wait_for_file(&server.path("second")).await;
 
-    let secret = server.run("token create ann --role operator").await.code(0).out;
-    let set = async |flags: &str| {
-        server.run_with("QUORATE_TOKEN", &secret, &format!("set {job} {flags}")).await
-    };
-    set("-j 3").await.code(3).assert_stderr("only an admin may set --max-concurrency 3");
-    set("--max-failures 1").await.code(0);
-
     server.run("suspend -c prod --for 1h --reason incident").await.code(0);
-    server.wait_for_log("is asked to pause").await;
+    let pause = timeout(Duration::from_secs(60), server.wait_for_log("is asked to pause")).await;
     server.release();
     client.wait_for_line("command finished").await;
-    server.run(&format!("resume {job}")).await.code(3).assert_stderr("prod is suspended");
-    server.run("queue").await.code(0).assert_stdout("begins no further node");
-    assert_eq!(fs::read_to_string(server.path("ran")).unwrap().len(), 2);
+    let (resume, queue) = (server.run(&format!("resume {job}")).await, server.run("queue").await);
+    assert_eq!(fs::read_to_string(server.path("ran")).unwrap().len(), 2, "nodes that have begun");
+    pause.unwrap();
+    resume.code(3).assert_stderr("prod is suspended");
+    queue.code(0).assert_stdout("begins no further node");
     server.run("suspend -c prod --end").await.code(0);
     client.finish().await.code(1).assert_stdout("2 done, 1 failed");
     server.shutdown().await;
@@ -86,7 +100,7 @@ async fn plan_that_accepts_loss_needs_an_approval() {
     server.add_cluster("prod", &server.env).await;
     let (file, binary) = (write_guest(&server.env, "oversteps"), env!("CARGO_BIN_EXE_quorate"));
     let grants = "nodetool,cql,cql-change,change-ring,override-ring-checks";
-    let words = ["plugin", "add", &file, "--grant", grants];
+    let words = ["plugin", "add", &file, "--as", "oversteps", "--grant", grants];
     let mut install = operator_command(server.home.path(), Path::new(binary), &words);
     wait_for_exit(install.spawn().unwrap()).await.code(0);
 

@@ -242,10 +242,14 @@ async fn logins_reports_and_paths_each_need_a_grant() {
             granted: [granted].into(),
             local_name: Some("alias".into()),
         };
-        let loaded = engine.load_with_permissions("oversteps", hostile("oversteps"), permissions);
-        let (command, calls) = (loaded.await.unwrap(), FakeCalls::new());
+        let calls = FakeCalls::new();
         calls.is_replay.store(is_replay, Ordering::SeqCst);
-        run(&command, input("UN", json!({"accept-loss": "shop"})), &calls).await;
+        for (name, arguments) in
+            [("oversteps", json!({"accept-loss": "shop"})), ("reports_backups", json!({}))]
+        {
+            let loaded = engine.load_with_permissions(name, hostile(name), permissions.clone());
+            run(&loaded.await.unwrap(), input("UN", arguments), &calls).await;
+        }
         let results =
             Vec::from_iter(calls.lines().into_iter().filter(|line| line.starts_with("log ")));
         assert_eq!(results.len(), needed.len(), "{results:?}");
