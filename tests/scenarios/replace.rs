@@ -196,10 +196,10 @@ async fn patch_upgrade_does_not_block_a_replacement() {
     let wrapper = r#"case $* in *gossipinfo*) ;; *) exec nodetool "$@" ;; esac
         gossip=$(nodetool "$@") || exit
         printf '%s\n\n' "$gossip" | sed '1,/RELEASE_VERSION/s/3.11.17/3.11.19/'"#;
-    env.install_program("one-upgraded", wrapper);
+    let wrapper = write_script(&env.home.path().join("one-upgraded"), wrapper);
     env.kill_node(2).await;
-    let line = "replace --node @2 --new-host @3 --via nodetool --nodetool one-upgraded";
-    env.expect_line(line, 4, "the nodes run Cassandra 3.11.17 and 3.11.19").await;
+    let line = format!("replace --node @2 --new-host @3 --via nodetool --nodetool {wrapper}");
+    env.expect_line(&line, 4, "the nodes run Cassandra 3.11.17 and 3.11.19").await;
     env.shutdown().await;
 }
 
