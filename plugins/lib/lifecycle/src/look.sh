@@ -1,13 +1,9 @@
 # Looks at a node and changes nothing: `paths [CONF_DIR [stopped]]`, `working-directory CONF_DIR`,
 # `position DIR CANDIDATE...`, `process`, `running CONF_DIR`, `free DIR`, `last-error LOG`.
+# It runs after daemon.sh.
 fail() {
   printf '%s\n' "$*" >&2
   exit 1
-}
-
-# The value of a system property of $process; the last one counts.
-property() {
-  printf '%s\n' "$words" | sed -n "s/^-Dcassandra\\.$1=//p" | tail -n 1
 }
 
 # A directory as $process names it, from the root and without `..`. Links stay where they can, since
@@ -20,23 +16,14 @@ directory() (
   esac 2>/dev/null
 )
 
-# is_same DIR PATH: whether a path of $process leads to the directory. In a container the path
-# means something else than it does here.
-is_same() {
-  [ -n "$2" ] && { [ "$1" -ef "$2" ] || [ "$1" -ef "$process/root$2" ]; }
-}
-
 # Takes the paths of the Cassandra that runs: with $conf of the one that uses it. Sets $other to
 # the configuration of a Cassandra that is known to use another one.
 from_process() {
   wanted=$conf found= other=
-  for file in $(grep -ls 'service[.]CassandraDaemon' "${QUORATE_TEST_PROC:-/proc}"/[0-9]*/cmdline); do
-    process=${file%/*}
-    words=$(tr '\0' '\n' 2>/dev/null <"$file") || continue
-    printf '%s\n' "$words" | grep -qx 'org.apache.cassandra.service[.]CassandraDaemon' || continue
-    its_yaml=$(property config | sed 's|^file:/*|/|; s/%20/ /g')
-    # Cassandra's start script puts the configuration first on the class path.
-    first=$(directory "$(printf '%s\n' "$words" | sed -nE '/^-(cp|classpath)$/{n;s/:.*//;p;q;}')")
+  for file in $(cassandra_cmdlines); do
+    read_process "$file" || continue
+    its_yaml=$(configured_yaml)
+    first=$(directory "$(first_on_class_path)")
     its_conf=$first
     [ -d "$its_conf" ] || its_conf=${its_yaml%/*}
     if [ -n "$wanted" ] && ! is_same "$wanted" "$first" && ! is_same "$wanted" "${its_yaml%/*}"; then
@@ -117,16 +104,14 @@ position)
   done
   ;;
 process)
-  # With hidepid, an account sees neither the first process nor Cassandra's.
-  cd "${QUORATE_TEST_PROC:-/proc}" || exit
-  if grep -qs . 1/cmdline && ! grep -qs 'service[.]CassandraDaemon' [0-9]*/cmdline; then echo none; else echo maybe; fi
+  if sees_all_processes && [ -z "$(cassandra_cmdlines)" ]; then echo none; else echo maybe; fi
   ;;
 running)
   conf=$2 is_hidden=
   from_process
   if [ -n "$found" ]; then
     echo yes
-  elif [ -z "$is_hidden" ] && grep -qs . "${QUORATE_TEST_PROC:-/proc}/1/cmdline"; then
+  elif [ -z "$is_hidden" ] && sees_all_processes; then
     echo no
   fi
   ;;
@@ -135,14 +120,6 @@ free)
   # The names of the device and of its mount point may hold blanks.
   printf '%s\n' "$told" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'
   ;;
-last-error)
-  # The reason of a failed start may stand on the next line.
-  # An error may quote a setting, and the journal keeps what is printed here.
-  tail -n 5000 "$2" | awk '
-    bare { last = last ": " $0; bare = 0 }
-    /^ERROR/ { last = $0; bare = /during startup$/ }
-    END { print last }' | sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' |
-    cut -c 1-2000
-  ;;
+last-error) last_start "$2" | sed -n 's/^error //p' | cut -c 1-2000 ;;
 *) fail "unknown step $1" ;;
 esac

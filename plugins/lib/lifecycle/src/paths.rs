@@ -7,7 +7,7 @@ use quorate_sdk::{
     OnLost, PeerScript, Script, argument,
 };
 
-const LOOK: &str = include_str!("look.sh");
+const LOOK: &str = concat!(include_str!("daemon.sh"), include_str!("look.sh"));
 /// Nine times the cassandra.yaml that 5.0 ships.
 const LONGEST_YAML: u64 = 1 << 20;
 /// The exit status of `look.sh paths` if every running Cassandra uses another configuration.
@@ -128,7 +128,7 @@ impl Paths {
         Ok(Self { conf_dir, yaml, home: path("home"), log: path("log"), storage_dir })
     }
 
-    /// The last line of level ERROR near the log's end, with its time: the line may be an old one.
+    /// The last error of the last start, with its time and causes: that start may be an old one.
     /// The line is empty where the log has no such line, and absent where the node didn't tell.
     pub(crate) fn last_error<H: Host + Script>(&self, node: &Node<H>) -> Option<String> {
         let told = look(node, "reading the log", ["last-error", self.log.as_deref()?]).ok()?;

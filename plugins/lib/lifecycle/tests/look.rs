@@ -36,7 +36,8 @@ impl Machine {
 
     fn look(&self, words: &[&str]) -> Result<String, String> {
         let mut sh = Command::new("sh");
-        sh.arg("src/look.sh").args(words.iter().map(|word| self.rooted(word)));
+        sh.args(["-c", ". src/daemon.sh; . src/look.sh", "sh"])
+            .args(words.iter().map(|word| self.rooted(word)));
         sh.env_clear().env("PATH", env!("PATH")).env("QUORATE_TEST_PROC", self.rooted("@/proc"));
         let end = sh.output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap().replace(&self.rooted("@"), "@");
@@ -78,7 +79,7 @@ fn the_last_error_is_told_without_a_password() {
     machine.write("log", "ERROR during startup\nboth keys\n\tat a.b\n");
     assert_eq!(
         machine.look(&["last-error", "@/log"]).unwrap(),
-        "ERROR during startup: both keys\n"
+        "ERROR during startup | both keys\n"
     );
 }
 

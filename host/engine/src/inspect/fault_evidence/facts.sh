@@ -1,16 +1,14 @@
 # Reads a machine's state and changes nothing: `machine CONF_DIR` or `seeds CONF_DIR`. It runs after
-# installation.sh. Each line of the answer starts with "fact".
+# daemon.sh and installation.sh. Each line of the answer starts with "fact".
 # shellcheck shell=sh disable=SC2154 # installation.sh sets $conf.
 LC_ALL=C
 export LC_ALL
 find_conf "$2"
 
 machine() {
-  proc=${QUORATE_TEST_PROC:-/proc}
-  # With hidepid, an account sees neither the first process nor Cassandra's.
-  if grep -qs 'service[.]CassandraDaemon' "$proc"/[0-9]*/cmdline; then
+  if [ -n "$(cassandra_cmdlines)" ]; then
     echo "fact process yes"
-  elif grep -qs . "$proc/1/cmdline"; then
+  elif sees_all_processes; then
     echo "fact process no"
   fi
   # Without the place of the commit log, a missing disk would go unnoticed.

@@ -6,7 +6,11 @@ use std::{net::IpAddr, time::Duration};
 /// The shell functions that find Cassandra's configuration and data on a machine.
 pub const INSTALLATION_FUNCTIONS: &str = include_str!("installation.sh");
 
-const SCRIPT: &str = concat!(include_str!("installation.sh"), include_str!("facts.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("../../../../../plugins/lib/lifecycle/src/daemon.sh"),
+    include_str!("installation.sh"),
+    include_str!("facts.sh")
+);
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
