@@ -6,10 +6,14 @@ use quorate_sim::{NodetoolFault, SimRelease};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_offline_scrub_restarts_node_and_stops_job() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
-    env.install_program("sstablescrub", "echo out of memory >&2; exit 1");
+    // The tool also plays an operator who starts the node too early.
+    let tool = "service cassandra start; service cassandra stop; echo out of memory >&2; exit 1";
+    env.install_program("sstablescrub", tool);
     let flags = split_args("--mode offline --keyspace-name shop --table orders");
     env.run_job("scrub", &flags).await.code(1).assert_stdout("out of memory");
-    assert_eq!(env.launch_counts(), [0, 0, 1]);
+    assert_eq!(env.nodetool_counts("drain").iter().sum::<usize>(), 1);
+    let logs = per_node(|node| std::fs::read_to_string(env.sim.disk(node).log()).unwrap());
+    assert!(logs.concat().contains("being_scrubbed_by_quorate_job"), "{logs:?}");
     env.shutdown_unharmed().await;
 }
 
@@ -47,6 +51,9 @@ async fn node_lacking_data_stays_out_until_repaired() {
     assert!(!env.sim.serves_clients(lacking));
 
     (0..3).for_each(|node| env.sim.break_nodetool(node, None).unwrap());
+    let restarted = env.run_job("restart", &["--host", &host]).await.code(1);
+    restarted.assert_stdout(&format!("`quorate repair --node {host}`"));
+    assert!(env.sim.is_live(lacking) && !env.sim.serves_clients(lacking));
     env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
     assert_eq!(count(1), 3);
     assert_eq!(per_node(|node| env.sim.counter(node, "shop", "orders")), [total + 3; 3]);

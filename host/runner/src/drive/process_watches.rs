@@ -5,12 +5,12 @@ use crate::{
     host_calls::DriverMessage,
     observe::{
         process_evidence::Expectation,
-        process_watch::{EXIT_CODE, ProcessProbe, ProcessWatch},
+        process_watch::{ProcessProbe, ProcessWatch},
     },
 };
 use quorate_journal::ExecutionSite;
 use quorate_ring::NodeId;
-use quorate_schedule::{GateFailure, Impact, JobEvent, NodePhase, Outcome};
+use quorate_schedule::{Gate, GateFailure, Impact, JobEvent, NodePhase, Outcome};
 use std::collections::BTreeMap;
 use tokio::task::JoinSet;
 
@@ -32,6 +32,7 @@ impl Driver {
             transport: runs_on_node.then(|| self.deps.transport.clone()),
             conf_dir: self.definition.conf_dir().map(str::to_owned),
             departs: departure.is_some_and(|change| !change.has_coordinator()),
+            needs_clients: policy.all_gates().any(|gate| gate == Gate::Serving),
         };
         let started_at = self.job.nodes().get(&node).and_then(|run| run.started_at);
         let started_at = started_at.unwrap_or_else(|| self.now());
@@ -52,14 +53,16 @@ impl Driver {
         for node in self.job.watched() {
             let Some(run) = confirming(&node) else { continue };
             let may_be_down = run.gate.as_ref().is_some_and(GateFailure::may_be_down);
-            if !may_be_down || self.process_watches.contains_key(&node) {
+            let may_be_closed = run.gate == Some(GateFailure::NotServing);
+            if !(may_be_down || may_be_closed) || self.process_watches.contains_key(&node) {
                 continue;
             }
             let (mut watch, mut task) = (self.process_watch(node, expectation), JoinSet::new());
             let (messages, attempt) = (self.messages.clone(), run.attempt);
             task.spawn(async move {
-                let message = format!("after the command, {}", watch.until_ended().await);
-                let failure = Outcome::Failed { code: EXIT_CODE.into(), message };
+                let (code, cause) = watch.until_failed(!watch.departs()).await;
+                let message = format!("after the command, {cause}");
+                let failure = Outcome::Failed { code: code.into(), message };
                 let event = JobEvent::CassandraEnded { node, attempt, failure };
                 // The loop may be gone after a detach.
                 let _ = messages.send(DriverMessage::Event(event));

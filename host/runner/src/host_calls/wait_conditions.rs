@@ -15,7 +15,7 @@ use crate::{
     node_probes::service_check,
     observe::{
         peer_view::observed_status,
-        process_watch::{EXIT_CODE, ProcessWatch},
+        process_watch::ProcessWatch,
         rounds::{schema_by_node, statuses_by_node},
     },
 };
@@ -107,13 +107,14 @@ impl ConditionWaiter {
         };
         // A wait without any time only asks a question.
         let is_question = timeout_ms == Some(0);
-        let awaits_end = watch.departs() && matches!(condition, Condition::Healthy {});
+        let awaits_health = matches!(condition, Condition::Healthy {});
+        let awaits_end = watch.departs() && awaits_health;
         let is_watched = needs_cassandra(condition) && !is_question && !awaits_end;
         let result = tokio::select! {
             biased;
             result = wait => result,
-            message = Box::pin(watch.until_ended()), if is_watched => {
-                Err(call_error(EXIT_CODE, message))
+            (code, message) = Box::pin(watch.until_failed(awaits_health)), if is_watched => {
+                Err(call_error(code, message))
             }
         };
         if result.is_ok() && !is_question {

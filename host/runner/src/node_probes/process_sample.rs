@@ -3,6 +3,11 @@ use quorate_ports::Query;
 use quorate_ring::parse::is_unprintable;
 use std::{collections::BTreeSet, time::Duration};
 
+const SCRIPT: &str = concat!(
+    include_str!("../../../../plugins/lib/lifecycle/src/daemon.sh"),
+    include_str!("process.sh")
+);
+
 /// The answer of the script. The default value says that nothing is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ProcessSample {
@@ -24,6 +29,10 @@ pub(crate) struct ProcessSample {
     pub(crate) error: Option<String>,
     /// Cassandra exits after that error.
     pub(crate) is_fatal: bool,
+    /// The file in which a job has closed the node to clients until its repair.
+    pub(crate) closed_by: Option<String>,
+    /// The file in which a job keeps the node from joining the ring.
+    pub(crate) unjoined_by: Option<String>,
 }
 
 impl ProcessSample {
@@ -31,7 +40,7 @@ impl ProcessSample {
     /// directory that its service sets.
     pub(crate) fn query(conf_dir: Option<&str>, log_dir: Option<&str>) -> Query {
         let (conf_dir, log_dir) = (conf_dir.unwrap_or_default(), log_dir.unwrap_or_default());
-        let argv = ["sh", "-c", include_str!("process.sh"), "sh", conf_dir, log_dir];
+        let argv = ["sh", "-c", SCRIPT, "sh", conf_dir, log_dir];
         Query {
             argv: argv.map(str::to_owned).into(),
             timeout: Duration::from_secs(30),
@@ -55,6 +64,8 @@ impl ProcessSample {
                 "start" => sample.start_line = Some(value),
                 "error" => sample.error = Some(value),
                 "fatal" => sample.is_fatal = true,
+                "until-repaired" => sample.closed_by = Some(value),
+                "until-joined" => sample.unjoined_by = Some(value),
                 "end" => return Self { is_complete: true, ..sample },
                 _ => {}
             }
@@ -133,6 +144,15 @@ mod tests {
             "ERROR [main] 10:01 Exception encountered during startup | ConfigurationException: \
              Invalid yaml | Caused by: bad keystore_password ... |  in 'reader', line 7, column 1:"
         );
+    }
+
+    #[test]
+    fn finds_start_limits_that_are_not_commented_out() {
+        let lines =
+            "A=\"a\" # quorate until-repaired:shop.orders\n#A=\"b\" # quorate until-joined\n";
+        let found = sample(&[("own/cassandra-env.sh", lines)]);
+        assert!(found.closed_by.unwrap().ends_with("/own/cassandra-env.sh"));
+        assert_eq!(found.unjoined_by, None);
     }
 
     #[test]

@@ -12,13 +12,14 @@ use crate::{
     locate::locator::NodeLocator,
     node_probes::process_sample::ProcessSample,
 };
+use quorate_contract::STAYS_OUT;
 use quorate_journal::{LogLevel, Record};
 use quorate_ports::{Cluster, ClusterErrorKind, Transport};
 use quorate_ring::{Liveness, NodeId};
 use std::sync::Arc;
 
 /// The failure code for a Cassandra that has ended. Released plugins roll back after this code.
-pub(crate) const EXIT_CODE: &str = "exit";
+const EXIT_CODE: &str = "exit";
 /// The time before the first probe, and the shortest pause between two.
 const PROBE_PAUSE_MS: u64 = 10_000;
 /// The time after which the operator is told that the process cannot be seen.
@@ -34,6 +35,8 @@ pub(crate) struct ProcessProbe {
     pub(crate) conf_dir: Option<String>,
     /// The stage stops the node for good, or takes it out of the ring.
     pub(crate) departs: bool,
+    /// The node is healthy only if it accepts clients.
+    pub(crate) needs_clients: bool,
 }
 
 impl ProcessProbe {
@@ -42,6 +45,26 @@ impl ProcessProbe {
         let target = self.locator.locate(self.node).await.ok()?;
         let query = ProcessSample::query(self.conf_dir.as_deref(), log_dir);
         Some(ProcessSample::parse(&transport.query(&target, query).await.ok()?.stdout))
+    }
+
+    /// Returns the failure's message if Cassandra runs with a limit that fails its health checks.
+    async fn find_start_limit(&self, sample: &ProcessSample) -> Option<String> {
+        let closed_by = sample.closed_by.as_ref().filter(|_| self.needs_clients);
+        let file = sample.unjoined_by.as_ref().or(closed_by)?;
+        let target = self.locator.locate(self.node).await.ok()?;
+        if self.cluster.own_state(&target).await.ok()?.serving {
+            return None;
+        }
+        let join = match sample.unjoined_by {
+            Some(_) => "remove the line with `until-joined`, restart Cassandra, ",
+            None => "",
+        };
+        Some(format!(
+            "Cassandra runs, but a job has closed it to clients in {file} until it is repaired. \
+             Finish that job, or {join}run `quorate repair --node {}`, remove the lines with \
+             `until-repaired`, and run `nodetool enablebinary` there",
+            self.locator.topology().node(self.node).address
+        ))
     }
 
     /// Returns `None` if Cassandra answers, or if the fault may be on this side.
@@ -101,9 +124,10 @@ impl ProcessWatch {
         }
     }
 
-    /// Waits until Cassandra has ended or keeps restarting, and returns the failure's message.
+    /// Waits until Cassandra has ended or keeps restarting, or with `awaits_health` until it is
+    /// found closed for a repair. Returns the failure's code and message.
     /// The caller may cancel this at any time, and call it again.
-    pub(crate) async fn until_ended(&mut self) -> String {
+    pub(crate) async fn until_failed(&mut self, awaits_health: bool) -> (&'static str, String) {
         let clock = self.journal.clock.clone();
         loop {
             let first = (clock.now(), clock.now() + PROBE_PAUSE_MS);
@@ -119,7 +143,11 @@ impl ProcessWatch {
             }
             if let Some(message) = self.evidence.add(&sample, silence, now) {
                 self.clear();
-                return message;
+                return (EXIT_CODE, message);
+            }
+            if awaits_health && let Some(message) = self.probe.find_start_limit(&sample).await {
+                self.clear();
+                return (STAYS_OUT, message);
             }
             self.schedule = Some((began_at, next_query_at(&*clock, began_at, PROBE_PAUSE_MS)));
         }

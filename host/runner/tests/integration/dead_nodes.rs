@@ -5,7 +5,7 @@ use quorate_contract::Condition;
 use quorate_journal::JobView;
 use quorate_ports::{CallError, Outcome};
 use quorate_ring::NodeId;
-use quorate_schedule::{Impact, Instruction, JobEnd, Policy};
+use quorate_schedule::{Gate, Impact, Instruction, JobEnd, Policy};
 use std::time::Duration;
 
 const HEALTHY: Option<Condition> = Some(Condition::Healthy {});
@@ -14,6 +14,16 @@ const CANCEL: Instruction = Instruction::Cancel { kill: false };
 /// Returns a restart whose nodes are silent for ten minutes. `probe` gets the seconds since the
 /// start, and returns the findings of the process probe, separated by commas.
 fn slow_restart(impact: Impact, wait: Option<Condition>, probe: fn(u64) -> String) -> RunnerEnv {
+    restart(Policy { impact, ..Policy::default() }, 600, wait, probe)
+}
+
+/// Like [`slow_restart`], but nodetool answers after `answers_s` seconds.
+fn restart(
+    policy: Policy,
+    answers_s: u64,
+    wait: Option<Condition>,
+    probe: fn(u64) -> String,
+) -> RunnerEnv {
     let restart = command(move |_, calls| {
         let wait = wait.clone();
         Box::pin(async move {
@@ -28,12 +38,13 @@ fn slow_restart(impact: Impact, wait: Option<Condition>, probe: fn(u64) -> Strin
     });
     let change = |cluster: &mut FakeCluster| {
         let time = Duration::from_secs(600);
-        cluster.boot = Some(StartupTimes { answers: time, serves: time, up: time });
+        cluster.boot =
+            Some(StartupTimes { answers: Duration::from_secs(answers_s), serves: time, up: time });
         cluster.process = Some(Box::new(move |since| {
             format!(",{},end", probe(since.as_secs())).replace(',', "\nprocess ")
         }));
     };
-    RunnerEnv::with(3, Policy { impact, ..Policy::default() }, restart, change, usize::MAX)
+    RunnerEnv::with(3, policy, restart, change, usize::MAX)
 }
 
 /// Runs a job whose first node must fail. Returns the message, and the seconds that it took.
@@ -121,4 +132,23 @@ async fn dead_neighbour_does_not_block_cancel() {
     };
     let ((message, seconds), ()) = tokio::join!(failure(&env), cancel);
     assert!(message.contains("too few nodes answered") && seconds < 90, "{message}, {seconds}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_closed_for_repair_fails_once_it_runs() {
+    let probe = |_| "pid 7,until-repaired /env".into();
+    for wait in [HEALTHY, None] {
+        let (message, seconds) = failure(&restart(Policy::default(), 100, wait, probe)).await;
+        assert!(message.contains("or run `quorate repair --node 10.0.0.1`"), "{message}");
+        assert!((100..150).contains(&seconds), "{seconds}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn job_without_clients_fails_only_unjoined_node() {
+    let policy = Policy { disabled_gates: [Gate::Serving].into(), ..Policy::default() };
+    let closed = restart(policy.clone(), 1, HEALTHY, |_| "pid 7,until-repaired /env".into());
+    assert_eq!(closed.drive().await, Ok(Some(JobEnd::Completed)));
+    let unjoined = restart(policy, 1, HEALTHY, |_| "pid 7,until-joined /env".into());
+    assert!(failure(&unjoined).await.0.contains("remove the line with `until-joined`"));
 }
