@@ -122,8 +122,8 @@ OUTAGES = [
         "idle-job-keeps-the-lease",
         "a job that waits days for its window blocks every other job",
         "host/runner/src/drive/lease_renewal.rs",
-        "if *self.is_idle.borrow_and_update() {",
-        "if *self.is_idle.borrow_and_update() && self.nodes.len() > 5 {",
+        "self.release_reservations().await;\n        self.release().await;",
+        "self.release_reservations().await;",
         by="runner/leases/job_holds_no_lease_while_its_window_is_closed",
     ),
 ]

@@ -2,8 +2,12 @@
 //! jobs left behind, and copies of a job.
 use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file};
-use quorate_sim::{CqlSpec, ProcessPhase};
-use std::{fs, path::Path, time::Duration};
+use quorate_sim::{CqlSpec, ProcessPhase, SimRelease};
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
 use tokio::process::Child;
 
 /// Runs quorate in another home directory.
@@ -133,5 +137,37 @@ async fn job_outside_its_window_blocks_no_other_job() {
     fs::write(env.home.path().join("go"), "").unwrap();
     other.finish().await.code(0);
     before.finish().await.code(0);
+    env.shutdown().await;
+}
+
+/// The paused job's first node has failed, and looks up although it serves no clients.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_node_is_started_and_replaced_beside_reserved_lock() {
+    let env = TestEnv::with_spares(SimRelease::V5_0_4, 1).await;
+    let (home, first, second) = (env.home.path().display(), address(&env, 0), address(&env, 1));
+    let command =
+        format!("test -e {home}/began && exit; nodetool disablebinary; : >{home}/began; exit 1");
+    let words = ["--plain", "--host", &first, "--host", &second, "--max-failures", "1"];
+    let words = [&words[..], &["--command", &command]].concat();
+    let mut paused = RunningCli::new(env.spawn_job("run", &words));
+    paused.wait_for_line(" job ").await;
+    wait_for_file(&env.home.path().join("began")).await;
+    let job = paused.job_id();
+    env.run_cli(&["pause", &job]).await.code(0);
+    let config = env.sim.ssh_config().display().to_string();
+    let doctor = ["doctor", "--seed-host", &env.sim.seed(), "-F", &config];
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while !env.run_cli(&doctor).await.out.contains("may only start or replace dead nodes") {
+        assert!(Instant::now() < deadline, "the paused job does not make way");
+    }
+    env.expect_line("restart --host @2", 3, "has failed or may lack data").await;
+    env.kill_node(2).await;
+    env.expect_line("restart --host @2", 0, "1 node done").await;
+    env.expect_line("restart --host @2", 3, "has failed or may lack data").await;
+    env.kill_node(2).await;
+    env.expect_line("replace --node @2 --new-host @3 --yes-through join", 0, "replaced @2").await;
+    env.run_cli(&["stop", &job]).await.code(0);
+    paused.finish().await.code(1);
+    assert!(!env.run_cli(&doctor).await.out.contains("is locked by"));
     env.shutdown().await;
 }

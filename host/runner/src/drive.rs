@@ -36,7 +36,7 @@ use quorate_journal::{ActionView, JobDefinition, JobView, Nonce, PastAction, Run
 use quorate_ports::{Outcome, StoreError};
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, NodePhase, NodeRun, Round,
+    HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, LeaseNeed, NodePhase, NodeRun, Round,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -155,7 +155,7 @@ pub async fn drive(
         suspects: watch::Sender::default(),
         must_ask: watch::Sender::default(),
         admitted_down: watch::Sender::default(),
-        is_idle: watch::Sender::default(),
+        lease_need: watch::Sender::default(),
         other_job_checks: other_job_actions::OtherJobChecks::new(fences),
         suspend_count: Arc::default(),
         grant_waiters: BTreeMap::new(),
@@ -217,8 +217,8 @@ struct Driver {
     must_ask: watch::Sender<BTreeSet<NodeId>>,
     /// [`Job::admitted_while_down`], for the runs.
     admitted_down: watch::Sender<BTreeSet<NodeId>>,
-    /// [`Job::is_idle`], for the task that holds the lease.
-    is_idle: watch::Sender<bool>,
+    /// [`Job::lease_need`], for the task that holds the lease.
+    lease_need: watch::Sender<LeaseNeed>,
     other_job_checks: other_job_actions::OtherJobChecks,
     /// How often this machine was suspended since the runner started.
     suspend_count: Arc<AtomicU32>,
@@ -249,8 +249,11 @@ impl Driver {
     ) -> Result<Option<JobEnd>, RunnerError> {
         let RecoveryPlan { stop_after, same_run, retry_nodes: retry, interrupted, .. } = recovery;
         self.read_wall_clock();
-        if self.deps.lease_config.is_some() {
+        if let Some(config) = &self.deps.lease_config {
             self.job.require_lease();
+            if config.lease.is_borrowed() {
+                self.job.borrow_lease();
+            }
         }
         self.remove_leftover_fences();
         if *self.stop.borrow() == StopRequest::StopStarting {

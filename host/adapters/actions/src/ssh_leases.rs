@@ -153,7 +153,7 @@ mod tests {
     fn entry_names_run_and_preempted_holder() {
         let entry = ENTRY.replace("700,-,-,-", "700,0,3,00000000000000cd.2");
         let output = holders(&format!("lease {entry}\nlooked\n"));
-        let robbed = PreemptedHolder { nonce: Nonce(0xcd), run: 2, is_gone: false };
+        let robbed = PreemptedHolder { nonce: Nonce(0xcd), run: 2, is_gone: false, lent: None };
         assert_eq!((output[0].run, output[0].preempted), (3, Some(robbed)));
         // A malformed field must not hide the holder.
         let odd = ENTRY.replace("1700", "x");

@@ -1,6 +1,6 @@
 //! Fences and job identities: the marks by which jobs detect each other on a node.
 use crate::Nonce;
-use quorate_schedule::LeaseHolder;
+use quorate_schedule::{LeaseHolder, Reservation};
 use serde::{Deserialize, Serialize};
 
 /// The per-cluster directory on a node in which jobs of all accounts detect each other.
@@ -24,6 +24,8 @@ pub struct LeaseIdentity {
     pub run: u32,
     /// The job from which this one took the lease.
     pub preempted: Option<PreemptedHolder>,
+    /// Set while the job only reserves the lease.
+    pub reservation: Option<Reservation>,
 }
 
 /// A current or recent holder of the lease that is ignored when the lease is acquired.
@@ -33,8 +35,12 @@ pub struct PreemptedHolder {
     pub nonce: Nonce,
     /// The last run that is ignored. A later run counts like any other job.
     pub run: u32,
-    /// `true` if no process runs the job. `false` if the operator took the lease from it.
+    /// `true` if no process runs the job.
     pub is_gone: bool,
+    /// If set, only the job's reservation with this [`Reservation::checksum`] is ignored. If the
+    /// job is neither gone nor such a lender, the operator took the lease from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lent: Option<u32>,
 }
 
 impl PreemptedHolder {

@@ -22,13 +22,21 @@ pub struct Lease {
 impl Lease {
     /// Returns the job from which the operator told this one to steal the lease.
     pub fn stolen_from(&self) -> Option<&PreemptedHolder> {
-        self.preempted.iter().find(|holder| !holder.is_gone)
+        self.preempted.iter().find(|holder| !holder.is_gone && holder.lent.is_none())
+    }
+
+    /// Returns `true` if the request ignores another job's reservation.
+    pub fn is_borrowed(&self) -> bool {
+        self.preempted.iter().any(|holder| holder.lent.is_some())
     }
 }
 
 /// Reads and writes leases and fences on nodes.
 pub trait Leases: Send + Sync {
     /// Acquires or renews the lease on one node. The lease expires ten minutes later.
+    ///
+    /// With [`LeaseIdentity::reservation`], writes that instead, whoever holds the lease. The next
+    /// such call then ends the job's own lease.
     fn acquire<'a>(
         &'a self,
         node: &'a NodeHost,

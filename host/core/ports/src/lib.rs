@@ -50,7 +50,7 @@ pub use quorate_journal::{
 };
 pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, Gauge, Instruction, IssuedInstruction, JobId,
-    LeaseHolder, LeaseResponse, LiveAction, NodeKey, Outcome, Probe,
+    LeaseHolder, LeaseResponse, LiveAction, NodeKey, Outcome, Probe, Reservation,
 };
 pub use receiver::{NoticeMessage, NoticeReceiver};
 pub use secret::{PrivateFile, Secret};

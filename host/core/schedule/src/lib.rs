@@ -19,6 +19,7 @@ mod hold_reason;
 mod ids;
 mod instruction;
 mod job;
+mod lease_reservation;
 mod lease_state;
 mod liveness_state;
 mod machine;
@@ -59,6 +60,7 @@ pub use hold_reason::{ClearedBy, HoldReason, ReplicaSetHold};
 pub use ids::{JobId, NodeKey};
 pub use instruction::{Instruction, IssuedInstruction, JobSetting};
 pub use job::{Effect, Job, JobError, JobEvent, MonitorRequest, NodeRun};
+pub use lease_reservation::{BorrowRefusal, LeaseNeed, Reservation};
 pub use lease_state::{
     LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MissingLease, lease_nodes,
     votes_to_prove_free,

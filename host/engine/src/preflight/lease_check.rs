@@ -6,7 +6,7 @@ use quorate_ports::{
 };
 use quorate_ring::Topology;
 use quorate_runner::{FenceConfig, LeaseConfig, lease_holders, other_lease_holders};
-use quorate_schedule::{LeaseHolder, NodePhase, Policy, lease_nodes};
+use quorate_schedule::{BorrowRefusal, LeaseHolder, NodePhase, Policy, lease_nodes};
 use quorate_spec::LeaseOptions;
 use quorate_store::JobLock;
 use quorate_views::date_time;
@@ -45,7 +45,8 @@ pub(crate) fn lease_hosts(topology: &Topology, hosts: &[NodeHost]) -> Vec<NodeHo
 
 impl LeaseSettings {
     /// Refuses a job if another has the lease, before anything is changed. Returns the holders to
-    /// preempt: the one that `--steal-lease` names, and those that no process runs any more.
+    /// preempt: the one that `--steal-lease` names, those that no process runs any more, and those
+    /// whose reserved lease the job may borrow.
     ///
     /// # Errors
     /// Another job has the lease, and may not be preempted.
@@ -81,20 +82,35 @@ impl LeaseSettings {
         let place = shared_directory(topology, self.dir.as_deref());
         let mut preempted_earlier = Vec::new();
         let mut preempt = |tenant: LeaseIdentity, left: Option<JobView>| {
+            let holder = PreemptedHolder {
+                nonce: tenant.nonce,
+                run: tenant.run,
+                is_gone: false,
+                lent: None,
+            };
             if former.contains(&tenant.nonce) {
-                return Ok(PreemptedHolder { nonce: tenant.nonce, run: tenant.run, is_gone: true });
+                return Ok(PreemptedHolder { is_gone: true, ..holder });
             }
             let steals = self.options.steal.as_ref() == Some(&tenant.holder.job.0);
             let is_gone = left.is_some();
             match left.and_then(|view| interrupted_job_error(&view)) {
                 Some(refusal) if !steals => Err(refusal),
                 None if !steals && !is_gone => {
-                    Err(lease_held_error(topology, &tenant.holder, self.options.steal.as_deref()))
+                    let verdict = tenant.reservation.as_ref().map(|reservation| {
+                        reservation.check_borrower(topology, &created.policy, &created.targets)
+                    });
+                    if verdict == Some(Ok(())) {
+                        let lent = tenant.reservation.map(|reservation| reservation.checksum());
+                        return Ok(PreemptedHolder { lent, ..holder });
+                    }
+                    let (victim, refusal) =
+                        (self.options.steal.as_deref(), verdict.and_then(Result::err));
+                    Err(lease_held_error(topology, &tenant.holder, victim, refusal))
                 }
                 _ => {
                     // A holder that the dead job preempted may not have noticed yet.
                     preempted_earlier.extend(tenant.preempted.filter(|_| is_gone));
-                    Ok(PreemptedHolder { nonce: tenant.nonce, run: tenant.run, is_gone })
+                    Ok(PreemptedHolder { is_gone, ..holder })
                 }
             }
         };
@@ -154,8 +170,13 @@ impl LeaseSettings {
                 since: view.created_at / 1000,
             };
             // The runner fills in the number of the run.
-            let identity =
-                LeaseIdentity { holder, nonce: job_nonce(view), run: 0, preempted: None };
+            let identity = LeaseIdentity {
+                holder,
+                nonce: job_nonce(view),
+                run: 0,
+                preempted: None,
+                reservation: None,
+            };
             let shared_dir = shared_directory(&created.topology, self.dir.as_deref());
             LeaseConfig {
                 leases: logins.clone(),
@@ -202,6 +223,7 @@ fn lease_held_error(
     topology: &Topology,
     holder: &LeaseHolder,
     victim: Option<&str>,
+    refusal: Option<BorrowRefusal>,
 ) -> EngineError {
     let job = &holder.job;
     let of_another = match victim {
@@ -209,6 +231,29 @@ fn lease_held_error(
             format!("--steal-lease {victim}: job {victim} does not have the cluster lock; ")
         }
         None => String::new(),
+    };
+    let way_forward = match refusal {
+        None => format!(
+            "to start or replace a dead node first, run `quorate pause {job}` where that job runs: \
+             it makes way after its current work. If it waits for that node, run `quorate skip \
+             {job} NODE`"
+        ),
+        Some(BorrowRefusal::OtherWork) => {
+            "that job only waits, but one of its nodes has failed or may lack data: other jobs may \
+             only replace a dead node, or start dead nodes that --host names"
+                .into()
+        }
+        Some(BorrowRefusal::IncompleteTarget(node)) => format!(
+            "{} may lack data, and must not start: let that job finish it, or replace it",
+            topology.node(node).address
+        ),
+        Some(BorrowRefusal::IncompleteSource(node)) => format!(
+            "the replacement could stream from {0}, which may lack data, and reads would then miss \
+             rows even at QUORUM. Start the dead node if you can. Otherwise run `quorate cancel \
+             {job} --kill`, stop Cassandra on {0}, and add --also-dead {0}. Afterwards, run \
+             `quorate continue {job} --reopen --retry-failed`",
+            topology.node(node).address
+        ),
     };
     let since = date_time(holder.since * 1000);
     EngineError::not_started(format!(
@@ -218,15 +263,7 @@ fn lease_held_error(
     ))
     .with_code(EngineErrorCode::LeaseHeld)
     .hint("wait until that job has ended")
-    .hint(format!(
-        "to start or replace a dead node first, run `quorate pause {job}` where that job runs: it \
-         frees the lock after its current work. If it waits for that node, run `quorate skip \
-         {job} NODE`"
-    ))
-    .hint(
-        "a paused job keeps the lock while one of its nodes may lack data, or has failed and looks \
-         up: then start the dead node's service by hand, or take the lock to replace that node",
-    )
+    .hint(way_forward)
     .hint(format!(
         "to take the lock now, add --steal-lease {job}: that job then finishes its current nodes \
          and stops"
@@ -243,11 +280,13 @@ pub(crate) async fn lease_notes(
     let place = shared_directory(topology, dir.as_deref());
     let nodes = lease_hosts(topology, hosts);
     let (found, faults) = lease_holders(logins.clone(), nodes, place).await;
-    let held = found.into_iter().map(|LeaseIdentity { holder, .. }| {
+    let held = found.into_iter().map(|LeaseIdentity { holder, reservation, .. }| {
         let since = date_time(holder.since * 1000);
-        format!(
-            "the cluster is locked by {holder} since {since} UTC: no other job may take nodes down"
-        )
+        let limit = match reservation {
+            Some(_) => "other jobs may only start or replace dead nodes",
+            None => "no other job may take nodes down",
+        };
+        format!("the cluster is locked by {holder} since {since} UTC: {limit}")
     });
     // The preflight reports unreachable nodes itself.
     let unfit =

@@ -29,7 +29,7 @@ impl Driver {
         // Publish before any await: runs and the lease task work concurrently with this loop.
         self.must_ask.send_replace(self.job.needs_readmission().clone());
         self.admitted_down.send_replace(self.job.admitted_while_down().clone());
-        self.publish_idleness();
+        self.publish_lease_need();
         self.check_other_jobs();
         // This precedes any start, so that a node about to go down stops being a reporter.
         if self.deps.cluster.cql().is_some()

@@ -5,7 +5,8 @@ use crate::{clock_wait::sleep_until_ms, host_calls::DriverMessage, locate::locat
 use quorate_ports::{Clock, Fence, Lease, LeaseResponse, Leases, NodeHost};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{
-    JobEvent, LeaseState, LeaseVotes, MissingLease, NodePhase, StopCause, lease_nodes,
+    JobEvent, LeaseHolder, LeaseNeed, LeaseState, LeaseVotes, MissingLease, NodePhase, Reservation,
+    StopCause, lease_nodes,
 };
 use std::{
     collections::BTreeSet,
@@ -72,18 +73,20 @@ struct LeaseKeeper {
     clock: Arc<dyn Clock>,
     messages: UnboundedSender<DriverMessage>,
     votes: LeaseVotes,
-    /// See [`quorate_schedule::Job::is_idle`].
-    is_idle: watch::Receiver<bool>,
+    /// See [`quorate_schedule::Job::lease_need`].
+    need: watch::Receiver<LeaseNeed>,
     /// The nodes that store the lease.
     nodes: BTreeSet<NodeId>,
-    /// The lease as last requested, shared with the driver for the final release.
-    current_lease: Arc<Mutex<Lease>>,
+    /// The reservations since the job last held or released the lease. The last one is renewed.
+    reservations: Vec<Lease>,
+    /// Those, and the lease as last requested. Shared with the driver for the final release.
+    requests: Arc<Mutex<Vec<Lease>>>,
 }
 
 /// The handle of a running [`LeaseKeeper`].
 pub(super) struct LeaseTask {
     task: AbortHandle,
-    current_lease: Arc<Mutex<Lease>>,
+    requests: Arc<Mutex<Vec<Lease>>>,
 }
 
 impl LeaseKeeper {
@@ -92,8 +95,22 @@ impl LeaseKeeper {
             self.yield_to_preemptor().await;
         }
         loop {
-            if *self.is_idle.borrow_and_update() {
-                self.release_while_idle().await;
+            let need = self.need.borrow_and_update().clone();
+            match need {
+                LeaseNeed::Released => {
+                    self.release_while_idle().await;
+                    continue;
+                }
+                LeaseNeed::Reserved(reservation) => {
+                    self.reserve_while_idle(reservation).await;
+                    continue;
+                }
+                LeaseNeed::Exclusive if self.leased.lease.is_borrowed() => {
+                    self.report(LeaseState::Missing(MissingLease::Requesting));
+                    self.leased.lease.preempted.retain(|holder| holder.lent.is_none());
+                    self.release().await;
+                }
+                LeaseNeed::Exclusive | LeaseNeed::Borrowed => {}
             }
             let started_at = self.clock.now();
             self.follow_topology().await;
@@ -102,23 +119,25 @@ impl LeaseKeeper {
                 continue;
             }
             if self.request_on_all_nodes(started_at).await {
-                self.leased.lease.identity.run |= PREEMPTED_BIT;
-                self.reset_votes();
-                self.yield_to_preemptor().await;
+                self.on_stolen().await;
                 continue;
+            }
+            // No third job may get the lease between a borrower and this job.
+            if matches!(self.votes.state(self.clock.now()), LeaseState::Held { .. }) {
+                self.release_reservations().await;
+            } else {
+                self.renew_reservation().await;
             }
             if !self.votes.should_yield(self.clock.now()) {
                 tokio::select! {
                     () = sleep_until_ms(&*self.clock, started_at.saturating_add(RENEW_INTERVAL_MS)) => {}
-                    Ok(()) = self.is_idle.changed() => {}
+                    Ok(()) = self.need.changed() => {}
                 }
                 continue;
             }
             // Another job bid at the same time, and neither has enough votes. Each backs off for a
             // different time.
-            release_on(&self.leased, self.targets(&self.nodes)).await;
-            self.leased.lease.release_count += 1;
-            self.reset_votes();
+            self.release().await;
             let turn = self.leased.lease.release_count.wrapping_mul(13);
             let random = self.leased.lease.identity.nonce.0.rotate_right(turn);
             sleep_until_ms(
@@ -129,16 +148,73 @@ impl LeaseKeeper {
         }
     }
 
-    /// Releases the lease, and returns when the job needs it again.
-    async fn release_while_idle(&mut self) {
-        self.report(LeaseState::Missing(MissingLease::Requesting));
+    async fn release(&mut self) {
         release_on(&self.leased, self.targets(&self.nodes)).await;
         self.leased.lease.release_count += 1;
         self.reset_votes();
-        if self.is_idle.wait_for(|is_idle| !is_idle).await.is_err() {
+    }
+
+    /// Releases the lease, and returns when the job needs it again.
+    async fn release_while_idle(&mut self) {
+        self.report(LeaseState::Missing(MissingLease::Requesting));
+        self.release_reservations().await;
+        self.release().await;
+        if self.need.wait_for(|need| *need != LeaseNeed::Released).await.is_err() {
             // The job is over.
             std::future::pending::<()>().await;
         }
+    }
+
+    /// Turns the lease into a reservation, and renews that until the job's need changes.
+    async fn reserve_while_idle(&mut self, reservation: Reservation) {
+        self.report(LeaseState::Missing(MissingLease::Requesting));
+        let mut reserved = self.leased.lease.clone();
+        reserved.identity.reservation = Some(reservation);
+        self.reservations.push(reserved);
+        self.leased.lease.release_count += 1;
+        self.reset_votes();
+        loop {
+            let due_at = self.clock.now().saturating_add(RENEW_INTERVAL_MS);
+            self.follow_topology().await;
+            if let Some(thief) = self.renew_reservation().await {
+                self.report(LeaseState::Stolen(thief));
+                return self.on_stolen().await;
+            }
+            tokio::select! {
+                biased;
+                Ok(()) = self.need.changed() => return,
+                () = sleep_until_ms(&*self.clock, due_at) => {}
+            }
+        }
+    }
+
+    /// Renews the reservation, if there is one. Returns the job that has stolen the lease, if any.
+    async fn renew_reservation(&self) -> Option<LeaseHolder> {
+        let config =
+            LeaseConfig { lease: self.reservations.last()?.clone(), ..self.leased.clone() };
+        let mut answers = JoinSet::new();
+        for node in self.nodes.iter().copied() {
+            let (config, locator) = (config.clone(), self.locator.clone());
+            answers.spawn(async move { request_on_node(&config, &locator, node).await });
+        }
+        answers.join_all().await.into_iter().find_map(|answer| match answer {
+            LeaseResponse::Stolen(thief) => Some(thief),
+            LeaseResponse::Granted(_) | LeaseResponse::Held(_) | LeaseResponse::Silent(_) => None,
+        })
+    }
+
+    async fn release_reservations(&mut self) {
+        while let Some(lease) = self.reservations.pop() {
+            let config = LeaseConfig { lease, ..self.leased.clone() };
+            release_on(&config, self.targets(&self.nodes)).await;
+            self.publish_requests();
+        }
+    }
+
+    async fn on_stolen(&mut self) {
+        self.leased.lease.identity.run |= PREEMPTED_BIT;
+        self.reset_votes();
+        self.yield_to_preemptor().await;
     }
 
     /// Waits until the preempting job has the lease. A preempted run then requests it again,
@@ -150,10 +226,12 @@ impl LeaseKeeper {
     /// Discards the votes, which were for the previous request, and publishes the new one.
     fn reset_votes(&mut self) {
         self.votes.set_nodes(&BTreeSet::new());
-        self.current_lease
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone_from(&self.leased.lease);
+        self.publish_requests();
+    }
+
+    fn publish_requests(&self) {
+        *self.requests.lock().unwrap_or_else(PoisonError::into_inner) =
+            self.reservations.iter().chain([&self.leased.lease]).cloned().collect();
     }
 
     /// Moves the lease to the lease nodes of the latest topology.
@@ -209,7 +287,10 @@ impl LeaseKeeper {
     }
 
     fn report(&self, state: LeaseState) {
+        let is_too_weak =
+            self.leased.lease.is_borrowed() && *self.need.borrow() != LeaseNeed::Borrowed;
         match &state {
+            LeaseState::Held { .. } if is_too_weak => return,
             LeaseState::Held { .. } => {
                 tracing::debug!(nodes = self.nodes.len(), "cluster lock acquired")
             }
@@ -255,7 +336,7 @@ async fn release_on(config: &LeaseConfig, targets: Vec<NodeHost>) {
 impl Driver {
     /// Starts the task that requests the lease, if the job needs one.
     pub(super) fn start_lease_task(&mut self) -> Option<LeaseTask> {
-        self.publish_idleness();
+        self.publish_lease_need();
         let config = self.deps.lease_config.as_mut().filter(|_| !self.job.has_stopped_cluster())?;
         let was_preempted = matches!(self.job.stopping(), Some(StopCause::LeaseStolen(_)));
         config.lease.identity.run =
@@ -264,15 +345,16 @@ impl Driver {
         // A preempted job that no process runs needs no time to notice.
         let notices = config.lease.stolen_from().is_some();
         let votes = LeaseVotes::new(config.accepts_missing, notices);
-        let current_lease = Arc::new(Mutex::new(config.lease.clone()));
+        let requests = Arc::new(Mutex::new(vec![config.lease.clone()]));
         let keeper = LeaseKeeper {
-            current_lease: current_lease.clone(),
+            reservations: Vec::new(),
+            requests: requests.clone(),
             leased: config,
             locator: self.locator.clone(),
             clock: self.deps.clock.clone(),
             messages: self.messages.clone(),
             votes,
-            is_idle: self.is_idle.subscribe(),
+            need: self.lease_need.subscribe(),
             nodes: BTreeSet::new(),
         };
         let (messages, lease_task) = (self.messages.clone(), keeper.run().in_current_span());
@@ -282,14 +364,14 @@ impl Driver {
                 () = messages.closed() => {}
             }
         });
-        Some(LeaseTask { task: task.abort_handle(), current_lease })
+        Some(LeaseTask { task: task.abort_handle(), requests })
     }
 
-    pub(super) fn publish_idleness(&self) {
-        let is_idle = self.job.is_idle();
+    pub(super) fn publish_lease_need(&self) {
+        let need = self.job.lease_need();
         let has_changed =
-            self.is_idle.send_if_modified(|known| std::mem::replace(known, is_idle) != is_idle);
-        if has_changed && is_idle {
+            self.lease_need.send_if_modified(|known| std::mem::replace(known, need) != *known);
+        if has_changed && self.job.is_idle() {
             self.remove_fences_of_failed_nodes();
         }
     }
@@ -314,12 +396,11 @@ impl Driver {
         lease_task.task.abort();
         self.remove_fences_of_failed_nodes();
         let nodes = lease_nodes(self.job.topology());
-        let targets = nodes.iter().map(|node| self.locator.target(*node)).collect();
-        let mut config = config.clone();
-        config
-            .lease
-            .clone_from(&lease_task.current_lease.lock().unwrap_or_else(PoisonError::into_inner));
-        release_on(&config, targets).await;
+        let requests = lease_task.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        for lease in requests {
+            let targets = nodes.iter().map(|node| self.locator.target(*node)).collect();
+            release_on(&LeaseConfig { lease, ..config.clone() }, targets).await;
+        }
     }
 
     /// Returns the fence that keeps other jobs off a node while this job works there.

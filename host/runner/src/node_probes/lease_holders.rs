@@ -69,6 +69,13 @@ fn latest_run_per_job(found: &[LeaseIdentity]) -> Vec<LeaseIdentity> {
     for identity in not_preempted(found) {
         match all.iter_mut().find(|known| known.nonce == identity.nonce) {
             Some(known) if known.run < identity.run => known.clone_from(identity),
+            // The job only reserves the lease if all its entries say so.
+            Some(known) if known.run == identity.run => {
+                match (&mut known.reservation, &identity.reservation) {
+                    (Some(all), Some(one)) => all.incomplete_nodes.extend(&one.incomplete_nodes),
+                    (all, _) => *all = None,
+                }
+            }
             Some(_) => {}
             None => all.push(identity.clone()),
         }

@@ -33,10 +33,16 @@ impl Leases for FakeLeases {
     fn acquire<'a>(
         &'a self,
         node: &'a NodeHost,
-        _: &'a Lease,
+        lease: &'a Lease,
     ) -> BoxFuture<'a, Result<LeaseResponse, TransportError>> {
         Box::pin(async move {
             sleep(Duration::from_millis(50)).await;
+            if let Some(reservation) = &lease.identity.reservation {
+                self.trace.push(format!("reserved {:?}", reservation.incomplete_nodes));
+            }
+            if lease.is_borrowed() {
+                return mine(0);
+            }
             let n = node.key.0.rsplit('.').next().unwrap().parse().unwrap();
             (self.answer.lock().unwrap())(n)
         })
@@ -115,7 +121,13 @@ fn leased_job_with(
     let (answer, runs) = (Mutex::new(answer), Mutex::default());
     let leases = Arc::new(FakeLeases { trace: env.trace.clone(), answer, runs });
     let shared_dir = SharedDir { cluster: "c".into(), dir: None };
-    let identity = LeaseIdentity { holder: anna(), nonce: Nonce(7), run: 0, preempted: None };
+    let identity = LeaseIdentity {
+        holder: anna(),
+        nonce: Nonce(7),
+        run: 0,
+        preempted: None,
+        reservation: None,
+    };
     env.deps.lease_config = Some(LeaseConfig {
         leases: leases.clone(),
         lease: Lease { shared_dir, identity, preempted: Vec::new(), release_count: 0 },
@@ -248,7 +260,7 @@ async fn unconfirmed_lease_lapses_before_others_can_take_it() {
 #[tokio::test(start_paused = true)]
 async fn preemptor_gives_previous_holder_time_to_notice() {
     let (mut env, _) = leased_job(3, Box::new(mine));
-    let victims = |is_gone| vec![PreemptedHolder { nonce: Nonce(8), run: 0, is_gone }];
+    let victims = |is_gone| vec![PreemptedHolder { nonce: Nonce(8), run: 0, is_gone, lent: None }];
     env.deps.lease_config.as_mut().unwrap().lease.preempted = victims(false);
     let began = |env: &RunnerEnv| view(env).job.nodes()[&NodeId(0)].started_at.unwrap();
     let first = env.deps.clock.now();
@@ -316,7 +328,13 @@ async fn running_node_continues_once_stolen_lease_is_free() {
 
 /// Has an action of the job with this nonce run on 10.0.0.3.
 fn occupy(leases: &FakeLeases, nonce: u64) {
-    let identity = LeaseIdentity { holder: anna(), nonce: Nonce(nonce), run: 0, preempted: None };
+    let identity = LeaseIdentity {
+        holder: anna(),
+        nonce: Nonce(nonce),
+        run: 0,
+        preempted: None,
+        reservation: None,
+    };
     let action = RunningAction { identity, pid: 4711 };
     leases.runs.lock().unwrap().insert("10.0.0.3".into(), Ok(vec![action]));
 }
@@ -473,10 +491,10 @@ async fn command_that_waited_without_lease_needs_it_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn paused_job_keeps_lease_while_node_lacks_data() {
+async fn paused_job_reserves_lease_while_node_lacks_data() {
     let max_failures = quorate_schedule::FailureBudget::Nodes(1);
     let policy = Policy { max_failures, ..Policy::default() };
-    let (mut env, _) = leased_job_with(3, policy, Box::new(mine));
+    let (mut env, leases) = leased_job_with(3, policy, Box::new(mine));
     env.deps.command = fake::command(|_, calls| {
         Box::pin(async move {
             calls.run_action(fake::shell(&["delete"])).await.unwrap();
@@ -488,8 +506,71 @@ async fn paused_job_keeps_lease_while_node_lacks_data() {
         env.operator.instruct(Instruction::Pause);
         sleep(Duration::from_secs(300)).await;
         assert!(env.trace.starting_with("released ").is_empty());
+        assert!(env.trace.has("reserved {10.0.0.1}"));
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Stolen(anna())));
+    };
+    let end = tokio::join!(env.drive(), meanwhile).0;
+    assert_eq!(end, Ok(Some(JobEnd::Failed { failed: 1, left: 2 })));
+}
+
+/// The job's first node fails and serves no clients. A borrower has the lease at the resume.
+#[tokio::test(start_paused = true)]
+async fn reservation_lasts_until_lease_is_regained() {
+    let max_failures = quorate_schedule::FailureBudget::Nodes(3);
+    let policy = Policy { max_failures, ..Policy::default() };
+    let (mut env, leases) = leased_job_with(3, policy, Box::new(mine));
+    env.deps.command = fake::command(|_, calls| {
+        Box::pin(async move {
+            calls.run_action(fake::shell(&["one"])).await.unwrap();
+            Outcome::Failed { code: "exit".into(), message: String::new() }
+        })
+    });
+    let count = |prefix| env.trace.starting_with(prefix).len();
+    let meanwhile = async {
+        env.trace.wait_for("act ").await;
+        env.cluster.starting.lock().unwrap().insert(1);
+        env.operator.instruct(Instruction::Pause);
+        sleep(Duration::from_secs(60)).await;
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Held(anna())));
+        env.operator.instruct(Instruction::Resume);
+        sleep(Duration::from_secs(60)).await;
+        let renewals = count("reserved {}");
+        sleep(Duration::from_secs(60)).await;
+        assert!(count("reserved {}") > renewals && count("released ") == 0);
+        *leases.answer.lock().unwrap() = Box::new(mine);
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(count("released "), 3);
         env.operator.instruct(Instruction::Stop);
     };
     let end = tokio::join!(env.drive(), meanwhile).0;
     assert_eq!(end, Ok(Some(JobEnd::Failed { failed: 1, left: 2 })));
+}
+
+/// The targets have come back since the preflight.
+#[tokio::test(start_paused = true)]
+async fn borrowed_lease_admits_no_live_node() {
+    let (mut env, leases) = leased_job(3, Box::new(|_| Ok(LeaseResponse::Held(anna()))));
+    let lender = PreemptedHolder { nonce: Nonce(8), run: 0, is_gone: false, lent: Some(0) };
+    env.deps.lease_config.as_mut().unwrap().lease.preempted = vec![lender];
+    let meanwhile = async {
+        sleep(Duration::from_secs(300)).await;
+        assert!(env.trace.starting_with("act ").is_empty());
+        assert_eq!(env.trace.starting_with("released ").len(), 3);
+        *leases.answer.lock().unwrap() = Box::new(mine);
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn soaking_job_frees_lease() {
+    let stages = serde_json::json!([{"name": "first"}, {"name": "second", "soak-ms": 600_000}]);
+    let policy = quorate_fixtures::with_stages(Policy::default(), stages);
+    let (env, _) = leased_job_with(3, policy, Box::new(mine));
+    let count = |prefix| env.trace.starting_with(prefix).len();
+    let meanwhile = async {
+        sleep(Duration::from_secs(300)).await;
+        assert_eq!((count("act "), count("released "), count("reserved ")), (3, 3, 0));
+        env.operator.instruct(Instruction::Stop);
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Stopped { left: 3 })));
 }

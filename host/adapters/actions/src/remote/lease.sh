@@ -9,6 +9,10 @@
 # has the lease where it saw nobody else: of two that bid at the same time one at least sees the
 # other. Who has it and bids before it is over goes on having it, whoever else bids. A lease ends
 # when its bid does, however long writing it down took.
+#
+# A reservation is a lease with `reserved.CHECKSUM` in the place of FROM, and one more entry with
+# `reserved-ADDRESS` for each node that may lack data; `marks` lists them. It blocks every job that
+# does not have NONCE.CHECKSUM in `lenders`, and gives its own job no right to the lease.
 exec </dev/null
 
 # Whether the entry looked at last is of a run that is passed over. The job may have begun another
@@ -26,6 +30,9 @@ survey() {
   had=0 rival= thief=
   for entry in "$commons"/bid,* "$commons"/lease,*; do
     counts "$entry" || continue
+    case $from,$theirs," $lenders " in
+    reserved-* | reserved.*,"$whose",* | reserved.*" ${theirs##*,}.${from#*.} "*) continue ;;
+    esac
     case $kind,$theirs,$maker,$made in
     lease,"$whose,$turn,$run") [ "$ends" -le "$had" ] || had=$ends ;;
     *,"$whose",*) ;;
@@ -75,10 +82,36 @@ hold() {
   fi
   say "mine $((had - now))"
 }
+# Writes the reservation, or removes the entries that it replaces. One call never does both, because
+# a job that lists the directory meanwhile could miss the old entry and the new one.
+reserve() {
+  mine= end=0
+  survey
+  [ -n "$thief" ] && refused && return
+  for entry in "$commons"/lease,"$whose",*,"$turn,$run",reserved.*; do
+    if counts "$entry" && [ "$ends" -gt "$end" ]; then end=$ends; fi
+  done
+  if [ "$end" -lt "$((now + term - renewed))" ]; then
+    end=$((now + term))
+    for label in $marks; do
+      entry=lease,$whose,$era,$end,$turn,$run,$label,$who
+      enroll "$entry" || [ -f "$commons/$entry" ] || fault "$unfit"
+    done
+  else
+    for entry in "$commons"/bid,"$whose",* "$commons"/lease,"$whose",*; do
+      counts "$entry" || continue
+      case $ends,$maker,$made,$from in "$end,$turn,$run",reserved*) continue ;; esac
+      if [ "$made" -lt "$run" ] || { [ "$made" -eq "$run" ] && [ "$maker" -le "$turn" ]; }; then
+        rm -f "$entry"
+      fi
+    done
+  fi
+  say "mine $((end - now))"
+}
 case $want in
 hold)
   enter || fault "$unfit"
-  hold
+  if [ -n "$marks" ]; then reserve; else hold; fi
   ;;
 look)
   # Where nobody has made it, nobody has a lease.

@@ -3,17 +3,19 @@
 use super::{PRELUDE, Script, dir_names, script, strip_script};
 use crate::shell_quote;
 use quorate_ports::{
-    Fence, JobId, Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, SharedDir,
-    TransportErrorKind,
+    Fence, JobId, Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, Reservation,
+    SharedDir, TransportErrorKind,
 };
 use quorate_ssh::TransportFault;
 use sha2::{Digest, Sha256};
-use std::{fmt::Write, sync::LazyLock};
+use std::{fmt::Write, net::IpAddr, sync::LazyLock};
 
 /// Seconds for which an entry is valid.
 pub(super) const ENTRY_TTL_SECS: u32 = 600;
 /// Seconds after which a lease is rewritten.
 const RENEW_AFTER_SECS: u32 = 60;
+/// The mark of a reservation in the name of an entry.
+const RESERVED: &str = "reserved";
 
 pub(super) static SHARED: LazyLock<String> =
     LazyLock::new(|| strip_script(include_str!("shared.sh")));
@@ -22,7 +24,7 @@ static LEASE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("lea
 pub(super) static FENCE: LazyLock<String> =
     LazyLock::new(|| format!("{}{}", *SHARED, strip_script(include_str!("fence.sh"))));
 
-/// Acquires or renews the lease.
+/// Acquires or renews the lease, or its reservation.
 pub(crate) fn hold(lease: &Lease) -> Result<Script, TransportFault> {
     hold_with_times(lease, ENTRY_TTL_SECS, RENEW_AFTER_SECS)
 }
@@ -34,14 +36,25 @@ pub(super) fn hold_with_times(
     renewed: u32,
 ) -> Result<Script, TransportFault> {
     let name = |victim: &PreemptedHolder| format!("{}.{}", victim.nonce, victim.run);
-    let victims: Vec<String> = lease.preempted.iter().map(name).collect();
+    let lender = |holder: &PreemptedHolder| Some(format!("{}.{}", holder.nonce, holder.lent?));
+    let lenders = Vec::from_iter(lease.preempted.iter().filter_map(lender)).join(" ");
+    let marks = lease.identity.reservation.as_ref().map(reservation_marks).unwrap_or_default();
+    let victims: Vec<String> =
+        lease.preempted.iter().filter(|holder| holder.lent.is_none()).map(name).collect();
     let (victims, robbed) = (victims.join(" "), lease.stolen_from().map_or("-".into(), name));
     let (job, run, turn) =
         (identity_variables(&lease.identity)?, lease.identity.run, lease.release_count);
     let variables = format!(
-        "{job} run={run} turn={turn} victims='{victims}' robbed={robbed} renewed={renewed}"
+        "{job} run={run} turn={turn} victims='{victims}' robbed={robbed} renewed={renewed} \
+         lenders='{lenders}' marks='{marks}'"
     );
     lease_script("hold", &lease.shared_dir, term, &variables)
+}
+
+/// Lists the marks of a reservation's entries. The last one shows that all were written.
+fn reservation_marks(reservation: &Reservation) -> String {
+    let nodes = reservation.incomplete_nodes.iter().map(|address| format!("{RESERVED}-{address}"));
+    Vec::from_iter(nodes.chain([format!("{RESERVED}.{}", reservation.checksum())])).join(" ")
 }
 
 /// Releases the lease.
@@ -178,8 +191,11 @@ pub(crate) fn parse_entry(entry: &str) -> Option<LeaseIdentity> {
     let nonce = Nonce::try_from((*nonce).to_owned()).ok()?;
     let preempted = from.split_once('.').and_then(|(nonce, run)| {
         let nonce = Nonce::try_from(nonce.to_owned()).ok()?;
-        Some(PreemptedHolder { nonce, run: run.parse().ok()?, is_gone: false })
+        Some(PreemptedHolder { nonce, run: run.parse().ok()?, is_gone: false, lent: None })
+    });
+    let reservation = from.strip_prefix(RESERVED).map(|address| Reservation {
+        incomplete_nodes: address.trim_start_matches('-').parse::<IpAddr>().into_iter().collect(),
     });
     // In a fence this field holds the start time of a process, which says nothing about the job.
-    Some(LeaseIdentity { holder, nonce, run: run.parse().unwrap_or(0), preempted })
+    Some(LeaseIdentity { holder, nonce, run: run.parse().unwrap_or(0), preempted, reservation })
 }

@@ -2,7 +2,9 @@
 use super::*;
 use crate::remote::lease_scripts::{ENTRY_TTL_SECS, hold_with_times, parse_entry};
 use crate::remote::{holders, release};
-use quorate_ports::{Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, SharedDir};
+use quorate_ports::{
+    Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, Reservation, SharedDir,
+};
 use std::sync::{
     Barrier,
     atomic::{AtomicUsize, Ordering},
@@ -24,7 +26,7 @@ pub(super) fn job(n: u64) -> LeaseIdentity {
         command: "restart".into(),
         since: 1_700_000_000,
     };
-    LeaseIdentity { holder, nonce: Nonce(n), run: 0, preempted: None }
+    LeaseIdentity { holder, nonce: Nonce(n), run: 0, preempted: None, reservation: None }
 }
 
 fn lease(node: &TestNode, n: u64) -> Lease {
@@ -37,7 +39,7 @@ fn lease(node: &TestNode, n: u64) -> Lease {
 }
 
 fn preempting(n: u64) -> Vec<PreemptedHolder> {
-    vec![PreemptedHolder { nonce: Nonce(n), run: 0, is_gone: false }]
+    vec![PreemptedHolder { nonce: Nonce(n), run: 0, is_gone: false, lent: None }]
 }
 
 /// Runs a script in a login shell and returns its lines.
@@ -160,7 +162,9 @@ fn lease_stays_exclusive_when_stolen_back() {
             let identity = LeaseIdentity { run, ..job(n) };
             Lease { identity, preempted, ..lease(&node, n) }
         };
-        let of = |n: u64, run: u32| vec![PreemptedHolder { nonce: Nonce(n), run, is_gone: false }];
+        let of = |n: u64, run: u32| {
+            vec![PreemptedHolder { nonce: Nonce(n), run, is_gone: false, lent: None }]
+        };
         let says =
             |lease: &Lease| request_lease(&node, lease).split(' ').next().unwrap().to_owned();
         assert_eq!(says(&run(1, 0, Vec::new())), "mine", "{}", node.shell);
@@ -184,7 +188,8 @@ fn continued_job_reacquires_its_lease() {
         let next = Lease { identity: LeaseIdentity { run: 1, ..job(1) }, ..lease(&node, 1) };
         // Somebody looked while nobody ran the job.
         let mut beside = lease(&node, 2);
-        beside.preempted = vec![PreemptedHolder { nonce: Nonce(1), run: 0, is_gone: true }];
+        beside.preempted =
+            vec![PreemptedHolder { nonce: Nonce(1), run: 0, is_gone: true, lent: None }];
         assert_granted(&node, &request_lease(&node, &lease(&node, 1)), 600);
         assert_granted(&node, &request_lease(&node, &next), 600);
         assert!(request_lease(&node, &beside).starts_with("held "), "{}", node.shell);
@@ -366,5 +371,42 @@ fn accounts_see_but_never_remove_each_others_entries() {
         assert_granted(&node, &says(4001, &thief, 600), 600);
         assert!(says(4002, &other, 600).starts_with("stolen "), "{}", node.shell);
         assert!(says(0, &lease(&node, 4), 600).starts_with("held "), "{}", node.shell);
+    }
+}
+
+#[test]
+fn reserved_lease_goes_to_one_borrower_at_a_time() {
+    for node in nodes() {
+        let expect = |lease: &Lease, word: &str| {
+            let response = request_lease(&node, lease);
+            assert!(response.starts_with(word), "{}: {response}", node.shell);
+        };
+        let reservation = Reservation { incomplete_nodes: ["2001:db8::1".parse().unwrap()].into() };
+        let lender = PreemptedHolder { lent: Some(reservation.checksum()), ..preempting(1)[0] };
+        let borrower = |n| Lease { preempted: vec![lender], ..lease(&node, n) };
+        let mut reserved = lease(&node, 1);
+        expect(&reserved, "mine");
+        expect(&borrower(2), "held");
+
+        reserved.identity.reservation = Some(reservation);
+        (0..2).for_each(|_| expect(&reserved, "mine"));
+        let listed = lines(&node, holders(&reserved.shared_dir).unwrap());
+        assert!(listed.iter().any(|line| parse_entry(line).as_ref() == Some(&reserved.identity)));
+        expect(&lease(&node, 3), "held");
+        let outdated = PreemptedHolder { lent: Some(Reservation::default().checksum()), ..lender };
+        expect(&Lease { preempted: vec![outdated], ..lease(&node, 3) }, "held");
+        expect(&borrower(2), "mine");
+        expect(&borrower(3), "held");
+        expect(&lease(&node, 1), "held");
+
+        lines(&node, release(&borrower(2)).unwrap());
+        let resumed = Lease { release_count: 1, ..lease(&node, 1) };
+        expect(&resumed, "mine");
+        // A late renewal of the reservation must not end the new lease.
+        (0..2).for_each(|_| expect(&reserved, "mine"));
+        expect(&borrower(2), "held");
+
+        expect(&Lease { preempted: preempting(1), ..lease(&node, 3) }, "mine");
+        expect(&reserved, "stolen");
     }
 }

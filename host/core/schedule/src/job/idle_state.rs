@@ -1,9 +1,13 @@
 //! Decides when a job gives its lease back, so that another job can start or replace a dead node.
 //!
-//! That is safe while nothing of the job is at work, and the ring shows every outage that the job
-//! knows of. Each way back to work needs the lease, and a round from after it was acquired.
+//! That is safe while nothing of the job is at work. Unless the ring shows every outage that the
+//! job knows of, the lease stays reserved. Each way back to work needs the lease, and a round from
+//! after it was acquired.
 use super::{Job, NodePhase, NodeRun, ring_changes::INVISIBLE_JOIN_MS};
-use crate::{ClearedBy, GateFailure, HoldReason, Suspicion};
+use crate::{
+    ClearedBy, GateFailure, HoldReason, LeaseNeed, Reservation, StopCause, Suspicion,
+    lease_reservation::replaced_node,
+};
 use alloc::collections::BTreeSet;
 use quorate_ring::NodeId;
 
@@ -17,7 +21,9 @@ const LONG_WAIT_MS: u64 = 60_000;
 #[derive(Clone, Debug, Default)]
 pub(super) struct IdleState {
     pub(super) is_idle: bool,
-    /// When it last stopped being idle. A lease from before that may have been given back.
+    /// The job may hold the lease beside the reservations of other jobs.
+    is_borrowing: bool,
+    /// When it last stopped being idle or borrowing. A lease from before that does not count.
     pub(super) ended_at: u64,
     /// The job has not held the lease since it was last idle.
     pub(super) has_released: bool,
@@ -34,8 +40,57 @@ impl Job {
         self.idle.is_idle
     }
 
+    /// Limits the lease to dead nodes, because another job has reserved it.
+    pub fn borrow_lease(&mut self) {
+        self.idle.is_borrowing = true;
+    }
+
+    /// Returns the way in which the job has to hold the lease now.
+    pub fn lease_need(&self) -> LeaseNeed {
+        if !self.idle.is_idle {
+            return if self.idle.is_borrowing { LeaseNeed::Borrowed } else { LeaseNeed::Exclusive };
+        }
+        let incomplete_nodes: BTreeSet<_> = (self.hidden_outages())
+            .filter(|(_, run)| run.lacks_data || run.phase == NodePhase::Running)
+            .map(|(node, _)| self.topology.node(*node).address.0)
+            .collect();
+        // A node that has only failed must not block other jobs until the next window.
+        let is_parked = self.window_hold().is_some() && incomplete_nodes.is_empty();
+        if is_parked || self.hidden_outages().next().is_none() {
+            return LeaseNeed::Released;
+        }
+        LeaseNeed::Reserved(Reservation { incomplete_nodes })
+    }
+
+    /// Returns `true` if the lease is borrowed, and a node that had to be dead has come back.
+    pub(super) fn exceeds_borrowed_lease(&self) -> bool {
+        if !self.idle.is_borrowing || !self.policy.observes() || self.newest_round.is_none() {
+            return false;
+        }
+        let is_back = |node: NodeId| !self.state.down.contains(&node);
+        let mut waiting = self.in_phase(NodePhase::Waiting);
+        match &self.policy.change {
+            // The replacement could stream from that node, which may lack data.
+            Some(change) if replaced_node(Some(change)).is_some() => {
+                waiting.next().is_some() && change.also_dead.iter().copied().any(is_back)
+            }
+            Some(_) | None => waiting.chain(self.awaiting_readmission.iter().copied()).any(is_back),
+        }
+    }
+
     /// Drops the lease while the job only waits. Must run after the holds are decided.
     pub(super) fn update_idle_state(&mut self, now: u64) {
+        if self.exceeds_borrowed_lease()
+            && self.active_nodes().all(|node| self.awaiting_readmission.contains(&node))
+        {
+            // With a reservation of its own, the job and its lender would wait for each other.
+            if self.hidden_outages().next().is_some() {
+                self.stop(StopCause::Stuck, now);
+            }
+            self.require_lease();
+            (self.idle.is_borrowing, self.idle.has_released, self.idle.ended_at) =
+                (false, true, now);
+        }
         let rests = self.is_resting();
         let has_waiters = !self.holds.is_empty() || self.active_nodes().next().is_some();
         let is_blocked = rests && has_waiters && self.may_have_dead_node();
@@ -66,6 +121,7 @@ impl Job {
     pub(super) fn is_cancel_blocked(&self, now: u64) -> bool {
         self.state.cancelled.is_some()
             && self.active_nodes().next().is_some()
+            && self.hidden_outages().next().is_none()
             && self.is_blocked_for(LONG_WAIT_MS, now)
     }
 
@@ -82,8 +138,7 @@ impl Job {
             && !self.holds.values().any(passes)
     }
 
-    /// Returns `true` if the job does nothing, could do nothing with the lease, and protects no
-    /// node by holding it.
+    /// Returns `true` if the job does nothing, and could do nothing with the lease.
     fn is_resting(&self) -> bool {
         let waits = |node: NodeId| {
             // In a small cluster, one dead node beside the job's own leaves too few observers.
@@ -96,9 +151,11 @@ impl Job {
         let wants_lease = |reason: &HoldReason| {
             matches!(reason, HoldReason::NoLease(_) | HoldReason::Fenced { .. })
         };
-        self.active_nodes().all(waits)
-            && !self.holds.values().any(wants_lease)
-            && !self.state.nodes.iter().any(|(node, run)| self.has_hidden_outage(*node, run))
+        self.active_nodes().all(waits) && !self.holds.values().any(wants_lease)
+    }
+
+    fn hidden_outages(&self) -> impl Iterator<Item = (&NodeId, &NodeRun)> {
+        self.state.nodes.iter().filter(|(node, run)| self.has_hidden_outage(**node, run))
     }
 
     fn is_claim_suspended(&self, node: NodeId) -> bool {
@@ -115,7 +172,8 @@ impl Job {
             NodePhase::Running => self.state.risks_data,
             NodePhase::Confirming => false,
             NodePhase::Waiting | NodePhase::Failed | NodePhase::Done | NodePhase::Skipped => {
-                !is_silent(run)
+                // A failed round or a closed CQL port does not show another job that it is down.
+                !self.state.not_up.contains_key(&node)
             }
         }
     }

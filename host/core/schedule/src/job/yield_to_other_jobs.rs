@@ -73,7 +73,7 @@ impl Job {
             return None;
         }
         let missing = match self.lease.as_ref()? {
-            state if state.allows_starts(now) => return None,
+            state if state.allows_starts(now) && !self.exceeds_borrowed_lease() => return None,
             LeaseState::Held { .. } => MissingLease::Requesting,
             // The next lease state will show that the notice period is over.
             LeaseState::Missing(MissingLease::NoticePeriod(until)) if *until <= now => {

@@ -14,6 +14,7 @@ mod liveness;
 mod order;
 mod outages;
 mod random;
+mod reservations;
 mod retry;
 mod ring_changes;
 mod rounds;

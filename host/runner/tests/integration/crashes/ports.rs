@@ -479,7 +479,13 @@ impl Leases for FakePorts {
             let node = self.0.connect(target).await?;
             let (owner, host, command) = ("ben".into(), "laptop".into(), "run".into());
             let holder = LeaseHolder { job: JobId("other".into()), owner, host, command, since: 0 };
-            let identity = LeaseIdentity { holder, nonce: Nonce(2), run: 0, preempted: None };
+            let identity = LeaseIdentity {
+                holder,
+                nonce: Nonce(2),
+                run: 0,
+                preempted: None,
+                reservation: None,
+            };
             let runs = self.0.world().machines[node].is_occupied;
             Ok(runs.then_some(RunningAction { identity, pid: 7 }).into_iter().collect())
         })
