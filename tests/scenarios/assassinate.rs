@@ -45,6 +45,7 @@ async fn dead_member_needs_consent_and_a_repair() {
     env.expect_line(ASSASSINATE, 3, &consent).await;
     env.sim.survive_assassinations(3, 1);
     env.expect_line(&forced, 0, "assassinated @3; now run `quorate repair`").await;
+    assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
     assert!(!env.sim.missing_rows().is_empty());
     env.run_job("repair", &["--keyspace-name", "shop", "--whole"]).await.code(0);
     env.shutdown_with_ring(&[0, 1, 2]).await;

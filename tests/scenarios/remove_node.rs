@@ -73,6 +73,7 @@ async fn two_dead_nodes_are_removed_in_turn() {
     env.expect_line(REMOVE, 3, "if it is dead: --also-dead @4").await;
     let first = format!("{REMOVE} --also-dead @4 --no-repair");
     env.expect_line(&first, 0, "removed @3; now run `quorate repair`").await;
+    assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
     env.expect_line("remove-node --node @4 --yes-through remove", 0, "removed @4").await;
     assert_eq!((env.sim.ring(), env.sim.missing_rows()), (vec![0, 1, 2], vec![]));
     env.shutdown().await;
@@ -85,6 +86,7 @@ async fn refuses_full_disk() {
     env.fill_data_disks();
     env.expect_line(REMOVE, 1, "not enough disk space: 1.0 KiB free").await;
     env.expect_line("remove-node --node @3 --disk-margin 0", 4, "@3 can be removed").await;
+    assert!(!env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
     assert_eq!(env.nodetool_counts("removenode"), [0; 3]);
     env.shutdown().await;
 }

@@ -1,7 +1,13 @@
 //! The manifest and the plan. The endpoint is a dead member, or a *ghost*: an entry in gossip
 //! that is not in the ring, and that perhaps only some nodes have.
 use crate::{check, steps};
-use quorate_membership::{MembershipHost, dead::check_also_dead, endpoint::Endpoint, flags, nodes};
+use quorate_membership::{
+    MembershipHost,
+    dead::check_also_dead,
+    endpoint::Endpoint,
+    flags, nodes,
+    start_block::{self, Paths},
+};
 use quorate_sdk::{
     Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
     Permission, PlanContext, PlanDocument, RingChange, Select, Stage,
@@ -22,24 +28,27 @@ struct AssassinateOptions {
 pub fn manifest() -> Manifest {
     let mut arguments = AssassinateOptions::describe();
     arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
-    arguments.push(flags::assume_stopped());
+    arguments.extend([flags::assume_stopped(), Paths::argument()]);
     let summary = "Force a dead endpoint out of gossip";
     Manifest {
         arguments,
         dc_parallel: true,
-        lighter_stages: ["check", "survey", "verify"].map(Into::into).into(),
+        lighter_stages: ["check", start_block::STAGE, "survey", "verify"].map(Into::into).into(),
         permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("assassinate", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
 
-/// Plans the stages `check`, `assassinate` and `verify`, and for a ghost also `survey` and `retry`.
+/// Plans the stages `check`, `assassinate` and `verify`. A member also has `block-old`, and a
+/// ghost `survey` and `retry`.
 ///
 /// # Errors
 /// The arguments are invalid, the endpoint is up, or its data would be lost without consent.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let all = &context.nodes;
-    let options = AssassinateOptions::read(&Args::new(context.arguments.clone()))?;
+    let args = Args::new(context.arguments.clone());
+    let options = AssassinateOptions::read(&args)?;
+    Paths::check(&args)?;
     nodes::require_all_targets(context)?;
     let member = if all.is_empty() { None } else { dead_member(all, &options)? };
     let live = nodes::select(all.iter().filter(|node| nodes::is_normal(node)));
@@ -80,12 +89,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if_stopped: Some(if_stopped.into()),
         ..Stage::at_once(name, summary)
     };
-    let assassinate = Stage {
-        no_way_back: Some(format!("{} is forced out: {no_way_back}", options.node)),
-        ..acting("assassinate", "Run nodetool assassinate", actor)
-    };
     let verify = |select| reading("verify", "Check that no node has the old entry", select);
-    let mut stages = vec![check, assassinate];
+    let mut stages = vec![check];
+    stages.extend(member.map(|dead| start_block::stage(Some(dead))));
+    stages.push(acting("assassinate", "Run nodetool assassinate", actor));
+    stages[1].no_way_back = Some(format!("{} is forced out: {no_way_back}", options.node));
     match member {
         Some(_) => stages.push(verify(live.clone())),
         None => stages.extend([
@@ -147,6 +155,7 @@ pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fa
     }
     match stage {
         "assassinate" | "retry" => steps::assassinate(node, args, &address, member),
+        start_block::STAGE => start_block::block_dead(node, args),
         "survey" => steps::survey(node, &address),
         "verify" => steps::verify(node, &address),
         _ => check::run(node, args, &address, member),

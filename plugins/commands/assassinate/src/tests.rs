@@ -33,7 +33,7 @@ fn member_needs_its_host_id_as_consent() {
         ("n2", Some("id1"), "add --accept-data-loss id2"),
         ("db9'", None, "that `nodetool gossipinfo` shows"),
         ("192.0.2.9", Some("id2"), "leave out --accept-data-loss"),
-        ("n2", Some("id2"), "check assassinate verify"),
+        ("n2", Some("id2"), "check block-old assassinate verify"),
         ("192.0.2.9", None, "check assassinate survey retry verify"),
     ] {
         let arguments = json!({"node": node, "accept-data-loss": consent});

@@ -30,7 +30,7 @@ pub(crate) fn run(
     let checks_disk = disk_margin > 0 && nodes::contains(&receivers, node.facts());
     let mut findings = Vec::new();
     let state = if !checks_disk || receivers[0].key == node.facts().key {
-        findings.push(format!("{} can be removed; keep its service disabled", dead.address));
+        findings.push(format!("{} can be removed", dead.address));
         remove::check(node, args, all, dead)?
     } else {
         gossip::state_of(node, node.facts(), &dead.address)?.unwrap_or_default()

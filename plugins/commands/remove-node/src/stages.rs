@@ -1,7 +1,7 @@
 //! The manifest and the plan.
 use crate::{check, remove, repair};
 use quorate_lifecycle::Paths;
-use quorate_membership::{MembershipHost, flags, nodes, seeds, text};
+use quorate_membership::{MembershipHost, flags, nodes, seeds, start_block, text};
 use quorate_sdk::{
     AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
     NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Repairs, RingChange, Stage,
@@ -28,13 +28,13 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
-        lighter_stages: ["check", "seeds", "repair"].map(Into::into).into(),
+        lighter_stages: ["check", "seeds", start_block::STAGE, "repair"].map(Into::into).into(),
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest("remove-node", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
 
-/// Plans the stages `check`, `seeds`, `remove` and `repair`.
+/// Plans the stages `check`, `seeds`, `block-old`, `remove` and `repair`.
 ///
 /// # Errors
 /// The arguments are invalid, or the node is up.
@@ -59,15 +59,19 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     }];
     stages.extend(seeds::removal_stage(&args, all, dead.as_slice())?);
     stages.push(Stage {
+        no_way_back: Some(format!(
+            "the removal follows at once. {} must never start with its old data again, and writes \
+             that only it has are lost",
+            text::addresses(dead.as_slice())
+        )),
+        ..start_block::stage(dead)
+    });
+    stages.push(Stage {
         select: coordinator,
         change: Some(RingChange {
             dead: dead.map(|dead| dead.key.clone()),
             ..flags::ring_change(ChangeKind::Remove, context)?
         }),
-        no_way_back: Some(format!(
-            "{} must never start with its old data again, and writes that only it has are lost",
-            text::addresses(dead.as_slice())
-        )),
         if_stopped: Some(
             "A removal goes on in Cassandra, and cannot be undone. While the node is DL, `quorate \
              remove-node` follows or restarts the removal. Once it is gone, run `quorate repair`."
@@ -111,6 +115,7 @@ pub fn run<H: MembershipHost + Repairs>(node: &Node<H>, args: &Args) -> Result<O
     let dead = nodes::resolve(&all, "node", &options.node)?;
     match stage {
         "seeds" => seeds::run_removal(node, args, &all, &[dead]),
+        start_block::STAGE => start_block::block_dead(node, args),
         "remove" => {
             remove::run(node, args, &all, dead)?;
             let todo = if options.no_repair { "; now run `quorate repair`" } else { "" };

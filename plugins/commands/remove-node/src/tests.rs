@@ -41,7 +41,7 @@ fn coordinator_is_in_the_same_data_center() {
     let stages = plan(json!({"node": "id2"})).unwrap();
     assert!(stages.iter().all(|stage| stage.if_stopped.is_some()));
     let keys = Vec::from_iter(stages.into_iter().map(|it| it.select.keys.unwrap().join(" ")));
-    assert_eq!(keys, ["n3", "n1 n3", "n3", "n1 n3"]);
+    assert_eq!(keys, ["n3", "n1 n3", "n2", "n3", "n1 n3"]);
 }
 
 #[test]

@@ -3,8 +3,8 @@ use crate::{join, old_machine};
 use quorate_bootstrap::{BootstrapHost, prepare, temporary_seed};
 use quorate_membership::{machines, nodes, seeds, start_block};
 use quorate_sdk::{
-    Args, Cql, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
-    PlanDocument, Stage,
+    Args, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
+    PlanDocument, Repairs, Stage,
 };
 
 const CONSEQUENCE: &str =
@@ -97,14 +97,13 @@ fn provider_stage(
 
 fn block_stage(dead: Option<&NodeFacts>) -> Stage {
     Stage {
-        select: nodes::select(dead),
         if_stopped: Some(format!(
             "the ring is unchanged. To keep the dead node instead, cancel the job, keep Cassandra \
              on the new host from starting, remove {} from the dead node's cassandra.yaml, and \
              enable its service",
             start_block::KEY
         )),
-        ..Stage::at_once("block-old", "Keep the dead node from starting, if its machine answers")
+        ..start_block::stage(dead)
     }
 }
 
@@ -149,7 +148,7 @@ fn choose_host<'a>(
     }
 }
 
-pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
+pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -168,7 +167,7 @@ pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Cql>(
             old_machine::check_dead(node, args, dead()?)?;
             machines::find_dead(node, dead()?, args.flag("delete-machines")?)
         }
-        "block-old" => old_machine::block_start(node, args),
+        start_block::STAGE => old_machine::block_start(node, args),
         "power-off" => old_machine::power_off(node, args, dead()?),
         "join" => join::run(node, args, &nodes, dead()?),
         _ => prepare::run(node, args, &nodes, Some(dead()?)),

@@ -1,6 +1,5 @@
 //! Keeps a dead node from coming back while another host has its tokens.
-use quorate_bootstrap::{BootstrapHost, Installation};
-use quorate_lifecycle::Paths;
+use quorate_bootstrap::BootstrapHost;
 use quorate_membership::{dead, gossip, machines, start_block};
 use quorate_sdk::{Args, Failure, Machines, Node, NodeFacts, Outcome};
 use quorate_service::Service;
@@ -16,44 +15,14 @@ pub(crate) fn check_dead(
     dead::check_removable(node, args, old, &state)
 }
 
-/// Blocks the start of the run's node. A broken machine must not hold up its own replacement, so
-/// only a Cassandra that runs is a failure.
+/// Blocks the start of the run's node, and disables its service.
 pub(crate) fn block_start(
     node: &Node<impl BootstrapHost>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
-    let unblocked = |failure: Failure| {
-        node.warn(&format!(
-            "cannot block the start of {}, so make sure that it never starts with its old data: \
-             {failure}",
-            node.facts().address
-        ));
-        Ok(Outcome::skipped("the start is not blocked"))
-    };
-    // A query fails at once, whereas an action would wait for the machine.
-    let paths = match Paths::find_stopped_on_peer(node, &node.facts().key, args.text("conf-dir")?) {
-        Ok(paths) => paths,
-        Err(failure) => return unblocked(failure),
-    };
-    match dead::check_stopped(node, node.facts()) {
-        Err(failure) if failure.code == "refused" => Err(failure),
-        _ => write_block(node, args, paths).or_else(unblocked),
-    }
-}
-
-fn write_block(
-    node: &Node<impl BootstrapHost>,
-    args: &Args,
-    paths: Paths,
-) -> Result<Outcome, Failure> {
-    let Installation { paths, yaml } = Installation::read(node, paths)?;
-    // A stopped node shows no host id, and its address may be another machine's by now.
-    let name = yaml.scalar("cluster_name").ok().map(|name| name.unwrap_or("Test Cluster"));
-    if name != Some(&node.context().cluster) {
-        let message = format!("cluster_name in {} is not this cluster's", paths.yaml);
-        return Err(Failure::new("refused", message));
-    }
-    start_block::apply(node, &paths, &Service::read(args)?)
+    start_block::block_dead_with(node, args, |paths| {
+        start_block::apply(node, paths, &Service::read(args)?)
+    })
 }
 
 /// Powers the machine off, unless its Cassandra has started since the first check.
