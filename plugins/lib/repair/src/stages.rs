@@ -13,7 +13,7 @@ use quorate_sdk::{
     Manifest, Node, NodeFacts, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext,
     PlanDocument, Repairs, Replicas, ResultNote, Script, Select, Stage, Tunables, argument,
 };
-use std::rc::Rc;
+use std::{collections::BTreeSet, rc::Rc};
 
 /// A host with the interfaces that `repair` uses.
 pub trait RepairHost: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables {}
@@ -56,7 +56,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     }
     let check = Stage::at_once("check", "Check that no other repair is running");
     let stages = vec![
-        Stage { select: repair.select.clone(), ..check },
+        Stage { select: repair.select.clone(), all_ranges: repair.all_ranges, ..check },
         Stage { claims: true, after_failure: AfterFailure::GoOn, ..repair },
     ];
     Ok(PlanDocument { stages })
@@ -127,14 +127,19 @@ fn primary_ranges_stage(context: &PlanContext, scope: &RepairScope) -> Result<St
 /// Why the node can't begin, or which of its segments aren't repaired.
 pub fn run(node: &Node<impl RepairHost>, args: &Args) -> Result<Outcome, Failure> {
     let scope = RepairScope::checked(args)?;
+    let is_whole_node = args.text("node")?.is_some();
     if node.context().stage == "check" {
-        check(node, &scope)
+        check(node, &scope, is_whole_node)
     } else {
-        repair(node, &scope, args.text("node")?.is_some())
+        repair(node, &scope, is_whole_node)
     }
 }
 
-fn check(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, Failure> {
+fn check(
+    node: &Node<impl RepairHost>,
+    scope: &RepairScope,
+    is_whole_node: bool,
+) -> Result<Outcome, Failure> {
     let keyspaces = node.host().keyspaces()?;
     let selected = segments::select_keyspaces(&keyspaces, &scope.keyspace_name)?;
     if scope.segments.is_some() {
@@ -146,9 +151,40 @@ fn check(node: &Node<impl RepairHost>, scope: &RepairScope) -> Result<Outcome, F
         }
         segments::check_count(count, scope)?;
     }
+    if is_whole_node {
+        check_replicas_are_up(node.host(), scope, &selected)?;
+    }
     Survey::new(node, scope, selected).check_table_names()?;
     check_release(node.facts(), scope)?;
     check_no_other_repair(node, scope, &keyspaces)
+}
+
+/// Fails if a node is down that shares a range with the run's node. The stage does not run there.
+fn check_replicas_are_up(
+    host: &impl RepairHost,
+    scope: &RepairScope,
+    keyspaces: &[&Keyspace],
+) -> Result<(), Failure> {
+    let mut down = host.topology()?.nodes;
+    down.retain(|node| !node.is_up());
+    if down.is_empty() {
+        return Ok(());
+    }
+    let mut replicas = BTreeSet::new();
+    for keyspace in keyspaces {
+        let ranges = host.remaining(&plain_work(&keyspace.name, &[], scope).query)?.ranges;
+        replicas.extend(ranges.into_iter().flat_map(|range| range.replicas));
+    }
+    // On a retry, the job's topology may be older than the node's start.
+    let is_back = |node: &NodeFacts| host.refresh(&node.key).is_ok_and(|facts| facts.is_up());
+    let Some(dead) = down.iter().find(|node| replicas.contains(&node.key) && !is_back(node)) else {
+        return Ok(());
+    };
+    let why = format!(
+        "the replica {0} is down: start it with `quorate restart --host {0}`, or replace it",
+        dead.address
+    );
+    Err(Failure::new("refused", why))
 }
 
 fn repair(

@@ -286,3 +286,16 @@ fn keyspaces_of_a_run_share_one_percentage() {
     let expected = Vec::from_iter((256..512).map(|done| format!("> repairing shop {done}/5120")));
     assert_eq!(progress_lines(256, RunPart { index: 1, count: 20 }), expected);
 }
+
+#[test]
+fn check_of_one_node_needs_its_replicas() {
+    let check = |dead: &str, calls: Calls| {
+        let topology = ("topology", Reply::Node(NodeFacts { key: dead.into(), ..facts("DN") }));
+        run_stage("check", json!({"node": "n1"}), &[vec![topology], left(one_range()), calls]).0
+    };
+    let up = |call| (call, Reply::Node(facts("UN")));
+    let failure = check("n2", vec![("refresh n2", timeout_reply())]).unwrap_err();
+    assert!(failure.message.contains("is down: start it with `quorate restart"), "{failure}");
+    check("n2", vec![up("refresh n2"), up("wait no-repair")]).unwrap();
+    check("n3", vec![up("wait no-repair")]).unwrap();
+}
