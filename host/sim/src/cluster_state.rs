@@ -299,6 +299,7 @@ impl ClusterState {
         } else if due(&mut state.serving_at) {
             state.serving = true;
             state.rpc_ready = !state.binary_disabled;
+            self.log_startup_complete(node);
             self.record_event(at, node, SimEvent::Serving);
             self.judge_served_rows(at, node);
         } else if due(&mut state.role_setup_at) {
@@ -346,6 +347,7 @@ impl ClusterState {
     /// Lets peers see the node as up and lets it serve clients, as far as its ring state allows.
     pub(crate) fn enter_service(&mut self, at: Duration, node: usize) {
         if self.nodes[node].awaits_join {
+            self.log_startup_complete(node);
             return self.mark_down(at, node);
         }
         let (state, seen) = (&mut self.nodes[node], at + self.timings.gossip_up);

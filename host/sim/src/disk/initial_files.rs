@@ -22,6 +22,7 @@ impl NodeDisk {
         Ok(Self {
             home,
             tables: tables(spec),
+            counter_tables: Mutex::default(),
             created_keyspaces: Mutex::default(),
             process: Mutex::default(),
         })
@@ -70,6 +71,7 @@ impl NodeDisk {
     pub(crate) fn launch_with_data(&self, host_id: &str) -> io::Result<StartConfig> {
         let config =
             self.launch().ok_or_else(|| io::Error::other("the new installation doesn't start"))?;
+        self.append_log("INFO", "Startup complete");
         self.fill_tables(host_id).map(|()| config)
     }
 

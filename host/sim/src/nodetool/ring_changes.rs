@@ -213,6 +213,7 @@ impl RingCall<'_> {
         }
         self.world.with_cluster(|cluster, now| {
             if cluster.node(self.node).ring.failed && cluster.gossips(self.node) {
+                cluster.log(self.node, "INFO", "Resuming bootstrap...");
                 cluster.start_streams(now, self.node);
             }
         });

@@ -333,8 +333,17 @@ impl ClusterState {
         self.set_ring_state(at, node, RingState::Normal);
         self.disk_writes.push((node, DiskWrite::StreamedTables));
         self.log(node, "INFO", "JOINING: Finish joining ring");
-        let address = self.members[node].address;
-        self.log(node, "INFO", format!("Starting listening for CQL clients on /{address}:9042"));
         self.enter_service(at, node);
+    }
+
+    /// Logs the last lines of a successful start.
+    pub(crate) fn log_startup_complete(&mut self, node: usize) {
+        let address = self.members[node].address;
+        let transport = match self.nodes[node].binary_disabled {
+            true => "Not starting native transport as requested.".into(),
+            false => format!("Starting listening for CQL clients on /{address}:9042"),
+        };
+        self.log(node, "INFO", transport);
+        self.log(node, "INFO", "Startup complete");
     }
 }

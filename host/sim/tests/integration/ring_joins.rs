@@ -207,3 +207,13 @@ async fn restarted_join_skips_finished_ranges_unless_reset() {
         assert_eq!(sim.missing_rows().is_empty(), resets);
     }
 }
+
+#[tokio::test]
+async fn first_start_and_restart_log_their_completion() {
+    let sim = cluster(V5_0_4).await;
+    crash(&sim, 1).await;
+    start(&sim, 1).await;
+    let log = std::fs::read_to_string(sim.disk(1).log()).unwrap();
+    assert_eq!(log.matches("Startup complete").count(), 2, "{log}");
+    sim.stop().await.unwrap();
+}
