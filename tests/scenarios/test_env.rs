@@ -150,7 +150,7 @@ impl TestEnv {
     }
 
     pub async fn from_spec(spec: SimSpec) -> Self {
-        // `.ci/nightly cql` runs scenarios that are about something else with CQL ports as well.
+        // The suite `with-cql` runs scenarios about something else with CQL ports as well.
         let everywhere = std::env::var_os("QUORATE_SIM_CQL").map(|_| CqlSpec::default());
         let spec = SimSpec { cql: spec.cql.or(everywhere), ..spec };
         let home = home_with_shared_cache();
@@ -258,7 +258,9 @@ impl TestEnv {
         one
     }
 
+    /// Stops the cluster, after the check of [`crate::command_coverage`].
     pub async fn shutdown(self) {
+        self.assert_listed_commands_done().await;
         self.sim.stop().await.unwrap();
     }
 
