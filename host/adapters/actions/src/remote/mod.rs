@@ -59,7 +59,7 @@ static OVER: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("over
 static PRIVATE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("private.sh")));
 static PROBE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("probe.sh")));
 static OUTLIVED: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("outlived.sh")));
-static QUERY: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("query.sh")));
+static QUERY: LazyLock<String> = LazyLock::new(|| join_lines(include_str!("query.sh")));
 
 /// The shell functions for actions. They are sent once per shell, before its first action.
 static ACTION_LIBRARY: LazyLock<Bytes> = LazyLock::new(|| {
@@ -115,7 +115,7 @@ impl OutputOffsets {
 /// Longer bundles are sent after the script, because as a word they are quoted, stored and compared
 /// whole.
 const MAX_INLINE_BUNDLE_BYTES: usize = 16 * 1024;
-/// Longer actions are read with `dd`. That costs two processes, but a shell's `read` takes one byte
+/// Longer scripts are read with `dd`. That costs two processes, but a shell's `read` takes one byte
 /// at a time.
 const MAX_LINE_BYTES: usize = 4 * 1024;
 /// The line that allows an action's files to be removed, sent after its end was reported.
@@ -255,7 +255,7 @@ fn boot(boot: &BootId) -> Result<String, TransportFault> {
 pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, TransportFault> {
     private_files::check_names(&query.private_files)?;
     let words = private_files::command(&query.argv, &query.private_files, "\"$private\"")?;
-    let mut variables = "printf '%s\\n' \"$mark\"\nprintf '%s\\n' \"$mark\" >&2\n".to_owned();
+    let mut variables = r#"printf '%s\n' "$mark"; printf '%s\n' "$mark" >&2; "#.to_owned();
     if !query.private_files.is_empty() {
         variables.push_str(&format!("{}\n{}{}", root_variable(root)?, *UNSHARED, *PRIVATE));
         for file in &query.private_files {
@@ -263,7 +263,7 @@ pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, Transpo
         }
         variables.push_str("umask \"$mask\"\n");
     }
-    variables.push_str(&format!("set -- {words}\n"));
+    variables.push_str(&format!("set -- {words}; "));
     let script = script(&variables, &[&QUERY]);
     let mut text = Vec::from(script.text);
     for file in &query.private_files {
@@ -346,8 +346,10 @@ fn new_mark() -> String {
 
 fn script(variables: &str, parts: &[&str]) -> Script {
     let mark = new_mark();
-    let text = format!("mark={mark}\n{variables}{}", parts.concat());
-    let text = with_collector(&text, &mark).into();
+    let text = format!("mark={mark}; {variables}{}", parts.concat());
+    // The loader runs a line only if it has arrived whole.
+    let is_short_line = text.len() <= MAX_LINE_BYTES && text.find('\n') == Some(text.len() - 1);
+    let text = if is_short_line { text } else { with_collector(&text, &mark) }.into();
     Script { library: Bytes::new(), text, mark, marks_stderr: false }
 }
 
@@ -371,6 +373,12 @@ fn strip_script(text: &str) -> String {
         .filter(|line| !line.starts_with('#'))
         .flat_map(|line| [line, "\n"])
         .collect()
+}
+
+/// Writes a script as one line. It may have simple commands and groups, but no `if` or loop.
+fn join_lines(text: &str) -> String {
+    let separator = |line: &str| if line.ends_with(['{', '(', '&']) { " " } else { "; " };
+    strip_script(text).lines().flat_map(|line| [line, separator(line)]).chain(["\n"]).collect()
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 # Runs "$@", set before this, without input. The channel's own standard input is a lifeline: when it
 # ends, because the caller gave up or the connection broke, the program is ended too.
+# It is sent as one line: see `join_lines`.
 exec 3<&0 </dev/null
 apart=
 command -v setsid >/dev/null 2>&1 && apart=setsid

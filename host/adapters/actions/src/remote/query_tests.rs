@@ -60,6 +60,32 @@ fn query_gets_exact_arguments_in_any_login_shell() {
 }
 
 #[test]
+fn short_query_needs_no_dd() {
+    let odd = ["a b", "", "'", "\"$HOME\"", "\\n", "*", "é\u{81}", "; #", "\\"];
+    for node in nodes() {
+        if node.shell != "busybox" {
+            node.wrap("dd", ": >dd-ran");
+        }
+        let (out, _, code) = run_query(&node, "sh", &[&["printf", "%s|"], &odd[..]].concat());
+        assert_eq!((out, code), ((odd.join("|") + "|").into_bytes(), Some(0)), "{}", node.shell);
+        assert!(!node.path("dd-ran").exists(), "{}", node.shell);
+    }
+}
+
+#[test]
+fn truncated_query_does_not_run() {
+    let (argv, timeout) = (vec!["true".into()], Duration::from_secs(10));
+    let request = Query { argv, timeout, max_output_bytes: 100, private_files: Vec::new() };
+    let script = query(&request, None).unwrap();
+    for node in nodes() {
+        let mut child = node.spawn("sh");
+        child.stdin.take().unwrap().write_all(&script.text[..script.text.len() - 1]).unwrap();
+        let output = child.wait_with_output().unwrap();
+        assert_eq!(after_mark(&script.mark, &output.stdout), None, "{}", node.shell);
+    }
+}
+
+#[test]
 fn query_ends_when_input_closes() {
     for node in nodes() {
         let request = Query {

@@ -22,6 +22,8 @@ send() {
       upto=$((block - at % block))
       [ "$length" -le "$upto" ] || length=$upto
       block=1 count=$length
+      # Most outputs are short and sent at once: one write, not one for each byte.
+      [ "$at" -ne 0 ] || block=$length count=1
     fi
     say "$1 $at $length"
     case $(LC_ALL=C dd if="$dir/$1" bs="$block" skip=$((at / block)) count="$count" 2>&1 >&4) in
