@@ -70,6 +70,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--install-only", action="store_true", help="install what the tests need, and run none")
     parser.add_argument("--keep", action="store_true", help="keep the logs also where everything passes")
     parser.add_argument("--step", action="store_true", help="keep the cluster up, and run the tests named on stdin")
+    parser.add_argument("--skip", nargs="+", default=[], metavar="NAME", help="leave out the tests with such names")
     parser.add_argument("names", nargs="*", metavar="NAME", help="tests whose name contains one of these; all")
     return parser.parse_args()
 
@@ -81,8 +82,9 @@ EVERY_CHANGE = (
 )
 
 
-def chosen(names: list[str], short: bool) -> list[Scenario]:
+def chosen(names: list[str], skipped: list[str], short: bool) -> list[Scenario]:
     found = [s for s in SCENARIOS if not names or any(name in s.name for name in names)]
+    found = [s for s in found if not any(name in s.name for name in skipped)]
     if short:
         by_name = {s.name: s for s in SCENARIOS}
         found = [by_name[name] for name in EVERY_CHANGE if by_name[name] in found]
@@ -164,7 +166,7 @@ def main() -> int:
         signal.signal(ignored, signal.SIG_DFL)
     began = time.monotonic()
     try:
-        tests, args.quorate = chosen(args.names, args.short), present(args.quorate)
+        tests, args.quorate = chosen(args.names, args.skip, args.short), present(args.quorate)
         with timed("install"):
             versions = sorted({version for test in tests for version in (test.shape.version, *test.shape.upgrades)})
             installations = {version: install(args.cache, version) for version in versions}

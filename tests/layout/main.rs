@@ -10,6 +10,7 @@ mod doc_examples;
 mod documented_tests;
 mod exhaustive_matches;
 mod files;
+mod ignored_tests;
 mod import_cycles;
 mod links;
 mod prose;

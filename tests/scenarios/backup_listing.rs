@@ -24,7 +24,7 @@ async fn list_shows_only_complete_backups() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn restore_prints_one_truncate_statement_per_table() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let job = env.run_job("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();

@@ -249,7 +249,7 @@ async fn shell_asks_for_the_name_before_delete() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn machines_delete_keeps_members_and_needs_the_ring() {
     let env = TestEnv::with_spares(V5_0_4, 2).await;
     let provider = TestProvider::start(&env).await;
@@ -270,7 +270,7 @@ async fn machines_delete_keeps_members_and_needs_the_ring() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn named_cluster_survives_replacing_all_nodes() {
     let env = TestEnv::from_spec(SimSpec { spares: 3, ..TestEnv::installed_spec(V5_0_4) }).await;
     let provider = TestProvider::owning_members(&env).await;
@@ -288,7 +288,7 @@ async fn named_cluster_survives_replacing_all_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn stopped_create_is_saved_with_its_ssh_destinations() {
     let env = TestEnv::bare(V5_0_4, 3).await;
     let config = fs::read_to_string(env.sim.ssh_config()).unwrap();

@@ -48,7 +48,7 @@ fn assert_replicated_evenly(env: &TestEnv, factors: &[(&str, usize)]) {
 
 /// CASSANDRA-12525: a new node finds no role, and creates cassandra/cassandra again.
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn revived_default_role_is_locked_before_any_node_opens() {
     let env = TestEnv::bare(V4_0_17, 3).await;
     env.sim.hold("repair");
@@ -123,7 +123,7 @@ async fn single_node_is_installed_without_logins() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn two_data_centers_get_even_rings_and_can_grow() {
     for release in [V3_11_17, V5_0_4] {
         let env = TestEnv::bare(release, 7).await;
@@ -141,7 +141,7 @@ async fn two_data_centers_get_even_rings_and_can_grow() {
 
 /// Each failure is fixed as an operator would, and retried.
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn failed_starts_and_reverted_files_are_retried() {
     let env = TestEnv::bare(V5_0_4, 2).await;
     let text = "echo 'no_such_setting: 1' >>\"$CONF_DIR/cassandra.yaml\"";
@@ -167,7 +167,7 @@ async fn failed_starts_and_reverted_files_are_retried() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn skipped_host_gets_no_replicas() {
     let env = TestEnv::bare(V4_1_9, 3).await;
     edit_yaml(&env, 1, "Murmur3Partitioner", "ByteOrderedPartitioner");
@@ -180,7 +180,7 @@ async fn skipped_host_gets_no_replicas() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn nothing_starts_without_the_first_host() {
     let env = TestEnv::bare(V4_1_9, 3).await;
     edit_yaml(&env, 0, "Murmur3Partitioner", "ByteOrderedPartitioner");

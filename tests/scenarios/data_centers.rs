@@ -95,13 +95,13 @@ async fn move_cluster(version: SimRelease, size: usize) {
 
 /// A node that is restarted with another `num_tokens` fails: "Cannot change the number of tokens".
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn num_tokens_changes_in_a_live_cluster() {
     move_cluster(V5_0_4, 1).await;
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn move_works_on_older_releases() {
     move_cluster(V3_11_17, 2).await;
     move_cluster(V4_1_9, 3).await;
@@ -127,7 +127,7 @@ async fn refusals_come_before_any_machine() {
 /// CASSANDRA-7069 forbids two joins at once, and 4.0 refuses an ALTER that names a data center
 /// without nodes. The simulator enforces both.
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn nodes_join_in_turn_before_the_alter() {
     let env = TestEnv::from_spec(spec(V4_0_17, 1, 2, 2)).await;
     set_factors(&env, "local", &[("dc1", 2)]);
@@ -152,7 +152,7 @@ async fn nodes_join_in_turn_before_the_alter() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn restart_and_skip_leave_the_data_center_closed() {
     let env = TestEnv::from_spec(spec(V5_0_4, 1, 2, 2)).await;
     let line = format!("add-dc {} --strategy one --num-tokens 2", new_hosts(&env, &[2, 3]));
@@ -172,7 +172,7 @@ async fn restart_and_skip_leave_the_data_center_closed() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn remove_dc_undoes_an_unfinished_addition() {
     let env = TestEnv::from_spec(spec(V4_1_9, 1, 1, 1)).await;
     let line = format!("add-dc {}", new_hosts(&env, &[1]));
@@ -202,7 +202,7 @@ async fn system_distributed_does_not_block_the_removal() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn removal_notices_late_keyspaces_and_open_ports() {
     let env = TestEnv::from_spec(spec(V5_0_4, 2, 1, 0)).await;
     let job = env.expect_line(REMOVE, 4, "--yes-through drop-replicas").await.job_id();
@@ -219,7 +219,7 @@ async fn removal_notices_late_keyspaces_and_open_ports() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn skipped_close_keeps_the_replicas() {
     let env = TestEnv::from_spec(spec(V5_0_4, 2, 1, 0)).await;
     env.sim.set_clients(0, 1);

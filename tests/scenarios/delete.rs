@@ -59,7 +59,7 @@ async fn purges_only_without_clients_and_with_consent() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn deleted_node_starts_only_after_undo() {
     let env = cluster(V4_1_9).await;
     let provider = TestProvider::owning_members(&env).await;
@@ -91,7 +91,7 @@ async fn node_that_cannot_list_clients_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn cassandra_3_finds_clients_by_their_sockets() {
     let env = cluster(V3_11_17).await;
     env.sim.set_clients(2, 1);
@@ -102,7 +102,7 @@ async fn cassandra_3_finds_clients_by_their_sockets() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn stopped_node_is_purged_and_unreachable_one_skipped() {
     let env = cluster(V5_0_4).await;
     let rows = env.order_rows();
@@ -118,7 +118,7 @@ async fn stopped_node_is_purged_and_unreachable_one_skipped() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn deletes_the_machine_of_an_unreachable_node() {
     let env = cluster(V5_0_4).await;
     let provider = TestProvider::owning_members(&env).await;
@@ -135,7 +135,7 @@ async fn deletes_the_machine_of_an_unreachable_node() {
 
 /// `create` fails while the CQL ports are still closed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn half_created_cluster_is_deleted_and_created_again() {
     let env = TestEnv::bare(V5_0_4, 2).await;
     let access = env.access_flags();

@@ -21,7 +21,7 @@ async fn stop(demo: RunningCli) {
 
 /// The second demo has other addresses, and its `cluster add` replaces the saved cluster.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn printed_commands_upgrade_the_default_demo() {
     let home = home_with_shared_cache();
     let home = home.path();

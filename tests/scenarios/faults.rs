@@ -109,7 +109,7 @@ async fn broken_connection_reattaches_without_rerun() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn large_output_needs_little_memory() {
     const BYTES: u64 = 200 << 20;
     const GROWTH_KB: u64 = 32 << 10;

@@ -52,7 +52,7 @@ const FULL_DISK: &str =
 const GROW: &str = "grow --new-host @3 --no-cleanup --keep-seeds";
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn install_and_join_survive_kills() {
     let spec = SimSpec { spares: 1, spares_installed: false, ..TestEnv::one_rack_spec(V5_0_4, 3) };
     let env = TestEnv::from_spec(spec).await;
@@ -139,7 +139,7 @@ async fn join_always_bootstraps() {
 
 /// A node cannot change its number of tokens later, so the stock file's must not count.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn num_tokens_comes_from_donor() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     fs::set_permissions(env.sim.disk(0).yaml(), fs::Permissions::from_mode(0o640)).unwrap();
@@ -196,7 +196,7 @@ async fn failed_stream_is_resumed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn dead_join_starts_over() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let failed = env.kill_during_join(GROW, 3).await;
@@ -268,7 +268,7 @@ async fn wiped_member_is_sent_to_replace() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn undone_join_is_left_out_when_job_continues() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let undo = "@3 has joined the ring; to undo: `quorate shrink --node @3`";

@@ -178,7 +178,7 @@ async fn configure_writes_atomically_and_restarts_once() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn upgrade_installs_once_and_restarts_once_per_roll() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let rows = env.order_rows();
@@ -224,7 +224,7 @@ async fn repair_runs_each_segment_once() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn backup_uploads_once_and_restore_loads_once() {
     let env = TestEnv::installed(SimRelease::V5_0_4).await;
     let rows = env.order_rows();
@@ -289,7 +289,7 @@ async fn node_is_restored_from_the_store_and_joins_once() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn scrub_works_once_in_each_mode() {
     let env = TestEnv::installed(SimRelease::V4_0_17).await;
     // Every scrub leaves a snapshot of its own.
@@ -305,7 +305,7 @@ async fn scrub_works_once_in_each_mode() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn flatten_moves_each_row_once() {
     let spec = SimSpec { data_directories: 2, ..TestEnv::installed_spec(SimRelease::V4_1_9) };
     let env = TestEnv::from_spec(spec).await;

@@ -137,7 +137,7 @@ async fn dead_process_lease_blocks_others_not_owner() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn lease_can_be_stolen_back() {
     let mut shared = SharedCluster::new().await;
     let job = shared.job.clone();

@@ -176,7 +176,7 @@ fn count_events(env: &TestEnv, event: SimEvent) -> usize {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn create_and_delete_survive_kills() {
     let spec = SimSpec { spares_installed: false, ..TestEnv::bare_spec(V5_0_4, 5) };
     let env = TestEnv::from_spec(spec).await;
@@ -211,7 +211,7 @@ async fn create_and_delete_survive_kills() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn move_dc_survives_kills() {
     let (env, provider) = saved_cluster(TestEnv::installed_spec(V5_0_4)).await;
     let mut jobs = KilledJobs::new(&env, &provider);
@@ -235,7 +235,7 @@ async fn move_dc_survives_kills() {
 
 /// Each new machine but the first gets the address of the machine that was just deleted.
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn replace_all_survives_kills() {
     let (env, provider) = saved_cluster(TestEnv::installed_spec(V4_1_9)).await;
     provider.reuse_addresses();

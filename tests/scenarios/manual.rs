@@ -2,7 +2,7 @@
 //! pages, and checks that each page achieves what it promises.
 //!
 //! A page announces an exit code other than 0 with a comment, `# exits 4`. Programs and files of
-//! the reader's own get stand-ins here. `RUN_BY_TIERS` lists the only lines that are left out.
+//! the reader's own get stand-ins here. `RUN_BY_SUITES` lists the only lines that are left out.
 mod backups;
 mod lifecycle;
 mod page;
@@ -14,7 +14,7 @@ use quorate_sim::{
     SimRelease::{V4_1_9, V5_0_4},
     SimSpec,
 };
-use reader::{RUN_BY_TIERS, Reader};
+use reader::{RUN_BY_SUITES, Reader};
 use std::{collections::BTreeSet, fs, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -93,13 +93,13 @@ fn every_page_is_followed() {
 }
 
 #[test]
-fn lines_left_out_are_on_a_page_and_name_a_tier() {
+fn lines_left_out_are_on_a_page_and_name_a_suite() {
     let commands = pages().into_iter().flat_map(|path| page::command_lines(&page::read(&path)));
     let lines = BTreeSet::from_iter(commands.map(|it| it.without_comment().to_owned()));
-    let scripts = page::read(".ci/run") + &page::read(".ci/nightly");
-    for (line, tier) in RUN_BY_TIERS {
+    let suites = page::read("tests/suites.toml");
+    for (line, suite) in RUN_BY_SUITES {
         assert!(lines.contains(line), "no page has `{line}`");
-        assert!(scripts.contains(&format!("tier {tier} ")), "there is no tier {tier}");
+        assert!(suites.contains(&format!("name = \"{suite}\"")), "there is no suite {suite}");
     }
 }
 
@@ -136,7 +136,7 @@ async fn first_steps() {
     reader.env.shutdown().await;
 }
 
-/// Simulated nodes forward no SSH connection. The tier `cassandra` has a real jump host.
+/// Simulated nodes forward no SSH connection. `tests/cassandra` has a real jump host.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn production_setup() {
     let login = Some(("quorate".into(), "Mn7cqlsecret".into()));

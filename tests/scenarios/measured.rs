@@ -1,4 +1,4 @@
-//! Figures for `docs/measurements.md`, by CQL and by nodetool in the same run. `.ci/nightly cql`
+//! Figures for `docs/measurements.md`, by CQL and by nodetool in the same run. `bench-cql`
 //! prints them.
 use crate::test_env::{TestEnv, peak_memory_kb};
 use quorate_sim::{CqlSpec, SimSpec, Timings};

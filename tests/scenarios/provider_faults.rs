@@ -20,7 +20,7 @@ fn create_line(env: &TestEnv, provider: &TestProvider, machines: usize) -> Strin
 /// The provider is slow, and quorate is killed. Then the quota runs out. Then the provider dies
 /// after it has created the last machine.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn create_gets_one_machine_per_name_despite_faults() {
     let env = TestEnv::bare(V4_1_9, 4).await;
     let provider = TestProvider::start(&env).await;
@@ -70,7 +70,7 @@ async fn unreported_machine_is_deleted_with_its_job() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn provider_that_keeps_dying_fails_the_job() {
     let env = TestEnv::bare(V4_1_9, 2).await;
     let provider = TestProvider::start(&env).await;

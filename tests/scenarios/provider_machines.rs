@@ -25,7 +25,7 @@ fn replace_line(provider: &TestProvider) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn shrink_deletes_only_the_machine_that_grow_made() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let provider = TestProvider::start(&env).await;
@@ -40,7 +40,7 @@ async fn shrink_deletes_only_the_machine_that_grow_made() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn dead_machine_outlives_consent_and_repair() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
     let provider = TestProvider::owning_members(&env).await;
@@ -58,7 +58,7 @@ async fn dead_machine_outlives_consent_and_repair() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn replace_accepts_destroyed_but_not_foreign_machine() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let provider = TestProvider::start(&env).await;

@@ -127,7 +127,7 @@ async fn second_reboot_is_also_awaited() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn continue_handles_machine_down_during_kill() {
     for kills_command in [false, true] {
         let downtime = Some(seconds(3));

@@ -214,7 +214,7 @@ async fn two_jobs(seed: u64) {
 /// The clusters run side by side, since a thief waits for half a minute. `QUORATE_SEED` picks
 /// others.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn two_jobs_never_repair_on_one_replica_at_once() {
     let seed = std::env::var("QUORATE_SEED").map_or(1, |seed| seed.parse().unwrap());
     tokio::join!(two_jobs(seed), two_jobs(seed + 1));

@@ -83,7 +83,7 @@ async fn retry_keeps_segments_after_a_node_has_joined() {
 
 /// Cassandra repairs without the joining node, which may already have streamed the range.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn join_during_the_job_fails_the_nodes_whose_ranges_move() {
     let spec = SimSpec { spares: 1, vnodes: 16, ..TestEnv::one_rack_spec(SimRelease::V5_0_4, 3) };
     let env = TestEnv::from_spec(spec).await;

@@ -27,7 +27,7 @@ async fn install_and_replacement_survive_kills() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn same_address_survives_kills() {
     let env = TestEnv::with_spares(V4_1_9, 0).await;
     env.kill_node(2).await;
@@ -54,7 +54,7 @@ async fn replaced_seed_streams_its_data() {
 
 /// Cassandra 5.0 refuses to resume, and a stop costs the write quorum, so the operator decides.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn failed_stream_and_repair_are_retried() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     env.edit_members("cassandra.yaml", "num_tokens: 2", "num_tokens: 8");
@@ -79,7 +79,7 @@ async fn failed_stream_and_repair_are_retried() {
 }
 
 #[tokio::test]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn scrub_survives_kills() {
     let env = TestEnv::with_spares(V5_0_4, 0).await;
     let (yamls, rows) = (env.yamls(), env.order_rows());
@@ -92,7 +92,7 @@ async fn scrub_survives_kills() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn scrub_starts_over_after_dead_join() {
     let env = TestEnv::with_spares(V4_1_9, 0).await;
     env.expect_line("scrub --mode replace", 2, "needs --node instead of --host").await;
@@ -140,7 +140,7 @@ async fn host_stays_unconfigured_until_consent() {
 
 /// A configuration manager makes the node its own seed after the first check.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn scrub_checks_configuration_right_before_start() {
     let env = TestEnv::with_spares(V5_0_4, 0).await;
     env.sim.hold("drain");
@@ -173,7 +173,7 @@ async fn orphaned_repair_holds_other_jobs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn temporary_seed_is_removed_after_retry() {
     let env = TestEnv::with_spares(V5_0_4, 0).await;
     env.kill_node(2).await;

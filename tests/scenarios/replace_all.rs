@@ -22,7 +22,7 @@ fn with_machines(provider: &TestProvider) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn replaces_one_rack_after_consent() {
     let env = three_racks(1).await;
     let provider = TestProvider::owning_members(&env).await;
@@ -46,7 +46,7 @@ async fn refuses_mismatch_and_single_replicas() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn one_extra_machine_suffices_with_reused_addresses() {
     let env = three_racks(1).await;
     let provider = TestProvider::owning_members(&env).await;
@@ -75,7 +75,7 @@ async fn one_extra_machine_suffices_with_reused_addresses() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn seed_lists_always_have_a_live_seed() {
     let env = TestEnv::with_spares(V4_1_9, 3).await;
     (3..6).for_each(|host| env.sim.stall_streams(host));
@@ -99,7 +99,7 @@ async fn seed_lists_always_have_a_live_seed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn failed_stages_are_retried() {
     const RETRY: &str = "continue last --retry-failed";
     let env = three_racks(1).await;
@@ -120,7 +120,7 @@ async fn failed_stages_are_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn new_job_finishes_after_a_host_is_given_up() {
     let env = TestEnv::with_spares(V5_0_4, 3).await;
     let all = format!("{ALL} --except @2 --yes-through join-1");

@@ -91,7 +91,7 @@ async fn help_lists_scripts_and_their_arguments() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn cstar_example_scripts_run_unchanged() {
     let env = with_scripts(3).await;
     let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");

@@ -206,7 +206,7 @@ fn assert_no_leftovers(home: &Path, output: CliOutput) -> CliOutput {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn demo_ends_on_sigterm_in_any_phase() {
     let home = tempfile::tempdir().unwrap();
     let home = home.path();

@@ -1,4 +1,5 @@
 //! `cargo xtask demo`.
+use crate::dev_build::{self, BINARY, WITH_CLIPPY};
 use std::{
     env,
     ffi::OsString,
@@ -10,13 +11,13 @@ use std::{
 pub(crate) fn run(arguments: &[OsString]) -> Result<ExitCode, String> {
     crate::target::ensure(crate::target::COMPONENTS)?;
     let root = crate::root()?;
+    // Only the tests need clippy.
+    let has_clippy = dev_build::succeeds(Command::new(WITH_CLIPPY.1).arg("--version"));
     let built = crate::cargo()
-        .arg("build")
+        .args(BINARY)
         .arg("--manifest-path")
         .arg(root.join("Cargo.toml"))
-        // With one small test, dependencies get the features that the tests need: else cargo would
-        // build many of them twice.
-        .args(["--workspace", "--bin", "quorate", "--test", "documented"])
+        .envs(has_clippy.then_some(WITH_CLIPPY))
         .status()
         .map_err(|e| format!("cargo: {e}"))?;
     if !built.success() {

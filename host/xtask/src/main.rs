@@ -1,18 +1,18 @@
-//! `cargo xtask demo`, `cargo xtask test` and `cargo xtask dist`.
+//! The commands for working on quorate: `cargo xtask help` lists them.
 //!
-//! It depends on no crate, so that it is built in a second.
+//! Every first build waits for this program, so it depends on no crate with macros.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod checks;
+mod check;
 mod demo;
+mod dev_build;
 mod dist;
-mod step;
-mod tally;
 mod target;
 
 use std::{
     env,
-    ffi::OsString,
+    ffi::{OsStr, OsString},
+    fmt::Display,
     path::{Path, PathBuf},
     process::{Command, ExitCode},
 };
@@ -21,7 +21,14 @@ const HELP: &str = "\
 Usage: cargo xtask VERB
 
   demo [ARGUMENT…]  build quorate and run `quorate demo ARGUMENT…`: a simulated cluster on this machine
-  test              everything that a change has to pass: formatting, lints, all tests
+  test              check formatting and lints, and run the tests that need no other tool
+  test FILTER…      run the host's tests whose path contains FILTER; `--test scenarios` builds only those
+  check [NAME…]     run the suites or levels of tests/suites.toml that have not passed on this code;
+                    without a name, all that a change has to pass
+    --again         also run those that have passed
+    --status        run nothing, and list the results; without a name, of all suites
+  bench [NAME…]     run the benchmarks
+  soak [NAME…]      search for faults with fuzzers and new random seeds
   dist              build the .deb, the .rpm and the tarball into target/dist
   help              this text
 ";
@@ -32,9 +39,11 @@ fn main() -> ExitCode {
     let rest: Vec<OsString> = arguments.collect();
     let result = match verb.to_str() {
         Some("demo") => demo::run(&rest),
-        Some("test") if rest.is_empty() => checks::run(),
+        Some("test") => check::test(&rest),
+        Some("check") => check::check(&rest),
+        Some(level @ ("bench" | "soak")) => check::repeat(level, &rest),
         Some("dist") if rest.is_empty() => dist::run(),
-        Some(verb @ ("test" | "dist")) => Err(format!("{verb} takes no arguments\n\n{HELP}")),
+        Some("dist") => Err(format!("dist takes no arguments\n\n{HELP}")),
         Some("help" | "-h" | "--help") => {
             print!("{HELP}");
             Ok(ExitCode::SUCCESS)
@@ -65,15 +74,25 @@ fn target_directory(root: &Path) -> Result<PathBuf, String> {
     }
 }
 
-/// Returns a command for the cargo that runs this, without the variables that describe xtask's own
-/// package. Build scripts watch some of them, so a later plain `cargo` would rebuild their crates.
+/// Returns a command for the cargo that runs this.
 fn cargo() -> Command {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    program(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+/// Returns a command without the variables that describe xtask's own package. Build scripts watch
+/// some of them, so a later plain `cargo` would rebuild their crates.
+fn program(name: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(name);
     for (name, _) in env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-            cargo.env_remove(&name);
+            command.env_remove(&name);
         }
     }
-    cargo
+    command
+}
+
+/// Returns a function that puts a path before an error.
+fn at<E: Display>(path: &Path) -> impl Fn(E) -> String {
+    move |error| format!("{}: {error}", path.display())
 }

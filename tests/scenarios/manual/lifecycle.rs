@@ -73,7 +73,7 @@ async fn delete_with_closed_cql_port() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn add_dc() {
     let mut reader = prod_with_hosts("dc2").await;
     reader.replace("--clients-are-local", "--clients-are-local --whole");
@@ -82,7 +82,7 @@ async fn add_dc() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn move_dc() {
     let mut reader = prod_with_hosts("dc3").await;
     reader.replace("--from dc1", "--from dc1 --whole --quiet-time 1s");
@@ -93,7 +93,7 @@ async fn move_dc() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn remove_dc() {
     let SimSpec { data_centers, keyspaces, .. } = SimSpec::uniform(2, 3, 1);
     let spec = SimSpec { data_centers, keyspaces, ..Reader::spec(V5_0_4) };
@@ -104,7 +104,7 @@ async fn remove_dc() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn replace_all() {
     let (mut reader, provider) = prod_with_provider(3).await;
     reader.env.sim.set_keyspace(KeyspaceSpec::network_topology("system_auth", &[("dc1", 3)]));
@@ -115,7 +115,7 @@ async fn replace_all() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn replace_with_provider() {
     let (mut reader, provider) = prod_with_provider(1).await;
     reader.env.kill_node(2).await;
@@ -125,7 +125,7 @@ async fn replace_with_provider() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn grow_with_provider() {
     let (mut reader, _provider) = prod_with_provider(3).await;
     reader.replace("--new-machines", "--settle 1ms --new-machines");
@@ -166,7 +166,7 @@ async fn write_a_provider() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn create() {
     let mut reader = Reader::new(TestEnv::bare_spec(V5_0_4, 3)).await;
     for node in 0..3 {

@@ -12,30 +12,30 @@ use std::{
 };
 use tokio::process::Child;
 
-/// The lines that cannot run beside a simulated cluster, and the tier of `.ci` that runs each.
-pub const RUN_BY_TIERS: [(&str, &str); 8] = [
+/// The lines that cannot run beside a simulated cluster, and the suite that runs each.
+pub const RUN_BY_SUITES: [(&str, &str); 8] = [
     ("sudo apt install ./quorate_0.1.0_amd64.deb", "packages"),
     (
         "rustup target add wasm32-wasip2 && cargo install --locked --git URL quorate-cli",
         "git-install",
     ),
     ("cargo xtask demo", "demo"),
-    ("cargo xtask test", "test"),
+    ("cargo xtask test", "host"),
     ("quorate plugin build", "languages"),
     (
         "quorate restore -c staging --store s3://backups/cassandra --from-cluster shop \
          --tag nightly-2rwq63lq --stream --yes-through load",
-        "backups",
+        "real-backups",
     ),
     (
         "quorate restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq \
          --yes-through install",
-        "backups",
+        "real-backups",
     ),
     (
         "quorate restore-cluster --name shop --store s3://backups/cassandra \
          --tag nightly-2rwq63lq --new-hosts hosts --sudo",
-        "backups",
+        "real-backups",
     ),
 ];
 
@@ -137,7 +137,7 @@ impl Reader {
         let (mut service, mut background_jobs) = (None, Vec::new());
         for command in commands {
             let line = command.without_comment();
-            if RUN_BY_TIERS.iter().any(|(listed, _)| *listed == line) {
+            if RUN_BY_SUITES.iter().any(|(listed, _)| *listed == line) {
                 continue;
             }
             if command.text.contains("# on the other machine") {

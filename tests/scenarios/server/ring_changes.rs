@@ -7,7 +7,7 @@ use std::fs;
 
 /// The node that leaves is the cluster's only saved seed host.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn grows_from_a_file_and_shrinks_the_seed_host() {
     let server = ServerEnv::without_cluster(TestEnv::with_spares(V5_0_4, 1).await, &[]).await;
     server.add_cluster("prod", &server.env).await;
@@ -54,7 +54,7 @@ async fn refuses_create_delete_and_provider_flags() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn grows_with_saved_provider_and_pinned_key() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let provider = TestProvider::start(&env).await;
@@ -78,7 +78,7 @@ async fn grows_with_saved_provider_and_pinned_key() {
 /// The window closes while the old node stops. The server must not park the job then, and the
 /// runner must not put the replacement's start back.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "nightly"]
+#[ignore = "slow"]
 async fn stopped_node_is_replaced_although_window_closes() {
     let server = ServerEnv::without_cluster(TestEnv::with_spares(V5_0_4, 1).await, &[]).await;
     server.add_cluster("prod", &server.env).await;

@@ -407,25 +407,25 @@ async fn check(language: &str) {
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn rust() {
     check("rust").await;
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn python() {
     check("python").await;
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn javascript() {
     check("javascript").await;
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn go() {
     check("go").await;
 }
@@ -471,25 +471,25 @@ async fn check_interfaces(language: &str) {
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn interfaces_in_rust() {
     check_interfaces("rust").await;
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn interfaces_in_python() {
     check_interfaces("python").await;
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn interfaces_in_javascript() {
     check_interfaces("javascript").await;
 }
 
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn interfaces_in_go() {
     check_interfaces("go").await;
 }
@@ -497,7 +497,7 @@ async fn interfaces_in_go() {
 /// With `text/template`, Go's linker keeps every exported method of `Node`. The build fails if one
 /// of them uses an interface that the world lacks, as the worlds of older projects do.
 #[tokio::test]
-#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+#[ignore = "builds with the tools of the language"]
 async fn renamed_go_module_with_reflection_builds() {
     let home = tempfile::tempdir().unwrap();
     let project = home.path();

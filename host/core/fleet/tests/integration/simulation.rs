@@ -574,5 +574,5 @@ fn random_cases_follow_the_model() {
 #[test]
 #[ignore = "takes about 25 minutes without optimisation"]
 fn hundred_thousand_cases_follow_the_model() {
-    run_cases(0..100_000);
+    run_cases(quorate_fixtures::test_seeds(100_000));
 }

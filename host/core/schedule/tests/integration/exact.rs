@@ -121,7 +121,7 @@ impl Judge {
 #[test]
 fn guard_matches_oracle_exactly() {
     let (mut admitted, mut held) = (0_u64, 0_u64);
-    for seed in 0..ring_count() {
+    for seed in quorate_fixtures::test_seeds(ring_count()) {
         let rng = &mut TestRng(seed);
         let cluster = random_ring(rng);
         let (default, oracle_default) = LEVELS[rng.below(4) as usize];

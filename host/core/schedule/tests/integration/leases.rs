@@ -5,7 +5,7 @@
 //! A node here follows `lease.sh` step by step; the script itself is tested next to it. The
 //! responses are interpreted by the product's own code.
 
-use quorate_fixtures::TestRng;
+use quorate_fixtures::{TestRng, env_number, test_seeds};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobId, LeaseHolder, LeaseResponse, LeaseState, LeaseVotes};
 use std::{
@@ -426,11 +426,7 @@ impl World {
 
 #[test]
 fn no_two_jobs_hold_the_lease_at_once() {
-    let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
-    let seeds = match number("QUORATE_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..number("QUORATE_CASES").unwrap_or(200) / 4,
-    };
+    let seeds = test_seeds(env_number("QUORATE_CASES").unwrap_or(200) / 4);
     let (mut successions, mut stolen) = (0, 0);
     for seed in seeds.clone() {
         let mut world = World::new(seed);

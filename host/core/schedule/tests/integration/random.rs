@@ -6,7 +6,9 @@ use crate::{
     topology_changes::topology_changes,
     world::{NodeBehaviour, World},
 };
-use quorate_fixtures::{ClusterFixture, TestRng, oracle_members, oracle_replication};
+use quorate_fixtures::{
+    ClusterFixture, TestRng, env_number, oracle_members, oracle_replication, test_seeds,
+};
 use quorate_oracle::{HeldRange, Member, place_replicas, unmet_demands};
 use quorate_ring::{Liveness, NodeId, NodeMode};
 use quorate_schedule::{
@@ -21,11 +23,7 @@ use std::{
 /// Returns the seeds to try: `QUORATE_CASES` of them, or few enough for an unoptimised build.
 /// `QUORATE_SEED` selects one, and prints the job's records.
 fn seeds() -> std::ops::Range<u64> {
-    let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
-    match number("QUORATE_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..number("QUORATE_CASES").unwrap_or(200),
-    }
+    test_seeds(env_number("QUORATE_CASES").unwrap_or(200))
 }
 
 /// Runs `case` for each seed. It continues after a failure, so that one long run finds several.

@@ -12,7 +12,9 @@ use crate::fake::{FakeClock, FakeOperator, MemoryOutputs, MemoryStore};
 use faults::DiskFaults;
 use ports::{CrashPoint, FakePorts, Process};
 use quorate_contract::OnLost;
-use quorate_fixtures::{ClusterFixture, TestRng, created_record, with_stages};
+use quorate_fixtures::{
+    ClusterFixture, TestRng, created_record, env_number, test_seeds, with_stages,
+};
 use quorate_journal::{CallAnswer, CallRequest, JobView, JournalEntry, Record, RunHistory};
 use quorate_ports::{Nonce, OutputStream, SharedDir};
 use quorate_ring::{NodeId, Topology};
@@ -39,11 +41,7 @@ use world::{NODES, World, WorldEvent};
 /// Returns the seeds to try: the one in `QUORATE_SEED`, or `QUORATE_CRASH_SEEDS` many, or by
 /// default few enough for an unoptimised build.
 fn seeds() -> std::ops::Range<u64> {
-    let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
-    match number("QUORATE_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..number("QUORATE_CRASH_SEEDS").unwrap_or(1),
-    }
+    test_seeds(env_number("QUORATE_CRASH_SEEDS").unwrap_or(1))
 }
 
 fn policy() -> Policy {

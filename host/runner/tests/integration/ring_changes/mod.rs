@@ -13,7 +13,7 @@ mod world;
 
 use crate::fake::{FakeClock, FakeOperator, MemoryOutputs, MemoryStore, ScriptedOutputFaults};
 use ports::Process;
-use quorate_fixtures::created_record;
+use quorate_fixtures::{created_record, env_number, test_seeds};
 use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_oracle::Objection;
 use quorate_ports::CommandHost;
@@ -261,9 +261,8 @@ impl Scenario {
 
 #[test]
 fn random_jobs_with_crashes_keep_ring_safe() {
-    let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
-    let only = number("QUORATE_SEED");
-    let all = 0..RINGS_PER_SEED * number("QUORATE_CRASH_SEEDS").unwrap_or(1);
+    let only = env_number("QUORATE_SEED");
+    let all = test_seeds(RINGS_PER_SEED * env_number("QUORATE_CRASH_SEEDS").unwrap_or(1));
     let (mut counts, mut failed) = (BTreeMap::<String, u32>::new(), Vec::new());
     for seed in only.map_or(BTreeSet::from_iter(all.chain(RARE_RINGS)), |seed| [seed].into()) {
         let world = Arc::new(Mutex::new(World::new(seed)));

@@ -1,7 +1,7 @@
 //! The rule against the oracle, on random rings: a change starts exactly if the oracle has no
 //! objection, and every reason that the rule gives is one of the oracle's.
 use super::plans::{key, keys, oracle_state, resolved_policy, topology_with};
-use quorate_fixtures::{ClusterFixture, TestRng};
+use quorate_fixtures::{ClusterFixture, TestRng, env_number, test_seeds};
 use quorate_oracle::{Change, ClusterState, Exceptions, Member, Objection};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{ChangeViolation, Guard, HoldReason, Policy, Verdict, may_start};
@@ -14,9 +14,7 @@ const SPARES: usize = 2;
 
 /// Returns the seed in `QUORATE_SEED`, or as many as `QUORATE_RINGS` asks for.
 fn seeds() -> std::ops::Range<u64> {
-    let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
-    let all = 0..number("QUORATE_RINGS").unwrap_or(0).max(MIN_CASES);
-    number("QUORATE_SEED").map_or(all, |seed| seed..seed + 1)
+    test_seeds(env_number("QUORATE_RINGS").unwrap_or(0).max(MIN_CASES))
 }
 
 /// Returns a healthy ring of at least two nodes, followed by the spare hosts.
