@@ -3,13 +3,13 @@ use super::{
     jobs::{MINUTE, assert_refused, change, ring, show, staged_world, started, succeed, world},
     plans::{keys, topology_with},
 };
-use crate::world::World;
+use crate::{reservations::grant_for_a_minute, world::World};
 use quorate_contract::Machine;
 use quorate_fixtures::{ClusterFixture, replication};
-use quorate_ring::{Address, NodeId, Topology};
+use quorate_ring::{Address, NodeId, NodeStatus, Topology};
 use quorate_schedule::{
-    Gate, GateFailure, Instruction, IssuedInstruction, JobEnd, JobEvent, MachineEvent, Policy,
-    StopCause, Windows,
+    Gate, GateFailure, Instruction, IssuedInstruction, JobEnd, JobEvent, LeaseNeed, MachineEvent,
+    Policy, StopCause, Windows,
 };
 use serde_json::{Value, json};
 
@@ -268,4 +268,33 @@ fn deletion_needs_lease_and_ring_only_until_nodes_stop() {
     finish(&mut world, 0);
     assert_eq!((world.starts.len(), world.topology_reads), (3, 0));
     assert_eq!(world.job.may_delete_machine(NodeId(0)), Ok(()));
+}
+
+#[test]
+fn borrower_needs_whole_lease_once_also_dead_node_returns() {
+    for returns in [false, true] {
+        let mut cluster = ring();
+        cluster.nodes[2..4].iter_mut().for_each(|node| node.status = NodeStatus::DOWN_NORMAL);
+        let mut replace = change("replace", &[5], Some(2));
+        replace["change"]["also-dead"] = keys(&[3]).into();
+        let (topology, stages) =
+            (topology_with(&cluster, &[5]), json!([light("prepare", &[5]), replace]));
+        let mut world = staged_world(cluster, topology, Policy::default(), stages);
+        world.job.require_lease();
+        world.job.borrow_lease();
+        world.begin(None);
+        grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
+        if returns {
+            world.down.remove(&NodeId(3));
+            show(&mut world, 3, "UN");
+        }
+        succeed(&mut world, 5);
+        grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
+        if returns {
+            assert_eq!(world.start_order(), [5]);
+            assert_eq!(world.job.lease_need(), LeaseNeed::Exclusive);
+            grant_for_a_minute(&mut world, &LeaseNeed::Exclusive);
+        }
+        assert_eq!(world.start_order(), [5, 5], "{returns}: {:?}", world.record);
+    }
 }
