@@ -11,10 +11,10 @@ use tokio::time::{sleep, timeout};
 
 const HARMLESS: [&str; 4] = ["--impact", "none", "--command", "true"];
 
-/// Returns the level of a line that starts with a time and a level.
+/// Returns the level of a line that starts with a date and time. Progress lines have only a time.
 fn level(line: &str) -> Option<&str> {
     let mut words = line.split_whitespace();
-    words.next().filter(|time| time.starts_with("20") && time.ends_with('Z')).and(words.next())
+    words.next().filter(|time| time.contains('T') && time.ends_with('Z')).and(words.next())
 }
 
 fn levels(text: &str) -> Vec<&str> {
@@ -155,7 +155,9 @@ async fn detached_job_logs_to_its_background_log() {
     timeout(Duration::from_secs(60), ended).await.unwrap();
     let job = stage.home.path().join(".quorate/jobs").join(said.job_id());
     let log = fs::read_to_string(job.join("background.log")).unwrap();
-    assert!(levels(&log) == ["INFO"] && log.contains("remote command ended"), "{log}");
+    // The successor warns if the handover came before the command was sent.
+    assert!(matches!(levels(&log)[..], ["INFO"] | ["INFO", "WARN"]), "{log}");
+    assert!(log.contains("remote command ended"), "{log}");
     stage.shutdown().await;
 }
 
