@@ -1,6 +1,6 @@
 //! Checks that doc tests are on in exactly the libraries that have examples. Cargo starts rustdoc
 //! for each such library, which takes about a second.
-use crate::workspace::root;
+use crate::workspace::{DependencyGraph, root};
 use std::{fs, path::Path};
 
 /// Returns whether a file, or one in a directory, has a code block of Rust in a doc comment.
@@ -39,5 +39,16 @@ fn check_libraries(directory: &Path) -> usize {
 fn doc_tests_are_on_where_examples_are() {
     for folder in ["host", "plugins", "sdk/rust", "tests/fixtures", "tests/oracle", "wit"] {
         assert!(check_libraries(&root().join(folder)) > 0, "{folder} has no library");
+    }
+}
+
+#[test]
+fn examples_are_only_where_a_suite_runs_them() {
+    for package in DependencyGraph::load().members() {
+        assert!(
+            !has_example(&package.manifest.with_file_name("src")),
+            "{}: the suite doc-examples runs only those of the workspace `plugins`",
+            package.name
+        );
     }
 }

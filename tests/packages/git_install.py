@@ -31,6 +31,7 @@ def missing_target_names_the_fix(directory: Path) -> None:
 
 
 def installed_binary_runs_demo(directory: Path, root: Path) -> None:
+    assert run("git", "status", "--porcelain", cwd=ROOT) == "", "commit your changes: the build is of the commit"
     env = new_cargo_home(directory / "cargo")
     commit = run("git", "rev-parse", "HEAD", cwd=ROOT).strip()
     # Outside the checkout, so that its toolchain file and cargo settings do not apply.

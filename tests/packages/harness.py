@@ -54,7 +54,8 @@ def new_cargo_home(home: Path) -> dict[str, str]:
     settings = Path(os.environ.get("CARGO_HOME") or Path.home() / ".cargo") / "config.toml"
     if settings.exists():
         shutil.copy(settings, home)
-    inherited = {name: value for name, value in os.environ.items() if name != "CARGO_TARGET_DIR"}
+    of_this_checkout = ("CARGO_TARGET_DIR", "RUSTUP_TOOLCHAIN")
+    inherited = {name: value for name, value in os.environ.items() if name not in of_this_checkout}
     return {**inherited, "CARGO_HOME": str(home)}
 
 

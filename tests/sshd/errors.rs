@@ -10,7 +10,6 @@ use std::{
     io::{BufRead, BufReader, Write},
     net::{TcpListener, TcpStream},
     path::PathBuf,
-    sync::{Mutex, PoisonError},
     thread,
 };
 
@@ -49,10 +48,10 @@ pub(crate) fn assert_error(name: &str, error: &TransportError, known: &[(&str, &
 }
 
 fn assert_section(name: &str, text: &str) {
-    static FILE: Mutex<()> = Mutex::new(());
-    let _alone = FILE.lock().unwrap_or_else(PoisonError::into_inner);
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("sshd/expected/errors.txt");
-    let all = fs::read_to_string(&path).unwrap_or_default();
+    let lock = fs::File::open(&path).unwrap();
+    lock.lock().unwrap();
+    let all = fs::read_to_string(&path).unwrap();
     let mut sections: Vec<(String, String)> = all
         .split("## ")
         .skip(1)
