@@ -129,7 +129,7 @@ async fn run_preflight(
     // A job that is not created yet has no lease.
     let own = created.nonce.unwrap_or(Nonce(0));
     let (preempted, warnings) = tokio::join!(
-        terms.check_holders(session, logins, (created, own), &[], topology, hosts),
+        terms.check_holders(session, logins, (created, own), None, topology, hosts),
         context.check_new_job(created, &created.policy, targets)
     );
     session.caller.handover.set_lease(&terms.options);

@@ -39,6 +39,8 @@ pub enum BorrowRefusal {
     /// A replacement could stream from this node, which may lack data. The two would then form a
     /// quorum without those rows.
     IncompleteSource(NodeId),
+    /// This node may lack data, and may have become a source since the job read the ring.
+    PossibleSource(IpAddr),
 }
 
 /// Returns the dead node that the change replaces.
@@ -73,7 +75,7 @@ impl Reservation {
         let stages = policy.stages.iter().zip(policy.predict_stage_nodes(topology, targets));
         for (stage, nodes) in stages.filter(|(stage, _)| stage.affects_clients()) {
             match replaced_node(stage.change.as_ref()) {
-                Some(dead) => self.check_sources(topology, policy, dead)?,
+                Some(dead) => self.check_sources(topology, policy, stage.change.as_ref(), dead)?,
                 None if stage.change.is_some()
                     || stage.planned.risks_data
                     || stage.planned.claims =>
@@ -81,6 +83,31 @@ impl Reservation {
                     return Err(BorrowRefusal::OtherWork);
                 }
                 None => self.check_starts(topology, &nodes)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the same for a continued job. Its topology may be old, so any node that a
+    /// replacement does not name as dead counts as its source.
+    ///
+    /// # Errors
+    /// The first reason against it.
+    pub fn check_continued_borrower(
+        &self,
+        topology: &Topology,
+        policy: &Policy,
+        targets: &BTreeSet<NodeId>,
+    ) -> Result<(), BorrowRefusal> {
+        self.check_borrower(topology, policy, targets)?;
+        for change in policy.stages.iter().filter_map(|stage| stage.change.as_ref()) {
+            if change.dead.is_none_or(|dead| topology.gone.contains(&dead)) {
+                continue;
+            }
+            let named = change.dead.iter().chain(&change.also_dead);
+            let named = named.map(|node| topology.node(*node).address.0).collect();
+            if let Some(address) = self.incomplete_nodes.difference(&named).next() {
+                return Err(BorrowRefusal::PossibleSource(*address));
             }
         }
         Ok(())
@@ -106,6 +133,7 @@ impl Reservation {
         &self,
         topology: &Topology,
         policy: &Policy,
+        change: Option<&StageChange>,
         dead: NodeId,
     ) -> Result<(), BorrowRefusal> {
         if topology.gone.contains(&dead) {
@@ -116,8 +144,11 @@ impl Reservation {
         widest.guarantee.level = Consistency::Quorum;
         widest.guarantee.replications.clone_from(&policy.guarantee.replications);
         let guard = Guard::new(topology, &widest);
-        let mut sources =
-            guard.neighbourhood(dead).filter(|node| *node != dead && !is_down(topology, *node));
+        // The topology may be old, and the job notices only the return of a node that it names.
+        let is_dead = |node: NodeId| {
+            is_down(topology, node) && change.is_some_and(|change| change.also_dead.contains(&node))
+        };
+        let mut sources = guard.neighbourhood(dead).filter(|node| *node != dead && !is_dead(*node));
         let incomplete = sources.find(|node| self.lacks_data(topology, *node));
         incomplete.map_or(Ok(()), |node| Err(BorrowRefusal::IncompleteSource(node)))
     }

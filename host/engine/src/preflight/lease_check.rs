@@ -46,7 +46,8 @@ pub(crate) fn lease_hosts(topology: &Topology, hosts: &[NodeHost]) -> Vec<NodeHo
 impl LeaseSettings {
     /// Refuses a job if another has the lease, before anything is changed. Returns the holders to
     /// preempt: the one that `--steal-lease` names, those that no process runs any more, and those
-    /// whose reserved lease the job may borrow.
+    /// whose reserved lease the job may borrow. Only a continued job has `former`, its earlier
+    /// nonces.
     ///
     /// # Errors
     /// Another job has the lease, and may not be preempted.
@@ -55,7 +56,7 @@ impl LeaseSettings {
         session: &Session,
         logins: &Arc<dyn LoginTransport>,
         (created, own): (&JobDefinition, Nonce),
-        former: &[Nonce],
+        former: Option<&[Nonce]>,
         topology: &Topology,
         hosts: &[NodeHost],
     ) -> Result<Vec<PreemptedHolder>, EngineError> {
@@ -88,7 +89,7 @@ impl LeaseSettings {
                 is_gone: false,
                 lent: None,
             };
-            if former.contains(&tenant.nonce) {
+            if former.unwrap_or_default().contains(&tenant.nonce) {
                 return Ok(PreemptedHolder { is_gone: true, ..holder });
             }
             let steals = self.options.steal.as_ref() == Some(&tenant.holder.job.0);
@@ -96,8 +97,10 @@ impl LeaseSettings {
             match left.and_then(|view| interrupted_job_error(&view)) {
                 Some(refusal) if !steals => Err(refusal),
                 None if !steals && !is_gone => {
-                    let verdict = tenant.reservation.as_ref().map(|reservation| {
-                        reservation.check_borrower(topology, &created.policy, &created.targets)
+                    let JobDefinition { policy, targets, .. } = created;
+                    let verdict = tenant.reservation.as_ref().map(|reservation| match former {
+                        None => reservation.check_borrower(topology, policy, targets),
+                        Some(_) => reservation.check_continued_borrower(topology, policy, targets),
                     });
                     if verdict == Some(Ok(())) {
                         let lent = tenant.reservation.map(|reservation| reservation.checksum());
@@ -246,6 +249,10 @@ fn lease_held_error(
         Some(BorrowRefusal::IncompleteTarget(node)) => format!(
             "{} may lack data, and must not start: let that job finish it, or replace it",
             topology.node(node).address
+        ),
+        Some(BorrowRefusal::PossibleSource(address)) => format!(
+            "{address} may lack data, and the replacement could stream from it if the ring has \
+             changed. Let that job finish {address}, or cancel this job and start a new one"
         ),
         Some(BorrowRefusal::IncompleteSource(node)) => format!(
             "the replacement could stream from {0}, which may lack data, and reads would then miss \

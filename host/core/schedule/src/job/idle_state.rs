@@ -72,7 +72,12 @@ impl Job {
         match &self.policy.change {
             // The replacement could stream from that node, which may lack data.
             Some(change) if replaced_node(Some(change)).is_some() => {
-                waiting.next().is_some() && change.also_dead.iter().copied().any(is_back)
+                let is_outside = |node: &NodeId| {
+                    self.topology.gone.contains(node) || self.state.down.contains(node)
+                };
+                let may_join =
+                    waiting.next().is_some() || self.awaiting_readmission.iter().any(is_outside);
+                may_join && change.also_dead.iter().copied().any(is_back)
             }
             Some(_) | None => waiting.chain(self.awaiting_readmission.iter().copied()).any(is_back),
         }

@@ -2,7 +2,7 @@
 use crate::world::{NodeBehaviour, World, racked_cluster};
 use quorate_contract::STAYS_OUT;
 use quorate_fixtures::{ClusterFixture, with_stages};
-use quorate_ring::{Liveness, NodeId};
+use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_schedule::{
     BorrowRefusal, FailureBudget, Instruction, JobEnd, JobEvent, LeaseNeed, LeaseState, Outcome,
     Policy, Reservation, StageChange, StopCause,
@@ -38,7 +38,7 @@ fn failing(code: &str) -> NodeBehaviour {
 }
 
 /// Nodes 0 and 1 are dead; 2 shares their rack.
-fn check(stages: Value, target: u32, incomplete: &[u32]) -> Result<(), BorrowRefusal> {
+fn reserved_ring(stages: Value, incomplete: &[u32]) -> (Reservation, Topology, Policy) {
     let cluster = ClusterFixture::new("dc1 r1 3, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
     let mut topology = cluster.topology();
     topology.nodes[..2].iter_mut().for_each(|node| node.status.liveness = Liveness::Down);
@@ -48,7 +48,12 @@ fn check(stages: Value, target: u32, incomplete: &[u32]) -> Result<(), BorrowRef
     }
     let incomplete_nodes =
         incomplete.iter().map(|node| topology.node(NodeId(*node)).address.0).collect();
-    Reservation { incomplete_nodes }.check_borrower(&topology, &policy, &[NodeId(target)].into())
+    (Reservation { incomplete_nodes }, topology, policy)
+}
+
+fn check(stages: Value, target: u32, incomplete: &[u32]) -> Result<(), BorrowRefusal> {
+    let (reservation, topology, policy) = reserved_ring(stages, incomplete);
+    reservation.check_borrower(&topology, &policy, &[NodeId(target)].into())
 }
 
 #[test]
@@ -136,4 +141,24 @@ fn stage_after_soak_waits_for_lease() {
     assert_eq!((world.job.lease_need(), world.starts.len()), (LeaseNeed::Exclusive, 2));
     let end = (0..5).find_map(|_| grant_for_a_minute(&mut world, &LeaseNeed::Exclusive));
     assert_eq!((end, world.starts.len()), (Some(JobEnd::Completed), 4));
+}
+
+/// The journal's topology may be old, and a job notices only the return of a node that it names.
+#[test]
+fn incomplete_source_must_be_named_as_dead() {
+    let replace = |also_dead: &[&str]| json!([{"name": "a", "change": {"kind": "replace", "dead": "3", "also-dead": also_dead}}]);
+    assert_eq!(check(replace(&["1"]), 3, &[1]), Ok(()));
+    assert_eq!(check(replace(&[]), 3, &[1]), Err(BorrowRefusal::IncompleteSource(NodeId(1))));
+}
+
+#[test]
+fn continued_replacement_trusts_no_old_placement() {
+    let check = |incomplete: &[u32]| {
+        let change = json!({"kind": "replace", "dead": "0", "also-dead": ["1"]});
+        let (reservation, topology, policy) =
+            reserved_ring(json!([{"name": "a", "change": change}]), incomplete);
+        reservation.check_continued_borrower(&topology, &policy, &[NodeId(0)].into())
+    };
+    assert_eq!(check(&[0, 1]), Ok(()));
+    assert_eq!(check(&[2]), Err(BorrowRefusal::PossibleSource([10, 0, 0, 2].into())));
 }

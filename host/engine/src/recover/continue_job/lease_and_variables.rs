@@ -23,7 +23,7 @@ pub(super) async fn check_lease(
     let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
     let own = (&view.definition, job_nonce(view));
     match terms
-        .check_holders(session, &access.logins, own, &view.former_nonces, topology, hosts)
+        .check_holders(session, &access.logins, own, Some(&view.former_nonces), topology, hosts)
         .await
     {
         Err(_) if terms.can_wait(session, view.job.policy()) => Ok(Vec::new()),

@@ -270,20 +270,26 @@ fn deletion_needs_lease_and_ring_only_until_nodes_stop() {
     assert_eq!(world.job.may_delete_machine(NodeId(0)), Ok(()));
 }
 
+/// Returns a job that borrows the lease, and prepares node 5 to replace 2. Node 3 is dead too.
+fn borrowed_replacement() -> World {
+    let mut cluster = ring();
+    cluster.nodes[2..4].iter_mut().for_each(|node| node.status = NodeStatus::DOWN_NORMAL);
+    let mut replace = change("replace", &[5], Some(2));
+    replace["change"]["also-dead"] = keys(&[3]).into();
+    let (topology, stages) =
+        (topology_with(&cluster, &[5]), json!([light("prepare", &[5]), replace]));
+    let mut world = staged_world(cluster, topology, Policy::default(), stages);
+    world.job.require_lease();
+    world.job.borrow_lease();
+    world.begin(None);
+    grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
+    world
+}
+
 #[test]
 fn borrower_needs_whole_lease_once_also_dead_node_returns() {
     for returns in [false, true] {
-        let mut cluster = ring();
-        cluster.nodes[2..4].iter_mut().for_each(|node| node.status = NodeStatus::DOWN_NORMAL);
-        let mut replace = change("replace", &[5], Some(2));
-        replace["change"]["also-dead"] = keys(&[3]).into();
-        let (topology, stages) =
-            (topology_with(&cluster, &[5]), json!([light("prepare", &[5]), replace]));
-        let mut world = staged_world(cluster, topology, Policy::default(), stages);
-        world.job.require_lease();
-        world.job.borrow_lease();
-        world.begin(None);
-        grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
+        let mut world = borrowed_replacement();
         if returns {
             world.down.remove(&NodeId(3));
             show(&mut world, 3, "UN");
@@ -296,5 +302,22 @@ fn borrower_needs_whole_lease_once_also_dead_node_returns() {
             grant_for_a_minute(&mut world, &LeaseNeed::Exclusive);
         }
         assert_eq!(world.start_order(), [5, 5], "{returns}: {:?}", world.record);
+    }
+}
+
+#[test]
+fn borrower_is_not_readmitted_once_also_dead_node_returns() {
+    for returns in [false, true] {
+        let mut world = borrowed_replacement();
+        succeed(&mut world, 5);
+        grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
+        if returns {
+            world.down.remove(&NodeId(3));
+            show(&mut world, 3, "UN");
+        }
+        world.now += MINUTE;
+        world.handle(JobEvent::ReadmitRequested(NodeId(5)));
+        grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
+        assert_eq!(world.continued.is_empty(), returns);
     }
 }
