@@ -118,7 +118,8 @@ class Side:
             [*map(str, self.program), *words], env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, timeout=LIMIT,
         )
-        said = ended.stdout.decode(errors="replace")
+        logged = (self.sshd.directory / "log").read_text(errors="replace")[-2000:]
+        said = f"{ended.stdout.decode(errors='replace')}\nthe end of sshd's log:\n{logged}"
         assert ended.returncode == 0 or "--stop-after" in words, f"{self.name} {words}: {ended.returncode}\n{said}"
         [job] = {path.name for path in jobs.iterdir()} - before or {words[1]}
         lines = [line.split(" ", 1) for line in ran.read_text().splitlines()] if ran.exists() else []
