@@ -83,18 +83,21 @@ fn ends_with_shutdown(source: &str, body: &str) -> bool {
         || find_function(source, callee).is_some_and(|(_, body)| ends_with_shutdown(source, body))
 }
 
-/// Returns whether a suite that runs all scenarios, or all ignored ones, runs this one in CI.
+/// Returns whether a suite of CI runs this scenario. An ignored one must match a filter.
 fn runs_in_ci(test: &str, is_ignored: bool) -> bool {
     let wanted =
-        if is_ignored { "$DEV_TEST --test scenarios -- --ignored" } else { "$DEV_TEST --" };
+        if is_ignored { "$DEV_TEST --test scenarios -- --ignored " } else { "$DEV_TEST -- " };
     read("suites.toml")
+        .replace("\\\n", "")
         .split("[[suite]]")
         .filter(|suite| suite.contains("\nlevel = \"test\"") || suite.contains("\nlevel = \"ci\""))
         .flat_map(str::lines)
-        .filter_map(|line| line.strip_prefix("run = '")?.strip_suffix('\''))
-        .any(|script| {
-            let mut parts = script.split(" --skip ");
-            parts.next() == Some(wanted) && !parts.any(|skipped| test.contains(skipped))
+        .filter_map(|line| line.trim_end_matches('\'').split_once(wanted))
+        .any(|(_, arguments)| {
+            let mut parts = arguments.split("--skip ").map(str::trim);
+            let mut filters = parts.next().unwrap().split_whitespace();
+            (!is_ignored || filters.any(|filter| test.contains(filter)))
+                && !parts.any(|skipped| test.contains(skipped))
         })
 }
 
