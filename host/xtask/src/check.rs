@@ -62,8 +62,8 @@ pub(crate) fn repeat(level: &str, arguments: &[OsString]) -> Result<ExitCode, St
 fn perform(mode: Mode, names: &[&str]) -> Result<ExitCode, String> {
     let shell = shell()?;
     let path = shell.root.join("tests/suites.toml");
-    let text = fs::read_to_string(&path).map_err(crate::at(&path))?;
-    let list = SuiteList::parse(&text).map_err(crate::at(&path))?;
+    let text = fs::read_to_string(&path).map_err(crate::cannot("read", &path))?;
+    let list = SuiteList::parse(&text).map_err(crate::cannot("read", &path))?;
     let chosen = list.choose(names)?;
     let records = Records::new(&shell.root, &shell.target);
     let mut states = records.states(&chosen)?;

@@ -21,7 +21,7 @@ const HELP: &str = "\
 Usage: cargo xtask VERB
 
   demo [ARGUMENT…]  build quorate and run `quorate demo ARGUMENT…`: a simulated cluster on this machine
-  test              check formatting and lints, and run the tests that need no other tool
+  test              check formatting and lints, and run the Rust tests
   test FILTER…      run the host's tests whose path contains FILTER; `--test scenarios` builds only those
   check [NAME…]     run the suites or levels of tests/suites.toml that have not passed on this code;
                     without a name, all that a change has to pass
@@ -92,7 +92,7 @@ fn program(name: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Returns a function that puts a path before an error.
-fn at<E: Display>(path: &Path) -> impl Fn(E) -> String {
-    move |error| format!("{}: {error}", path.display())
+/// Returns a function that describes a failed operation on a file.
+fn cannot<E: Display>(verb: &str, path: &Path) -> impl Fn(E) -> String {
+    move |error| format!("cannot {verb} {}: {error}", path.display())
 }

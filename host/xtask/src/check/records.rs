@@ -1,6 +1,6 @@
 //! The result and the output of each suite's last run, in `target/checks`.
 use super::{inputs::SourceDigests, suites::Suite, tally::Tally};
-use crate::at;
+use crate::cannot;
 use std::{
     fs::{self, File, TryLockError},
     io,
@@ -48,13 +48,13 @@ impl Records {
 
     /// Keeps other runs out until the file is closed. They would write the same records.
     pub(super) fn lock(&self) -> Result<File, String> {
-        fs::create_dir_all(&self.folder).map_err(at(&self.folder))?;
+        fs::create_dir_all(&self.folder).map_err(cannot("create", &self.folder))?;
         let path = self.folder.join("lock");
-        let file = File::create(&path).map_err(at(&path))?;
+        let file = File::create(&path).map_err(cannot("create", &path))?;
         match file.try_lock() {
             Ok(()) => Ok(file),
             Err(TryLockError::WouldBlock) => Err("another xtask is running suites here".into()),
-            Err(TryLockError::Error(error)) => Err(at(&path)(error)),
+            Err(TryLockError::Error(error)) => Err(cannot("lock", &path)(error)),
         }
     }
 
@@ -75,7 +75,9 @@ impl Records {
     pub(super) fn forget(&self, suite: &Suite) -> Result<(), String> {
         let path = self.path(suite, "result");
         match fs::remove_file(&path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(&path)(error)),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(cannot("remove", &path)(error))
+            }
             _ => Ok(()),
         }
     }
@@ -88,7 +90,8 @@ impl Records {
     ) -> Result<(), String> {
         let SuiteResult { tally: Tally { passed, failed }, seconds } = result;
         let path = self.path(suite, "result");
-        fs::write(&path, format!("{passed} {failed} {seconds} {digest}\n")).map_err(at(&path))
+        fs::write(&path, format!("{passed} {failed} {seconds} {digest}\n"))
+            .map_err(cannot("write", &path))
     }
 
     /// Returns the digest and the result of the last run, or `None` without a whole record.
@@ -105,18 +108,21 @@ impl Records {
         let path = self.path(suite, "round");
         match fs::read_to_string(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
-            text => text.map_err(at(&path))?.trim().parse().map_err(at(&path)),
+            text => {
+                text.map_err(cannot("read", &path))?.trim().parse().map_err(cannot("read", &path))
+            }
         }
     }
 
     pub(super) fn finish_soak_round(&self, suite: &Suite) -> Result<(), String> {
         let path = self.path(suite, "round");
-        fs::write(&path, format!("{}\n", self.soak_round(suite)? + 1)).map_err(at(&path))
+        fs::write(&path, format!("{}\n", self.soak_round(suite)? + 1))
+            .map_err(cannot("write", &path))
     }
 
     /// Returns the output of a suite's last run.
     pub(super) fn output(&self, suite: &Suite) -> Result<String, String> {
         let path = self.path(suite, "log");
-        Ok(String::from_utf8_lossy(&fs::read(&path).map_err(at(&path))?).into_owned())
+        Ok(String::from_utf8_lossy(&fs::read(&path).map_err(cannot("read", &path))?).into_owned())
     }
 }

@@ -1,7 +1,7 @@
 //! File operations with fixed permissions, and with errors that name the file.
+use crate::cannot;
 use std::{
     fs::{self, Permissions},
-    io,
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
 };
@@ -80,8 +80,4 @@ pub(super) fn list(folder: &Path) -> Result<Vec<PathBuf>, String> {
 
 fn set_mode(path: &Path, mode: u32) -> Result<(), String> {
     fs::set_permissions(path, Permissions::from_mode(mode)).map_err(cannot("chmod", path))
-}
-
-fn cannot(verb: &str, path: &Path) -> impl Fn(io::Error) -> String {
-    move |error| format!("cannot {verb} {}: {error}", path.display())
 }
