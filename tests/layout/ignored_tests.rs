@@ -1,9 +1,13 @@
-//! Checks that a suite of `tests/suites.toml` runs each ignored test.
+//! Checks that a suite of `tests/suites.toml` runs each ignored test, and that CI runs the
+//! ignored scenarios.
 use crate::{files::tracked_files, workspace::root};
 use std::fs;
 
 /// The test that a suite's script starts, and that script.
 const RUN_BY_SCRIPT: (&str, &str) = ("a_directory_of_real_files", "tests/confedit/main.py");
+
+/// The modules of `tests/scenarios` that CI leaves out.
+const SCENARIOS_BEYOND_CI: [&str; 2] = ["demo_ring", "measured"];
 
 /// Returns the name of a file's test binary, or `None` for a library's, and the file's module.
 fn binary_and_module(file: &str) -> (Option<&str>, String) {
@@ -25,7 +29,7 @@ fn runs(line: &str, binary: Option<&str>, path: &str) -> bool {
     let mut parts = filters.split(" --skip ");
     let wanted = parts.next().unwrap().split_whitespace().filter(|word| !word.starts_with('-'));
     let wanted = Vec::from_iter(wanted);
-    cargo.ends_with(&binary.map_or("--lib".into(), |name| format!("--test {name}")))
+    cargo.ends_with(&binary.map_or("--tests".into(), |name| format!("--test {name}")))
         && (wanted.is_empty() || wanted.iter().any(|filter| path.contains(filter)))
         && !parts.any(|skipped| path.contains(skipped.split(' ').next().unwrap()))
 }
@@ -44,19 +48,23 @@ fn filters_choose_tests_as_in_cargo() {
 fn every_ignored_test_belongs_to_a_suite() {
     let read = |file: &str| fs::read_to_string(root().join(file)).unwrap();
     let list: toml::Table = read("tests/suites.toml").parse().unwrap();
-    let suites = list["suite"].as_array().unwrap().iter();
-    let lines = Vec::from_iter(suites.flat_map(|suite| suite["run"].as_str().unwrap().lines()));
+    let suites = list["suite"].as_array().unwrap();
     let (files, mut count) = (tracked_files(), 0);
     for file in files.iter().filter_map(|file| file.to_str()).filter(|file| file.ends_with(".rs")) {
         // In pieces, or this file would have the attribute.
         for after in read(file).split(concat!("#[", "ignore")).skip(1) {
             let name = after.split_once("fn ").unwrap().1.split_once('(').unwrap().0;
             let (binary, module) = binary_and_module(file);
-            let is_run = lines.iter().any(|line| {
+            let needs_ci = binary == Some("scenarios") && !SCENARIOS_BEYOND_CI.contains(&&*module);
+            let suites =
+                suites.iter().filter(|suite| !needs_ci || suite["level"].as_str() == Some("ci"));
+            let mut lines = suites.flat_map(|suite| suite["run"].as_str().unwrap().lines());
+            let is_run = lines.any(|line| {
                 runs(line, binary, &format!("{module}::{name}"))
                     || (name == RUN_BY_SCRIPT.0 && line.contains(RUN_BY_SCRIPT.1))
             });
-            assert!(is_run, "{file}: no suite of tests/suites.toml runs `{name}`");
+            let place = if needs_ci { " in CI" } else { "" };
+            assert!(is_run, "{file}: no suite of tests/suites.toml runs `{name}`{place}");
             count += 1;
         }
     }

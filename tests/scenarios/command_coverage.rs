@@ -83,24 +83,6 @@ fn ends_with_shutdown(source: &str, body: &str) -> bool {
         || find_function(source, callee).is_some_and(|(_, body)| ends_with_shutdown(source, body))
 }
 
-/// Returns whether a suite of CI runs this scenario. An ignored one must match a filter.
-fn runs_in_ci(test: &str, is_ignored: bool) -> bool {
-    let wanted =
-        if is_ignored { "$DEV_TEST --test scenarios -- --ignored " } else { "$DEV_TEST -- " };
-    read("suites.toml")
-        .replace("\\\n", "")
-        .split("[[suite]]")
-        .filter(|suite| suite.contains("\nlevel = \"test\"") || suite.contains("\nlevel = \"ci\""))
-        .flat_map(str::lines)
-        .filter_map(|line| line.trim_end_matches('\'').split_once(wanted))
-        .any(|(_, arguments)| {
-            let mut parts = arguments.split("--skip ").map(str::trim);
-            let mut filters = parts.next().unwrap().split_whitespace();
-            (!is_ignored || filters.any(|filter| test.contains(filter)))
-                && !parts.any(|skipped| test.contains(skipped))
-        })
-}
-
 #[test]
 fn every_bundled_command_has_a_scenario() {
     let bundled = quorate_bundled::commands().iter().chain(quorate_bundled::scripts());
@@ -119,9 +101,9 @@ fn listed_scenarios_run_in_ci_and_shut_down() {
         let (attributes, body) = find_function(&source, name).unwrap_or_default();
         assert!(attributes.contains("[tokio::test"), "there is no test {test}");
         assert!(ends_with_shutdown(&source, body), "{test} must end with a shutdown");
-        assert!(runs_in_ci(test, attributes.contains("[ignore")), "no suite of CI runs {test}");
+        // tests/layout checks that CI runs all other modules.
+        assert!(!["demo_ring", "measured"].contains(&module), "CI does not run {test}");
     }
-    assert!(!runs_in_ci("measured::a_thousand_nodes_are_read", true));
 }
 
 /// This also fails if the harness stops naming threads, which would switch the check off.
