@@ -8,20 +8,24 @@ use crate::proc_and_mounts;
 use crate::sim_spec::SimRelease;
 use crate::tool_call_fifo::{calls_folder, quoted, request_fifo};
 
-/// Asks the simulator and does as it says. Both ends of the answer's FIFO are opened before the
-/// call is made, so that neither side can wait for the other to open it; then only the simulator
-/// keeps the writing end.
+/// Asks the simulator and does as it says: see [`crate::tool_call_fifo`]. Both ends of the slot's
+/// FIFO are opened before the call is made, so that neither side can wait for the other to open it.
 const CALL: &str = r#"
-call=$calls/$$
-if [ $# -gt 0 ]; then printf '%s\000' "$@"; fi >"$call.argv" || exit 70
-mkfifo "$call.reply" 2>/dev/null || { rm -f "$call.reply" && mkfifo "$call.reply"; } || exit 70
-exec 3<>"$call.reply" 4<"$call.reply"
-printf '%s\n' "$tool $node $$" >"$requests" || exit 70
-IFS= read -r code <&4 || exit 70
-exec 3>&-
-cat <&4
-if [ -s "$call.err" ]; then cat "$call.err" >&2; rm -f "$call.err"; fi
-exit "$code"
+slot=0
+set -C
+until { true >"$calls/$slot.call"; } 2>/dev/null; do
+    slot=$((slot + 1))
+    [ "$slot" -lt 10000 ] || exit 70
+done
+set +C
+call=$calls/$slot
+if [ $# -gt 0 ]; then printf '%s\000' "$@"; fi >>"$call.call" || exit 70
+[ -p "$call.ready" ] || mkfifo "$call.ready" || exit 70
+exec 3<>"$call.ready" 4<"$call.call"
+printf '%s\n' "$tool $node $slot" >"$requests" || exit 70
+read -r ready <&3 || exit 70
+. /dev/fd/4
+exit 70
 "#;
 
 /// Refuses a stop or a start as systemd does, if [`restrict`] has marked the node.

@@ -4,8 +4,9 @@
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
 use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
 use crate::path_shims;
 
@@ -64,27 +65,18 @@ fn kill_until_gone(all: impl Fn() -> Vec<u32>) -> Vec<u32> {
         if pids.is_empty() {
             return pids;
         }
-        let targets: Vec<String> = pids.iter().map(u32::to_string).collect();
-        signal("KILL", &targets);
+        for pid in pids.iter().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
+            // It may be gone already.
+            let _ = kill_process(pid, Signal::KILL);
+        }
         std::thread::sleep(PAUSE);
     }
     all()
 }
 
-/// Sends a signal, named without `SIG`, to a process group.
-pub(crate) fn signal_group(name: &str, group: u32) {
-    signal(name, &[format!("-{group}")]);
-}
-
-/// The shell's own `kill`: sending signals from here would need unsafe code. That a target is gone
-/// already is no error.
-fn signal(name: &str, targets: &[String]) {
-    let script = r#"name=$1; shift; kill -s "$name" -- "$@""#;
-    let _ = Command::new("sh")
-        .args(["-c", script, "sh", name])
-        .args(targets)
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .status();
+/// Sends a signal to a process group. That the group is gone already is no error.
+pub(crate) fn signal_group(signal: Signal, group: u32) {
+    if let Some(group) = Pid::from_raw(group.cast_signed()) {
+        let _ = kill_process_group(group, signal);
+    }
 }

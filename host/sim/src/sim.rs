@@ -81,7 +81,7 @@ impl Sim {
         let client_key = new_key("quorate-sim")?;
         let client_files =
             ClientFiles::write(&root, &client_key, &spec.ssh_user, bound.port, &bound.blocks)?;
-        let requests = RequestFifo::open(&root).await?;
+        let requests = RequestFifo::open(&root)?;
 
         let inner: Vec<Ipv4Addr> = match spec.inner_addresses {
             true => bound.addresses.iter().map(|address| inner_address(*address)).collect(),

@@ -1,12 +1,17 @@
-//! How the shell scripts on a node's PATH reach the simulator: one FIFO for the whole simulation
-//! takes one short line per call (`TOOL NODE PID`, atomic because it is shorter than a pipe's
-//! buffer); the arguments lie in a file beside, separated by NUL; the answer comes back through a
-//! FIFO of the call's own: the exit status in a line, then the output. What goes to stderr lies in
-//! a file.
-use std::os::unix::ffi::OsStringExt;
+//! How the shell scripts on a node's PATH reach the simulator without starting another program.
+//!
+//! A script takes a slot by creating `SLOT.call`, and writes its arguments there, separated by NUL.
+//! It then sends `TOOL NODE SLOT` to the simulation's one FIFO for requests; so short a line is
+//! atomic. The simulator opens the slot's files and frees their names for the next call. Later it
+//! replaces the arguments with commands that print the answer, and writes a line to the FIFO
+//! `SLOT.ready`.
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::os::unix::{ffi::OsStrExt, fs::FileExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rustix::fs::{CWD, Mode, mkfifoat};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::pipe;
 use tokio::task::JoinSet;
@@ -29,21 +34,11 @@ pub(crate) struct RequestFifo(pipe::Receiver);
 
 impl RequestFifo {
     /// Makes the FIFO and opens it; it never sees an end, because it is open for writing here too.
-    pub(crate) async fn open(root: &Path) -> Result<Self, SimError> {
+    pub(crate) fn open(root: &Path) -> Result<Self, SimError> {
         let path = request_fifo(root);
-        std::fs::create_dir(calls_folder(root))
+        fs::create_dir(calls_folder(root))
             .map_err(SimError::io("can't make the folder for calls"))?;
-        let made = tokio::process::Command::new("mkfifo")
-            .arg(&path)
-            .status()
-            .await
-            .map_err(SimError::io("can't run mkfifo"))?;
-        if !made.success() {
-            return Err(SimError::Io {
-                what: "mkfifo failed".to_owned(),
-                source: std::io::Error::other(made.to_string()),
-            });
-        }
+        make_fifo(&path).map_err(SimError::io("can't make the FIFO for requests"))?;
         let receiver = pipe::OpenOptions::new().read_write(true).open_receiver(&path);
         receiver.map(Self).map_err(SimError::io("can't open the FIFO for requests"))
     }
@@ -66,21 +61,24 @@ impl RequestFifo {
     }
 }
 
+fn make_fifo(path: &Path) -> io::Result<()> {
+    Ok(mkfifoat(CWD, path, Mode::RUSR | Mode::WUSR)?)
+}
+
 /// A call whose caller is gone has nobody to be told of an error, so errors end it silently; its
 /// order stands.
-async fn answer(world: Arc<World>, line: Vec<u8>) {
-    let Some((tool, node, pid)) = parse(&line).filter(|(_, node, _)| *node < world.machines.len())
-    else {
-        return;
-    };
-    let file = |kind: &str| calls_folder(&world.root).join(format!("{pid}.{kind}"));
-    let (argv_file, error_file, reply_file) = (file("argv"), file("err"), file("reply"));
-    let Ok(argv) = std::fs::read(&argv_file) else {
-        return;
-    };
-    let _ = std::fs::remove_file(&argv_file);
-    // Of an earlier process with the same id that was killed before it could read it.
-    let _ = std::fs::remove_file(&error_file);
+async fn answer(world: Arc<World>, line: Vec<u8>) -> io::Result<()> {
+    let call = parse(&line).filter(|(_, node, _)| *node < world.machines.len());
+    let (tool, node, slot) = call.ok_or(io::ErrorKind::InvalidInput)?;
+    let [call_path, ready_path] =
+        ["call", "ready"].map(|kind| calls_folder(&world.root).join(format!("{slot}.{kind}")));
+    let mut call = File::options().read(true).write(true).open(&call_path)?;
+    let ready = pipe::OpenOptions::new().open_sender(&ready_path);
+    fs::remove_file(&ready_path)?;
+    make_fifo(&ready_path)?;
+    fs::remove_file(&call_path)?;
+    let mut argv = Vec::new();
+    call.read_to_end(&mut argv)?;
     let argv: Vec<String> = match argv.strip_suffix(&[0]) {
         Some(argv) => argv
             .split(|byte| *byte == 0)
@@ -88,8 +86,6 @@ async fn answer(world: Arc<World>, line: Vec<u8>) {
             .collect(),
         None => Vec::new(),
     };
-    let sender = pipe::OpenOptions::new().open_sender(&reply_file);
-    let _ = std::fs::remove_file(&reply_file);
     let reply = match tool.as_str() {
         "nodetool" => nodetool::run(&world, node, &argv).await,
         "cqlsh" => cqlsh::run(&world, node, &argv),
@@ -99,35 +95,36 @@ async fn answer(world: Arc<World>, line: Vec<u8>) {
         "service" => service_systemctl::service(&world, node, &argv).await,
         _ => service_systemctl::systemctl(&world, node, &argv).await,
     };
-    let Ok(mut sender) = sender else {
-        return;
-    };
-    if !reply.err.is_empty() && std::fs::write(&error_file, &reply.err).is_err() {
-        return;
-    }
-    let mut answer = format!("{}\n", reply.code).into_bytes();
-    answer.extend(reply.out);
-    let _ = sender.write_all(&answer).await;
+    let (out, err) = (print_command(reply.out.as_ref()), print_command(reply.err.as_ref()));
+    let exit = format!(" >&2\nexit {}\n", reply.code);
+    let commands = [&out[..], b"\n", &err, exit.as_bytes()].concat();
+    call.write_all_at(&commands, 0)?;
+    call.set_len(commands.len() as u64)?;
+    ready?.write_all(b"\n").await
+}
+
+/// Returns the shell command that prints `bytes`. A word cannot hold NUL, so the format has those.
+fn print_command(bytes: &[u8]) -> Vec<u8> {
+    let words = Vec::from_iter(bytes.split(|byte| *byte == 0).map(quoted_bytes));
+    let format = vec!["%s"; words.len()].join(r"\000");
+    [format!("printf '{format}' ").into_bytes(), words.join(&b' ')].concat()
 }
 
 fn parse(line: &[u8]) -> Option<(String, usize, u32)> {
     let line = String::from_utf8(line.to_vec()).ok()?;
     let mut words = line.split(' ');
-    let (tool, node, pid) = (words.next()?, words.next()?, words.next()?);
-    Some((tool.to_owned(), node.parse().ok()?, pid.parse().ok()?))
+    let (tool, node, slot) = (words.next()?, words.next()?, words.next()?);
+    Some((tool.to_owned(), node.parse().ok()?, slot.parse().ok()?))
 }
 
 /// `path` as one word of a shell.
 pub(crate) fn quoted(path: &Path) -> Vec<u8> {
-    let mut word = vec![b'\''];
-    for byte in path.as_os_str().to_owned().into_vec() {
-        match byte {
-            b'\'' => word.extend_from_slice(br"'\''"),
-            byte => word.push(byte),
-        }
-    }
-    word.push(b'\'');
-    word
+    quoted_bytes(path.as_os_str().as_bytes())
+}
+
+fn quoted_bytes(bytes: &[u8]) -> Vec<u8> {
+    let parts = Vec::from_iter(bytes.split(|byte| *byte == b'\''));
+    [b"'", &parts.join(&br"'\''"[..])[..], b"'"].concat()
 }
 
 #[cfg(test)]
@@ -140,6 +137,15 @@ mod tests {
         assert_eq!(parse(b"nodetool x 4711"), None);
         assert_eq!(parse(b"nodetool 3"), None);
         assert_eq!(parse(b"\xff 3 1"), None);
+    }
+
+    #[test]
+    fn every_byte_is_printed_as_it_is() {
+        let bytes = Vec::from_iter((0..=255).chain([0, b'7', 0]));
+        let command = print_command(&bytes);
+        let mut shell = std::process::Command::new("/bin/sh");
+        let output = shell.arg("-c").arg(std::ffi::OsStr::from_bytes(&command)).output().unwrap();
+        assert_eq!(output.stdout, bytes);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use russh::server::{Handle, Msg};
 use russh::{ChannelMsg, ChannelReadHalf, ChannelWriteHalf, Sig};
+use rustix::process::Signal;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
@@ -110,7 +111,7 @@ pub(super) async fn serve(mut child: Child, opened: PendingChannel, session: Han
         // The pipes are closed by now, too: who writes gets SIGPIPE, who reads sees the end. Once
         // the shell itself has been collected its id may belong to somebody else.
         if let Some(group) = child.id() {
-            process_cleanup::signal_group("HUP", group);
+            process_cleanup::signal_group(Signal::HUP, group);
         }
         // Collected whenever it ends.
         let _ = child.wait().await;
@@ -165,8 +166,8 @@ async fn forward_input(mut reader: ChannelReadHalf, stdin: Option<ChildStdin>, g
                 }
                 ChannelMsg::Eof => sender = None,
                 ChannelMsg::Signal { signal } => {
-                    if let (Some(group), Some(name)) = (group, allowed(&signal)) {
-                        process_cleanup::signal_group(name, group);
+                    if let (Some(group), Some(signal)) = (group, allowed(&signal)) {
+                        process_cleanup::signal_group(signal, group);
                     }
                 }
                 ChannelMsg::Close => return,
@@ -210,21 +211,21 @@ async fn copy(from: Option<impl AsyncRead + Unpin>, to: impl AsyncWrite) {
 }
 
 /// Signals that a client may send, as sshd has them.
-fn allowed(signal: &Sig) -> Option<&'static str> {
+fn allowed(signal: &Sig) -> Option<Signal> {
     match signal {
-        Sig::ABRT => Some("ABRT"),
-        Sig::ALRM => Some("ALRM"),
-        Sig::FPE => Some("FPE"),
-        Sig::HUP => Some("HUP"),
-        Sig::ILL => Some("ILL"),
-        Sig::INT => Some("INT"),
-        Sig::KILL => Some("KILL"),
-        Sig::PIPE => Some("PIPE"),
-        Sig::QUIT => Some("QUIT"),
-        Sig::SEGV => Some("SEGV"),
-        Sig::TERM => Some("TERM"),
-        Sig::USR1 => Some("USR1"),
-        Sig::Custom(name) if name == "USR2" => Some("USR2"),
+        Sig::ABRT => Some(Signal::ABORT),
+        Sig::ALRM => Some(Signal::ALARM),
+        Sig::FPE => Some(Signal::FPE),
+        Sig::HUP => Some(Signal::HUP),
+        Sig::ILL => Some(Signal::ILL),
+        Sig::INT => Some(Signal::INT),
+        Sig::KILL => Some(Signal::KILL),
+        Sig::PIPE => Some(Signal::PIPE),
+        Sig::QUIT => Some(Signal::QUIT),
+        Sig::SEGV => Some(Signal::SEGV),
+        Sig::TERM => Some(Signal::TERM),
+        Sig::USR1 => Some(Signal::USR1),
+        Sig::Custom(name) if name == "USR2" => Some(Signal::USR2),
         Sig::Custom(_) => None,
     }
 }
