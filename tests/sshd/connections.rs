@@ -111,6 +111,38 @@ async fn single_session_server_is_retried_until_free() {
     }
 }
 
+async fn shell_of_query(client: &crate::server::TestClient) -> String {
+    String::from_utf8(client.query(&["sh", "-c", "echo $PPID"]).await.unwrap().stdout).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn steady_queries_yield_the_only_session_to_an_action() {
+    let server = TestSshd::start_with("MaxSessions 1");
+    let client = server.ssh();
+    assert_eq!(shell_of_query(&client).await, shell_of_query(&client).await);
+    let queries = async {
+        loop {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            shell_of_query(&client).await;
+        }
+    };
+    let (action, watch) = (action(&["true"]), RecordingWatch::default());
+    tokio::select! {
+        () = queries => {}
+        end = client.act(&action, &watch) => assert!(end.is_ok(), "{end:?}"),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn released_connection_recalls_its_idle_channels() {
+    let server = TestSshd::start();
+    let client = server.ssh();
+    let recall = client.ssh.connection("127.0.0.1").await.unwrap().idle_channel_recall().unwrap();
+    shell_of_query(&client).await;
+    client.ssh.release_connection(&target("127.0.0.1"));
+    tokio::time::timeout(Duration::ZERO, recall).await.expect("the connection is still held");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn refused_port_fails_after_few_tries() {
     let mut server = TestSshd::start();

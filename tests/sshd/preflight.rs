@@ -75,7 +75,10 @@ async fn detects_processes_killed_with_connection() {
 #[tokio::test(flavor = "multi_thread")]
 async fn few_sessions_are_counted() {
     let server = TestSshd::start_with("MaxSessions 3");
-    let facts = probe(&server.ssh(), true).await.unwrap();
+    let client = server.ssh();
+    // The shell that stays after a query must not lower the count.
+    client.query(&["true"]).await.unwrap();
+    let facts = probe(&client, true).await.unwrap();
     assert_eq!((facts.max_sessions, facts.survives_disconnect), (Some(3), Some(true)));
 }
 

@@ -1,5 +1,7 @@
-//! Reuse of a shell for consecutive actions, under every installed shell.
+//! Reuse of a shell for consecutive actions and queries, under every installed shell.
 use super::*;
+use crate::read_only_query;
+use quorate_ports::Query;
 use std::{os::unix::fs::symlink, process::Command};
 
 /// Runs an action and removes its files: its shell waits for the next one then.
@@ -143,4 +145,95 @@ async fn idle_shell_expires() {
         }
     };
     timeout(Duration::from_secs(20), ended).await.expect("it waits for ever");
+}
+
+#[tokio::test]
+async fn repeated_script_starts_only_the_essential_programs() {
+    // BusyBox has its own programs.
+    for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
+        for program in ["cat", "dd", "ls", "mkdir", "mv", "rm", "setsid"] {
+            node.wrap(program, &format!("echo {program} >>\"$HOME/programs\""));
+        }
+        let machine = local_machine(&node, &[]);
+        let mut action = sh("");
+        for (seq, word) in [(1, "a"), (2, "b"), (3, "a")] {
+            let text = format!("echo {word} \"$1\" >>words #'{}", "x".repeat(6_000)).into();
+            let args = vec![seq.to_string()];
+            action.program =
+                quorate_ports::Program::Script { text, interpreter: String::new(), args };
+            action.id.seq = seq;
+            fs::write(node.path("programs"), "").unwrap();
+            run_and_forget(&machine, &action, &RecordingWatch::default()).await;
+        }
+        let read = |name| fs::read_to_string(node.path(name)).unwrap();
+        assert_eq!(read("words"), "a 1\nb 2\na 3\n", "{}", node.shell);
+        assert_eq!(read("programs"), "mkdir\nsetsid\nmkdir\nsetsid\nrm\n", "{}", node.shell);
+    }
+}
+
+#[tokio::test]
+async fn end_of_action_interrupts_the_pause() {
+    for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
+        // The pause lasts as long as the test, and the action ends once the shell sleeps in it.
+        node.wrap(
+            "sleep",
+            "echo $PPID >follower; while [ -d \"$HOME\" ]; do /bin/sleep 0.1; done; exit",
+        );
+        let action =
+            sh("until [ -s follower ] && grep -q 'State:.S' /proc/$(cat follower)/status\n\
+                         do /bin/sleep 0.02; done");
+        run_and_forget(&local_machine(&node, &[]), &action, &RecordingWatch::default()).await;
+    }
+}
+
+/// Runs a query, and returns its output, its errors and its status.
+async fn ask(machine: &LocalMachine, text: &str) -> (String, String, Exit) {
+    let argv = ["sh", "-c", text].map(String::from).to_vec();
+    let query =
+        Query { argv, timeout: LIMIT, max_output_bytes: 1 << 20, private_files: Vec::new() };
+    let output = read_only_query::query(ScriptSite::Local(machine), &query).await.unwrap();
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    (text(output.stdout), text(output.stderr), output.exit)
+}
+
+#[tokio::test]
+async fn queries_share_a_shell_and_nothing_else() {
+    let state = "umask; pwd; trap; env; ls /proc/self/fd\ncat; cd /; umask 0";
+    for mut node in nodes() {
+        record_shell_pids(&mut node);
+        let machine = local_machine(&node, &[]);
+        let first = ask(&machine, state).await;
+        let odd = ask(&machine, r"printf 'a\000b'; printf oops >&2; exit 255").await;
+        assert_eq!(odd, ("a\0b".into(), "oops".into(), Exit::Code(255)), "{}", node.shell);
+        assert_eq!(ask(&machine, "seq 50000").await.0.lines().count(), 50_000, "{}", node.shell);
+        assert_eq!(ask(&machine, "kill 0").await.2, Exit::Code(143), "{}", node.shell);
+        assert_eq!(ask(&machine, state).await, first, "{}", node.shell);
+        assert_eq!(shell_pids(&node).len(), 1, "{}", node.shell);
+    }
+}
+
+/// As with a wrapper of nodetool that prints through `tee`.
+#[tokio::test]
+async fn late_output_stays_with_its_query() {
+    let late = "{ while kill -0 $PPID; do sleep 0.02; done 2>/dev/null; echo late; } & echo early";
+    for node in nodes() {
+        let machine = local_machine(&node, &[]);
+        let expected = ("early\nlate\n".into(), String::new(), Exit::Code(3));
+        assert_eq!(ask(&machine, &format!("{late}; exit 3")).await, expected, "{}", node.shell);
+        assert_eq!(ask(&machine, "echo next").await.0, "next\n", "{}", node.shell);
+    }
+}
+
+#[tokio::test]
+async fn query_passes_over_a_dead_or_silent_shell() {
+    let node = nodes().remove(0);
+    let machine = local_machine(&node, &[]);
+    let shell = async || ask(&machine, "echo $PPID").await.0;
+    let killed = shell().await;
+    signal("-KILL", &killed);
+    let stopped = shell().await;
+    signal("-STOP", &stopped);
+    let last = shell().await;
+    signal("-KILL", &stopped);
+    assert!(killed != stopped && stopped != last, "{killed}{stopped}{last}");
 }

@@ -1,5 +1,5 @@
 //! Keeps shells open briefly to save the node another session: after an action ends, for removing
-//! its files, and then for the next action.
+//! its files, and then for the next action; after a query, for the next query.
 use crate::script_shell::Shell;
 use quorate_ports::ActionId;
 use std::{
@@ -25,13 +25,21 @@ const KEEP_FOR_REMOVAL: Duration = Duration::from_secs(5);
 const KEEP_FOR_NEXT_ACTION: Duration = Duration::from_secs(2);
 /// How long the next action waits for the removal before it opens its own shell.
 const REMOVAL_WAIT: Duration = Duration::from_millis(300);
+/// How long a shell is kept for the next query. This spans the default pause between two rounds.
+const KEEP_FOR_NEXT_QUERY: Duration = Duration::from_secs(5);
+/// An older shell takes no more queries, so that they see changes to the login's environment.
+const MAX_QUERY_SHELL_AGE: Duration = Duration::from_secs(30);
+/// The idle shells for queries on one host.
+const QUERY_SLOTS: usize = 3;
 
-/// The shells of finished actions. Each still occupies one of its host's channels.
+/// The shells of finished actions and queries. Each still occupies one of its host's channels.
 #[derive(Default)]
 pub(crate) struct IdleShells {
     finished: ExpiringMap<ActionId, FinishedShell>,
     /// Shells for the next action, by host.
     next: ExpiringMap<String, oneshot::Receiver<Shell>>,
+    /// Shells for the next queries, by host and slot.
+    queries: ExpiringMap<(String, usize), Shell>,
 }
 
 /// The shell of a finished action.
@@ -55,8 +63,8 @@ impl IdleShells {
     /// Keeps the shell of an action that has ended on this host.
     pub(crate) fn keep(&self, host: &str, id: &ActionId, shell: Shell) {
         let (next, removed) = oneshot::channel();
-        self.next.insert(host.to_owned(), removed, KEEP_FOR_NEXT_ACTION);
-        self.finished.insert(id.clone(), FinishedShell { shell, next }, KEEP_FOR_REMOVAL);
+        self.next.insert(host.to_owned(), removed, sleep(KEEP_FOR_NEXT_ACTION));
+        self.finished.insert(id.clone(), FinishedShell { shell, next }, sleep(KEEP_FOR_REMOVAL));
     }
 
     /// Takes the shell of a finished action, if it is still kept.
@@ -69,6 +77,30 @@ impl IdleShells {
     pub(crate) async fn next(&self, host: &str) -> Option<Shell> {
         timeout(REMOVAL_WAIT, self.next.take(host)?).await.ok()?.ok()
     }
+
+    /// Keeps the shell of a query that has ended on this host, at most until `recall` completes.
+    pub(crate) fn keep_for_query(
+        &self,
+        host: &str,
+        shell: Shell,
+        recall: impl Future<Output = ()> + Send + 'static,
+    ) {
+        if shell.is_reusable()
+            && shell.age() < MAX_QUERY_SHELL_AGE
+            && let Some(slot) = query_slots(host).find(|slot| !self.queries.contains(slot))
+        {
+            self.queries.insert(slot, shell, timeout(KEEP_FOR_NEXT_QUERY, recall));
+        }
+    }
+
+    /// Takes the shell of an earlier query on this host. The shell may have exited.
+    pub(crate) fn take_for_query(&self, host: &str) -> Option<Shell> {
+        query_slots(host).find_map(|slot| self.queries.take(&slot))
+    }
+}
+
+fn query_slots(host: &str) -> impl Iterator<Item = (String, usize)> {
+    (0..QUERY_SLOTS).map(|slot| (host.to_owned(), slot))
 }
 
 impl fmt::Debug for IdleShells {
@@ -82,14 +114,14 @@ impl fmt::Debug for IdleShells {
 struct ExpiringMap<K, V>(Arc<Mutex<HashMap<K, (u64, V)>>>);
 
 impl<K: Clone + Eq + Hash + Send + 'static, V: Send + 'static> ExpiringMap<K, V> {
-    /// Inserts a value that expires after `ttl`, replacing any value under the same key.
-    fn insert(&self, key: K, value: V, ttl: Duration) {
+    /// Inserts a value until `expiry` completes, replacing any value under the same key.
+    fn insert(&self, key: K, value: V, expiry: impl Future + Send + 'static) {
         static NUMBERS: AtomicU64 = AtomicU64::new(0);
         let generation = NUMBERS.fetch_add(1, Ordering::Relaxed);
         lock(&self.0).insert(key.clone(), (generation, value));
         let entries = Arc::downgrade(&self.0);
         tokio::spawn(async move {
-            sleep(ttl).await;
+            expiry.await;
             let Some(entries) = entries.upgrade() else { return };
             let mut entries = lock(&entries);
             if entries.get(&key).is_some_and(|(newest, _)| *newest == generation) {
@@ -98,6 +130,10 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + 'static> ExpiringMap<K, V>
                 drop(old);
             }
         });
+    }
+
+    fn contains(&self, key: &K) -> bool {
+        lock(&self.0).contains_key(key)
     }
 
     fn take<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<V>

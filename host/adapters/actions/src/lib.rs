@@ -21,6 +21,7 @@ mod node_cleanup;
 mod node_probe;
 mod options;
 mod output_frames;
+mod query_shells;
 mod read_only_query;
 mod remote;
 mod script_shell;

@@ -60,18 +60,23 @@ fn now() -> Duration {
 
 /// Runs a script within `limit`. Opening the shell is not counted, because many callers may be
 /// queued for it.
-pub(crate) async fn run_script(
+async fn run_script(
     nodes: &RemoteNodes,
     connection: &SshConnection,
     script: Script,
     limit: Duration,
 ) -> Result<ScriptOutput, TransportFault> {
-    match timeout(
-        limit,
-        collect_output(nodes.open_shell(connection, ChannelLifetime::Brief).await?, script),
-    )
-    .await
-    {
+    let mut shell = nodes.open_shell(connection, ChannelLifetime::Brief).await?;
+    shell.start(script, ScriptInput::Bytes(Bytes::new()));
+    read_output(&mut shell, limit).await
+}
+
+/// Reads the output of a script that has just been started, within `limit`.
+pub(crate) async fn read_output(
+    shell: &mut Shell,
+    limit: Duration,
+) -> Result<ScriptOutput, TransportFault> {
+    match timeout(limit, collect_output(shell)).await {
         Ok(output) => output,
         Err(_) => Err(TransportFault::new(
             TransportErrorKind::TimedOut,
@@ -81,9 +86,8 @@ pub(crate) async fn run_script(
     }
 }
 
-async fn collect_output(mut shell: Shell, script: Script) -> Result<ScriptOutput, TransportFault> {
+async fn collect_output(shell: &mut Shell) -> Result<ScriptOutput, TransportFault> {
     let sent_at = now();
-    shell.start(script, ScriptInput::Bytes(Bytes::new()));
     let mut bytes = Vec::new();
     let (mut began, mut exit) = (None, None);
     loop {

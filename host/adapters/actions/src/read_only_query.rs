@@ -1,5 +1,6 @@
 //! Runs a query, a read-only command, and returns its output and exit status.
 use crate::{
+    query_shells,
     remote::{self, Script},
     script_shell::{ScriptInput, Shell},
     script_site::{ConnectedSite, ScriptSite},
@@ -55,9 +56,15 @@ async fn run_once(
     script: Script,
     started: &mut bool,
 ) -> Result<QueryOutput, TransportFault> {
-    let mut shell = connected.open_shell(ChannelLifetime::Brief).await?;
     let mark = script.mark.clone();
-    shell.start(script, ScriptInput::Open);
+    let mut shell = if query.private_files.is_empty() {
+        query_shells::start(site, connected, script).await?
+    } else {
+        // The end of the shell removes the private files.
+        let mut shell = connected.open_shell(ChannelLifetime::Brief).await?;
+        shell.start(script, ScriptInput::Open);
+        shell
+    };
     let mut answer = QueryOutput { exit: Exit::Code(0), stdout: Vec::new(), stderr: Vec::new() };
     let mut exit = None;
     loop {
@@ -84,7 +91,10 @@ async fn run_once(
     }
     match exit {
         Some(_) if !shell.has_started() => Err(shell.not_started_fault(exit)),
-        Some(exit) => Ok(QueryOutput { exit, ..answer }),
+        Some(exit) => {
+            query_shells::keep(site, connected, shell);
+            Ok(QueryOutput { exit, ..answer })
+        }
         None if !shell.has_started() => Err(shell.not_started_fault(None)),
         None => Err(shell.disconnect_fault()),
     }

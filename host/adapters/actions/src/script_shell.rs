@@ -1,20 +1,29 @@
 //! A shell that runs our scripts: on a node over an SSH channel, or locally over pipes. Sends
 //! scripts and returns their output without the login's noise.
+mod end_marks;
 mod local_shell;
 
 use crate::{
-    remote::{GREETING_MARK, Script},
+    remote::{GREETING_MARK, QUERY_LIBRARY, Script},
     sudo::SudoOptions,
 };
 use bytes::Bytes;
+use end_marks::EndMarks;
 use local_shell::LocalShell;
 use quorate_ports::{Exit, TransportErrorKind};
 use quorate_ssh::{ChannelOutput, ExecChannel, TransportFault, one_line};
-use std::{path::Path, sync::Arc};
+use std::{
+    collections::{HashSet, VecDeque},
+    path::Path,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 /// Limit for output before the mark. Only a login shell's start-up files print there; more than
 /// this is something else.
 const MAX_NOISE_BYTES: usize = 64 * 1024;
+/// A shell that holds so many long texts in its memory is not reused.
+const MAX_KEPT_TEXTS: usize = 32;
 
 /// A shell that waits for a script, or runs one. Dropping it closes the link, which ends the
 /// script.
@@ -27,6 +36,13 @@ pub(crate) struct Shell {
     mark: String,
     /// The shell has received the library of its scripts.
     has_library: bool,
+    /// The variables in which it keeps the long parts of earlier scripts.
+    kept_texts: HashSet<String>,
+    /// Set if the shell stays after its query.
+    end_marks: Option<Box<EndMarks>>,
+    /// Output that was received and not yet returned.
+    pending: VecDeque<ChannelOutput>,
+    opened: Instant,
 }
 
 /// The link that carries bytes to a shell and back.
@@ -102,6 +118,10 @@ impl Shell {
             early_stderr: Vec::new(),
             mark: GREETING_MARK.to_owned(),
             has_library: false,
+            kept_texts: HashSet::new(),
+            end_marks: None,
+            pending: VecDeque::new(),
+            opened: Instant::now(),
         }
     }
 
@@ -113,11 +133,37 @@ impl Shell {
         if !script.library.is_empty() && !std::mem::replace(&mut self.has_library, true) {
             self.link.write(script.library);
         }
-        self.link.write(script.text);
+        let short_form =
+            script.short_form.filter(|short| !self.kept_texts.insert(short.variable.clone()));
+        self.link.write(short_form.map_or(script.text, |short| short.text));
         if let ScriptInput::Bytes(bytes) = input {
             self.link.write(bytes);
             self.link.close_input();
         }
+    }
+
+    /// Starts a query or a lease script so that the shell stays for another. [`Self::next`] reports
+    /// the end of the script as if the shell had ended.
+    pub(crate) fn start_and_stay(&mut self, script: Script) {
+        self.early_stderr.clear();
+        self.end_marks = Some(Box::new(EndMarks::new(&script.mark)));
+        self.start(Script { library: QUERY_LIBRARY.clone(), ..script }, ScriptInput::Open);
+    }
+
+    /// Waits for the start of the script, and keeps its output. Returns `false` if the shell ends
+    /// first.
+    pub(crate) async fn await_start(&mut self) -> bool {
+        while !self.has_started() {
+            if self.pending.contains(&ChannelOutput::Closed) || self.receive().await.is_err() {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns the time since the shell was opened.
+    pub(crate) fn age(&self) -> Duration {
+        self.opened.elapsed()
     }
 
     /// Returns the mark of the script, or of the greeting before it. Every message contains it.
@@ -156,36 +202,46 @@ impl Shell {
     /// The connection ended, or the server refused to run anything.
     pub(crate) async fn next(&mut self) -> Result<ChannelOutput, TransportFault> {
         loop {
-            let output = match &mut self.link {
-                ShellLink::Remote(channel, _) => channel.next().await?,
-                ShellLink::Local(process) => process.next().await?,
-            };
-            let output = match output {
-                ChannelOutput::Stdout(bytes) => {
-                    self.stdout.filter(bytes).map(ChannelOutput::Stdout)
-                }
-                ChannelOutput::Stderr(bytes) => {
-                    if self.stderr.mark_seen && !self.has_started() {
-                        self.early_stderr.extend_from_slice(&bytes);
-                    }
-                    self.stderr.filter(bytes).map(ChannelOutput::Stderr)
-                }
-                output => Some(output),
-            };
-            let before = [&self.stdout.buffered, &self.stderr.buffered, &self.early_stderr];
-            if before.iter().any(|held| held.len() > MAX_NOISE_BYTES) {
-                return Err(self.not_started_fault(None));
-            }
-            if let Some(output) = output {
+            if let Some(output) = self.pending.pop_front() {
                 return Ok(output);
             }
+            self.receive().await?;
         }
     }
 
-    /// Whether the shell can take another action after the last one's files were removed, and
-    /// nobody is waiting for its channel.
+    /// Waits for one event of the link, and adds the script's part of it to the pending output.
+    async fn receive(&mut self) -> Result<(), TransportFault> {
+        let output = match &mut self.link {
+            ShellLink::Remote(channel, _) => channel.next().await?,
+            ShellLink::Local(process) => process.next().await?,
+        };
+        let output = match output {
+            ChannelOutput::Stdout(bytes) => self.stdout.filter(bytes).map(ChannelOutput::Stdout),
+            ChannelOutput::Stderr(bytes) => {
+                if self.stderr.mark_seen && !self.has_started() {
+                    self.early_stderr.extend_from_slice(&bytes);
+                }
+                self.stderr.filter(bytes).map(ChannelOutput::Stderr)
+            }
+            output => Some(output),
+        };
+        let before = [&self.stdout.buffered, &self.stderr.buffered, &self.early_stderr];
+        if before.iter().any(|held| held.len() > MAX_NOISE_BYTES) {
+            return Err(self.not_started_fault(None));
+        }
+        match (output, &mut self.end_marks) {
+            (Some(output), Some(marks)) => self.pending.extend(marks.translate(output)),
+            (output, _) => self.pending.extend(output),
+        }
+        Ok(())
+    }
+
+    /// Whether the shell can take another script, and nobody is waiting for its channel. After an
+    /// action, ask this once its files are removed.
     pub(crate) fn is_reusable(&self) -> bool {
         self.has_library
+            && self.kept_texts.len() < MAX_KEPT_TEXTS
+            && self.end_marks.as_ref().is_none_or(|marks| marks.status().is_some())
             && match &self.link {
                 ShellLink::Remote(channel, _) => !channel.is_contended(),
                 ShellLink::Local(_) => true,

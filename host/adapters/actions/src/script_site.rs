@@ -35,7 +35,7 @@ pub(crate) struct RemoteNodes {
     loader: String,
     /// Used to recognise a refusal by sudo.
     sudo: Option<Arc<SudoOptions>>,
-    /// The shells of actions that have ended.
+    /// The shells of actions and queries that have ended.
     idle_shells: IdleShells,
 }
 
@@ -82,7 +82,7 @@ pub(crate) struct LocalMachine {
     pub(crate) environment: Vec<(String, String)>,
     /// Between SIGTERM and SIGKILL when an action's time limit has passed.
     pub(crate) kill_grace: Duration,
-    /// The shells of actions that have ended.
+    /// The shells of actions and queries that have ended.
     pub(crate) idle_shells: IdleShells,
 }
 
@@ -122,7 +122,7 @@ impl<'a> ScriptSite<'a> {
         }
     }
 
-    /// The shells of actions that have ended here.
+    /// The shells of actions and queries that have ended here.
     pub(crate) fn idle_shells(&self) -> &IdleShells {
         match self {
             Self::Remote { nodes, .. } => &nodes.idle_shells,

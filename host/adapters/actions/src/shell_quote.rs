@@ -14,16 +14,7 @@ pub(crate) fn word(what: &str, text: &str) -> Result<String, TransportFault> {
             format!("{what} contains a NUL byte, which cannot be passed to a program"),
         ));
     }
-    let mut quoted = String::with_capacity(text.len() + 2);
-    quoted.push('\'');
-    for c in text.chars() {
-        match c {
-            '\'' => quoted.push_str("'\\''"),
-            c => quoted.push(c),
-        }
-    }
-    quoted.push('\'');
-    Ok(quoted)
+    Ok(format!("'{}'", Vec::from_iter(text.split('\'')).join("'\\''")))
 }
 
 /// A program and its arguments as shell words.

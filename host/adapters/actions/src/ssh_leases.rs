@@ -1,6 +1,9 @@
 //! Implements the `Leases` port over SSH: runs the lease scripts on a node and parses their output.
 use crate::{
-    node_probe::run_script, remote, remote::Script, script_site::RemoteNodes,
+    node_probe::read_output,
+    query_shells,
+    remote::{self, Script},
+    script_site::{RemoteNodes, ScriptSite},
     ssh_transport::SshTransport,
 };
 use quorate_ports::{
@@ -81,8 +84,11 @@ async fn run_lease_script(
     script: Result<Script, TransportFault>,
 ) -> Result<String, TransportFault> {
     let script = script?;
-    let connection = nodes.connections.get(&node.host).await?;
-    let output = run_script(nodes, &connection, script, SCRIPT_TIMEOUT).await?.text;
+    let site = ScriptSite::Remote { nodes, host: &node.host };
+    let connected = site.connect().await?;
+    let mut shell = query_shells::start(site, &connected, script).await?;
+    let output = read_output(&mut shell, SCRIPT_TIMEOUT).await?.text;
+    query_shells::keep(site, &connected, shell);
     let fault = output.lines().find_map(|line| line.strip_prefix("fault "));
     match fault {
         Some(reason) => Err(TransportFault::new(TransportErrorKind::Node, one_line(reason))),

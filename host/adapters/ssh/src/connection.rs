@@ -14,7 +14,7 @@ use std::{
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    sync::{OwnedSemaphorePermit, Semaphore},
+    sync::{OwnedSemaphorePermit, Semaphore, watch},
     time::{sleep, timeout},
 };
 
@@ -25,6 +25,8 @@ const MAX_CHANNELS: usize = 8;
 const CHANNEL_WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limit for long-lived channels. The rest are reserved for brief ones.
 const MAX_LONG_CHANNELS: usize = 6;
+/// How long a count of the allowed channels waits for open ones to close.
+const CLOSE_WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An authenticated connection to a host. It ends when it and all its channels are dropped.
 pub struct SshConnection {
@@ -33,6 +35,8 @@ pub struct SshConnection {
     long_permits: Arc<Semaphore>,
     /// A counter that is never exhausted: each taken permit is an open channel.
     open_channels: Arc<Semaphore>,
+    /// Whether channels may stay open while idle. Every notification asks the idle ones to close.
+    allows_idle_channels: watch::Sender<bool>,
 }
 
 /// How long a channel will be needed, which decides how many there may be of its kind.
@@ -65,6 +69,7 @@ impl SshConnection {
             channel_permits: Arc::new(Semaphore::new(MAX_CHANNELS)),
             long_permits: Arc::new(Semaphore::new(MAX_LONG_CHANNELS)),
             open_channels: Arc::new(Semaphore::new(2 * MAX_CHANNELS)),
+            allows_idle_channels: watch::Sender::new(true),
         }
     }
 
@@ -76,6 +81,18 @@ impl SshConnection {
     /// Whether more can be opened over it.
     pub(crate) fn is_usable(&self) -> bool {
         !self.session.handle.is_closed() && !self.session.unresponsive.load(Ordering::Acquire)
+    }
+
+    /// Returns a future that completes when an idle channel must be closed: another channel needs
+    /// its place, or this connection is dropped. Returns `None` if no channel may be idle, because
+    /// the server allows only few.
+    pub fn idle_channel_recall(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
+        let mut allowed = self.allows_idle_channels.subscribe();
+        let is_allowed = *allowed.borrow();
+        is_allowed.then_some(async move {
+            // An error means that the connection was dropped.
+            let _ = allowed.changed().await;
+        })
     }
 
     /// Waits for a free channel and runs `command` on it, in the host's login shell.
@@ -90,6 +107,9 @@ impl SshConnection {
         let mut permits: Vec<OwnedSemaphorePermit> = Vec::with_capacity(2);
         if lifetime == ChannelLifetime::Long {
             permits.extend(self.long_permits.clone().acquire_owned().await.ok());
+        }
+        if self.channel_permits.available_permits() == 0 {
+            self.allows_idle_channels.send_modify(|_| {});
         }
         permits.extend(self.channel_permits.clone().acquire_owned().await.ok());
         let (started, mut refusals) = (Instant::now(), 0);
@@ -107,6 +127,7 @@ impl SshConnection {
                     refused.reason
                 }
             };
+            self.allows_idle_channels.send_replace(false);
             // A channel that was just closed here may still count there (MaxSessions), and the
             // server may open no more than are open already.
             let others = self.open_channels.available_permits() < 2 * MAX_CHANNELS;
@@ -195,6 +216,9 @@ impl SshConnection {
     /// # Errors
     /// The connection ended.
     pub async fn count_max_sessions(&self) -> Result<u32, TransportFault> {
+        self.allows_idle_channels.send_replace(false);
+        let all_closed = self.channel_permits.acquire_many(MAX_CHANNELS as u32);
+        drop(timeout(CLOSE_WAIT_TIMEOUT, all_closed).await);
         let session = self.session.clone();
         detached(async move {
             let (mut open, mut refused) = (Vec::new(), false);

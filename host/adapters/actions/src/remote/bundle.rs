@@ -15,6 +15,11 @@ pub(super) static SUPERVISE: LazyLock<String> = LazyLock::new(|| {
 /// The shell word for the directory of private files: a parameter of `launch`.
 const PRIVATE_DIR_WORD: &str = "\"$2\"";
 
+/// The start of the function that writes an action's files, its script among them.
+const STAGE_START: &str = "stage() {\n";
+/// From this length on, a shell keeps that function for later actions with the same script.
+const LONG_STAGE_BYTES: usize = 1024;
+
 /// An action, encoded for delivery.
 #[derive(Clone)]
 pub(crate) struct Bundle {
@@ -72,7 +77,7 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Transpo
     }
     // $3, if set, is the program that starts a new session.
     head.push_str(&format!("exec ${{3:+\"$3\"}} {program}\n}}\n"));
-    let mut stage = String::from("stage() {\n");
+    let mut stage = String::from(STAGE_START);
     if let Some(text) = text {
         stage.push_str(&format!(
             "printf %s {} >\"$dir/script.$$\" || return 1\n",
@@ -101,6 +106,14 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Transpo
             return Ok(Bundle { bytes: bytes.into(), text: None });
         }
         end = text.len();
+    }
+}
+
+/// Splits a bundle's text before the part that actions with the same script share, if that is long.
+pub(super) fn split_long_stage(text: &str) -> (&str, Option<&str>) {
+    match text.find(STAGE_START).filter(|start| text.len() - start >= LONG_STAGE_BYTES) {
+        Some(start) => (&text[..start], Some(&text[start..])),
+        None => (text, None),
     }
 }
 

@@ -74,9 +74,16 @@ fn shorten(name: String) -> String {
     if name.len() <= MAX_NAME_BYTES {
         return name;
     }
-    let digest = Sha256::digest(name.as_bytes());
-    let digest: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
-    format!("{}+{digest}", &name[..MAX_NAME_BYTES - 33])
+    format!("{}+{}", &name[..MAX_NAME_BYTES - 33], hex_digest(&name, 16))
+}
+
+/// Returns 16 hexadecimal digits that stand for `text` in a name.
+pub(super) fn short_digest(text: &str) -> String {
+    hex_digest(text, 8)
+}
+
+fn hex_digest(text: &str, bytes: usize) -> String {
+    Sha256::digest(text.as_bytes()).iter().take(bytes).map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

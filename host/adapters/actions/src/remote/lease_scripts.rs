@@ -1,14 +1,17 @@
 //! Scripts for leases and fences, which jobs of all accounts share on a node, and the format of
 //! their entry names.
-use super::{PRELUDE, Script, dir_names, script, strip_script};
+use super::{
+    KeptText, PRELUDE, Script,
+    dir_names::{self, short_digest},
+    strip_script,
+};
 use crate::shell_quote;
 use quorate_ports::{
     Fence, JobId, Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, Reservation,
     SharedDir, TransportErrorKind,
 };
 use quorate_ssh::TransportFault;
-use sha2::{Digest, Sha256};
-use std::{fmt::Write, net::IpAddr, sync::LazyLock};
+use std::{net::IpAddr, sync::LazyLock};
 
 /// Seconds for which an entry is valid.
 pub(super) const ENTRY_TTL_SECS: u32 = 600;
@@ -89,11 +92,14 @@ fn lease_script(
     term: u32,
     variables: &str,
 ) -> Result<Script, TransportFault> {
-    let variables = format!(
-        "root=/ key= want={operation} {} term={term} {variables}\n",
-        self::lease_dir_variable(place)?
-    );
-    Ok(script(&variables, &[&PRELUDE, &SHARED, &LEASE]))
+    let code = KeptText::new(&[PRELUDE.as_str(), &SHARED, &LEASE].concat())?;
+    // In a subshell, so that it leaves nothing to the next script of a shell that stays.
+    Ok(code.script(&format!(
+        "(root=/ key= want={operation} {} term={term} {variables}; eval {}); \
+         \"${{quorate_end:-exit}}\" \"$?\"\n",
+        lease_dir_variable(place)?,
+        code.reference()
+    )))
 }
 
 /// Returns the variable assignments that describe a fence to a supervisor.
@@ -138,15 +144,6 @@ pub(super) fn lease_dir_variable(place: &SharedDir) -> Result<String, TransportF
 /// The kind of the entries that fence a node.
 fn fence_kind(node: &str) -> String {
     format!("fence-{}", short_digest(node))
-}
-
-fn short_digest(text: &str) -> String {
-    let digest = Sha256::digest(text.as_bytes());
-    digest.iter().take(8).fold(String::new(), |mut hex, byte| {
-        // Writing to a string can't fail.
-        let _ = write!(hex, "{byte:02x}");
-        hex
-    })
 }
 
 /// Returns the assignments that identify a job in entry names. A whole name must fit the 255 bytes

@@ -7,6 +7,7 @@
 
 mod bundle;
 mod dir_names;
+mod kept_text;
 mod lease_scripts;
 mod private_files;
 
@@ -26,6 +27,8 @@ use std::{
 
 pub(crate) use bundle::{Bundle, bundle};
 pub(crate) use dir_names::{action_dir_name, decode_name, job_id_from_dir};
+use kept_text::KeptText;
+pub(crate) use kept_text::ShortForm;
 pub use lease_scripts::check_lease_dir;
 pub(crate) use lease_scripts::{hold, holders, leave, parse_entry, release, running};
 
@@ -73,6 +76,10 @@ static ACTION_LIBRARY: LazyLock<Bytes> = LazyLock::new(|| {
     with_collector(&text, &new_mark()).into()
 });
 
+/// The library that makes a shell stay after a query or a lease script. Both also run without it.
+pub(crate) static QUERY_LIBRARY: LazyLock<Bytes> =
+    LazyLock::new(|| join_lines(include_str!("serve_queries.sh")).into());
+
 /// The text that a [`LOADER`] reads.
 #[derive(Clone)]
 pub(crate) struct Script {
@@ -81,6 +88,8 @@ pub(crate) struct Script {
     pub(crate) library: Bytes,
     /// The script, up to the start of its own input. It may hold secrets.
     pub(crate) text: Bytes,
+    /// What replaces `text` for a shell that has kept its long part.
+    pub(crate) short_form: Option<ShortForm>,
     /// The line that precedes the script's output.
     pub(crate) mark: String,
     /// Whether it marks standard error as well.
@@ -134,9 +143,7 @@ pub(crate) struct ClaimRef<'a> {
 
 /// Returns a script that makes a shell greet again after an action.
 pub(crate) fn greeting() -> Script {
-    let mark = new_mark();
-    let text = format!("mark={mark}; greet\n").into();
-    Script { library: ACTION_LIBRARY.clone(), text, mark, marks_stderr: false }
+    Script { library: ACTION_LIBRARY.clone(), ..script("greet\n", &[]) }
 }
 
 /// Returns the script that delivers a bundle and attaches, and the bytes that must follow it up to
@@ -150,32 +157,25 @@ pub(crate) fn start(
     is_redelivery: bool,
 ) -> Result<(Script, Option<Bytes>), TransportFault> {
     let text = bundle.text.as_deref().filter(|text| text.len() <= MAX_INLINE_BUNDLE_BYTES);
-    let (word, trailing_input) = match text {
-        Some(text) => {
-            // The shell already has the supervisor.
-            let own = text.strip_suffix(bundle::SUPERVISE.as_str());
-            let rest = if own.is_some() { "\"$supervise\"" } else { "" };
-            (shell_quote::word("the remote command", own.unwrap_or(text))? + rest, None)
-        }
-        None => ("''".to_owned(), Some(bundle.bytes.clone())),
-    };
-    let mark = new_mark();
     let variables = format!(
-        "mark={mark} {} bytes={} unable={}",
+        "{} bytes={} unable={}",
         attachment_variables(claim, root, from)?.replace('\n', " "),
         bundle.bytes.len(),
         if is_redelivery { "fault" } else { "unstarted" },
     );
+    // The shell already has the supervisor.
+    let own = text.and_then(|text| text.strip_suffix(bundle::SUPERVISE.as_str()));
+    let supervisor = if own.is_some() { "\"$supervise\"" } else { "" };
+    let (head, stage) = bundle::split_long_stage(own.or(text).unwrap_or_default());
     // An end of line can only be within quotes here.
-    let line = format!("{variables} text={}; act\n", word.replace('\n', "'\"$nl\"'"));
-    let text = match line.len() <= MAX_LINE_BYTES {
-        true => line,
-        false => with_collector(&format!("{variables} text={word}\nact\n"), &mark),
+    let head = shell_quote::word("the remote command", head)?.replace('\n', "'\"$nl\"'");
+    let line = |stage: &str| format!("{variables} text={head}{stage}{supervisor}; act\n");
+    let script = match stage.map(KeptText::new).transpose()? {
+        Some(stage) => stage.script(&line(&stage.reference())),
+        None => script(&line(""), &[]),
     };
-    Ok((
-        Script { library: ACTION_LIBRARY.clone(), text: text.into(), mark, marks_stderr: false },
-        trailing_input,
-    ))
+    let trailing_input = text.is_none().then(|| bundle.bytes.clone());
+    Ok((Script { library: ACTION_LIBRARY.clone(), ..script }, trailing_input))
 }
 
 /// Settles whether an action with unknown state was started, and attaches to it if so. The input
@@ -263,8 +263,13 @@ pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, Transpo
         }
         variables.push_str("umask \"$mask\"\n");
     }
-    variables.push_str(&format!("set -- {words}; "));
-    let script = script(&variables, &[&QUERY]);
+    let arguments = format!("set -- {words}");
+    let script = if query.private_files.is_empty() && arguments.contains('\n') {
+        let arguments = KeptText::new(&arguments)?;
+        arguments.script(&format!("{variables}eval {}; {}", arguments.reference(), *QUERY))
+    } else {
+        script(&variables, &[&arguments, "; ", &QUERY])
+    };
     let mut text = Vec::from(script.text);
     for file in &query.private_files {
         text.extend_from_slice(file.bytes.expose());
@@ -346,11 +351,15 @@ fn new_mark() -> String {
 
 fn script(variables: &str, parts: &[&str]) -> Script {
     let mark = new_mark();
-    let text = format!("mark={mark}; {variables}{}", parts.concat());
-    // The loader runs a line only if it has arrived whole.
+    let text = loadable(&format!("{variables}{}", parts.concat()), &mark);
+    Script { library: Bytes::new(), text, short_form: None, mark, marks_stderr: false }
+}
+
+/// Returns the text that makes a loader run `commands`, and only if they have arrived whole.
+fn loadable(commands: &str, mark: &str) -> Bytes {
+    let text = format!("mark={mark}; {commands}");
     let is_short_line = text.len() <= MAX_LINE_BYTES && text.find('\n') == Some(text.len() - 1);
-    let text = if is_short_line { text } else { with_collector(&text, &mark) }.into();
-    Script { library: Bytes::new(), text, mark, marks_stderr: false }
+    if is_short_line { text } else { with_collector(&text, mark) }.into()
 }
 
 /// Prefixes `commands` with a line that reads them up to the end mark and then runs them, so that a
@@ -375,7 +384,7 @@ fn strip_script(text: &str) -> String {
         .collect()
 }
 
-/// Writes a script as one line. It may have simple commands and groups, but no `if` or loop.
+/// Writes a script as one line. An `if`, a `case` or a loop in it must be one line already.
 fn join_lines(text: &str) -> String {
     let separator = |line: &str| if line.ends_with(['{', '(', '&']) { " " } else { "; " };
     strip_script(text).lines().flat_map(|line| [line, separator(line)]).chain(["\n"]).collect()

@@ -56,6 +56,24 @@ first() {
   line=
   [ "$2" -le 65536 ] && IFS= read -r line <"$dir/$1" || line=
 }
+# Waits for $1 seconds, or until the supervisor signals the end. A shell ignores SIGURG without a
+# trap, and a missed one only costs the rest of the pause. A `sleep` that an earlier action left
+# running serves again.
+doze() {
+  if [ -z "$sleeper" ] || ! kill -0 "$sleeper"; then
+    [ -z "$sleeper" ] || wait "$sleeper"
+    sleep "$1" >/dev/null 3<&- 4>&- &
+    sleeper=$!
+  fi
+  trap : URG
+  [ -s "$dir/status" ] || wait "$sleeper"
+  set -- "$?"
+  trap - URG
+  [ "$1" -le 128 ] && [ ! -s "$dir/status" ] || return 0
+  sleeper=
+  # Not every `sleep` takes fractions.
+  [ "$1" -eq 0 ] || sleep 1
+}
 polls=0 quiet=0 first_out= first_err=
 while :; do
   # Looked for before the sizes: what was printed before the end is in them.
@@ -131,10 +149,10 @@ while :; do
     break
   fi
   [ -z "$more" ] || continue
-  # Each look costs the node processes: many short actions begin with few looks, long ones end up
-  # with one a second.
+  # Each look costs the node processes. A short action ends within the first pauses, and a quiet one
+  # ends up with one look a second.
   if [ "$polls" -le 2 ]; then
-    pause=0.03
+    pause=0.25
   elif [ "$quiet" -le 10 ]; then
     pause=0.1
   elif [ "$quiet" -le 20 ]; then
@@ -148,7 +166,11 @@ while :; do
       exit 0
     fi
   fi
-  sleep "$pause" 2>/dev/null || sleep 1
+  doze "$pause" 2>/dev/null
 done
 # The end is told, and whoever listens may say on the same channel that it is written down.
-IFS= read -r word <&3 && [ "$word" = forget ] || exit 0
+IFS= read -r word <&3 && [ "$word" = forget ] || {
+  set -- "$dir"/script.*
+  [ ! -f "$1" ] || rm -f "$@"
+  exit 0
+}

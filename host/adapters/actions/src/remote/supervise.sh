@@ -1,10 +1,11 @@
 # The end of every bundle. Before it: launch (becomes the program), stage (writes its files), fence
 # (tells other jobs of this one), preceded (looks for other copies of the job), and limit,
-# limit_whole, limit_ms, grace. `sh BUNDLE DIR MASK APART MARK DIGEST` claims the action and sees it
-# through. Every process that is started here counts where an action is short. It is a function, so
-# that all of it is read before its file is emptied.
+# limit_whole, limit_ms, grace. `sh BUNDLE DIR MASK APART MARK DIGEST PID BEGAN` claims the action
+# and sees it through; the last two name the shell that follows it. Every process that is started
+# here counts where an action is short. It is a function, so that all of it is read before its file
+# is emptied.
 supervise() {
-  dir=$1 mask=$2 apart=$3 mark=$4 digest=$5
+  dir=$1 mask=$2 apart=$3 mark=$4 digest=$5 follower=$6 follower_began=$7
   # Nor must it die of telling somebody who is gone.
   trap '' HUP PIPE
   tell() {
@@ -152,6 +153,9 @@ supervise() {
     printf '%-63s\n' "$result" 1<>"$dir/status.$$"
     mv "$dir/status.$$" "$dir/status"
   }
+  # A shell that still follows is woken, and removes the script together with the other files.
+  maker=$follower made=$follower_began
+  runs && kill -URG "$follower" && exit
   [ ! -f "$dir/script.$$" ] || rm -f "$dir/script.$$"
   exit
 }
