@@ -1,5 +1,5 @@
 # Prometheus alert rules for `quorate serve`. Scrape /metrics with a viewer's token, in a job named
-# quorate. To test a change: promtool test rules alerts_test.yml
+# quorate. To test a change: promtool test rules *_test.yml
 groups:
   - name: quorate
     rules:
