@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from install import program
-from node import Node, NodeFault, listeners, process_has, read_pid
+from node import Node, NodeFault, process_has, read_pid
 
 SSH_PORT = 2222
 
@@ -55,7 +55,8 @@ class Sshd:
         prepare = adopt_orphans if self.counts_detached else None
         self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, start_new_session=True, preexec_fn=prepare)
         until = time.monotonic() + 60
-        while (self.node.address, SSH_PORT) not in listeners():
+        log = self.directory / "log"
+        while not log.exists() or b"Server listening" not in log.read_bytes():
             if self.process.poll() is not None or time.monotonic() > until:
                 raise NodeFault(f"{self.node}: no sshd: {self.directory / 'log'}")
             time.sleep(0.02)

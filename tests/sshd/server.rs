@@ -7,8 +7,7 @@ use quorate_ports::{
 use quorate_ssh::SshOptions;
 use std::{
     fs,
-    io::Read,
-    net::{TcpListener, TcpStream},
+    net::TcpListener,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     sync::{Arc, Mutex},
@@ -159,6 +158,7 @@ impl TestSshd {
         let config = self.path("sshd_config");
         fs::write(&config, format!("Port {}\n{}", self.port, self.config)).unwrap();
         let log = fs::OpenOptions::new().create(true).append(true).open(self.path("log")).unwrap();
+        let known = self.log().len();
         let sshd = ["/usr/sbin/sshd", "/usr/bin/sshd", "/usr/local/sbin/sshd"]
             .iter()
             .find(|path| Path::new(path).exists());
@@ -184,12 +184,10 @@ impl TestSshd {
             if child.try_wait().unwrap().is_some() {
                 return false;
             }
-            if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.port)) {
-                let mut banner = [0; 4];
-                if stream.read_exact(&mut banner).is_ok() && &banner == b"SSH-" {
-                    self.listener = Some(child);
-                    return true;
-                }
+            // A connection would also succeed to another test's sshd.
+            if self.log()[known..].contains("Server listening on 127.0.0.1") {
+                self.listener = Some(child);
+                return true;
             }
             std::thread::sleep(Duration::from_millis(10));
         }
