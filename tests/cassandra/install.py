@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
+# For tests.support.
+sys.path.append(str(HERE.parent.parent))
 POM = HERE / "pom.xml"
 REQUIREMENTS = HERE / "requirements.txt"
 DEFAULT_CACHE = HERE.parent.parent / "target" / "cassandra"

@@ -166,7 +166,9 @@ def main() -> int:
         signal.signal(ignored, signal.SIG_DFL)
     began = time.monotonic()
     try:
-        tests, args.quorate = chosen(args.names, args.skip, args.short), present(args.quorate)
+        tests = chosen(args.names, args.skip, args.short)
+        if not args.install_only:
+            args.quorate = present(args.quorate)
         with timed("install"):
             versions = sorted({version for test in tests for version in (test.shape.version, *test.shape.upgrades)})
             installations = {version: install(args.cache, version) for version in versions}

@@ -14,12 +14,11 @@ from pathlib import Path
 from cluster import Cluster
 from node import Node
 
+from tests.support.homes import make_home
+
 WAYS = ("cql", "nodetool")
 
 JOB_TIMEOUT = 1200
-
-# The cache of compiled commands that all tests share.
-COMPILED = Path(__file__).resolve().parents[2] / "target/tmp/compiled"
 
 # Part of what is said wherever nodetool stands in.
 INSTEAD_OF_CQL = "instead of CQL"
@@ -31,10 +30,7 @@ class Quorate:
     def __init__(self, binary: Path, cluster: Cluster):
         self.binary = binary
         self.cluster = cluster
-        self.home = cluster.directory / "quorate-home"
-        for directory in (self.home, COMPILED):
-            directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        (self.home / "cache").symlink_to(COMPILED)
+        self.home = make_home(cluster.directory / "quorate-home")
         self.logs = cluster.directory / "quorate-logs"
         self.logs.mkdir()
         self.runs = 0

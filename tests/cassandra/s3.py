@@ -6,7 +6,6 @@ import json
 import re
 import secrets
 import shutil
-import socket
 import subprocess
 import tempfile
 import time
@@ -18,6 +17,8 @@ from typing import NamedTuple
 from cluster import Cluster
 from install import digest, locked, program, run
 from node import Node, NodeFault, listeners
+
+from tests.support.network import reserve_port
 
 PACKAGES = ("seaweedfs=4.18", "rclone=1.73.3")
 
@@ -59,18 +60,13 @@ def install_programs(cache: Path) -> Path:
     return prefix / "bin"
 
 
-def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server((HOST, 0))).getsockname()[1] for _ in range(count)]
-
-
 class Store:
     """A server with one bucket. Keys of objects are relative to the bucket."""
 
     def __init__(self, directory: Path, programs: Path):
         self.directory = directory
         self.programs = programs
-        self.ports = dict(zip(PORT_FLAGS, free_ports(len(PORT_FLAGS)), strict=True))
+        self.ports = {flag: reserve_port() for flag in PORT_FLAGS}
         self.port = self.ports["s3.port"]
         self.access_key, self.secret_key = secrets.token_hex(10), secrets.token_hex(20)
         self.rclone_conf = directory / "rclone.conf"

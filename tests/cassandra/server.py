@@ -3,10 +3,8 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 import time
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
 from cluster import Cluster
@@ -16,10 +14,8 @@ from scenarios import RESTART_TIMEOUT, RUN_TIMEOUT, Scenario, say
 from traffic import Traffic
 from watch import Watch
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "server"))
-
-from client import wait_for
-from harness import Server
+from tests.support.servers import Server
+from tests.support.waits import wait_for
 
 NAME = "prod"
 

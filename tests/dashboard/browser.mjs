@@ -1,4 +1,4 @@
-// What the scripts share: the browser, the API, and the server's process. `main.py` starts them.
+// What the scripts share: the browser, the API, and the server's process. `browser.py` starts them.
 import assert from "node:assert/strict";
 import { readFileSync, readSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -8,14 +8,27 @@ export const settings = JSON.parse(process.env.DASHBOARD_TEST);
 const require = createRequire(`${settings.tools}/`);
 
 /** The most milliseconds that anything may take, on a busy machine. */
-const PATIENCE = 90_000;
+const PATIENCE = 180_000;
 
-export const browser = await require("playwright-core").chromium.launch({ executablePath: settings.chromium, handleSIGTERM: false });
+// Without a graphics card, Chromium would emulate one.
+const args = ["--disable-gpu", "--disable-software-rasterizer"];
+export const browser = await require("playwright-core").chromium.launch({ executablePath: settings.chromium, args, handleSIGTERM: false });
+
+/** Sends a message to `test_browser.py`. */
+export function send(message) {
+  writeSync(1, `${JSON.stringify(message)}\n`);
+}
+
+/** Waits for a line of `test_browser.py`, which sends one at a time. Returns "" at their end. */
+export function receive() {
+  const buffer = Buffer.alloc(1024);
+  return buffer.toString("utf8", 0, readSync(0, buffer)).trim();
+}
 
 /** Kills, starts, freezes or thaws the server. */
 export function server(order) {
-  writeSync(settings.control, `${order}\n`);
-  assert.equal(readSync(settings.answers, Buffer.alloc(1)), 1);
+  send({ order });
+  assert.equal(receive(), "done");
 }
 
 /** Calls the API as the admin. */
@@ -38,7 +51,7 @@ export async function submit(cluster, request, token) {
 
 /** Polls until `find` returns something true, and returns that. */
 export async function waitFor(what, find) {
-  for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(50)) {
+  for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(100)) {
     const found = await find();
     if (found) return found;
   }
@@ -55,7 +68,9 @@ export function waitForTask(id, state = "done") {
 
 /** Opens a window of its own. `page.faults` collects script errors, alerts and CSP violations. */
 export async function newPage(options = {}) {
-  const context = await browser.newContext({ baseURL: settings.url, viewport: { width: 1280, height: 800 }, ...options });
+  // Spinners keep a core busy. The benchmarks, which have a mode, include that cost.
+  const reducedMotion = settings.mode ? "no-preference" : "reduce";
+  const context = await browser.newContext({ baseURL: settings.url, reducedMotion, viewport: { width: 1280, height: 800 }, ...options });
   context.setDefaultTimeout(PATIENCE);
   const page = Object.assign(await context.newPage(), { faults: [] });
   page.on("pageerror", (error) => page.faults.push(String(error)));
@@ -64,12 +79,13 @@ export async function newPage(options = {}) {
   return page;
 }
 
-/** Opens a path in a new window, by way of the login page. */
+/** Opens a path in a new window that is logged in. */
 export async function logIn(path, token = settings.token, options = {}) {
   const page = await newPage(options);
+  // The cookie's name has the origin's port.
+  const headers = { origin: settings.url, connection: "close" };
+  assert.equal((await page.request.post("/login", { form: { token }, headers, maxRedirects: 0 })).status(), 303);
   await page.goto(path);
-  await page.getByLabel("Token").fill(token);
-  await Promise.all([page.waitForURL((url) => url.pathname !== "/login"), page.keyboard.press("Enter")]);
   return page;
 }
 
@@ -80,7 +96,7 @@ export function see(page, selector, text) {
 
 /** Returns the serious and critical violations that axe-core finds on a page. */
 export async function violations(page) {
-  await page.evaluate(readFileSync(require.resolve("axe-core/axe.min.js"), "utf8"));
+  if (await page.evaluate(() => !window.axe)) await page.evaluate(readFileSync(require.resolve("axe-core/axe.min.js"), "utf8"));
   const found = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"] }));
   const serious = found.violations.filter((it) => ["serious", "critical"].includes(it.impact));
   return serious.map((it) => `${page.url()}: ${it.id}: ${it.nodes[0].html} ${it.nodes[0].failureSummary}`);

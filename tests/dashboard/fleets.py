@@ -8,11 +8,11 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from client import wait_for
-from ground import compile_commands
-from harness import Server, SimulatedCluster
-from mock_clusters import MAX_STARTUPS, MockClusters, Sshd, machines, ring
-from mock_cql import MockCql
+from tests.server.mock_clusters import MAX_STARTUPS, MockClusters, Sshd, machines, ring
+from tests.server.mock_cql import MockCql
+from tests.support.network import reserve_port
+from tests.support.servers import Server, SimulatedCluster
+from tests.support.waits import wait_for
 
 # A command that is not bundled. Its texts are markup.
 SCRIPT = """#!/bin/sh
@@ -23,7 +23,7 @@ printf '%s\\n\\033[31mred\\342\\200\\256\\n' "$WORD"
 printf '%s\\n' "$WORD" >&2
 """
 
-FAST = {"stable": "500ms", "round-pause": "200ms"}
+FAST = {"stable": "500ms", "round-pause": "500ms"}
 
 
 @dataclass(frozen=True)
@@ -31,10 +31,13 @@ class Setup:
     stack: ExitStack
     quorate: Path
     directory: Path
-    size: int
+    # The number of nodes or clusters of a benchmark.
+    size: int = 0
 
     def server(self, *options: str) -> Server:
-        return self.stack.enter_context(Server(self.quorate, self.directory, *options))
+        # The browser must find the server at the same address after its death.
+        listen = f"127.0.0.1:{reserve_port()}"
+        return self.stack.enter_context(Server(self.quorate, self.directory, *options, listen=listen))
 
     def simulate(self, name: str, dcs: int = 1, nodes_per_rack: int = 1, version: str = "4.1") -> SimulatedCluster:
         cluster = SimulatedCluster(self.quorate, self.directory, name)
@@ -45,8 +48,7 @@ class Setup:
 def for_tests(setup: Setup) -> Server:
     clusters = {"shop": "test", "bank": "prod", "lab": "test"}
     simulated = [setup.simulate(name) for name in clusters]
-    compile_commands(setup.quorate, setup.directory / "compiler")
-    server = setup.server("--probe-interval", "500ms")
+    server = setup.server("--probe-interval", "1s")
     (server.home / "commands").mkdir(mode=0o700, exist_ok=True)
     (server.home / "commands/greet.sh").write_text(SCRIPT)
     for cluster in simulated:

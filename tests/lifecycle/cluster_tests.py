@@ -6,18 +6,15 @@ import time
 from collections.abc import Callable, Iterator
 from types import SimpleNamespace
 
-import harness  # noqa: F401
-
-# isort: split
-import native
-import releases
-import tarball
-from lab import NAME, Host, Lab
-from ledger import Ledger
-from provider_tests import links
-from ring_checks import check_ownership, check_ring, local
 from traffic import Traffic
-from watchers import check_files, default_login_fails
+
+from tests.lifecycle import native, tarball
+from tests.lifecycle.lab import NAME, Host, Lab
+from tests.lifecycle.ledger import Ledger
+from tests.lifecycle.provider_tests import links
+from tests.lifecycle.ring_checks import check_ownership, check_ring, local
+from tests.lifecycle.watchers import check_files, default_login_fails
+from tests.machines import releases
 
 # Requests a second, of each kind of client.
 RATE = 10

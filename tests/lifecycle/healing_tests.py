@@ -7,16 +7,13 @@ import shutil
 from collections.abc import Iterator
 from datetime import datetime
 
-import harness  # noqa: F401
-
-# isort: split
-from client import wait_for
-from cluster_tests import create, under_load
-from lab import JOB_TIMEOUT, NAME, Host, Lab
-from ledger import Ledger
-from provider import Machine
-from ring_checks import check_ring, local
-from servers import Server, database
+from tests.lifecycle.cluster_tests import create, under_load
+from tests.lifecycle.lab import JOB_TIMEOUT, NAME, Host, Lab
+from tests.lifecycle.ledger import Ledger
+from tests.lifecycle.provider import Machine
+from tests.lifecycle.ring_checks import check_ring, local
+from tests.lifecycle.servers import Server, database
+from tests.support.waits import wait_for
 
 WAITS = ["start-stopped=10s", "restart-wedged=2m", "replace-dead=20s", "seeds-drift=0s", "quiet=10s"]
 

@@ -9,14 +9,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import harness  # noqa: F401
-
-# isort: split
-import native
-import tarball
 from install import Installation
-from provider import Provider
 from quorate import Running
+
+from tests.lifecycle import native, tarball
+from tests.lifecycle.provider import Provider
+from tests.support.homes import make_home
 
 NAME = "lab"
 SUBNET = "198.51.100.0/24"
@@ -57,6 +55,7 @@ class Lab:
         self.provider = Provider(directory, SUBNET)
         self.provider.settings |= {"image": str(directory / "image"), "share": str(installation.cache)}
         self.logs.mkdir(exist_ok=True)
+        make_home(self.home)
         tarball.write_image(directory / "image", has_priority)
         if not self.tarball.exists():
             tarball.write_tree(installation, directory / "tree")

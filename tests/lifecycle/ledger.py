@@ -7,12 +7,10 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from harness import HERE
-
-# isort: split
-import native
-from lab import Host, Lab
-from watchers import repeating
+from tests.lifecycle import native
+from tests.lifecycle.lab import Host, Lab
+from tests.lifecycle.watchers import repeating
+from tests.support.paths import ROOT
 
 FIRST_ROWS = 500
 # The load's keyspace. Another one would add a rebuild and two repairs for each node.
@@ -31,7 +29,7 @@ class Ledger:
         options = "speculative_retry = 'NONE' AND read_repair = 'NONE'"
         statements.append(f"CREATE TABLE IF NOT EXISTS {KEYSPACE}.ledger (id bigint PRIMARY KEY) WITH {options}")
         lab.save_driver_login()
-        driver = [lab.installation.python, HERE.parent / "cassandra/cql.py", lab.cql_access, lab.nodes[0].address]
+        driver = [lab.installation.python, ROOT / "tests/cassandra/cql.py", lab.cql_access, lab.nodes[0].address]
         subprocess.run([*driver, *statements], check=True, timeout=300)
         self.write(lab.nodes[0], FIRST_ROWS)
 

@@ -13,17 +13,15 @@ import time
 import traceback
 from pathlib import Path
 
-from harness import REPOSITORY
-
-# isort: split
-import cluster_tests
-import healing_tests
-import provider_tests
-import releases
 from archive import make_archives
 from install import DEFAULT_CACHE, DEFAULT_VERSION, Missing, install
-from lab import Lab
-from watchers import password_stays_secret
+
+from tests.lifecycle import cluster_tests, healing_tests, provider_tests
+from tests.lifecycle.lab import Lab
+from tests.lifecycle.watchers import password_stays_secret
+from tests.machines import releases
+from tests.support.network import ip
+from tests.support.paths import QUORATE, ROOT
 
 # The tests of healing use the cluster of `create`, and leave it whole.
 CLUSTER_TESTS = list(dict.fromkeys(["create", *healing_tests.TESTS, *cluster_tests.TESTS]))
@@ -32,9 +30,8 @@ NAMES = [*provider_tests.TESTS, *CLUSTER_TESTS]
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, epilog=f"tests: {', '.join(NAMES)}")
-    binary = os.environ.get("QUORATE_BIN", REPOSITORY / "target/debug/quorate")
     parser.add_argument("--version", choices=("4.1.9", DEFAULT_VERSION), default=DEFAULT_VERSION)
-    parser.add_argument("--quorate", type=Path, default=binary, help="the program under test")
+    parser.add_argument("--quorate", type=Path, default=QUORATE, help="the program under test")
     parser.add_argument("--hold", action="store_true", help="keep the machines until Ctrl-C, and the logs")
     parser.add_argument("--no-priority", action="store_true", help="do not raise the priority of the servers")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
@@ -57,7 +54,7 @@ def run_test(name: str, args: argparse.Namespace) -> None:
 
 
 def run_inside(args: argparse.Namespace) -> int:
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    ip("link", "set", "lo", "up")
     passed, is_cluster_broken = 0, False
     for name in args.tests:
         if is_cluster_broken:
@@ -97,9 +94,9 @@ def prepare(args: argparse.Namespace) -> None:
 
 def run_isolated(args: argparse.Namespace) -> int:
     """Runs this program again in namespaces of its own, so that no process or address outlives it."""
-    directory = REPOSITORY / "target/lifecycle" / f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}"
+    directory = ROOT / "target/lifecycle" / f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}"
     directory.mkdir(parents=True)
-    again = [sys.executable, "-u", __file__, "--inside", str(directory)]
+    again = [sys.executable, "-u", "-m", __spec__.name, "--inside", str(directory)]
     words = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--pid", "--mount-proc", "--kill-child"]
     # The shell stays as the first process, to reap orphans.
     with subprocess.Popen([*words, "sh", "-c", '"$@"; exit', "sh", *again, *sys.argv[1:]]) as inner:

@@ -7,9 +7,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from harness import REPOSITORY
+from tests.support.paths import ROOT
 
-PROGRAM = REPOSITORY / "plugins" / "providers" / "netns.py"
+PROGRAM = ROOT / "plugins" / "providers" / "netns.py"
 
 Machine = dict[str, Any]
 

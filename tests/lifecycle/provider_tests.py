@@ -10,7 +10,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from provider import Provider, output
+from tests.lifecycle.provider import Provider, output
 
 NETWORK = "203.0.113"
 SUBNET = f"{NETWORK}.0/24"

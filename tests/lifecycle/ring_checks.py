@@ -5,7 +5,7 @@ import collections
 import re
 from typing import Any
 
-from lab import NAME, Host, Lab
+from tests.lifecycle.lab import NAME, Host, Lab
 
 RING_SIZE = 2**64
 

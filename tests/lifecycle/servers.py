@@ -6,20 +6,20 @@ import re
 import shutil
 import ssl
 import subprocess
-import sys
 import tempfile
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from harness import REPOSITORY
-
-# isort: split
-from client import Client, wait_for
-from lab import JOB_TIMEOUT, NAME, Lab
-from provider import PROGRAM
 from quorate import Running
+
+from tests.lifecycle.lab import JOB_TIMEOUT, NAME, Lab
+from tests.lifecycle.provider import PROGRAM
+from tests.support.client import Client
+from tests.support.homes import make_home
+from tests.support.postgres import Postgres
+from tests.support.waits import wait_for
 
 # The address of the machines' bridge.
 ADDRESS = "198.51.100.1"
@@ -27,13 +27,10 @@ ADDRESS = "198.51.100.1"
 
 @contextlib.contextmanager
 def database() -> Iterator[str]:
-    """Yields the URL of an empty PostgreSQL database, whose server ends with its standard input."""
-    script = 'url=$QUORATE_TEST_POSTGRES; psql -Xq $url/postgres -c "CREATE DATABASE lab" && echo $url/lab && cat'
-    words = [sys.executable, REPOSITORY / "tests/server/postgres.py", "sh", "-c", script]
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        url = process.stdout.readline().strip()
-        assert url, "PostgreSQL has not started"
-        yield url
+    """Yields the URL of an empty PostgreSQL database."""
+    with tempfile.TemporaryDirectory(prefix="quorate-postgres-") as directory, Postgres(Path(directory)) as postgres:
+        postgres.sql("CREATE DATABASE lab OWNER tester")
+        yield f"postgres://tester@127.0.0.1:{postgres.port}/lab"
 
 
 class Server:
@@ -49,8 +46,8 @@ class Server:
             shutil.copy(file, self.home / "secrets")
         (self.home / "secrets" / PROGRAM.name).chmod(0o700)
         (self.home / "secrets/config").write_text("StrictHostKeyChecking yes\n")
-        for directory in ("cache", "machines"):
-            shutil.copytree(lab.home / directory, self.home / directory)
+        shutil.copytree(lab.home / "machines", self.home / "machines")
+        make_home(self.home)
 
     @contextlib.contextmanager
     def running(self, *options: str, listen: str = ADDRESS) -> Iterator[Running]:

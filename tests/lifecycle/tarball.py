@@ -5,12 +5,11 @@ import shutil
 import tarfile
 from pathlib import Path
 
-from harness import HERE
-
-# isort: split
 import jvm
 from install import Installation
 from node import NODETOOL_LOG, SERVER_LOG, Node, yaml_lines
+
+from tests.support.paths import ROOT
 
 HOME = Path("/opt/cassandra")
 
@@ -22,7 +21,7 @@ CHEAP_HASHES = "-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4"
 
 
 def write_tree(installation: Installation, tree: Path) -> None:
-    shutil.copytree(HERE / "files", tree)
+    shutil.copytree(ROOT / "tests/lifecycle/files", tree)
     for name in ("home", "lib", "tmp"):
         (tree / name).mkdir()
     node, conf = Node(HOME, "127.0.0.1", "dc1", "rack1"), tree / "conf"
@@ -49,6 +48,6 @@ def pack(tree: Path, tarball: Path) -> None:
 def write_image(image: Path, has_priority: bool) -> None:
     """Writes the provider's image, which schedules servers as `tests/cassandra/bin/server` does."""
     (image / "etc/default").mkdir(parents=True, exist_ok=True)
-    shutil.copy(HERE.parent / "cassandra/bin/prioritize", image / "etc")
+    shutil.copy(ROOT / "tests/cassandra/bin/prioritize", image / "etc")
     priority = "/etc/prioritize $$\n" if has_priority else ""
     (image / "etc/default/cassandra").write_text(f"{priority}echo 1000000 >/proc/$$/timerslack_ns\n")

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import native
-from lab import Host, Lab
+from tests.lifecycle import native
+from tests.lifecycle.lab import Host, Lab
 
 DEFAULT_LOGIN = ("cassandra", "cassandra")
 

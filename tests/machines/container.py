@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Self
 
-import network
 from node import NodeFault
+
+from tests.machines import network
 
 # The exit code with which systemd-nspawn asks to be started again.
 REBOOT = 133

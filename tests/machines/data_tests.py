@@ -7,11 +7,12 @@ import shutil
 import time
 from pathlib import Path
 
-from machine import DATA as DATA_DIRECTORY
-from machine import Machine
 from oracle import KEYSPACE, ROWS, TABLE, Oracle
-from sudoers import DATA, ROOT, SERVICE
-from testbed import Test, Testbed
+
+from tests.machines.machine import DATA as DATA_DIRECTORY
+from tests.machines.machine import Machine
+from tests.machines.sudoers import DATA, ROOT, SERVICE
+from tests.machines.testbed import Test, Testbed
 
 DAY = 86400
 

@@ -9,12 +9,13 @@ import subprocess
 import threading
 from pathlib import Path
 
-from container import Container
-from harness import FILES
 from install import HERE as CASSANDRA_TESTS
 from node import CQL_PORT, Node, listeners, process_has, yaml_lines
-from packages import java_package_name, tarball_name
-from releases import Release, append, edit, remove_settings, unknown_settings
+
+from tests.machines import FILES
+from tests.machines.container import Container
+from tests.machines.packages import java_package_name, tarball_name
+from tests.machines.releases import Release, append, edit, remove_settings, unknown_settings
 
 LOGIN = "ops"
 DATA = "/var/lib/cassandra"

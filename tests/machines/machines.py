@@ -9,13 +9,14 @@ from pathlib import Path
 from typing import Self
 
 from cluster import Cluster
-from container import Container, wait_until
-from machine import LOGIN, Machine, Setup
-from network import NETWORK
-from releases import Release
 from shape import Shape
 from sshd import make_key
-from supplies import Supplies
+
+from tests.machines.container import Container, wait_until
+from tests.machines.machine import LOGIN, Machine, Setup
+from tests.machines.network import NETWORK
+from tests.machines.releases import Release
+from tests.machines.supplies import Supplies
 
 PACKAGES = (Setup.INIT_SCRIPT, Setup.INIT_SCRIPT, Setup.UNIT)
 

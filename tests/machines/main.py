@@ -1,8 +1,6 @@
 """Tests of quorate on machines with systemd, for every release of Cassandra. README.md says what they need."""
 from __future__ import annotations
 
-import harness  # isort: skip
-
 import argparse
 import os
 import shutil
@@ -13,25 +11,23 @@ import time
 import traceback
 from pathlib import Path
 
-import network
-import supplies
-import table
-from container import own_cgroups, remove_cgroup
 from install import DEFAULT_CACHE, Missing
-from machines import Machines
 from node import NodeFault
-from suites import SUITES
-from testbed import Suite, Test, Testbed
 
-TARGET = harness.REPOSITORY / "target"
+from tests.machines import network, supplies, table
+from tests.machines.container import own_cgroups, remove_cgroup
+from tests.machines.machines import Machines
+from tests.machines.suites import SUITES
+from tests.machines.testbed import Suite, Test, Testbed
+from tests.support.paths import QUORATE, ROOT
 
 TEST_FAILURES = (AssertionError, NodeFault, OSError, LookupError, TypeError, ValueError, subprocess.SubprocessError)
 
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--quorate", type=Path, default=TARGET / "debug" / "quorate", help="the binary under test")
-    parser.add_argument("--cache", type=Path, default=TARGET / "machines", help="where images and packages are kept")
+    parser.add_argument("--quorate", type=Path, default=QUORATE, help="the binary under test")
+    parser.add_argument("--cache", type=Path, default=ROOT / "target/machines", help="the place of images and packages")
     parser.add_argument("--only", action="append", metavar="TEXT", help="run only tests whose name contains this")
     parser.add_argument("--keep", action="store_true", help="keep the logs of suites that pass too")
     parser.add_argument("--hold", action="store_true", help="keep each cluster up after its tests, until Ctrl-C")
@@ -132,7 +128,7 @@ def run_isolated(cache: Path) -> int:
     """Runs this program again in namespaces of its own, so that no process, mount or address outlives it."""
     run = cache / "runs" / f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}"
     words = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
-    with subprocess.Popen([*words, sys.executable, *sys.argv, "--inside", run]) as inner:
+    with subprocess.Popen([*words, sys.executable, *sys.orig_argv[1:], "--inside", run]) as inner:
         try:
             return inner.wait()
         finally:

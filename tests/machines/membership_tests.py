@@ -1,14 +1,15 @@
 """The commands that change the ring, on new machines that have neither Java nor Cassandra."""
 from __future__ import annotations
 
-from harness import FILES
-from machine import DATA, Machine, Setup
 from membership import check_seeds_are_members, under_load
 from oracle import KEYSPACE, Oracle
-from packages import java_package_name
-from sudoers import ROOT
-from testbed import Test, Testbed
-from upgrade_tests import APT, downloaded
+
+from tests.machines import FILES
+from tests.machines.machine import DATA, Machine, Setup
+from tests.machines.packages import java_package_name
+from tests.machines.sudoers import ROOT
+from tests.machines.testbed import Test, Testbed
+from tests.machines.upgrade_tests import APT, downloaded
 
 # What a tarball does not bring.
 FETCH_SCRIPT = """#!/bin/sh

@@ -3,10 +3,11 @@ from __future__ import annotations
 
 import re
 
-from machine import DATA, Machine
 from scenarios import RUN_TIMEOUT
-from sudoers import SERVICE
-from testbed import Test, Testbed
+
+from tests.machines.machine import DATA, Machine
+from tests.machines.sudoers import SERVICE
+from tests.machines.testbed import Test, Testbed
 
 # With one node down, every keyspace can spare a second one at this level.
 AT_ONE = ("--ignore-down-nodes", "--keep", "ONE")

@@ -5,9 +5,10 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from harness import FILES
 from install import program, run
-from releases import Release, append, edit
+
+from tests.machines import FILES
+from tests.machines.releases import Release, append, edit
 
 PACKAGE_PATHS = """CASSANDRA_HOME=/usr/share/cassandra
 CASSANDRA_CONF=/etc/cassandra

@@ -6,8 +6,9 @@ import json
 from events import JSON
 from oracle import KEYSPACE, ROWS
 from quorate import INSTEAD_OF_CQL, WAYS
-from sudoers import SERVICE
-from testbed import Test, Testbed
+
+from tests.machines.sudoers import SERVICE
+from tests.machines.testbed import Test, Testbed
 
 
 def topology_is_the_same_by_cql_and_nodetool(bed: Testbed) -> None:

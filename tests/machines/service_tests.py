@@ -4,10 +4,11 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from container import wait_until
 from scenarios import RUN_TIMEOUT
-from sudoers import ROOT, SERVICE
-from testbed import Test, Testbed
+
+from tests.machines.container import wait_until
+from tests.machines.sudoers import ROOT, SERVICE
+from tests.machines.testbed import Test, Testbed
 
 REBOOT = ("--reboot-command", "sudo -n systemctl reboot")
 

@@ -5,9 +5,9 @@ import re
 import shlex
 from typing import NamedTuple
 
-from harness import REPOSITORY
+from tests.support.paths import ROOT
 
-MANUAL = REPOSITORY / "docs" / "production-setup.md"
+MANUAL = ROOT / "docs" / "production-setup.md"
 
 
 class Sudoers(NamedTuple):

@@ -1,13 +1,8 @@
 """Which tests run on which cluster."""
-import data_tests
-import membership_tests
-import metadata_tests
-import reading_tests
-import service_tests
-import upgrade_tests
-from machine import Setup
-from releases import RELEASES
-from testbed import Suite
+from tests.machines import data_tests, membership_tests, metadata_tests, reading_tests, service_tests, upgrade_tests
+from tests.machines.machine import Setup
+from tests.machines.releases import RELEASES
+from tests.machines.testbed import Suite
 
 EVERY_RELEASE = reading_tests.TESTS + service_tests.TESTS + data_tests.TESTS
 

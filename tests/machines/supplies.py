@@ -7,10 +7,10 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
-import packages
-from harness import FILES, HERE
 from install import digest, fetch_jmxterm, locked, make_venv, program, run
-from releases import Release, build_tree
+
+from tests.machines import FILES, packages
+from tests.machines.releases import Release, build_tree
 
 SYSTEM_PACKAGES = "systemd,systemd-sysv,dbus,libpam-systemd,openssh-server,sudo,procps,curl,adduser"
 
@@ -48,7 +48,7 @@ def build_image(cache: Path) -> Path:
 
 
 def build_repository(cache: Path, jar_cache: Path, releases: list[Release]) -> Path:
-    recipes = [HERE / "releases.py", HERE / "packages.py", *sorted(FILES.iterdir())]
+    recipes = [FILES.parent / "releases.py", FILES.parent / "packages.py", *sorted(FILES.iterdir())]
     repository = cache / f"repository-{digest(*(path.read_text() for path in recipes))}"
     for outdated in set(cache.glob("repository-*")) - {repository}:
         shutil.rmtree(outdated)

@@ -4,11 +4,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from harness import REPOSITORY
-from releases import RELEASES
-from testbed import Suite, Test
+from tests.machines.releases import RELEASES
+from tests.machines.testbed import Suite, Test
+from tests.support.paths import ROOT
 
-MANUAL = REPOSITORY / "docs" / "reference" / "releases.md"
+MANUAL = ROOT / "docs" / "reference" / "releases.md"
 TABLE = re.compile(r"^\| command \| sudoers \|.*\n(?:\|.*\n)+", re.MULTILINE)
 
 PASSED, FAILED, NOT_RUN = "yes", "**fails**", "-"
@@ -52,6 +52,6 @@ def updated_manual(suites: Iterable[Suite], results: list[tuple[Suite, Test, boo
 
 def untested_commands(suites: Iterable[Suite]) -> set[str]:
     """Returns the bundled commands and scripts that have no row."""
-    plugins = REPOSITORY / "plugins"
+    plugins = ROOT / "plugins"
     bundled = {path.stem for path in [*plugins.glob("commands/*"), *plugins.glob("scripts/*.sh")]}
     return bundled - {row.split()[0] for suite in suites for test in suite.tests for row in test.rows}

@@ -7,12 +7,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from machine import Machine, Setup
-from machines import PACKAGES, Machines
 from oracle import Oracle, harmless
 from quorate import JOB_TIMEOUT, Quorate, Running
-from releases import Release
-from sudoers import Sudoers
+
+from tests.machines.machine import Machine, Setup
+from tests.machines.machines import PACKAGES, Machines
+from tests.machines.releases import Release
+from tests.machines.sudoers import Sudoers
 
 NAME = "test"
 

@@ -5,12 +5,13 @@ import hashlib
 import re
 
 from install import DEFAULT_CACHE, fetch_jars
-from machine import JVM_OPTIONS, Machine
 from oracle import KEYSPACE
-from packages import tarball_name
-from releases import RELEASES, Release, unknown_settings
-from sudoers import ROOT
-from testbed import Test, Testbed
+
+from tests.machines.machine import JVM_OPTIONS, Machine
+from tests.machines.packages import tarball_name
+from tests.machines.releases import RELEASES, Release, unknown_settings
+from tests.machines.sudoers import ROOT
+from tests.machines.testbed import Test, Testbed
 
 V3_0, V3_11, V4_0, V4_1, V5_0, V6_0 = RELEASES.values()
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Installs this commit with `cargo install --git` from a local URL, outside the checkout."""
 
 from __future__ import annotations
@@ -9,7 +8,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import ROOT, assert_runs_demo, new_cargo_home, new_user, run, run_tests
+from tests.packages.harness import assert_runs_demo, new_cargo_home, new_user, run_tests
+from tests.support.paths import ROOT
+from tests.support.processes import run
 
 TARGET = "wasm32-wasip2"
 

@@ -1,32 +1,23 @@
-"""What the tests of the packages share: running programs, the demo, and counting results."""
+"""What the tests of the packages share: the built files, the demo, and counting results."""
 
 from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 import tempfile
 import traceback
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-DIST = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").absolute() / "dist"
+from tests.support.paths import ROOT, TARGET
+from tests.support.processes import run
+
+DIST = TARGET / "dist"
 SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 
 Word = str | Path
 # A test gets an empty directory outside the checkout.
 Test = Callable[[Path], None]
-
-
-def run(*words: Word, cwd: Path | None = None, env: Mapping[str, str] | None = None) -> str:
-    """Runs a program that must succeed. Returns its standard output."""
-    ended = subprocess.run(
-        words, cwd=cwd, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
-    )
-    line = " ".join(map(str, words))
-    assert ended.returncode == 0, f"{line}: exit status {ended.returncode}\n{ended.stdout}{ended.stderr}"
-    return ended.stdout
 
 
 def package(pattern: str) -> Path:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Installs and runs the packages that `cargo xtask dist` has built. Needs root, for debootstrap and chroot."""
 
 from __future__ import annotations
@@ -9,7 +8,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import DIST, ROOT, SYSTEM_PATH, assert_runs_demo, new_user, package, run, run_tests, unpack_tarball
+from tests.packages.harness import DIST, SYSTEM_PATH, assert_runs_demo, new_user, package, run_tests, unpack_tarball
+from tests.support.paths import ROOT
+from tests.support.processes import run
 
 MAX_BINARY_BYTES = 50_000_000
 # Below the prefix, in every package.

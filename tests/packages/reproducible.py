@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Builds this commit's packages again in another place, and compares them with those of `cargo xtask dist`."""
 
 from __future__ import annotations
@@ -7,7 +6,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import ROOT, new_cargo_home, package, run, run_tests
+from tests.packages.harness import new_cargo_home, package, run_tests
+from tests.support.paths import ROOT
+from tests.support.processes import run
 
 
 def second_build_is_identical(directory: Path) -> None:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Compares the speed of the tarball's static musl binary with that of a glibc binary of the same commit.
 
 The binaries take turns against one simulated cluster. The verdict uses the median processor time, which other load
@@ -20,7 +19,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from harness import new_user, run, run_tests, unpack_tarball
+from tests.packages.harness import new_user, run_tests, unpack_tarball
+from tests.support.processes import run
 
 # The static binary may need this multiple of the other's processor time.
 MAX_RATIO = 1.2

@@ -20,7 +20,6 @@ from quorate_cloud import Connect, Json, serve
 from werkzeug import Request, Response
 from werkzeug.serving import make_server
 
-QUORATE = os.environ["QUORATE_BINARY"]
 TAG = "shop-1f"
 HOST_KEY = "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0\x20" + bytes(range(32))).decode()
 FINISHED = "[ 21.5] cloud-init[812]: Cloud-init v. 24.1 finished at Thu, 01 Jan 2026 00:00:21 +0000.\r\n"

@@ -5,11 +5,12 @@ import functools
 import os
 from typing import Any
 
-from harness import Cloud
 from moto.core import DEFAULT_ACCOUNT_ID
 from moto.ec2.models import ec2_backends
 from moto.moto_server.werkzeug_app import create_backend_app
 from werkzeug import Request, Response
+
+from tests.providers.harness import Cloud
 
 REGION = "us-east-1"
 IMAGE = "ami-12345678"

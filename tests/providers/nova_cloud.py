@@ -6,9 +6,10 @@ import re
 import uuid
 from pathlib import Path
 
-from harness import Cloud
 from quorate_cloud import Json
 from werkzeug import Request, Response
+
+from tests.providers.harness import Cloud
 
 PASSWORD = "made-up-password"
 PAGE_SIZE = 2

@@ -1,6 +1,6 @@
 """The tests that both cloud providers must pass."""
 
-from harness import BOOTED, FINISHED, HOST_KEY, TAG
+from tests.providers.harness import BOOTED, FINISHED, HOST_KEY, TAG
 
 
 class ProtocolCases:

@@ -8,9 +8,11 @@ from unittest import mock
 
 import boto3
 import ec2
-from harness import HOST_KEY, QUORATE, TAG, ProviderTest
-from moto_cloud import IMAGE, REGION, MotoCloud, error
-from protocol_cases import ProtocolCases
+
+from tests.providers.harness import HOST_KEY, TAG, ProviderTest
+from tests.providers.moto_cloud import IMAGE, REGION, MotoCloud, error
+from tests.providers.protocol_cases import ProtocolCases
+from tests.support.paths import QUORATE
 
 # A new session would parse the description of the API for each call.
 cached_session = functools.cache(boto3.Session)

@@ -8,10 +8,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import HOST_KEY, TAG
 from quorate_cloud import Json
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/how-to/write-a-provider.md"
+from tests.providers.harness import HOST_KEY, TAG
+from tests.support.paths import ROOT
+
+PAGE = ROOT / "docs/how-to/write-a-provider.md"
 
 
 def first_block(language: str) -> str:

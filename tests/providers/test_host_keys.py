@@ -5,8 +5,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import HOST_KEY, key_block
 from quorate_cloud import FirstBoot, Settings
+
+from tests.providers.harness import HOST_KEY, key_block
 
 
 def keys_on(console: str) -> list[str]:

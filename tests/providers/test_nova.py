@@ -1,9 +1,10 @@
 """Tests of the provider nova."""
 
 import nova
-from harness import TAG, ProviderTest
-from nova_cloud import PASSWORD, TASK, NovaCloud, error
-from protocol_cases import ProtocolCases
+
+from tests.providers.harness import TAG, ProviderTest
+from tests.providers.nova_cloud import PASSWORD, TASK, NovaCloud, error
+from tests.providers.protocol_cases import ProtocolCases
 
 
 class NovaTest(ProtocolCases, ProviderTest):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures `quorate serve` with many clusters and a long past. Needs sshd, ip and unshare."""
 from __future__ import annotations
 
@@ -9,7 +8,6 @@ import contextlib
 import os
 import random
 import re
-import signal
 import statistics
 import sys
 import tempfile
@@ -18,12 +16,15 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 
-import mock_clusters
-from bench_history import SNAPSHOT_INTERVAL, add_past, journal_shape
-from bench_load import EVENTS_PER_SECOND, open_loop, watchers
-from client import PATIENCE
-from harness import Server, environment
-from mock_cql import MockCql
+from tests.server.bench_history import SNAPSHOT_INTERVAL, add_past, journal_shape
+from tests.server.bench_load import EVENTS_PER_SECOND, open_loop, watchers
+from tests.server.mock_clusters import MockClusters
+from tests.server.mock_cql import MockCql
+from tests.support.homes import environment
+from tests.support.network import enter_network_namespace
+from tests.support.processes import exit_on_sigterm
+from tests.support.servers import Server
+from tests.support.waits import PATIENCE
 
 NODES = 6
 PROBE_INTERVAL = 15
@@ -65,7 +66,7 @@ def seconds_to_answer(server: Server) -> float:
 
 
 class Bench:
-    def __init__(self, args: argparse.Namespace, server: Server, mock: mock_clusters.MockClusters, cql: MockCql):
+    def __init__(self, args: argparse.Namespace, server: Server, mock: MockClusters, cql: MockCql):
         self.args, self.server, self.mock, self.cql = args, server, mock, cql
         self.names = [cluster.name for cluster in mock.clusters]
         self.tasks: list[str] = []
@@ -321,14 +322,14 @@ def arguments() -> argparse.Namespace:
 
 def main() -> int:
     args = arguments()
-    mock_clusters.enter_network_namespace()
+    enter_network_namespace()
     sys.stdout.reconfigure(line_buffering=True)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    exit_on_sigterm()
     print(f"{args.clusters} clusters of {NODES} nodes, on {len(os.sched_getaffinity(0))} cores shared with the mocks:")
     print("  a Python mock of the CQL port, probed directly, and one OpenSSH server with a shell script as nodetool")
     with contextlib.ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-bench-")))
-        mock = stack.enter_context(mock_clusters.MockClusters(directory, args.clusters, NODES))
+        mock = stack.enter_context(MockClusters(directory, args.clusters, NODES))
         cql = stack.enter_context(MockCql([cluster.hosts for cluster in mock.clusters]))
         server = stack.enter_context(Server(args.quorate.absolute(), directory))
         bench = Bench(args, server, mock, cql)

@@ -8,7 +8,8 @@ import time
 from collections.abc import AsyncIterator, Callable
 from urllib.parse import urlsplit
 
-from client import PATIENCE, Client
+from tests.support.client import Client
+from tests.support.waits import PATIENCE
 
 Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures a leader, its standby and their PostgreSQL, which has its default settings and fsync."""
 
 from __future__ import annotations
@@ -7,7 +6,6 @@ import argparse
 import contextlib
 import os
 import re
-import signal
 import statistics
 import subprocess
 import sys
@@ -17,12 +15,15 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bench import MB, NODES, PROBE_INTERVAL, Bench, cpu_seconds, proc_number
-from client import Client, wait_for
-from harness import Server
-from mock_clusters import MockClusters, enter_network_namespace
-from mock_cql import MockCql
-from postgres import Postgres
+from tests.server.bench import MB, NODES, PROBE_INTERVAL, Bench, cpu_seconds, proc_number
+from tests.server.mock_clusters import MockClusters
+from tests.server.mock_cql import MockCql
+from tests.support.client import Client
+from tests.support.network import enter_network_namespace
+from tests.support.postgres import Postgres
+from tests.support.processes import exit_on_sigterm
+from tests.support.servers import Server
+from tests.support.waits import wait_for
 
 # The default of `--max-running`.
 JOBS = 64
@@ -195,7 +196,7 @@ def main() -> int:
     parser.add_argument("--no-goals", action="store_true", help="do not fail for a missed goal, as with a debug binary")
     args = parser.parse_args()
     enter_network_namespace()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    exit_on_sigterm()
     print(f"{args.clusters} mock clusters of {NODES} nodes; all processes share {len(os.sched_getaffinity(0))} cores")
     with contextlib.ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorate-bench-")))

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from mocks import Mock
+from tests.server.mocks import Mock
 
 
 @dataclass

@@ -10,7 +10,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from client import PATIENCE, Answer, Client, Event
+from tests.support.client import Answer, Client, Event
+from tests.support.waits import PATIENCE
 
 T = TypeVar("T")
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills `quorate serve` at random moments, while many clusters have running and queued tasks.
 
 The nodes are a real sshd with shell scripts as nodetool and service, which log what they run.
@@ -25,10 +24,13 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from client import PATIENCE, wait_for
-from crash_clients import Follower, persistently, post_task
-from harness import Server, environment
-from mock_clusters import MockCluster, MockClusters, enter_network_namespace, machines
+from tests.server.crash_clients import Follower, persistently, post_task
+from tests.server.mock_clusters import MockCluster, MockClusters, machines
+from tests.support.homes import environment
+from tests.support.network import enter_network_namespace
+from tests.support.processes import exit_on_sigterm
+from tests.support.servers import Server
+from tests.support.waits import PATIENCE, wait_for
 
 NODES = 3
 SETTINGS = {"via": "nodetool", "stable": "100ms", "round-pause": "1s", "service": "service cassandra {verb}"}
@@ -113,7 +115,7 @@ class Crashes:
                 self.submit(*self.new_task(cluster))
 
     def feed(self) -> None:
-        while not self.is_ending.wait(0.5):
+        while not self.is_ending.wait(1):
             self.top_up()
 
     def spawn(self) -> None:
@@ -364,7 +366,7 @@ def main() -> int:
     if min(args.kills, args.clusters) < 1:
         parser.error("--kills and --clusters must be at least 1")
     enter_network_namespace()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    exit_on_sigterm()
     print(f"seed {args.seed}", flush=True)
     directory = Path(tempfile.mkdtemp(prefix="quorate-crashes-"))
     results = Results()

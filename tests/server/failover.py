@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Two servers share the work of `crashes.py`, while they and their PostgreSQL fail."""
 
 from __future__ import annotations
@@ -17,13 +16,15 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from client import PATIENCE, wait_for
-from commit_cutter import CommitCutter, Cut
-from crash_clients import AnyServer, is_ready, persistently
-from crashes import CHECKS, NODES, Crashes, Results, job_of
-from harness import Server
-from mock_clusters import MockClusters, enter_network_namespace, machines
-from postgres import PgBouncer, Postgres
+from tests.server.commit_cutter import CommitCutter, Cut
+from tests.server.crash_clients import AnyServer, is_ready, persistently
+from tests.server.crashes import CHECKS, NODES, Crashes, Results, job_of
+from tests.server.mock_clusters import MockClusters, machines
+from tests.support.network import enter_network_namespace
+from tests.support.postgres import PgBouncer, Postgres
+from tests.support.processes import exit_on_sigterm
+from tests.support.servers import Server
+from tests.support.waits import PATIENCE, wait_for
 
 LEADER_TIMEOUT = 4
 FREEZE_SECONDS = 60
@@ -279,7 +280,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
     args = parser.parse_args()
     enter_network_namespace()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    exit_on_sigterm()
     print(f"seed {args.seed}", flush=True)
     directory, results = Path(tempfile.mkdtemp(prefix="quorate-failover-")), Results()
     with ExitStack() as stack:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import multiprocessing
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -12,9 +11,10 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, Self
 
-from client import wait_for
-from mock_clusters import MockCluster, MockClusters, machines, program
-from mock_cql import GENERATION, PORT, Connection, integer
+from tests.server.mock_clusters import MockCluster, MockClusters, machines
+from tests.server.mock_cql import GENERATION, PORT, Connection, integer
+from tests.support.network import ip
+from tests.support.waits import wait_for
 
 NETWORK = "127.1.0.0/16"
 
@@ -113,7 +113,7 @@ class FaultyClusters(MockClusters):
                     )
                 elif not serves and node in listeners:
                     listeners.pop(node).close()
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(0.25)
 
     def commands_run(self) -> list[list[str]]:
         """Returns the commands that have changed a node."""
@@ -123,8 +123,8 @@ class FaultyClusters(MockClusters):
     def cut_off(self) -> Iterator[None]:
         """Makes all nodes unreachable, also for open connections."""
         route = ["unreachable", NETWORK, "table", "local"]
-        subprocess.run([program("ip", "iproute2"), "route", "add", *route], check=True)
+        ip("route", "add", *route)
         try:
             yield
         finally:
-            subprocess.run([program("ip", "iproute2"), "route", "delete", *route], check=True)
+            ip("route", "delete", *route)

@@ -1,64 +1,48 @@
-"""What each test of `api.py` gets, and the steps that several of them take."""
+"""The fixture of the API's tests, and the steps that several of them take."""
 
 from __future__ import annotations
 
-import ctypes
 import hashlib
-import os
-import subprocess
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
-from client import Client
-from harness import Server, SimulatedCluster
-from postgres import Postgres
+import pytest
 
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+from tests.support.client import Client
+from tests.support.paths import QUORATE
+from tests.support.postgres import Postgres
+from tests.support.servers import Server, SimulatedCluster
 
 # Nothing listens there in the tests' network namespace.
 NO_NODE = "127.0.0.9"
 
-# Records that the server writes by itself, or because it refused a request.
-UNREQUESTED_EVENTS = {"refused", "health", "alarm", "repair-alarm", "backup-alarm", "blind", "ring-read"}
-UNREQUESTED_EVENTS |= {"finding", "finding-changed", "racks-read"}
 
-
-def enter_network_namespace() -> None:
-    """Moves this process, which must have one thread, into a new namespace with only loopback."""
-    user, group = os.geteuid(), os.getegid()
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET | (CLONE_NEWUSER if user else 0)) != 0:
-        raise OSError(f"cannot make a network namespace: {os.strerror(ctypes.get_errno())}")
-    if user:
-        for name, text in (("uid_map", f"0 {user} 1"), ("setgroups", "deny"), ("gid_map", f"0 {group} 1")):
-            Path("/proc/self", name).write_text(text)
-    path = os.environ.get("PATH", "") + ":/usr/sbin:/sbin"
-    subprocess.run(["ip", "link", "set", "lo", "up"], env={"PATH": path}, check=True)
-    # A proxy of the machine is out of reach here.
-    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
-        del os.environ[name]
-
-
-@dataclass(frozen=True)
 class Ground:
-    """A test's directory, and two simulated clusters. All tests share those, and stop no node."""
+    """A test's directory, and the shared services, which start on first use. Tests stop no node."""
 
-    quorate: Path
-    directory: Path
-    prod: SimulatedCluster
-    test: SimulatedCluster
-    is_long: bool
-    # It has an empty database for each test that needs one.
-    postgres: Postgres
-    # Every server uses that database.
-    is_on_postgres: bool
+    def __init__(self, request: pytest.FixtureRequest, directory: Path) -> None:
+        self._fixture, self.directory = request.getfixturevalue, directory
+        self.is_long: bool = request.config.getoption("long")
+        self.is_on_postgres: bool = request.config.getoption("postgres")
 
     @property
+    def prod(self) -> SimulatedCluster:
+        return self._fixture("prod_cluster")
+
+    @property
+    def test(self) -> SimulatedCluster:
+        return self._fixture("test_cluster")
+
+    @property
+    def postgres(self) -> Postgres:
+        return self._fixture("postgres")
+
+    @cached_property
     def database(self) -> str:
-        return self.directory.name[:63]
+        """The name of a new database for this test."""
+        self.postgres.create_database(self.directory.name)
+        return self.directory.name
 
     def server(self, *options: str | Path, listen: str = "127.0.0.1:0") -> Server:
         """Returns a server that `with` starts."""
@@ -66,20 +50,10 @@ class Ground:
         return self.server_in(self.directory, *database, *options, listen=listen)
 
     def server_in(self, directory: Path, *options: str | Path, listen: str = "127.0.0.1:0") -> Server:
-        # All tests start at once, and may starve a heartbeat.
+        # A busy machine may starve a heartbeat.
         if "--database" in options and "--leader-timeout" not in options:
             options = (*options, "--leader-timeout", "2m")
-        server = Server(self.quorate, directory, *options, listen=listen)
-        server.make_home()
-        return server
-
-
-def compile_commands(quorate: Path, directory: Path) -> None:
-    """Fills the shared cache, so that tests which start together do not each compile."""
-    requests = {"configure": {"arguments": {"set": "a=1"}}, "restart": {}, "run": {"words": ["true"]}, "status": {}}
-    with Server(quorate, directory) as server, ThreadPoolExecutor() as pool:
-        add_idle_cluster(server.admin, "idle")
-        list(pool.map(lambda command: server.admin.submit("idle", command, **requests[command]), requests))
+        return Server(QUORATE, directory, *options, listen=listen)
 
 
 def suspend(admin: Client, cluster: str) -> None:
@@ -109,46 +83,3 @@ def past_events(client: Client, path: str = "events?after=0") -> list[Any]:
     """Returns the events of a stream up to now."""
     with client.events(f"{path}{'&' if '?' in path else '?'}follow=false") as stream:
         return list(stream)
-
-
-def state_of(server: Server) -> dict[str, Any]:
-    """Returns all that a request can change."""
-    admin = server.admin
-    audit = admin.items("audit?limit=1000")
-    return {
-        "audit": [it["body"] for it in audit if it["event"]["event"] not in UNREQUESTED_EVENTS],
-        "clusters": [{**it, "health": None} for it in admin.items("clusters")],
-        **{name: admin.items(name) for name in ("tasks", "schedules", "tokens")},
-        "files": sorted([*server.secrets.rglob("*"), *(server.home / "server/blobs").glob("*")]),
-    }
-
-
-@contextmanager
-def unchanged(server: Server) -> Iterator[None]:
-    """Checks that the requests in the block change nothing."""
-    before = state_of(server)
-    yield
-    after = state_of(server)
-    changes = {key: [it for it in after[key] if it not in before[key]] for key in after if after[key] != before[key]}
-    assert not changes, f"a refused request changed {changes}"
-
-
-class Failures:
-    """Collects failed assertions, so that one run shows all wrong rows of a table."""
-
-    def __init__(self) -> None:
-        self.texts: list[str] = []
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
-        if self.texts and isinstance(error, Exception | None):
-            raise AssertionError("\n".join(self.texts))
-
-    @contextmanager
-    def case(self, name: str = "") -> Iterator[None]:
-        try:
-            yield
-        except AssertionError as error:
-            self.texts.append(f"{name}: {error}"[:900])

@@ -2,18 +2,11 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 import shutil
-import subprocess
-import sys
 from pathlib import Path
-
-# The rings, the sshd and the nodes that can be restarted come from two other tiers.
-sys.path += [str(Path(__file__).resolve().parents[1] / tier) for tier in ("bench", "killed")]
 
 import machines
 import ring
-from install import program
 from sshd import MAX_STARTUPS, Sshd
 
 # Runs the program of the same name in the directory of the node's cluster.
@@ -22,17 +15,6 @@ address=${SSH_CONNECTION% *}
 address=${address##* }
 exec "${0%/*}/${address%.*}/${0##*/}" "$@"
 """
-
-
-def enter_network_namespace() -> None:
-    """Runs this program again in a namespace that has only loopback, unless it is in one."""
-    if os.environ.pop("QUORATE_TEST_NAMESPACE", None):
-        subprocess.run([program("ip", "iproute2"), "link", "set", "lo", "up"], check=True)
-        return
-    unshare = program("unshare", "util-linux")
-    user = [] if os.getuid() == 0 else ["--map-current-user", "--keep-caps"]
-    words = [unshare, "--net", *user, sys.executable, *sys.argv]
-    os.execve(unshare, words, os.environ | {"QUORATE_TEST_NAMESPACE": "1"})
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,7 +10,7 @@ import uuid
 from multiprocessing.sharedctypes import Synchronized
 from typing import Any, Self
 
-from mock_clusters import ring
+from tests.server.mock_clusters import ring
 
 PORT = 9042
 GENERATION = 1795308475

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import socket
 import socketserver
@@ -11,6 +12,7 @@ import time
 from contextlib import suppress
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler
+from pathlib import Path
 from typing import Any, Self
 
 ERROR, STARTUP, AUTHENTICATE, OPTIONS, SUPPORTED, AUTH_RESPONSE, AUTH_SUCCESS = 0, 1, 3, 5, 6, 15, 16
@@ -58,6 +60,12 @@ class Receiver(Mock):
         super().__init__(("127.0.0.1", 0), PostHandler)
         self.status = status
         self.posts: list[Post] = []
+
+
+def webhook_options(directory: Path, url: str, key: bytes) -> list[str | Path]:
+    (directory / "url").write_text(f"{url}\n")
+    (directory / "key").write_text(f"whsec_{base64.b64encode(key).decode()}\n")
+    return ["--webhook-url-file", directory / "url", "--webhook-secret-file", directory / "key"]
 
 
 class PostHandler(BaseHTTPRequestHandler):

@@ -1,6 +1,6 @@
 //! Runs the suite of the port on a real PostgreSQL, and tests what only that store has.
 //!
-//! `tests/server/postgres.py` starts one, and names it in `QUORATE_TEST_POSTGRES`.
+//! `tests/support/postgres.py` starts one, and names it in `QUORATE_TEST_POSTGRES`.
 use super::*;
 use crate::{
     Home, PinnedComponents, new_nonce,

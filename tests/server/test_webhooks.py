@@ -5,21 +5,14 @@ from __future__ import annotations
 import base64
 import hmac
 import time
-from pathlib import Path
 
-from client import wait_for
-from ground import Ground, add_idle_cluster
-from mocks import Receiver
-
-
-def webhook_options(directory: Path, url: str, key: bytes) -> list[str | Path]:
-    (directory / "url").write_text(f"{url}\n")
-    (directory / "key").write_text(f"whsec_{base64.b64encode(key).decode()}\n")
-    return ["--webhook-url-file", directory / "url", "--webhook-secret-file", directory / "key"]
+from tests.server.ground import Ground, add_idle_cluster
+from tests.server.mocks import Receiver, webhook_options
+from tests.support.waits import wait_for
 
 
-def delivery_survives_failures_and_restart(ground: Ground) -> None:
-    key = bytes(range(32))
+def test_delivery_survives_failures_and_restart(ground: Ground) -> None:
+    key, began = bytes(range(32)), int(time.time())
     with Receiver(status=500) as receiver:
         options = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", key)
 
@@ -44,11 +37,8 @@ def delivery_survives_failures_and_restart(ground: Ground) -> None:
         name, seconds, seq = post.headers["webhook-id"], post.headers["webhook-timestamp"], post.json["seq"]
         tag = hmac.digest(key, f"{name}.{seconds}.".encode() + post.body, "sha256")
         assert post.headers["webhook-signature"] == f"v1,{base64.b64encode(tag).decode()}"
-        assert post.path == "/hook" and abs(time.time() - int(seconds)) < 300
+        assert post.path == "/hook" and began <= int(seconds) <= time.time()
         assert post.json["audit_head"] == f"{seq}:{hashes[seq]}"
     # A repeat has the id and the body of the first try.
     tries = {(it.headers["webhook-id"], it.body) for it in receiver.posts if "pool" not in it.json}
     assert len(tries) == len(dict(tries)) == 4, tries
-
-
-TESTS = [delivery_survives_failures_and_restart]

@@ -3,42 +3,31 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import shutil
 import subprocess
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from client import Client, wait_for
-from ground import Ground, add_idle_cluster, yearly
-from harness import ROOT, Process, free_port
+from tests.server.ground import Ground, add_idle_cluster, yearly
+from tests.support.client import Client
+from tests.support.network import reserve_port
+from tests.support.paths import ROOT
+from tests.support.processes import Process
+from tests.support.tools import installed
+from tests.support.waits import wait_for
 
 MONITORING = ROOT / "host/server/monitoring"
 
 
-def install_prometheus() -> None:
-    """Unpacks Debian's programs if they are missing. Installing the package would start a service."""
-    if shutil.which("prometheus") and shutil.which("promtool"):
-        return
-    tools = ROOT / "target/tools/prometheus"
-    tools.mkdir(parents=True, exist_ok=True)
-    # Up to Debian 12, the first package has both programs.
-    for name in ("prometheus", "promtool"):
-        if not (tools / "usr/bin" / name).exists():
-            subprocess.run(["apt-get", "update", "-qq"], check=False)
-            with tempfile.TemporaryDirectory() as directory:
-                subprocess.run(["apt-get", "download", "-qq", name], cwd=directory, check=True)
-                subprocess.run(["dpkg-deb", "--extract", *Path(directory).glob("*.deb"), tools], check=True)
-    os.environ["PATH"] += f":{tools}/usr/bin"
+def program(name: str) -> Path:
+    return installed("prometheus") / "usr/bin" / name
 
 
 def promtool(*words: str, text: str = "") -> None:
     ended = subprocess.run(
-        ["promtool", *words], cwd=MONITORING, input=text, capture_output=True, text=True, check=False
+        [program("promtool"), *words], cwd=MONITORING, input=text, capture_output=True, text=True, check=False
     )
     assert ended.returncode == 0, f"promtool {' '.join(words)}:\n{ended.stdout}{ended.stderr}"
 
@@ -54,12 +43,12 @@ def queries_in(part: Any) -> Iterator[str]:
         yield from queries_in(item)
 
 
-def rules_pass_their_tests(_: Ground) -> None:
+def test_rules_pass_their_tests() -> None:
     promtool("check", "rules", "alerts.yml")
-    promtool("test", "rules", "alerts_test.yml")
+    promtool("test", "rules", "alerts_test.yml", "alerts_days_test.yml")
 
 
-def prometheus_scrapes_with_viewer_token(ground: Ground) -> None:
+def test_prometheus_scrapes_with_viewer_token(ground: Ground) -> None:
     directory = ground.directory
     with ground.server("--probe-interval", "1s") as server, Process(directory / "prometheus.log") as process:
         admin = server.admin
@@ -75,9 +64,9 @@ def prometheus_scrapes_with_viewer_token(ground: Ground) -> None:
         job = {"job_name": "quorate", "static_configs": [{"targets": [server.url.removeprefix("http://")]}]}
         job |= {"scrape_interval": "1s", "authorization": {"credentials_file": "token"}}
         (directory / "prometheus.yml").write_text(json.dumps({"scrape_configs": [job]}))
-        address = f"127.0.0.1:{free_port()}"
+        address = f"127.0.0.1:{reserve_port()}"
         words = [f"--config.file={directory}/prometheus.yml", f"--storage.tsdb.path={directory}/data"]
-        process.spawn(["prometheus", *words, f"--web.listen-address={address}"])
+        process.spawn([program("prometheus"), *words, f"--web.listen-address={address}"])
         process.wait_for_log("Server is ready to receive web requests")
 
         def values(query: str) -> list[float]:
@@ -110,6 +99,3 @@ def prometheus_scrapes_with_viewer_token(ground: Ground) -> None:
         named = set(re.findall(r"\bquorate_\w+", board + (MONITORING / "alerts.yml").read_text()))
         missing = named - set(re.findall(r"^# TYPE (\w+)", text, re.MULTILINE))
         assert not missing, f"the server has no metric {missing}"
-
-
-TESTS = [prometheus_scrapes_with_viewer_token, rules_pass_their_tests]

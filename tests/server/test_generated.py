@@ -8,17 +8,18 @@ permission for a shell, and the run with an admin's token has no nodes.
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
-from pathlib import Path
+import os
+from collections.abc import Iterator
 
-from client import Client
-from ground import Ground, add_idle_cluster, enter_network_namespace, yearly
-from harness import ROOT, Server, SimulatedCluster
+import pytest
 
-sys.path.append(str(ROOT / "tests/bench"))
-
-from install import DEFAULT_CACHE, make_venv
+from tests.server.ground import Ground, add_idle_cluster, yearly
+from tests.support.client import Client
+from tests.support.network import empty_network
+from tests.support.paths import QUORATE
+from tests.support.processes import run
+from tests.support.servers import Server, SimulatedCluster
+from tests.support.tools import installed
 
 ADMIN_ROUTES = (
     r"^(get_audit\w*|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
@@ -33,8 +34,10 @@ CHECKS = (
 REFUSALS = ["400", "401", "403", "404", "405", "406", "409", "412", "415", "422", "428", "429", "5xx"]
 
 
-def install_schemathesis() -> Path:
-    return make_venv(DEFAULT_CACHE, Path(__file__).with_name("requirements.txt")) / "bin/schemathesis"
+@pytest.fixture(autouse=True)
+def own_network() -> Iterator[None]:
+    with empty_network():
+        yield
 
 
 def generate(ground: Ground, server: Server, client: Client, selection: str, parameters: dict[str, object]) -> None:
@@ -43,22 +46,22 @@ def generate(ground: Ground, server: Server, client: Client, selection: str, par
     # 412 is a refusal too, and comes before the check of a cluster's settings.
     lines += ["[checks.negative_data_rejection]", f"expected-statuses = {json.dumps(REFUSALS)}"]
     (ground.directory / "schemathesis.toml").write_text("\n".join(lines))
-    words = [install_schemathesis(), "run", f"{server.url}/api/v1/openapi.json", "--checks", CHECKS, "--no-color"]
+    program = installed("schemathesis") / "bin/schemathesis"
+    words = [program, "run", f"{server.url}/api/v1/openapi.json", "--checks", CHECKS, "--no-color"]
     words += ["--header", f"Authorization: Bearer {client.token}", selection, ADMIN_ROUTES, "--request-timeout", "60"]
     words += ["--suppress-health-check", "all", "--generation-database", "none"]
     if ground.is_long:
         words += ["--phases", "examples,coverage,fuzzing", "--max-time", "600"]
     else:
         words += ["--phases", "examples,fuzzing", "--max-examples", "4", "--seed", "1", "--no-shrink"]
-    ended = subprocess.run(words, cwd=ground.directory, capture_output=True, text=True, check=False)
-    assert ended.returncode == 0, ended.stdout + ended.stderr
+    # The first run compiles its modules for the others.
+    run(*words, cwd=ground.directory, env=os.environ | {"PYTHONDONTWRITEBYTECODE": ""})
     assert server.is_running() and "panicked" not in server.log()
 
 
-def requests_of_operator(ground: Ground) -> None:
-    enter_network_namespace()
-    cluster = SimulatedCluster(ground.quorate, ground.directory, "own")
-    with cluster, ground.server("--rate-limit", "100000") as server:
+def test_requests_of_operator(ground: Ground) -> None:
+    cluster = SimulatedCluster(QUORATE, ground.directory, "own")
+    with cluster, ground.server_in(ground.directory, "--rate-limit", "100000") as server:
         admin = server.admin
         server.add_cluster(cluster)
         task = admin.wait_for_task(admin.submit("own", "status"))["id"]
@@ -72,14 +75,10 @@ def requests_of_operator(ground: Ground) -> None:
         assert "task-queued" in events, f"the requests did not reach the handlers: {events}"
 
 
-def requests_of_admin(ground: Ground) -> None:
-    enter_network_namespace()
-    with ground.server("--rate-limit", "100000") as server:
+def test_requests_of_admin(ground: Ground) -> None:
+    with ground.server_in(ground.directory, "--rate-limit", "100000") as server:
         add_idle_cluster(server.admin, "idle")
         server.admin.create_token("spare", "viewer")
         parameters = {"path.cluster": "idle", "path.token": "spare", "header.If-Match": "*"}
         generate(ground, server, server.admin, "--include-operation-id-regex", parameters)
         assert "spare" not in [it["name"] for it in server.admin.items("tokens")], "no request reached a handler"
-
-
-TESTS = [requests_of_operator, requests_of_admin]

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from client import wait_for
-from ground import Ground, past_events
-from harness import free_port
-from mocks import CqlPort
+from tests.server.ground import Ground, past_events
+from tests.server.mocks import CqlPort
+from tests.support.network import reserve_port
+from tests.support.waits import wait_for
 
 
-def six_states_are_told_apart(ground: Ground) -> None:
+def test_six_states_are_told_apart(ground: Ground) -> None:
     with ground.server("--probe-interval", "200ms") as server, ExitStack() as stack:
-        admin, port = server.admin, free_port()
+        admin, port = server.admin, reserve_port()
         added = server.add_cluster(ground.prod)
         addresses = [it["address"] for it in added["nodes"]]
         first, second, third = (stack.enter_context(CqlPort(address, port, "right")) for address in addresses)
@@ -57,7 +57,7 @@ def six_states_are_told_apart(ground: Ground) -> None:
         assert [it.data["nodes"] for it in events if it.name == "alarm"][-1] == []
 
 
-def broken_tunnel_is_not_nodes_fault(ground: Ground) -> None:
+def test_broken_tunnel_is_not_nodes_fault(ground: Ground) -> None:
     with ground.server("--probe-interval", "1s") as server:
         server.add_cluster(ground.test)
 
@@ -70,6 +70,3 @@ def broken_tunnel_is_not_nodes_fault(ground: Ground) -> None:
         wait_for("ERROR", lambda: states() == {"ERROR"})
         wait_for("the cause", lambda: server.admin.get("clusters/test/health")["problem"])
         assert "DOWN" not in {it.data["state"] for it in past_events(server.admin) if it.name == "health"}
-
-
-TESTS = [six_states_are_told_apart, broken_tunnel_is_not_nodes_fault]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A PostgreSQL server for one run of tests, and PgBouncer.
 
 As a program, it runs the command in its arguments with QUORATE_TEST_POSTGRES set to such a server.
@@ -19,8 +18,9 @@ import tempfile
 from pathlib import Path
 from typing import Self
 
-from harness import Process, free_port
-from key_pairs import make_pair
+from tests.support.key_pairs import make_pair
+from tests.support.network import reserve_port
+from tests.support.processes import Process, exit_on_sigterm
 
 # Both programs refuse to run as root. In a user namespace they have another id, and the same files.
 NOT_AS_ROOT = ["unshare", "--map-user=65534", "--map-group=65534"] if os.geteuid() == 0 else []
@@ -53,7 +53,7 @@ class Postgres(Process):
 
     def __init__(self, directory: Path, *settings: str) -> None:
         super().__init__(directory / "postgres.log")
-        self.directory, self.data, self.port = directory, directory / "postgres", free_port()
+        self.directory, self.data, self.port = directory, directory / "postgres", reserve_port()
         self.settings = list(settings)
         self.password, self.password_file = secrets.token_urlsafe(), directory / "postgres-password"
         self.authority = directory / "postgres-ca.pem"
@@ -129,7 +129,7 @@ class PgBouncer(Process):
 
     def __init__(self, postgres: Postgres) -> None:
         super().__init__(postgres.directory / "pgbouncer.log")
-        self.postgres, self.port = postgres, free_port()
+        self.postgres, self.port = postgres, reserve_port()
 
     def __enter__(self) -> Self:
         users, settings = (self.postgres.directory / name for name in ("pgbouncer-users", "pgbouncer.ini"))
@@ -145,7 +145,7 @@ class PgBouncer(Process):
 
 
 def main() -> int:
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    exit_on_sigterm()
     with tempfile.TemporaryDirectory(prefix="quorate-postgres-") as directory, Postgres(Path(directory)) as postgres:
         variables = os.environ | {"QUORATE_TEST_POSTGRES": f"postgres://tester@127.0.0.1:{postgres.port}"}
         return subprocess.run(sys.argv[1:], env=variables, check=False).returncode

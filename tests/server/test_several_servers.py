@@ -12,12 +12,13 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from client import Client, wait_for
-from commit_cutter import CommitCutter, Cut
-from ground import NO_NODE, Ground, add_idle_cluster
-from harness import Server, SimulatedCluster, free_port
-from mocks import Receiver
-from webhooks import webhook_options
+from tests.server.commit_cutter import CommitCutter, Cut
+from tests.server.ground import NO_NODE, Ground, add_idle_cluster
+from tests.server.mocks import Receiver, webhook_options
+from tests.support.client import Client
+from tests.support.network import reserve_port
+from tests.support.servers import Server, SimulatedCluster
+from tests.support.waits import wait_for
 
 
 def url_of(server: Server) -> str:
@@ -61,7 +62,7 @@ def group(ground: Ground, **options: list[str | Path]) -> Iterator[Group]:
     with ExitStack() as stack:
         servers = {}
         for name, own in options.items():
-            database, listen = ground.postgres.options(ground.database), f"0.0.0.0:{free_port()}"
+            database, listen = ground.postgres.options(ground.database), f"0.0.0.0:{reserve_port()}"
             server = ground.server_in(ground.directory / name, *database, *own, listen=listen)
             server.options += ["--name", name, "--advertise-url", url_of(server)]
             servers[name] = stack.enter_context(server)
@@ -73,7 +74,7 @@ def group(ground: Ground, **options: list[str | Path]) -> Iterator[Group]:
         yield made
 
 
-def standby_answers_or_sends_clients_on(ground: Ground) -> None:
+def test_standby_answers_or_sends_clients_on(ground: Ground) -> None:
     with group(ground, a=[], b=[]) as it:
         assert "is a standby in pool default (leader: a)" in it.servers["b"].log()
         assert not (it.servers["b"].home / "server/admin-token").exists()
@@ -104,7 +105,7 @@ def standby_answers_or_sends_clients_on(ground: Ground) -> None:
         wait_for("the fleet's page", lambda: b"on another server" in it["b"].request("GET", "/", headers=cookie).body)
 
 
-def one_key_makes_one_task_on_any_server(ground: Ground) -> None:
+def test_one_key_makes_one_task_on_any_server(ground: Ground) -> None:
     with group(ground, a=[], b=[]) as it, ThreadPoolExecutor(4) as pool:
         add_idle_cluster(it["a"], "idle")
         body = {"cluster": "idle", "request": {"command": "status"}}
@@ -116,7 +117,7 @@ def one_key_makes_one_task_on_any_server(ground: Ground) -> None:
         assert len(it["b"].items("tasks")) == 10
 
 
-def each_pool_has_its_own_leader(ground: Ground) -> None:
+def test_each_pool_has_its_own_leader(ground: Ground) -> None:
     with group(ground, a=["--pool", "eu"], b=["--pool", "eu,us"]) as it:
         assert it.leaders("a") == {"eu": "a", "us": "b"}
         settings, _ = (server.copy_login(ground.prod) for server in it.servers.values())
@@ -137,7 +138,7 @@ def each_pool_has_its_own_leader(ground: Ground) -> None:
         it["a"].request("PUT", "servers/a/drain").expect_problem(409, "no-standby")
 
 
-def standby_that_has_the_secrets_takes_over(ground: Ground) -> None:
+def test_standby_that_has_the_secrets_takes_over(ground: Ground) -> None:
     with group(ground, a=["--pool", "eu"], b=["--pool", "eu"], c=["--pool", "eu,us"]) as it:
         it.add_cluster("a", ground.prod, pool="eu")
         it.add_cluster("c", ground.test, pool="us")
@@ -160,7 +161,7 @@ def standby_that_has_the_secrets_takes_over(ground: Ground) -> None:
         assert wait_for("a leader", lambda: it.leaders("b")["eu"]) == "c"
 
 
-def failed_canary_stops_tasks_of_other_pools(ground: Ground) -> None:
+def test_failed_canary_stops_tasks_of_other_pools(ground: Ground) -> None:
     with group(ground, a=["--pool", "eu"], b=["--pool", "us"]) as it:
         it.add_cluster("a", ground.prod, pool="eu")
         it.add_cluster("b", ground.test, pool="us")
@@ -170,7 +171,7 @@ def failed_canary_stops_tasks_of_other_pools(ground: Ground) -> None:
         assert "went first" in it["b"].wait_for_task(follower["id"], "stopped")["error"]["text"], canary
 
 
-def stress_ends_with_the_leadership(ground: Ground) -> None:
+def test_stress_ends_with_the_leadership(ground: Ground) -> None:
     with group(ground, a=[], b=[]) as it, ThreadPoolExecutor() as pool:
         it.add_cluster("a", ground.test)
         stress = pool.submit(it.run, "b", "stress", "-c", "test", "--rate", "1", "--duration", "100s")
@@ -179,11 +180,11 @@ def stress_ends_with_the_leadership(ground: Ground) -> None:
         assert "no longer leads test" in stress.result().stderr, stress.result()
 
 
-def loss_of_only_a_jobs_records_is_a_rollback(ground: Ground) -> None:
+def test_loss_of_only_a_jobs_records_is_a_rollback(ground: Ground) -> None:
     with group(ground, a=[]) as it:
         it.add_cluster("a", ground.prod)
         gate = ground.directory / "gate"
-        command = f"touch {gate}; while test -e {gate}; do sleep 0.1; done"
+        command = f"touch {gate}; while test -e {gate}; do sleep 0.3; done"
         task = it["a"].submit("prod", "run", arguments={"command": command}, impact="none", strategy="one")
         wait_for("the command", gate.exists)
         lose_last = "UPDATE job SET length = length - 1; DELETE FROM job_record WHERE seq = (SELECT length FROM job)"
@@ -194,7 +195,7 @@ def loss_of_only_a_jobs_records_is_a_rollback(ground: Ground) -> None:
         assert not gate.exists(), "another node has begun"
 
 
-def token_follows_no_redirect_without_tls(ground: Ground) -> None:
+def test_token_follows_no_redirect_without_tls(ground: Ground) -> None:
     database = ground.postgres.options(ground.database)
     first, second = (ground.server_in(ground.directory / it, *database, "--name", it) for it in "ab")
     with first, second:
@@ -204,7 +205,7 @@ def token_follows_no_redirect_without_tls(ground: Ground) -> None:
             assert done.returncode == code and ("without TLS" in done.stderr) == bool(code), done
 
 
-def drain_and_shutdown_hand_over(ground: Ground) -> None:
+def test_drain_and_shutdown_hand_over(ground: Ground) -> None:
     with Receiver() as receiver:
         hook = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", bytes(32))
         with group(ground, a=hook, b=hook) as it:
@@ -232,7 +233,7 @@ def drain_and_shutdown_hand_over(ground: Ground) -> None:
         assert list(elected.values()) == ["a", "b", "a"], elected
 
 
-def replaced_webhook_sender_stops_its_retries(ground: Ground) -> None:
+def test_replaced_webhook_sender_stops_its_retries(ground: Ground) -> None:
     with Receiver(status=500) as receiver:
         hook = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", bytes(32))
         with group(ground, a=hook) as it:
@@ -243,10 +244,10 @@ def replaced_webhook_sender_stops_its_retries(ground: Ground) -> None:
             wait_for("a later event", lambda: receiver.posts[-1].json["seq"] > receiver.posts[0].json["seq"])
 
 
-def retry_whose_commit_is_cut_is_not_repeated(ground: Ground) -> None:
+def test_retry_whose_commit_is_cut_is_not_repeated(ground: Ground) -> None:
     gate, failed = ground.directory / "gate", ground.directory / "failed"
     command = f"test -e {failed} || ! echo $QUORATE_ACTION >{failed} || exit 1"
-    command += f"; touch {gate}; while test -e {gate}; do sleep 0.1; done"
+    command += f"; touch {gate}; while test -e {gate}; do sleep 0.3; done"
     with (
         CommitCutter(ground.postgres.port) as proxy,
         ground.server_in(ground.directory, *ground.postgres.options(ground.database, proxy.port)) as server,
@@ -267,11 +268,11 @@ def retry_whose_commit_is_cut_is_not_repeated(ground: Ground) -> None:
     gate.unlink()
 
 
-def client_outlives_the_leader(ground: Ground) -> None:
+def test_client_outlives_the_leader(ground: Ground) -> None:
     with group(ground, a=["--leader-timeout", "20s"], b=[]) as it, ThreadPoolExecutor() as pool:
         it.add_cluster("a", ground.prod)
         gate, log = ground.directory / "gate", ground.directory / "ran"
-        command = f"echo begun >>{log}; until test -e {gate}; do sleep 0.1; done; echo ended"
+        command = f"echo begun >>{log}; until test -e {gate}; do sleep 0.3; done; echo ended"
         running = pool.submit(it.output, "ab", "run", "-c", "prod", "--impact", "none", "--command", command)
         try:
             wait_for("the command", lambda: log.exists() or running.done() and running.result())
@@ -290,27 +291,10 @@ def client_outlives_the_leader(ground: Ground) -> None:
         assert failed.returncode != 0 and all(url_of(server) in failed.stderr for server in it.servers.values()), failed
 
 
-def server_on_sqlite_has_no_standby(ground: Ground) -> None:
+def test_server_on_sqlite_has_no_standby(ground: Ground) -> None:
     with ground.server_in(ground.directory) as server:
         body = {"settings": {"seed-host": NO_NODE, "pool": "eu"}}
         server.admin.request("PUT", "clusters/idle?check=false", body).expect(201)
         [own] = server.admin.get("servers")["servers"]
         assert (own["state"], own["leads"]) == ("leader", ["eu"]), own
         server.admin.request("PUT", f"servers/{own['name']}/drain").expect_problem(409, "no-standby")
-
-
-TESTS = [
-    standby_answers_or_sends_clients_on,
-    one_key_makes_one_task_on_any_server,
-    each_pool_has_its_own_leader,
-    standby_that_has_the_secrets_takes_over,
-    failed_canary_stops_tasks_of_other_pools,
-    stress_ends_with_the_leadership,
-    loss_of_only_a_jobs_records_is_a_rollback,
-    token_follows_no_redirect_without_tls,
-    drain_and_shutdown_hand_over,
-    replaced_webhook_sender_stops_its_retries,
-    retry_whose_commit_is_cut_is_not_repeated,
-    client_outlives_the_leader,
-    server_on_sqlite_has_no_standby,
-]

@@ -5,26 +5,12 @@ from __future__ import annotations
 import http.client
 import json
 import ssl
-import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 from urllib.parse import urlsplit
 
-T = TypeVar("T")
-
-# The most seconds that anything may take, on a busy machine.
-PATIENCE = 120.0
-
-
-def wait_for(what: str, find: Callable[[], T | None], seconds: float = PATIENCE) -> T:
-    """Polls until `find` returns something true, and returns that."""
-    deadline, pause = time.monotonic() + seconds, 0.02
-    while not (found := find()):
-        assert time.monotonic() < deadline, f"waited {seconds:.0f} s for {what}"
-        time.sleep(pause)
-        pause = min(1.2 * pause, 0.25)
-    return found
+from tests.support.waits import PATIENCE, wait_for
 
 
 @dataclass(frozen=True)

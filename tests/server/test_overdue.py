@@ -5,11 +5,10 @@ from __future__ import annotations
 import sqlite3
 from contextlib import closing
 
-from client import wait_for
-from ground import Ground, add_idle_cluster, past_events
-from harness import Server
-from mocks import Receiver
-from webhooks import webhook_options
+from tests.server.ground import Ground, add_idle_cluster, past_events
+from tests.server.mocks import Receiver, webhook_options
+from tests.support.servers import Server
+from tests.support.waits import wait_for
 
 
 def watch_longer(ground: Ground, server: Server, days: int) -> None:
@@ -30,7 +29,7 @@ def wait_for_metric(server: Server, line: str) -> None:
     wait_for(line, lambda: f"\nquorate_{line}" in server.admin.request("GET", "/metrics").body.decode())
 
 
-def repair_alarm_is_posted_once_for_each_change(ground: Ground) -> None:
+def test_repair_alarm_is_posted_once_for_each_change(ground: Ground) -> None:
     with Receiver(status=200) as receiver:
         options = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", bytes(32))
 
@@ -58,7 +57,7 @@ def repair_alarm_is_posted_once_for_each_change(ground: Ground) -> None:
             assert posted() == [(["shop"], []), ([], ["shop"]), ([], [])]
 
 
-def backup_is_overdue_only_with_a_schedule(ground: Ground) -> None:
+def test_backup_is_overdue_only_with_a_schedule(ground: Ground) -> None:
     with ground.server("--probe-interval", "500ms") as server:
 
         def alarms() -> list[tuple[str, bool]]:
@@ -79,6 +78,3 @@ def backup_is_overdue_only_with_a_schedule(ground: Ground) -> None:
         server.admin.request("DELETE", "schedules/often", headers={"If-Match": "*"}).expect(204)
         wait_for("its end", lambda: len(alarms()) >= 2)
         assert alarms() == [("idle", True), ("idle", False)]
-
-
-TESTS = [repair_alarm_is_posted_once_for_each_change, backup_is_overdue_only_with_a_schedule]

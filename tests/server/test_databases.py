@@ -10,10 +10,12 @@ import socket
 import subprocess
 from typing import Any
 
-from client import Client, wait_for
-from ground import Failures, Ground, add_idle_cluster, past_events, upload, yearly
-from harness import ROOT, Server
-from key_pairs import make_pair
+from tests.server.ground import Ground, add_idle_cluster, past_events, upload, yearly
+from tests.support.client import Client
+from tests.support.key_pairs import make_pair
+from tests.support.paths import ROOT
+from tests.support.servers import Server
+from tests.support.waits import wait_for
 
 
 def expect_refusal(done: subprocess.CompletedProcess[str], *texts: str) -> None:
@@ -24,7 +26,7 @@ def serve(server: Server, *options: str) -> subprocess.CompletedProcess[str]:
     return server.run("serve", "--listen", "127.0.0.1:0", *options)
 
 
-def bad_database_is_named_without_its_password(ground: Ground) -> None:
+def test_bad_database_is_named_without_its_password(ground: Ground) -> None:
     postgres, name, server = ground.postgres, ground.database, ground.server_in(ground.directory)
     url, login = postgres.options(name)[1], postgres.options(name)[2:]
     wrong, other_ca = secrets.token_hex(), make_pair(ground.directory, "other").certificate
@@ -47,12 +49,10 @@ def bad_database_is_named_without_its_password(ground: Ground) -> None:
         (postgres.options(name, port=1), "refused"),
         (["--pool", "eu"], "--database"),
     ]
-    with Failures() as failures:
-        for options, text in cases:
-            with failures.case(text):
-                done = server.run("serve", "--listen", "127.0.0.1:0", *options, WRONG=wrong)
-                expect_refusal(done, text)
-                assert wrong not in done.stdout + done.stderr and postgres.password not in done.stderr
+    for options, text in cases:
+        done = server.run("serve", "--listen", "127.0.0.1:0", *options, WRONG=wrong)
+        expect_refusal(done, text)
+        assert wrong not in done.stdout + done.stderr and postgres.password not in done.stderr
     with ground.server_in(ground.directory, *postgres.options(name)):
         is_encrypted = (
             f"SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE datname = '{name}'"
@@ -62,7 +62,7 @@ def bad_database_is_named_without_its_password(ground: Ground) -> None:
     assert postgres.sql("SELECT has_table_privilege('quorate', 'record', 'UPDATE, DELETE')", name) == ["f"]
 
 
-def provider_does_not_get_the_database_password(ground: Ground) -> None:
+def test_provider_does_not_get_the_database_password(ground: Ground) -> None:
     options = [*ground.postgres.options(ground.database)[:-1], "env:DB_LOGIN"]
     server, seen = ground.server_in(ground.directory, *options), ground.directory / "seen"
     server.variables = {"DB_LOGIN": ground.postgres.password, "CLOUD_LOGIN": "kept"}
@@ -74,7 +74,7 @@ def provider_does_not_get_the_database_password(ground: Ground) -> None:
     assert set(seen.read_text().splitlines()) == {"hidden kept"}
 
 
-def frozen_first_host_is_passed_over(ground: Ground) -> None:
+def test_frozen_first_host_is_passed_over(ground: Ground) -> None:
     options = ground.postgres.options(ground.database)
     # It accepts connections, and never answers.
     with socket.create_server(("127.0.0.1", 0)) as frozen:
@@ -83,7 +83,7 @@ def frozen_first_host_is_passed_over(ground: Ground) -> None:
             add_idle_cluster(server.admin, "idle")
 
 
-def home_is_tied_to_its_database(ground: Ground) -> None:
+def test_home_is_tied_to_its_database(ground: Ground) -> None:
     postgres, options = ground.postgres, ground.postgres.options(ground.database)
     with ground.server_in(ground.directory, *options, "--name", "a") as server:
         twin = ground.server_in(ground.directory / "twin")
@@ -109,7 +109,7 @@ def everything_about(admin: Client, task: str) -> dict[str, Any]:
     }
 
 
-def migration_keeps_everything(ground: Ground) -> None:
+def test_migration_keeps_everything(ground: Ground) -> None:
     options = ground.postgres.options(ground.database)
     migrate = ["server", "migrate", *options]
     expect_refusal(ground.server_in(ground.directory / "new").run(*migrate), "no server has run")
@@ -145,7 +145,7 @@ def migration_keeps_everything(ground: Ground) -> None:
     expect_refusal(old.run(*migrate), "already used")
 
 
-def cleanup_keeps_the_plugins_of_local_jobs(ground: Ground) -> None:
+def test_cleanup_keeps_the_plugins_of_local_jobs(ground: Ground) -> None:
     server = ground.server_in(ground.directory, *ground.postgres.options(ground.database), "--keep-jobs", "1s")
     ground.prod.wait_until_ready()
     access = ["--seed-host", ground.prod.seed, "-F", ground.prod.ssh_config]
@@ -163,7 +163,7 @@ def cleanup_keeps_the_plugins_of_local_jobs(ground: Ground) -> None:
     assert used.exists()
 
 
-def released_database_opens_whole(ground: Ground) -> None:
+def test_released_database_opens_whole(ground: Ground) -> None:
     postgres = ground.postgres
     columns = "SELECT table_name, column_name, data_type FROM information_schema.columns WHERE table_schema = 'public'"
     with ground.server_in(ground.directory / "new", *postgres.options(ground.database)):
@@ -184,14 +184,3 @@ def released_database_opens_whole(ground: Ground) -> None:
             assert {it["id"] for it in server.admin.items("tasks")} >= set(tasks)
             assert server.admin.items("clusters") and server.admin.items("schedules")
             assert "rolled back" not in server.log()
-
-
-TESTS = [
-    bad_database_is_named_without_its_password,
-    provider_does_not_get_the_database_password,
-    frozen_first_host_is_passed_over,
-    home_is_tied_to_its_database,
-    migration_keeps_everything,
-    cleanup_keeps_the_plugins_of_local_jobs,
-    released_database_opens_whole,
-]

@@ -10,10 +10,11 @@ import subprocess
 from dataclasses import replace
 from pathlib import Path
 
-from client import Client
-from ground import NO_NODE, Ground
-from harness import Server, environment
-from key_pairs import Pair, make_pair
+from tests.server.ground import NO_NODE, Ground
+from tests.support.client import Client
+from tests.support.homes import environment
+from tests.support.key_pairs import Pair, make_pair
+from tests.support.servers import Server
 
 
 def trusting(server: Server, authority: Path, own: Pair | None = None) -> Client:
@@ -32,7 +33,7 @@ def is_cut_off(client: Client) -> bool:
     return False
 
 
-def own_certificate_outside_loopback(ground: Ground) -> None:
+def test_own_certificate_outside_loopback(ground: Ground) -> None:
     with ground.server(listen="0.0.0.0:0") as server:
         assert server.url.startswith("https://"), server.url
         certificate = Path(server.wait_for_log(r"QUORATE_SERVER_CA=(.+)\n")[1])
@@ -53,7 +54,7 @@ def own_certificate_outside_loopback(ground: Ground) -> None:
         replace(server.admin, url=f"http://127.0.0.1:{server.url.rpartition(':')[2]}").get("me")
 
 
-def sighup_reloads_certificate(ground: Ground) -> None:
+def test_sighup_reloads_certificate(ground: Ground) -> None:
     old_ca, new_ca = (make_pair(ground.directory, name) for name in ("old-ca", "new-ca"))
     used, new = make_pair(ground.directory, "used", old_ca), make_pair(ground.directory, "new", new_ca)
     with ground.server("--tls-cert", used.certificate, "--tls-key", used.key) as server:
@@ -74,7 +75,7 @@ def sighup_reloads_certificate(ground: Ground) -> None:
         assert new.key.read_text().splitlines()[1] not in server.log()
 
 
-def client_certificate_stands_for_token(ground: Ground) -> None:
+def test_client_certificate_stands_for_token(ground: Ground) -> None:
     authority, other_ca = (make_pair(ground.directory, name) for name in ("ca", "other-ca"))
     own, known, unknown = (make_pair(ground.directory, name, authority) for name in ("own", "known", "unknown"))
     foreign = make_pair(ground.directory, "foreign", other_ca)
@@ -97,7 +98,7 @@ def client_certificate_stands_for_token(ground: Ground) -> None:
         showing(known).request("GET", "me").expect_problem(401)
 
 
-def hints_lead_to_a_trusted_certificate(ground: Ground) -> None:
+def test_hints_lead_to_a_trusted_certificate(ground: Ground) -> None:
     address, fix = "subjectAltName=IP:127.0.0.1", "basicConstraints=CA:FALSE"
     cases = [
         (make_pair(ground.directory, "default", extensions=(address,)), 3, f"-addext {fix}"),
@@ -114,11 +115,3 @@ def hints_lead_to_a_trusted_certificate(ground: Ground) -> None:
             env = environment(server.home) | settings
             ended = subprocess.run([server.quorate, "cluster", "list"], env=env, capture_output=True, text=True, check=False)
             assert ended.returncode == code and hint in ended.stderr, ended
-
-
-TESTS = [
-    own_certificate_outside_loopback,
-    sighup_reloads_certificate,
-    client_certificate_stands_for_token,
-    hints_lead_to_a_trusted_certificate,
-]

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Checks that the plugin source of each release builds against today's SDKs and `plugins/lib`.
 
 Rust and Go are type-checked for WebAssembly. Python and JavaScript have no compiler that would notice a missing
-item, so the release's tests run instead, as do those of Go. Arguments choose languages.
+item, so the release's tests run instead, as do those of Go.
 """
 
 import os
@@ -10,11 +9,12 @@ import shutil
 import subprocess
 import sys
 import tarfile
-import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+import pytest
+
+from tests.support.paths import ROOT, TARGET
 
 RUST_EXAMPLE = """\
 [package]
@@ -57,11 +57,12 @@ def check_rust(release: Path) -> None:
         (package / "Cargo.toml").write_text(RUST_EXAMPLE.format(number=number))
     shutil.copy(ROOT / "plugins/Cargo.lock", plugins)
     check = ["cargo", "check", "--quiet", "--keep-going", "--manifest-path", f"{plugins}/Cargo.toml"]
-    check += ["--target-dir", "plugins/target"]
     # A new lint or deprecation is no break.
     variables = {"RUSTC_WORKSPACE_WRAPPER": "", "CARGO_INCREMENTAL": "0"}
-    run(ROOT, *check, "--workspace", "--target", "wasm32-wasip2", **variables)
-    run(ROOT, *check, "--package", "example-*", "--tests", **variables)
+    # The build of the bundled components already has the macros.
+    components = ["--profile", "quick", "--target-dir", f"{TARGET}/debug/build/quorate-components"]
+    run(ROOT, *check, *components, "--workspace", "--target", "wasm32-wasip2", **variables)
+    run(ROOT, *check, "--package", "example-*", "--tests", "--target-dir", "plugins/target", **variables)
 
 
 def projects(release: Path, language: str) -> Iterator[Path]:
@@ -88,31 +89,18 @@ def check_javascript(release: Path) -> None:
 
 
 def check_go(release: Path) -> None:
+    # The standard library takes most of the time. .ci/lint has these flags too, to share it.
+    flags = ["-trimpath", "-gcflags=all=-N -l -dwarf=false"]
     module = (release / "sdk/templates/go-command/go.mod").read_text()
     for project in projects(release, "go"):
         (project / "go.mod").write_text(module)
-        run(project, "go", "vet", "-trimpath", ".", GOOS="wasip1", GOARCH="wasm")
-        run(project, "go", "test", "-trimpath", "./...")
+        run(project, "go", "list", "-export", *flags, ".", GOGC="400", GOOS="wasip1", GOARCH="wasm")
+        run(project, "go", "test", "-vet=off", *flags, "./...", GOGC="400")
 
 
-CHECKS = {"rust": check_rust, "python": check_python, "javascript": check_javascript, "go": check_go}
-
-
-def main() -> int:
-    passed = failed = 0
-    for archive in sorted(ROOT.glob("tests/golden/*/plugin-source.tar.xz")):
-        with tempfile.TemporaryDirectory() as directory, tarfile.open(archive) as files:
-            files.extractall(directory)
-            for language in sys.argv[1:] or CHECKS:
-                try:
-                    CHECKS[language](Path(directory))
-                    passed += 1
-                except subprocess.CalledProcessError as error:
-                    print(f"FAILED {language} of {archive.parent.name}: {error}", flush=True)
-                    failed += 1
-    print(f"{passed} passed, {failed} failed")
-    return int(failed > 0 or passed == 0)
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+@pytest.mark.parametrize("check", [check_rust, check_python, check_javascript, check_go])
+@pytest.mark.parametrize("archive", sorted(ROOT.glob("tests/golden/*/plugin-source.tar.xz")), ids=lambda it: it.parent.name)
+def test_released_source_builds(archive: Path, check: Callable[[Path], None], directory: Path) -> None:
+    with tarfile.open(archive) as files:
+        files.extractall(directory)
+    check(directory)

@@ -6,11 +6,11 @@ import base64
 import re
 from contextlib import ExitStack
 
-from client import Answer, Client, wait_for
-from ground import Ground, yearly
-from harness import free_port
-from mocks import CqlPort, Receiver
-from webhooks import webhook_options
+from tests.server.ground import Ground, yearly
+from tests.server.mocks import CqlPort, Receiver, webhook_options
+from tests.support.client import Answer, Client
+from tests.support.network import reserve_port
+from tests.support.waits import wait_for
 
 
 def read_everything(admin: Client, names: dict[str, str]) -> None:
@@ -24,11 +24,11 @@ def read_everything(admin: Client, names: dict[str, str]) -> None:
     admin.request("POST", f"clusters/{names['cluster']}/plan?verbose=true", {"command": "status"}).expect(200)
 
 
-def no_secret_leaves_its_file(ground: Ground) -> None:
+def test_no_secret_leaves_its_file(ground: Ground) -> None:
     secrets = {name: f"{name}-Zq7x3Kp9Lm2v" for name in ("cql", "jmx", "ssh", "hook", "notify", "key", "misplaced")}
     transcript: list[Answer] = []
     with ExitStack() as stack:
-        receiver, port = stack.enter_context(Receiver(status=500)), free_port()
+        receiver, port = stack.enter_context(Receiver(status=500)), reserve_port()
         notified = stack.enter_context(Receiver())
         url = f"http://127.0.0.1:{receiver.port}/"
         options = webhook_options(ground.directory, url + secrets["hook"], secrets["key"].encode())
@@ -51,6 +51,7 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         admin.request("PUT", "schedules/yearly", yearly("test")).expect(201)
         task = admin.wait_for_task(admin.submit("test", "status"))["id"]
         server.wait_for_log("cannot post event")
+        wait_for("the notification", lambda: notified.posts)
         assert [it.posts[0].path[1:] for it in (receiver, notified)] == [secrets["hook"], secrets["notify"]]
 
         # A secret in the wrong place, and a secret's file as another setting.
@@ -106,6 +107,3 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         if (at := content.find(secret.encode())) >= 0
     ]
     assert not leaks, "\n".join(leaks)
-
-
-TESTS = [no_secret_leaves_its_file]

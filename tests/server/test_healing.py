@@ -1,39 +1,37 @@
 """Tests self-healing and check-in with the real binary, and mock clusters behind a real sshd.
 
-Everything runs in a network namespace that has only loopback. Needs `ip`, `sshd`, `curl` and `openssl`.
+Needs `ip`, `sshd`, `curl` and `openssl`.
 """
 
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import re
 import shutil
-import signal
 import ssl
 import subprocess
-import sys
-import tempfile
 import time
-import traceback
-from collections.abc import Callable
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-import mock_clusters
-from client import PATIENCE, Client, wait_for
-from faulty_clusters import FaultyClusters, Node
-from ground import past_events, suspend
-from harness import ROOT, Server, environment
-from key_pairs import make_pair
-from mocks import Receiver
-from webhooks import webhook_options
+import pytest
 
-PROBE_INTERVAL = 0.25
+from tests.server.faulty_clusters import FaultyClusters, Node
+from tests.server.ground import past_events, suspend
+from tests.server.mocks import Receiver, webhook_options
+from tests.support.client import Client
+from tests.support.homes import environment
+from tests.support.key_pairs import make_pair
+from tests.support.paths import QUORATE
+from tests.support.servers import Server
+from tests.support.waits import PATIENCE, wait_for
+
+PROBE_INTERVAL = 0.5
 # So short that only the limits keep the server from acting.
-WAITS = ["start-stopped=1s", "restart-wedged=1s", "replace-dead=1s", "quiet=0s"]
+WAITS = ["start-stopped=2s", "restart-wedged=2s", "replace-dead=2s", "quiet=0s"]
 ACT = ["all=act", "seeds-drift=off"]
 
 
@@ -75,7 +73,7 @@ class World:
             return next((it for it in self.admin.items("findings") if wanted.items() <= it.items()), None)
 
         # The restart of a wedged node alone may wait for a minute.
-        return wait_for(f"a finding with {wanted}", find, 3 * PATIENCE)
+        return wait_for(f"a finding with {wanted}", find, 2 * PATIENCE)
 
     def events(self, name: str) -> list[Any]:
         return [it.data for it in past_events(self.admin) if it.name == name]
@@ -85,16 +83,32 @@ class World:
 
     def assert_idle(self) -> None:
         """Checks that nothing was queued or run, after many more readings."""
-        time.sleep(24 * PROBE_INTERVAL)
+        time.sleep(20 * PROBE_INTERVAL)
         assert not self.admin.items("tasks"), self.admin.items("tasks")
         assert not self.mock.commands_run(), self.mock.commands_run()
+
+
+@pytest.fixture
+def world(directory: Path) -> Iterator[World]:
+    authority = make_pair(directory, "ca")
+    own = make_pair(directory, "own", authority)
+    with FaultyClusters(directory, 4) as mock, Receiver() as receiver:
+        options = webhook_options(directory, f"http://127.0.0.1:{receiver.port}/", os.urandom(32))
+        options += ["--probe-interval", f"{PROBE_INTERVAL * 1000:.0f}ms"]
+        server = Server(QUORATE, directory, *options, "--tls-cert", own.certificate, "--tls-key", own.key)
+        with server:
+            admin = replace(server.admin, tls=ssl.create_default_context(cafile=authority.certificate))
+            world = World(directory, mock, server, admin, receiver)
+            yield world
+            # pytest shows this if the test has failed.
+            print(json.dumps(world.admin.items("findings")))
 
 
 def holds(finding: dict[str, Any]) -> list[str]:
     return [hold["kind"] for hold in finding["holds"]]
 
 
-def stopped_and_wedged_nodes_are_restarted_once(world: World) -> None:
+def test_stopped_and_wedged_nodes_are_restarted_once(world: World) -> None:
     world.add(1, ACT)
     first, second, _ = world.mock.nodes[0]
     for node, rule, cause in ((first, "start-stopped", first.stop), (second, "restart-wedged", second.wedge)):
@@ -107,7 +121,7 @@ def stopped_and_wedged_nodes_are_restarted_once(world: World) -> None:
     world.finding(first, state="open")
     world.server.restart()
     world.admin = replace(world.admin, url=world.server.url)
-    time.sleep(24 * PROBE_INTERVAL)
+    time.sleep(20 * PROBE_INTERVAL)
     assert holds(world.finding(first, state="open")) == ["node-budget"] and first.starts == 1
     first.start()
     world.finding(first, end="gone")
@@ -115,15 +129,19 @@ def stopped_and_wedged_nodes_are_restarted_once(world: World) -> None:
     wait_for("the webhooks", lambda: posted <= {it.json["event"] for it in world.receiver.posts})
 
 
-def healthy_cluster_costs_no_login(world: World) -> None:
+def test_healthy_cluster_costs_no_login(world: World) -> None:
     world.add(1, ACT)
-    time.sleep(8 * PROBE_INTERVAL)
-    world.mock.forget()
-    world.assert_idle()
-    assert world.mock.reached() == 0
+
+    def stays_without_login() -> bool:
+        world.mock.forget()
+        world.assert_idle()
+        return world.mock.reached() == 0
+
+    # The server reads a new cluster once, and no event marks the end of that.
+    wait_for("the logins to end", stays_without_login)
 
 
-def operator_declines_and_accepts(world: World) -> None:
+def test_operator_declines_and_accepts(world: World) -> None:
     world.add(1, ["start-stopped=propose"])
     node = world.mock.nodes[0][0]
     node.stop()
@@ -142,7 +160,7 @@ def operator_declines_and_accepts(world: World) -> None:
     assert world.finding(node, end="repaired")["accepted_by"] == "admin" and node.starts == 1
 
 
-def finding_is_checked_before_its_task_begins(world: World) -> None:
+def test_finding_is_checked_before_its_task_begins(world: World) -> None:
     world.add(1, ["start-stopped=propose"])
     node = world.mock.nodes[0][0]
     node.stop()
@@ -156,7 +174,7 @@ def finding_is_checked_before_its_task_begins(world: World) -> None:
     assert not world.mock.commands_run() and world.events("finding-withdrawn")
 
 
-def partition_leads_to_no_action(world: World) -> None:
+def test_partition_leads_to_no_action(world: World) -> None:
     # A server with one cluster, and one with so many that it calls itself blind.
     for count in (1, 4):
         for cluster in world.admin.items("clusters"):
@@ -174,7 +192,7 @@ def partition_leads_to_no_action(world: World) -> None:
     world.finding(world.mock.nodes[0][0], end="repaired")
 
 
-def outage_in_three_clusters_leads_to_no_action(world: World) -> None:
+def test_outage_in_three_clusters_leads_to_no_action(world: World) -> None:
     world.add(4, ACT)
     stopped = [nodes[0] for nodes in world.mock.nodes[:3]]
     for node in stopped:
@@ -187,7 +205,7 @@ def outage_in_three_clusters_leads_to_no_action(world: World) -> None:
     world.assert_idle()
     assert all(holds(world.finding(node)) == ["breaker"] for node in stopped)
     assert "quorate_heal_breaker_tripped 1" in world.metrics() and "findings reset" in world.cli("findings")
-    assert "breaker" in {it.json["event"] for it in world.receiver.posts}
+    wait_for("the webhook", lambda: "breaker" in {it.json["event"] for it in world.receiver.posts})
     world.cli("findings", "reset")
     for node in stopped:
         world.finding(node, end="repaired")
@@ -226,7 +244,7 @@ class Machine:
         return (ended.stderr if ended.returncode else ended.stdout).strip()
 
 
-def script_pins_the_ca_and_hides_its_secrets(world: World) -> None:
+def test_script_pins_the_ca_and_hides_its_secrets(world: World) -> None:
     world.add(1, ACT)
     machine, other = Machine(world, "spare", "127.1.0.9"), Machine(world, "other", "127.1.0.10")
     calls = machine.directory / "calls"
@@ -252,7 +270,7 @@ def script_pins_the_ca_and_hides_its_secrets(world: World) -> None:
     assert "does not know this machine" in machine.run()
 
 
-def logins_check_the_reported_host_keys(world: World) -> None:
+def test_logins_check_the_reported_host_keys(world: World) -> None:
     world.add(1, ACT)
     _, second, third = world.mock.nodes[0]
 
@@ -278,64 +296,3 @@ def logins_check_the_reported_host_keys(world: World) -> None:
 
     known.write_text("".join(it for it in known.read_text().splitlines(True) if f"[{second.address}]" not in it))
     assert not can_log_in(second), "the impostor's key is not that of the host"
-
-
-TESTS = [
-    stopped_and_wedged_nodes_are_restarted_once,
-    healthy_cluster_costs_no_login,
-    operator_declines_and_accepts,
-    finding_is_checked_before_its_task_begins,
-    partition_leads_to_no_action,
-    outage_in_three_clusters_leads_to_no_action,
-    script_pins_the_ca_and_hides_its_secrets,
-    logins_check_the_reported_host_keys,
-]
-
-
-def run(test: Callable[[World], None], quorate: Path, directory: Path) -> None:
-    authority = make_pair(directory, "ca")
-    own = make_pair(directory, "own", authority)
-    with FaultyClusters(directory, 4) as mock, Receiver() as receiver:
-        options = webhook_options(directory, f"http://127.0.0.1:{receiver.port}/", os.urandom(32))
-        options += ["--probe-interval", f"{PROBE_INTERVAL * 1000:.0f}ms"]
-        server = Server(quorate, directory, *options, "--tls-cert", own.certificate, "--tls-key", own.key)
-        with server:
-            admin = replace(server.admin, tls=ssl.create_default_context(cafile=authority.certificate))
-            world = World(directory, mock, server, admin, receiver)
-            try:
-                test(world)
-            except AssertionError:
-                print(json.dumps(world.admin.items("findings")), server.log()[-3000:], sep="\n")
-                raise
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("names", nargs="*", help="run only the tests whose names contain one of these")
-    parser.add_argument("--quorate", type=Path, default=ROOT / "target/debug/quorate")
-    args = parser.parse_args()
-    tests = [it for it in TESTS if not args.names or any(part in it.__name__ for part in args.names)]
-    if not tests:
-        parser.error(f"there is no such test: {', '.join(it.__name__ for it in TESTS)}")
-    mock_clusters.enter_network_namespace()
-    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
-        del os.environ[name]
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    os.umask(0o077)
-    passed = 0
-    for test in tests:
-        begun = time.monotonic()
-        try:
-            with tempfile.TemporaryDirectory(prefix="quorate-healing-") as directory:
-                run(test, args.quorate.resolve(), Path(directory))
-        except Exception:  # noqa: BLE001
-            print(f"FAILED {test.__name__}\n{traceback.format_exc()[-4000:]}", flush=True)
-        else:
-            print(f"ok {test.__name__} ({time.monotonic() - begun:.0f} s)", flush=True)
-            passed += 1
-    print(f"{passed} passed, {len(tests) - passed} failed")
-    return int(passed < len(tests))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,0 +1,1 @@
+"""The Python suites. README.md says how to run them."""
