@@ -10,7 +10,7 @@ import threading
 
 from cluster import add_binary, cluster, told
 from install import program
-from sshd import free_port
+from sshd import reserve_port
 from tools import AT_ONCE
 
 # Round trips to the hosts, in seconds.
@@ -23,7 +23,7 @@ class Proxy(threading.Thread):
     def __init__(self, sshd: int):
         super().__init__(daemon=True)
         self.sshd = sshd
-        self.port = free_port()
+        self.port = reserve_port()
         # Seconds from one end to the other.
         self.way = 0.0
         self.listens = threading.Event()

@@ -19,6 +19,7 @@ from install import DEFAULT_CACHE, Missing, make_venv, program
 from measure import measure, others_cpu
 from report import Run
 from sshd import MAX_STARTUPS, Sshd
+from tests.support.homes import make_home
 from tools import TOOLS, Call, Ground, Tool
 
 # A tool that takes longer is ended, and that is what is reported.
@@ -41,6 +42,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--max-startups", choices=MAX_STARTUPS, default="raised", help="sshd's MaxStartups")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where the peers are installed")
     parser.add_argument("--keep", action="store_true", help="keep what the tools printed")
+    parser.add_argument("--warm", action="store_true", help="use the tests' compiled components, and time no first run")
     return parser.parse_args()
 
 
@@ -121,8 +123,9 @@ def bench(hosts: int, args: argparse.Namespace, venv: Path, directory: Path, net
     hosts_file = directory / "hosts"
     hosts_file.write_text("".join(f"{address}\n" for address in addresses))
     with Sshd(directory / "sshd", nodetool, addresses, MAX_STARTUPS[args.max_startups]) as sshd:
-        ground = Ground(sshd, directory / "scratch", hosts_file, args.quorate, directory / "compiled", venv)
-        if TOOLS[0] in args.tools:
+        compiled = make_home(directory / "home") / "cache" if args.warm else directory / "compiled"
+        ground = Ground(sshd, directory / "scratch", hosts_file, args.quorate, compiled, venv)
+        if TOOLS[0] in args.tools and not args.warm:
             compile_components(ground)
         return list(rounds(args.tools, ground, args.runs, directory))
 

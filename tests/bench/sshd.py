@@ -5,13 +5,17 @@ import getpass
 import os
 import shlex
 import shutil
-import socket
 import subprocess
+import sys
 import time
 from collections.abc import Sequence
 from pathlib import Path
 
 from install import Missing, program
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+
+from tests.support.network import reserve_port  # noqa: E402
 
 SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin"
 
@@ -35,13 +39,6 @@ MAX_STARTUPS = {"default": "10:30:100", "raised": "20000"}
 def make_key(path: Path) -> None:
     words = [program("ssh-keygen", "openssh-client"), "-q", "-t", "ed25519", "-N", "", "-C", path.name, "-f", path]
     subprocess.run(words, check=True, stdin=subprocess.DEVNULL)
-
-
-def free_port() -> int:
-    """One that nothing listens on now, on any address."""
-    with socket.socket() as found:
-        found.bind(("", 0))
-        return found.getsockname()[1]
 
 
 def sftp_server() -> Path:
@@ -88,11 +85,8 @@ class Sshd:
         if os.getuid() == 0:
             # Its unprivileged half is locked in there; the package's service makes it otherwise.
             Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
-        for _ in range(5):
-            # Somebody else may take the port before sshd does.
-            if self._start():
-                break
-        else:
+        self.port = reserve_port()
+        if not self.listen():
             raise Missing(f"sshd doesn't come up: {self.directory / 'log'}")
         self.write_client(self.port)
         return self
@@ -110,10 +104,6 @@ class Sshd:
             (home / account).mkdir()
             shutil.chown(home / account, account)
 
-    def _start(self) -> bool:
-        self.port = free_port()
-        return self.listen()
-
     def command(self) -> list[object]:
         """What runs it."""
         return [program("sshd", "openssh-server"), "-D", "-f", self.directory / "sshd_config"]
@@ -124,12 +114,13 @@ class Sshd:
         config.write_text(self._settings())
         words = [*self.command(), "-E", self.directory / "log"]
         with (self.directory / "log").open("ab") as log:
+            known = log.tell()
             self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stderr=log, start_new_session=True)
-        until = time.monotonic() + 30
+        until = time.monotonic() + 120
         while time.monotonic() < until and self.process.poll() is None:
-            with socket.socket() as probe:
-                if probe.connect_ex((self.addresses[0], self.port)) == 0:
-                    return True
+            # A connection would also succeed to another's listener.
+            if b"Server listening" in (self.directory / "log").read_bytes()[known:]:
+                return True
             time.sleep(0.02)
         self.__exit__()
         return False

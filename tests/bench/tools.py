@@ -92,7 +92,7 @@ def quorate(ground: Ground) -> Call:
     home = ground.scratch / "quorate"
     home.mkdir(mode=0o700)
     if ground.compiled.is_dir():
-        shutil.copytree(ground.compiled, home / "cache")
+        (home / "cache").symlink_to(ground.compiled)
     words = [ground.quorate, "run", "-F", ground.sshd.client_config, "--seed-host", ground.addresses[0]]
     words += [*AT_ONCE, "--command", "true"]
     return Call(words, {"QUORATE_HOME": str(home)})

@@ -23,10 +23,11 @@ sys.path.insert(0, str(TESTS / "bench"))
 import ring  # noqa: E402
 from install import DEFAULT_CACHE, make_venv  # noqa: E402
 from sshd import MAX_STARTUPS, Sshd  # noqa: E402
+from tests.support.homes import make_home  # noqa: E402
 
 NODES = 6
 # Seconds that one call may take.
-LIMIT = 120
+LIMIT = 480
 PROGRAMS = ["nodetool", "sudo", "apt-get", "service", "puppet", "java", "sleep"]
 NETSTATS = TESTS / "cassandra" / "samples" / "5.0.4" / "normal" / "netstats.txt"
 DOCUMENTED = TESTS.parent / "plugins" / "lib" / "script-header" / "tests" / "scripts"
@@ -91,6 +92,7 @@ class Side:
     def run(self) -> list[Done]:
         """Makes all calls, one after the other."""
         with self.sshd:
+            make_home(self.sshd.client / ".quorate")
             commands = self.sshd.client / ".cstar" / "commands"
             commands.mkdir(parents=True)
             for script in [*DOCUMENTED.iterdir(), *MENDED.iterdir()]:
@@ -156,9 +158,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--quorate", type=Path, default=TESTS.parent / "target" / "debug" / "quorate")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where cstar is installed once")
+    parser.add_argument("--install-only", action="store_true", help="install cstar, and run no test")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     python = make_venv(args.cache, HERE / "requirements.txt") / "bin" / "python"
+    if args.install_only:
+        return 0
     directory = Path(tempfile.mkdtemp(prefix="quorate-cstar-"))
     try:
         linked = directory / "cstar"

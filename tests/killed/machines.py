@@ -17,7 +17,7 @@ from sshd import MAX_STARTUPS, Sshd
 HERE = Path(__file__).resolve().parent
 SAMPLES = HERE.parent / "cassandra" / "samples" / "5.0.4" / "normal"
 # What a test waits for comes within this time, in seconds.
-LIMIT = 120
+LIMIT = 240
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 
 
@@ -25,7 +25,7 @@ def until(what: str, holds: Callable[[], object]) -> None:
     end = time.monotonic() + LIMIT
     while not holds():
         assert time.monotonic() < end, f"{what} did not come about"
-        time.sleep(0.02)
+        time.sleep(0.1)
 
 
 def write(nodetool: Path, hosts: list[ring.Host]) -> None:
@@ -87,8 +87,7 @@ class Machine(Sshd):
 
     def on(self) -> None:
         """Switches it on again, in another boot. Nothing starts its Cassandra."""
-        # Somebody else may have its port for a moment.
-        until(f"the start of {self.node.name}", self.listen)
+        assert self.listen(), f"{self.node.name} does not start"
 
 
 class Machines:

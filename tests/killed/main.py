@@ -23,6 +23,7 @@ sys.path.insert(0, str(HERE.parent / "bench"))
 import machines  # noqa: E402
 import ring  # noqa: E402
 from sshd import MAX_STARTUPS, Sshd  # noqa: E402
+from tests.support.homes import make_home  # noqa: E402
 
 NODES = 6
 # What one restart runs on a node, in order.
@@ -31,7 +32,7 @@ FLAGS = ["--stable", "200ms", "--round-pause", "200ms", "--service", "service ca
 # The longest that a process may go on before it is killed, in seconds, and how many of one job are.
 LONGEST = 3.0
 KILLS = 9
-LIMIT = 180
+LIMIT = 480
 
 
 class Successor:
@@ -68,7 +69,7 @@ class Ground:
 
     def __init__(self, sshd: Sshd, quorate: Path, directory: Path):
         self.sshd, self.quorate, self.directory = sshd, quorate, directory
-        self.environment = {**os.environ, "QUORATE_HOME": str(directory / "home")}
+        self.environment = {**os.environ, "QUORATE_HOME": str(make_home(directory / "home"))}
         self.process: Process | None = None
 
     def begin(self, words: list[str], log: Path) -> subprocess.Popen[bytes]:

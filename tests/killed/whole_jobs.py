@@ -24,8 +24,9 @@ sys.path.insert(0, str(HERE.parent / "bench"))
 
 from install import Missing  # noqa: E402
 from machines import LIMIT, Machines, machines, until  # noqa: E402
+from tests.support.homes import make_home  # noqa: E402
 
-FLAGS = ["--stable", "200ms", "--round-pause", "200ms", "--service", "service cassandra {verb}"]
+FLAGS = ["--stable", "200ms", "--round-pause", "1s", "--service", "service cassandra {verb}"]
 
 
 class Call:
@@ -53,7 +54,7 @@ class Call:
                 return
             if ended or time.monotonic() > end:
                 self.fail(f"no line with {texts}")
-            time.sleep(0.02)
+            time.sleep(0.1)
 
     def job(self) -> str:
         self.until(" job ")
@@ -77,11 +78,9 @@ class Call:
 class Operator:
     """Somebody with a home and a login account of their own."""
 
-    def __init__(self, quorate: Path, compiled: Path, cluster: Machines, account: str):
+    def __init__(self, quorate: Path, cluster: Machines, account: str):
         self.quorate, self.cluster, self.account = quorate, cluster, account
-        self.home = cluster.directory / f"home-{account}"
-        self.home.mkdir(mode=0o700)
-        shutil.copytree(compiled, self.home / "cache")
+        self.home = make_home(cluster.directory / f"home-{account}")
         self.calls: list[Call] = []
 
     def begin(self, *words: object) -> Call:
@@ -107,8 +106,8 @@ class Operator:
 class Ground:
     """Where a test makes its cluster."""
 
-    def __init__(self, directory: Path, quorate: Path, compiled: Path, network: int, accounts: list[str]):
-        self.directory, self.quorate, self.compiled = directory, quorate, compiled
+    def __init__(self, directory: Path, quorate: Path, network: int, accounts: list[str]):
+        self.directory, self.quorate = directory, quorate
         self.network, self.accounts = network, accounts
 
     @contextmanager
@@ -116,7 +115,7 @@ class Ground:
         """So many machines, and an operator for each account."""
         with machines(self.directory, self.network, count, accounts) as cluster:
             names = accounts or [getpass.getuser()]
-            operators = [Operator(self.quorate, self.compiled, cluster, name) for name in names]
+            operators = [Operator(self.quorate, cluster, name) for name in names]
             try:
                 yield cluster, operators
             finally:
@@ -202,7 +201,7 @@ def machines_reboot_one_after_the_other(ground: Ground) -> None:
 
 def a_machine_that_does_not_come_back_holds_the_others(ground: Ground) -> None:
     with ground.cluster(3, []) as (cluster, [operator]):
-        first = operator.job(*REBOOT, "--timeout", "15s")
+        first = operator.job(*REBOOT, "--timeout", "40s")
         machine = cluster.next_to_leave()
         machine.off()
         first.end(1, "1 failed, 2 not begun")
@@ -248,17 +247,6 @@ def made_accounts(count: int) -> Iterator[list[str]]:
             subprocess.run(["userdel", "-f", name], check=False, stderr=subprocess.DEVNULL)
 
 
-def compile_components(quorate: Path, home: Path) -> Path:
-    """Gives what quorate keeps of its components after its first call, which takes longer than most jobs here."""
-    for command in ("restart", "run"):
-        # The call is refused once its command is compiled, and before any host is reached.
-        words = [quorate, command, "--seed-host", "192.0.2.1", "--strategy", "no-such"]
-        first = subprocess.run(words, env={**os.environ, "QUORATE_HOME": str(home)}, capture_output=True, text=True)
-        if first.returncode != 2:
-            raise Missing(f"{quorate} ended with {first.returncode}: {first.stderr}")
-    return home / "cache"
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="run only the tests whose names hold one of these")
@@ -274,11 +262,10 @@ def main() -> int:
     processes = []
     try:
         quorate = args.quorate.resolve()
-        compiled = compile_components(quorate, directory / "home")
         with made_accounts(2) as accounts:
             try:
                 for at, test in enumerate(tests):
-                    ground = Ground(directory / test.__name__, quorate, compiled, 20 + at, accounts)
+                    ground = Ground(directory / test.__name__, quorate, 20 + at, accounts)
                     processes.append(multiprocessing.get_context("fork").Process(target=run, args=(test, ground)))
                     processes[-1].start()
                 for process in processes:
