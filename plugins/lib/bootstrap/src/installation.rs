@@ -12,6 +12,7 @@ use quorate_sdk::{Condition, Failure, Node, NodeFacts, WriteOptions};
 /// The script that sets the options of Cassandra's JVM.
 pub const ENV_FILE: &str = "cassandra-env.sh";
 pub(crate) const LOOPBACK: &str = "127.0.0.1";
+pub(crate) const MUST_STOP: &str = "Cassandra is running (stop it)";
 pub(crate) const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// An installation with its cassandra.yaml.
@@ -93,6 +94,24 @@ impl Installation {
     pub fn is_running(&self, node: &Node<impl BootstrapHost>) -> Result<bool, Failure> {
         let answers = || node.wait(Condition::Stopped {}, Some(0)).is_err();
         Ok(self.paths.has_process(node)?.unwrap_or_else(answers))
+    }
+
+    /// Describes why [`Self::is_running`] holds: `if_running`, or the cause of the doubt.
+    pub(crate) fn running_problem(
+        &self,
+        node: &Node<impl BootstrapHost>,
+        if_running: &str,
+    ) -> Result<Option<String>, Failure> {
+        if let Some(has_process) = self.paths.has_process(node)? {
+            return Ok(has_process.then(|| if_running.into()));
+        }
+        if node.wait(Condition::Stopped {}, Some(0)).is_ok() {
+            return Ok(None);
+        }
+        Ok(Some(match node.host().refresh(&node.facts().key) {
+            Ok(_) => if_running.into(),
+            Err(error) => format!("cannot check that Cassandra is stopped: {}", error.message),
+        }))
     }
 
     /// Like [`Self::is_running`], but also asks nodetool before it says no: a vendor's build may
@@ -196,4 +215,34 @@ pub fn edit_yaml(
         let mut yaml = Yaml::parse(text)?;
         edit(&mut yaml).map(|()| yaml.text().into())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::restored::check_stopped;
+    use quorate_sdk::{
+        CallError,
+        testing::{Reply, Scripted, facts, printed},
+    };
+
+    #[test]
+    fn missing_nodetool_is_not_reported_as_running() {
+        let refusal = |refreshed| {
+            let host = Scripted::new([
+                ("script [] paths /c stopped", printed("conf /c\nyaml /c/y")),
+                ("peer-script n1 [] running /c", printed("")),
+                ("wait stopped", Reply::Error(CallError::new("timed-out", "not stopped"))),
+                ("refresh n1", refreshed),
+            ]);
+            let node = host.node("DN");
+            let paths = Paths::find_stopped(&node, Some("/c")).unwrap();
+            let own = Installation { paths, yaml: Yaml::parse("num_tokens: 4\n").unwrap() };
+            check_stopped(&node, &own).unwrap_err().message
+        };
+        assert_eq!(refusal(Reply::Node(facts("UN"))), MUST_STOP);
+        let message = refusal(Reply::Error(CallError::new("unreachable", "/bin/nt: not found")));
+        assert!(message.starts_with("cannot check that Cassandra is stopped: "), "{message}");
+        assert!(message.ends_with("/bin/nt: not found"), "{message}");
+    }
 }

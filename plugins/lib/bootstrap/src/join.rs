@@ -423,9 +423,8 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         self.await_topology_check()?;
         self.check_configuration()?;
         let mut problems = old_data_problems(self.node, &self.own.directories()?)?;
-        if self.own.is_running(self.node)? {
-            problems.push("Cassandra is running, but this job has not started it".into());
-        }
+        let if_running = "Cassandra is running, but this job has not started it";
+        problems.extend(self.own.running_problem(self.node, if_running)?);
         refuse_problems(&problems)?;
         if let Some(dead) = self.replaced().filter(|_| !self.is_in_place()) {
             check_removable(self.node, self.args, dead, &Default::default())?;

@@ -9,7 +9,7 @@ use crate::{
     dc_settings::{DcSettings, warn_of_uneven_racks},
     donor::Donor,
     installation::{
-        Installation, MAX_FILE_BYTES, in_file, old_data_problems, refuse_problems, utf8,
+        Installation, MAX_FILE_BYTES, MUST_STOP, in_file, old_data_problems, refuse_problems, utf8,
     },
     preflight::{Preflight, installed_releases, installed_releases_on},
     prepare::{self, find_installation},
@@ -186,8 +186,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
             found => found?,
         };
         let mut problems = old_data_problems(self.node, &own.directories()?)?;
-        problems
-            .extend(own.is_running(self.node)?.then(|| "Cassandra is running (stop it)".into()));
+        problems.extend(own.running_problem(self.node, MUST_STOP)?);
         refuse_problems(&problems).map(|()| Some(own.paths))
     }
 

@@ -3,7 +3,7 @@ use crate::{
     config_edits::setting,
     config_files::ConfigDraft,
     donor::Donor,
-    installation::{Installation, disk_problem, old_data_problems},
+    installation::{Installation, MUST_STOP, disk_problem, old_data_problems},
     provided_files,
     scripts::{BootstrapHost, probe, probe_peer},
 };
@@ -49,8 +49,8 @@ impl<'a, H: BootstrapHost> Preflight<'a, H> {
     /// Checks that no Cassandra runs and that no old data would be merged into the cluster.
     pub(crate) fn check_unused(&mut self, is_installed: bool) -> Result<(), Failure> {
         let mut directories = self.planned.directories()?;
-        if is_installed && self.planned.is_running(self.node)? {
-            self.problems.push("Cassandra is running (stop it)".into());
+        if is_installed {
+            self.problems.extend(self.planned.running_problem(self.node, MUST_STOP)?);
         }
         if let Some(home) = self.planned.paths.home.as_ref().filter(|_| !is_installed) {
             // That is the donor's home. The install decides where this host's is.

@@ -1,7 +1,7 @@
 //! Starts a node from the files of a backup, without streaming.
 use crate::{
     config_edits::{is_true, setting},
-    installation::{Installation, edit_yaml, old_data_problems, refuse_problems},
+    installation::{Installation, MUST_STOP, edit_yaml, old_data_problems, refuse_problems},
     new_cluster::ACCOUNT,
     new_dc,
     preflight::installed_releases,
@@ -22,8 +22,8 @@ pub fn check_stopped(
     node: &Node<impl BootstrapHost>,
     own: &Installation,
 ) -> Result<Release, Failure> {
-    if own.is_running(node)? {
-        return Err(Failure::new("not-ready", "Cassandra is running (stop it)"));
+    if let Some(problem) = own.running_problem(node, MUST_STOP)? {
+        return Err(Failure::new("not-ready", problem));
     }
     let unknown =
         || Failure::new("not-ready", "cannot find the version of the installed Cassandra");
