@@ -3,7 +3,8 @@ use quorate_sdk::{
     Call, Failure, Host, NODETOOL_CALL, Node, NodeFacts, OnLost, PeerScript, Script,
 };
 
-const PROBE: &str = include_str!("probe.sh");
+const PROBE: &str =
+    concat!("#!/bin/sh\n", include_str!("../../lifecycle/src/daemon.sh"), include_str!("probe.sh"));
 /// A Cassandra that hangs may accept a JMX connection and never answer.
 const TIMEOUT_MS: u64 = 120_000;
 

@@ -1,4 +1,3 @@
-#!/bin/sh
 # Reads a node's state and changes nothing. Each line of the answer starts with "= ".
 #   gossip 'ADDRESS...' NODETOOL...  the gossip state of these endpoints and of all replacements
 #   mode NODETOOL...                 the mode of netstats, or "stopped"; first "process" if
@@ -8,6 +7,8 @@
 #   free DIRECTORY...                free KiB, once for each file system
 #   locked DIRECTORY...              those whose content this account cannot rename
 # The filters run here, because nodetool's output in a large cluster is too long for the journal.
+# It runs after daemon.sh.
+# shellcheck shell=sh
 set -u
 
 # Fails with nodetool's own message in $output, which may stand before a stack trace.
@@ -19,15 +20,13 @@ fail_with_output() {
     exit 1
 }
 
-# With hidepid, an account sees neither the first process nor Cassandra's.
-has_no_process() (
-    cd "${QUORATE_TEST_PROC:-/proc}" && grep -qs . 1/cmdline &&
-        ! grep -qs 'service[.]CassandraDaemon' [0-9]*/cmdline
-)
+has_no_process() {
+    sees_all_processes && [ -z "$(cassandra_cmdlines)" ]
+}
 
 # Where several nodes share a machine, $CASSANDRA_CONF tells them apart.
 has_own_process() {
-    grep -ls 'service[.]CassandraDaemon' "${QUORATE_TEST_PROC:-/proc}"/[0-9]*/cmdline |
+    cassandra_cmdlines |
         while read -r file; do grep -lsF -- "${CASSANDRA_CONF:-}" "$file"; done | grep -q .
 }
 
