@@ -1,12 +1,9 @@
 //! The manifest and the plan. The endpoint is a dead member, or a *ghost*: an entry in gossip
 //! that is not in the ring, and that perhaps only some nodes have.
 use crate::{check, steps};
+use quorate_lifecycle::Paths;
 use quorate_membership::{
-    MembershipHost,
-    dead::check_also_dead,
-    endpoint::Endpoint,
-    flags, nodes,
-    start_block::{self, Paths},
+    MembershipHost, dead::check_also_dead, endpoint::Endpoint, flags, nodes, start_block,
 };
 use quorate_sdk::{
     Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,

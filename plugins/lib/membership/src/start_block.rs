@@ -2,7 +2,7 @@
 //! in cassandra.yaml that it does not know, and names that key in its log.
 use crate::{MembershipHost, dead, nodes};
 use quorate_confedit::Yaml;
-pub use quorate_lifecycle::Paths;
+use quorate_lifecycle::Paths;
 use quorate_sdk::{
     Args, Failure, Files, Host, Node, NodeFacts, Outcome, Shell, Stage, WriteOptions,
 };
