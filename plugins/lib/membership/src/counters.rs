@@ -59,7 +59,7 @@ pub fn find_missing_replica(
     members: &[NodeFacts],
     counter_keyspaces: impl FnOnce() -> Result<Vec<String>, Failure>,
 ) -> Result<Option<String>, Failure> {
-    let mut missing = down_replicas(node, members)?;
+    let mut missing = incomplete_keyspaces(node, members)?;
     if missing.is_empty() {
         return Ok(None);
     }
@@ -73,21 +73,19 @@ pub fn find_missing_replica(
 }
 
 /// Returns each keyspace in which the run's node shares a range with a down node, and that node.
-fn down_replicas<'a>(
+fn incomplete_keyspaces<'a>(
     node: &Node<impl Host + Repairs + Replicas>,
     members: &'a [NodeFacts],
 ) -> Result<Vec<(String, &'a NodeFacts)>, Failure> {
     let others = members.iter().filter(|member| member.key != node.facts().key);
-    let down = Vec::from_iter(others.filter(|member| nodes::is_member(member) && !member.is_up()));
+    let others = others.filter(|member| nodes::is_member(member));
     let mut found = Vec::new();
-    if down.is_empty() {
+    if others.clone().all(|member| member.is_up()) {
         return Ok(found);
     }
     for keyspace in candidates(node.host())? {
         let query = RepairQuery { keyspace, ..RepairQuery::default() };
-        let ranges = node.host().remaining(&query)?.ranges;
-        let is_replica = |key| ranges.iter().any(|range| range.replicas.contains(key));
-        if let Some(member) = down.iter().find(|member| is_replica(&member.key)) {
+        if let Some(member) = repair::down_replicas(node.host(), others.clone(), &query)?.first() {
             found.push((query.keyspace, *member));
         }
     }

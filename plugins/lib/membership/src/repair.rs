@@ -2,7 +2,8 @@
 use crate::nodes;
 use quorate_lifecycle::{Release, full_repair_options, repair};
 use quorate_sdk::{
-    Condition, Failure, Host, Node, NodeFacts, NodeFactsExt, Nodetool, Replicas, ResultNote,
+    Condition, Failure, Host, Node, NodeFacts, NodeFactsExt, Nodetool, RepairQuery, Repairs,
+    Replicas, ResultNote,
 };
 
 /// The result of [`all_keyspaces`] if no keyspace was left out.
@@ -21,6 +22,23 @@ pub fn require_none(node: &Node<impl Host>) -> Result<(), Failure> {
 pub fn keyspaces(host: &impl Replicas) -> Result<Vec<String>, Failure> {
     let names = host.keyspaces()?.into_iter().filter(|it| it.replicas > 1).map(|it| it.name);
     Ok(names.filter(|name| name != "system_traces" && name != "system_distributed").collect())
+}
+
+/// Returns those of `members` that are down and share a range of `query` with the run's node.
+///
+/// # Errors
+/// The host cannot list the node's ranges. It is asked only if a node is down.
+pub fn down_replicas<'a>(
+    host: &impl Repairs,
+    members: impl IntoIterator<Item = &'a NodeFacts>,
+    query: &RepairQuery,
+) -> Result<Vec<&'a NodeFacts>, Failure> {
+    let mut down = Vec::from_iter(members.into_iter().filter(|member| !member.is_up()));
+    if !down.is_empty() {
+        let ranges = host.remaining(query)?.ranges;
+        down.retain(|member| ranges.iter().any(|range| range.replicas.contains(&member.key)));
+    }
+    Ok(down)
 }
 
 /// Returns the note that tells the operator to repair a node.

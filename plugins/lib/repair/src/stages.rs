@@ -7,7 +7,7 @@ use crate::{
     survey::{Survey, plain_work},
 };
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
-use quorate_membership::nodes;
+use quorate_membership::{nodes, repair::down_replicas};
 use quorate_sdk::{
     AfterFailure, Args, ArgumentKind, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace,
     Manifest, Node, NodeFacts, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext,
@@ -165,19 +165,15 @@ fn check_replicas_are_up(
     scope: &RepairScope,
     keyspaces: &[&Keyspace],
 ) -> Result<(), Failure> {
-    let mut down = host.topology()?.nodes;
-    down.retain(|node| !node.is_up());
-    if down.is_empty() {
-        return Ok(());
-    }
-    let mut replicas = BTreeSet::new();
+    let members = host.topology()?.nodes;
+    let mut down = BTreeSet::new();
     for keyspace in keyspaces {
-        let ranges = host.remaining(&plain_work(&keyspace.name, &[], scope).query)?.ranges;
-        replicas.extend(ranges.into_iter().flat_map(|range| range.replicas));
+        let query = plain_work(&keyspace.name, &[], scope).query;
+        down.extend(down_replicas(host, &members, &query)?.into_iter().map(|node| &node.key));
     }
     // On a retry, the job's topology may be older than the node's start.
     let is_back = |node: &NodeFacts| host.refresh(&node.key).is_ok_and(|facts| facts.is_up());
-    let Some(dead) = down.iter().find(|node| replicas.contains(&node.key) && !is_back(node)) else {
+    let Some(dead) = members.iter().find(|node| down.contains(&node.key) && !is_back(node)) else {
         return Ok(());
     };
     let why = format!(
