@@ -55,15 +55,22 @@ impl ProcessProbe {
         if self.cluster.own_state(&target).await.ok()?.serving {
             return None;
         }
-        let join = match sample.unjoined_by {
-            Some(_) => "remove the line with `until-joined`, restart Cassandra, ",
-            None => "",
-        };
+        let address = self.locator.topology().node(self.node).address.to_string();
+        let repair = format!("run `quorate repair --node {address}`");
+        let mut steps = Vec::new();
+        if sample.unjoined_by.is_some() {
+            steps.extend(["remove the line with `until-joined`", "restart Cassandra"]);
+        }
+        steps.extend([
+            repair.as_str(),
+            "remove the lines with `until-repaired`",
+            "run `nodetool enablebinary` on the node",
+        ]);
+        let steps = steps.iter().zip(1..).map(|(step, number)| format!("({number}) {step}"));
         Some(format!(
             "Cassandra runs, but a job has closed it to clients in {file} until it is repaired. \
-             Finish that job, or {join}run `quorate repair --node {}`, remove the lines with \
-             `until-repaired`, and run `nodetool enablebinary` there",
-            self.locator.topology().node(self.node).address
+             Finish that job, or: {}",
+            Vec::from_iter(steps).join(", ")
         ))
     }
 

@@ -139,7 +139,7 @@ async fn node_closed_for_repair_fails_once_it_runs() {
     let probe = |_| "pid 7,until-repaired /env".into();
     for wait in [HEALTHY, None] {
         let (message, seconds) = failure(&restart(Policy::default(), 100, wait, probe)).await;
-        assert!(message.contains("or run `quorate repair --node 10.0.0.1`"), "{message}");
+        assert!(message.contains("or: (1) run `quorate repair --node 10.0.0.1`"), "{message}");
         assert!((100..150).contains(&seconds), "{seconds}");
     }
 }
@@ -150,5 +150,5 @@ async fn job_without_clients_fails_only_unjoined_node() {
     let closed = restart(policy.clone(), 1, HEALTHY, |_| "pid 7,until-repaired /env".into());
     assert_eq!(closed.drive().await, Ok(Some(JobEnd::Completed)));
     let unjoined = restart(policy, 1, HEALTHY, |_| "pid 7,until-joined /env".into());
-    assert!(failure(&unjoined).await.0.contains("remove the line with `until-joined`"));
+    assert!(failure(&unjoined).await.0.contains("`until-joined`, (2) restart Cassandra, (3) run"));
 }

@@ -22,7 +22,7 @@ pub(crate) fn grant(
 pub(super) fn parse_permission(name: &str) -> Result<Permission, EngineError> {
     Permission::from_name(name).ok_or_else(|| {
         let known = Vec::from_iter(Permission::ALL.iter().map(|known| known.name()));
-        EngineError::usage(format!("cannot grant '{name}': it is no permission of a manifest"))
+        EngineError::usage(format!("cannot grant '{name}': no such permission"))
             .hint(format!("use one of: {}", known.join(", ")))
     })
 }

@@ -132,7 +132,7 @@ impl Suspect<'_> {
         // Without its data, a seed would start as a new node and own ranges that it does not have.
         match facts.has_data {
             Some(true) if facts.lacks_a_directory => {
-                diagnosis.doubt("one of its directories is empty, or not mounted");
+                diagnosis.doubt("a data or commit log directory is empty, or not mounted");
             }
             Some(true) => diagnosis.note("its data is there"),
             Some(false) => diagnosis.doubt("its data directories are empty, or not mounted"),
