@@ -59,10 +59,9 @@ impl EnumFinder {
     }
 }
 
-#[test]
-fn core_enum_matches_have_no_catch_all() {
+pub(crate) fn assert_no_catch_all(crates: &[CrateSources]) {
     let mut faults = Vec::new();
-    for source in CrateSources::all().iter().flat_map(|krate| krate.files.values()) {
+    for source in crates.iter().flat_map(|krate| krate.files.values()) {
         let mut open = CatchAllFinder::default();
         open.visit_file(&source.syntax);
         faults.extend(open.found.iter().map(|name| format!("{}: {name}", source.path.display())));

@@ -1,5 +1,5 @@
 //! Checks the contents and the length of files.
-use crate::workspace::{DependencyGraph, root};
+use crate::workspace::{member_folders, root};
 use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt, path::PathBuf, process::Command};
 
 /// Lines of a source file without its tests.
@@ -29,12 +29,12 @@ pub(crate) fn tracked_files() -> Vec<PathBuf> {
 
 #[test]
 fn every_crate_uses_workspace_lints() {
-    for package in DependencyGraph::load().members() {
-        let manifest = fs::read_to_string(&package.manifest).unwrap();
+    for (name, folder) in member_folders() {
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         let mut lines = manifest.lines().map(str::trim);
         let has_lints = lines.any(|line| line == "[lints]")
             && lines.find(|line| !line.is_empty()) == Some("workspace = true");
-        assert!(has_lints, "{}: add `[lints]` with `workspace = true`", package.name);
+        assert!(has_lints, "{name}: add `[lints]` with `workspace = true`");
     }
 }
 
@@ -84,7 +84,7 @@ fn no_file_has_machine_specific_paths() {
 }
 
 /// Lines before the module of tests at the file's end.
-fn lines_without_tests(text: &str) -> usize {
+pub(crate) fn lines_without_tests(text: &str) -> usize {
     let lines: Vec<&str> = text.lines().collect();
     let is_tests = |at: &usize| {
         let attributes = lines[*at..].iter().take_while(|line| line.starts_with("#[")).count();

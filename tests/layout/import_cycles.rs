@@ -134,11 +134,10 @@ fn shortest_cycle(
     None
 }
 
-#[test]
-fn files_have_no_import_cycles() {
+pub(crate) fn assert_none(crates: &[CrateSources]) {
     let mut found = BTreeSet::new();
-    for krate in CrateSources::all() {
-        let names = NameResolver::new(&krate);
+    for krate in crates {
+        let names = NameResolver::new(krate);
         let needs = names.dependencies();
         for module in krate.files.keys() {
             if let Some(mut circle) = shortest_cycle(&needs, module) {

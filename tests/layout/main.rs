@@ -6,7 +6,6 @@
 #![allow(clippy::unwrap_used)]
 
 mod dependencies;
-mod doc_examples;
 mod documented_tests;
 mod exhaustive_matches;
 mod files;
@@ -17,4 +16,6 @@ mod prose;
 mod pure;
 mod sources;
 mod statics;
+mod syntax_rules;
+mod test_targets;
 mod workspace;

@@ -1,5 +1,5 @@
 //! Checks that the pure crates, which hold every decision, do no I/O and read no clock.
-use crate::workspace::{DependencyGraph, root};
+use crate::workspace::{DependencyGraph, member_folders, root};
 use std::fs;
 
 const PURE: [&str; 8] = [
@@ -50,14 +50,14 @@ fn pure_crates_link_no_io() {
 
 #[test]
 fn pure_crates_are_no_std_or_ban_io() {
-    let graph = DependencyGraph::load();
+    let folders = member_folders();
     let ban = fs::read_to_string(root().join("host/core/journal/clippy.toml")).unwrap();
     for needed in ["std::fs::File", "std::env::var", "std::net::TcpStream", "std::process::Command"]
     {
         assert!(ban.contains(&format!("\"{needed}\"")), "the ban lacks {needed}");
     }
     for name in PURE {
-        let folder = graph.member(name).manifest.parent().unwrap().to_path_buf();
+        let folder = &folders[name];
         let lib = fs::read_to_string(folder.join("src/lib.rs")).unwrap();
         if lib.lines().any(|line| line == "#![no_std]") {
             continue;

@@ -1,5 +1,8 @@
 //! Parses our sources into syntax trees, without their tests.
-use crate::workspace::{DependencyGraph, root};
+use crate::{
+    files::lines_without_tests,
+    workspace::{member_folders, root},
+};
 use std::{
     collections::BTreeMap,
     fs,
@@ -25,8 +28,7 @@ pub(crate) struct SourceFile {
 impl CrateSources {
     /// Every library and program of ours below `host/`, and the contract.
     pub(crate) fn all() -> Vec<Self> {
-        let graph = DependencyGraph::load();
-        let folders = graph.members().map(|package| package.manifest.parent().unwrap().join("src"));
+        let folders = member_folders().into_values().map(|folder| folder.join("src"));
         let crates: Vec<Self> =
             folders.filter(|src| src.is_dir()).map(|src| Self::read(&src)).collect();
         assert!(crates.len() > 10, "these can't be all crates");
@@ -50,7 +52,9 @@ impl CrateSources {
         path: &Path,
         folder: &Path,
     ) {
-        let mut syntax = syn::parse_file(&fs::read_to_string(path).unwrap()).unwrap();
+        let text = fs::read_to_string(path).unwrap();
+        let product: String = text.split_inclusive('\n').take(lines_without_tests(&text)).collect();
+        let mut syntax = syn::parse_file(&product).unwrap();
         syntax.items.retain(|item| !is_test(item));
         for item in &syntax.items {
             let Item::Mod(child) = item else { continue };

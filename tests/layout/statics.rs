@@ -19,9 +19,7 @@ impl<'a> Visit<'a> for StaticFinder {
     }
 }
 
-#[test]
-fn engine_has_no_statics() {
-    let crates = CrateSources::all();
+pub(crate) fn assert_none_in_engine(crates: &[CrateSources]) {
     let files = crates.iter().flat_map(|krate| krate.files.values());
     let engine: Vec<_> = files.filter(|file| file.path.starts_with("host/engine")).collect();
     assert!(engine.len() > 20, "these can't be all files of the engine");

@@ -20,7 +20,6 @@ pub(crate) struct DependencyGraph {
 /// One package.
 pub(crate) struct Package {
     pub(crate) name: String,
-    pub(crate) manifest: PathBuf,
     pub(crate) is_proc_macro: bool,
     /// Package ids of what it is built with: normal and build dependencies.
     dependencies: Vec<Dependency>,
@@ -39,38 +38,50 @@ fn host_platform() -> String {
     text.lines().find_map(|line| line.strip_prefix("host: ")).unwrap().to_owned()
 }
 
+fn metadata(options: &[&str]) -> Value {
+    let cargo = std::env::var_os("CARGO").unwrap_or("cargo".into());
+    let answer = Command::new(cargo)
+        .args(["metadata", "--format-version", "1", "--offline", "--locked"])
+        .args(options)
+        .current_dir(root())
+        .output()
+        .unwrap();
+    assert!(
+        answer.status.success(),
+        "cargo metadata failed: {}",
+        String::from_utf8_lossy(&answer.stderr)
+    );
+    serde_json::from_slice(&answer.stdout).unwrap()
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().unwrap()
+}
+
+/// Returns the folder of each of our packages, by name. This is much quicker than the graph.
+pub(crate) fn member_folders() -> BTreeMap<String, PathBuf> {
+    let entry = |package: &Value| {
+        let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+        (package["name"].as_str().unwrap().to_owned(), manifest.parent().unwrap().to_owned())
+    };
+    list(&metadata(&["--no-deps"])["packages"]).iter().map(entry).collect()
+}
+
 impl DependencyGraph {
     /// Asks cargo. Dev-dependencies are left out: tests may use what they like.
     pub(crate) fn load() -> Self {
-        let cargo = std::env::var_os("CARGO").unwrap_or("cargo".into());
-        let answer = Command::new(cargo)
-            .args(["metadata", "--format-version", "1", "--offline", "--locked"])
-            .args(["--filter-platform", &host_platform()])
-            .current_dir(root())
-            .output()
-            .unwrap();
-        assert!(
-            answer.status.success(),
-            "cargo metadata failed: {}",
-            String::from_utf8_lossy(&answer.stderr)
-        );
-        Self::read(&serde_json::from_slice(&answer.stdout).unwrap())
+        Self::read(&metadata(&["--filter-platform", &host_platform()]))
     }
 
     fn read(metadata: &Value) -> Self {
-        let list = |value: &Value| value.as_array().unwrap().clone();
         let text = |value: &Value| value.as_str().unwrap().to_owned();
         let mut packages = BTreeMap::new();
         for package in list(&metadata["packages"]) {
             let is_proc_macro = list(&package["targets"])
                 .iter()
                 .any(|target| list(&target["kind"]).contains(&"proc-macro".into()));
-            let read = Package {
-                name: text(&package["name"]),
-                manifest: text(&package["manifest_path"]).into(),
-                is_proc_macro,
-                dependencies: Vec::new(),
-            };
+            let read =
+                Package { name: text(&package["name"]), is_proc_macro, dependencies: Vec::new() };
             packages.insert(text(&package["id"]), read);
         }
         for node in list(&metadata["resolve"]["nodes"]) {

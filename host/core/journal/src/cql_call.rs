@@ -52,22 +52,3 @@ impl CqlCall {
         if self.is_change { "cql-change" } else { "cql" }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bad_options_are_refused_without_their_password() {
-        for (options, why) in [
-            (r#"{"login": {"user": "a", "password": "hunter2"}}"#, "must be the handle"),
-            (r#"{"login": "a:hunter2"}"#, "user and password"),
-            (r#"{"login": {"user": "", "password": "{quorate:secret:a}"}}"#, "must be a name"),
-            (r#"{"timeout-ms": 0}"#, "between 1 and"),
-            (r#"{"keyspace": "a"}"#, "keyspace"),
-        ] {
-            let error = CqlCall::new("LIST ROLES".into(), options, false).unwrap_err();
-            assert!(error.contains(why) && !error.contains("hunter2"), "{error}");
-        }
-    }
-}

@@ -537,21 +537,3 @@ mod octets {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bytes_round_trip_with_bounded_overhead() {
-        let all: Vec<u8> = (0..=255).collect();
-        for bytes in [b"plain\n".to_vec(), all, vec![0x1b; 9_000], "é".into(), Vec::new()] {
-            let stream = CapturedOutput { total_bytes: 1, head: bytes.clone(), tail: Vec::new() };
-            let text = serde_json::to_string(&stream).unwrap();
-            assert_eq!(serde_json::from_str::<CapturedOutput>(&text).unwrap(), stream);
-            assert!(text.len() <= 2 * bytes.len() + 60, "{} of {}", text.len(), bytes.len());
-        }
-        let old = r#"{"head": "a\u0000\u00ff", "total-bytes": 3}"#;
-        assert_eq!(serde_json::from_str::<CapturedOutput>(old).unwrap().head, b"a\0\xff");
-    }
-}

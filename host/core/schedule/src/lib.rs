@@ -3,7 +3,6 @@
 //! The crate is pure. Events and the time come in as data; transitions and effects go out. Nothing
 //! here waits, reads a clock or does I/O.
 #![no_std]
-#![cfg_attr(test, allow(clippy::unwrap_used))]
 extern crate alloc;
 
 mod conflict_graph;

@@ -445,7 +445,3 @@ fn describe_skew(ms: i64) -> String {
         false => format!("{seconds} s ahead of"),
     }
 }
-
-#[cfg(test)]
-#[path = "preflight_issues_tests.rs"]
-mod tests;

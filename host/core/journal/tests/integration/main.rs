@@ -5,6 +5,7 @@ mod backups;
 mod coverage;
 mod formats;
 mod golden;
+mod host_calls;
 mod notices;
 mod records;
 mod topology_records;

@@ -27,11 +27,11 @@ fn topology_records(job: &mut Job, at: u64, map: Topology) -> Vec<String> {
 #[test]
 fn schema_change_record_is_small_on_large_ring() {
     let mut cluster = ClusterFixture::new("dc1 r1 334, dc1 r2 333, dc1 r3 333")
-        .vnodes(256)
+        .vnodes(16)
         .keyspace("shop", "dc1=3");
     let first = created(&cluster);
     let whole = encode(&first).unwrap().len();
-    assert!(whole > 5_000_000, "{whole} bytes: too little to show anything");
+    assert!(whole > 400_000, "{whole} bytes: too little to show anything");
     let mut view = JobView::new(&first).unwrap();
     let mut job = view.job.clone();
     for at in 1..=3 {

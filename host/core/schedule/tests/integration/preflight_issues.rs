@@ -1,5 +1,10 @@
-use super::*;
-use crate::preflight_facts::{ClockSkew, DirectoryPeer, VersionFailure};
+//! The issues that the facts of a preflight raise.
+use quorate_ring::NodeId;
+use quorate_schedule::{
+    ClockSkew, DetachMethod, DirectoryPeer, LiveAction, NodePreflight, PreflightIssue,
+    PreflightIssueKind, PreflightReport, Probe, ProbeFailure, ProbeFailureKind, VersionFailure,
+    preflight_issues,
+};
 
 /// A node with nothing amiss.
 fn healthy_probe() -> Probe {

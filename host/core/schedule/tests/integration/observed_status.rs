@@ -1,0 +1,33 @@
+//! The status of a node whose observers disagree.
+use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus, RingShape};
+use quorate_schedule::{RingView, Round};
+use std::collections::BTreeMap;
+
+#[test]
+fn worst_status_prefers_down_and_includes_own_view() {
+    let joining = NodeStatus { liveness: Liveness::Up, mode: NodeMode::Joining };
+    let view = |observer: u32, status: NodeStatus| RingView {
+        observer: NodeId(observer),
+        statuses: [(NodeId(0), status)].into(),
+        shape: RingShape::default(),
+    };
+    let round = |views: Vec<RingView>| Round {
+        started_at: 0,
+        queried_at: 0,
+        ended_at: 0,
+        majority_answered_at: 0,
+        views,
+        schema: None,
+        schema_error: None,
+        subjects: Vec::new(),
+        generations: BTreeMap::new(),
+        measured: BTreeMap::new(),
+    };
+    let both = [view(1, joining), view(2, NodeStatus::DOWN_NORMAL)].to_vec();
+    let down = Some((NodeId(2), Some(NodeStatus::DOWN_NORMAL)));
+    assert_eq!(round(both).worst_observed_status(NodeId(0)), down);
+    let own = [view(0, joining), view(1, NodeStatus::UP_NORMAL)].to_vec();
+    assert_eq!(round(own).worst_observed_status(NodeId(0)), Some((NodeId(0), Some(joining))));
+    let well = [view(1, NodeStatus::UP_NORMAL)].to_vec();
+    assert_eq!(round(well).worst_observed_status(NodeId(0)), None);
+}
