@@ -61,6 +61,14 @@ pub enum Verdict<'a> {
 
 /// Returns the windows in which a task may work.
 fn windows_of(cluster: &Cluster, task: &Task) -> Windows {
+    // Every decision about a queue comes here, and most tasks need no `Spec` for the answer.
+    let has_windows = !task.request.between.is_empty()
+        || !task.request.not_between.is_empty()
+        || task.windows.as_ref().is_some_and(|windows| *windows != Windows::default())
+        || WINDOW_SETTINGS.iter().any(|key| cluster.spec.settings.contains_key(*key));
+    if !has_windows {
+        return Windows::default();
+    }
     // The request was checked when it arrived, and the cluster when it was saved.
     let Ok(mut spec) = task.request.to_spec(&cluster.name) else { return Windows::default() };
     // A job keeps its own windows, but a blackout that is saved later applies to it too.
