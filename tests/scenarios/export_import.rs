@@ -1,10 +1,14 @@
 //! Jobs that are exported and continued on another machine.
+use crate::shared_cache::create_state_dir;
 use crate::test_env::{CliOutput, RunningCli, TestEnv, send_signal, wait_for_exit, wait_for_file};
 use quorate_sim::SimEvent;
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
-/// A call on another machine: there is nothing of this one's.
+/// A call on another machine: it has nothing of this one's but compiled components.
 async fn run_elsewhere(env: &TestEnv, home: &Path, words: &[&str]) -> CliOutput {
+    if !home.exists() {
+        create_state_dir(home);
+    }
     wait_for_exit(env.command(words).env("QUORATE_HOME", home).spawn().unwrap()).await
 }
 

@@ -65,8 +65,8 @@ async fn strategy_is_tested_on_made_up_nodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn new_script_is_tested_wrapped_installed_and_run() {
     let env = TestEnv::new(1, 1, 1).await;
-    let script = env.home.path().join("tidy-up");
-    let (script, wrapped) = (script.to_str().unwrap(), env.home.path().join("tidy.wasm"));
+    let script = env.home.path().join("backlog");
+    let (script, wrapped) = (script.to_str().unwrap(), env.home.path().join("backlog.wasm"));
     let wrapped = wrapped.to_str().unwrap();
     plugin(&env, &["new", script, "--lang", "script"]).await.code(0);
     plugin(&env, &["new", script, "--lang", "script"])
@@ -80,9 +80,9 @@ async fn new_script_is_tested_wrapped_installed_and_run() {
         .assert_stdout("  | set -eu\n");
     let itself = plugin(&env, &["wrap", script, "-o", script]).await.code(2);
     itself.assert_stderr("would overwrite the script");
-    plugin(&env, &["wrap", script, "-o", wrapped]).await.code(0).assert_stdout("(command tidy-up)");
+    plugin(&env, &["wrap", script, "-o", wrapped]).await.code(0).assert_stdout("(command backlog)");
     plugin(&env, &["add", wrapped, "--grant", "script"]).await.code(0);
-    let words = env.job_args("tidy-up", &["-v"]);
+    let words = env.job_args("backlog", &["-v"]);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     env.run_cli(&words).await.code(0).assert_stdout("| 0 pending compactions");
 }

@@ -66,7 +66,7 @@ async fn oversized_or_special_file_is_refused_unread() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn plugin_text_cannot_control_terminal() {
-    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
+    let env = TestEnv::new(1, 1, 1).await;
     let folder = env.home.path().join("unpacked");
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("a\n  signed by anna\u{1b}[8m.wasm"), uncompiled_component()).unwrap();

@@ -1,6 +1,7 @@
 //! Files that are given to `plugin add` and are not plugins.
 use crate::{
     plugins::{component, plugin, text},
+    scripts::SAY,
     test_env::TestEnv,
 };
 use std::fs;
@@ -8,8 +9,8 @@ use std::fs;
 #[tokio::test(flavor = "multi_thread")]
 async fn adding_a_script_names_plugin_wrap() {
     let env = TestEnv::new(1, 1, 1).await;
-    let (script, wrapped) = (env.home.path().join("hello.sh"), env.home.path().join("hello.wasm"));
-    for content in [&b""[..], b"\x7fELF\x02\x01\x01\0", b"#!/bin/sh\necho hello\n"] {
+    let (script, wrapped) = (env.home.path().join("say.sh"), env.home.path().join("say.wasm"));
+    for content in [&b""[..], b"\x7fELF\x02\x01\x01\0", SAY.as_bytes()] {
         fs::write(&script, content).unwrap();
         let output = plugin(&env, &["add", text(&script)])
             .await

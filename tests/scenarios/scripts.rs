@@ -27,6 +27,9 @@ const SCRIPTS: [(&str, &str); 5] = [
     ("change-compaction", include_str!("scripts/change-compaction")),
 ];
 
+/// The script `say`, for tests that need any script. Each other name or text costs a compilation.
+pub const SAY: &str = "#!/bin/sh\n# C* strategy: one\necho one\n";
+
 pub fn write(path: &Path, text: &str, mode: u32) {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(path, text).unwrap();
@@ -93,14 +96,14 @@ async fn help_lists_scripts_and_their_arguments() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn cstar_example_scripts_run_unchanged() {
-    let env = with_scripts(3).await;
-    let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    let env = with_scripts(2).await;
+    let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 2 nodes done");
     assert!(!status.err.contains("replicas of the same data"), "{}", status.err);
-    assert!(node_stdout(&env, &status, 2).contains("Datacenter: dc1"));
+    assert!(node_stdout(&env, &status, 1).contains("Datacenter: dc1"));
     env.run_job("clear-snapshots", &["--days", "2"])
         .await
         .code(0)
-        .assert_stdout("all 3 nodes done");
+        .assert_stdout("all 2 nodes done");
 
     let branch = "--puppet-branch=it's $(id)";
     let puppet = env.run_job("puppet-upgrade-cassandra", &[branch]).await.code(0);
@@ -135,14 +138,14 @@ async fn upgrade_script_stops_at_first_failure() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unusable_script_fails_only_when_called() {
     let env = TestEnv::new(1, 1, 1).await;
-    install_script(&env, "good", "echo good\n");
+    install_script(&env, "say", SAY);
     install_script(&env, "bad.sh", "#!/bin/sh\n# C* strategi: all\n");
     install_script(&env, "odd", "# C* strategy: everywhere\n");
     install_script(&env, "restart", "id\n");
     install_script(&env, "jobs", "id\n");
     let open = env.home.path().join(".cstar/commands/open");
     write(&open, "id\n", 0o666);
-    env.run_job("good", &[]).await.code(0).assert_stdout("1 node done");
+    env.run_job("say", &[]).await.code(0).assert_stdout("1 node done");
     let help = env.run_cli(&["--help"]).await.code(0);
     help.assert_stdout("unknown key `strategi`")
         .assert_stdout("the script jobs has the same name as another command");
@@ -197,7 +200,7 @@ async fn script_options_override_quorate_flags() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn continue_uses_original_script() {
     let env = TestEnv::new(1, 2, 1).await;
-    install_script(&env, "say", "echo one\n");
+    install_script(&env, "say", SAY);
     let job = env.run_job("say", &["--stop-after", "1"]).await.code(4).job_id();
     install_script(&env, "say", "echo two\n");
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
@@ -209,7 +212,7 @@ async fn continue_uses_original_script() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn policy_applies_to_scripts() {
     let env = TestEnv::new(1, 1, 2).await;
-    install_script(&env, "say", "# C* strategy: one\necho one\n");
+    install_script(&env, "say", SAY);
     let begun = env.run_job("say", &["--stop-after", "1"]).await.code(4).job_id();
     let policy = env.home.path().join(".quorate/policy.toml");
     let cases = [

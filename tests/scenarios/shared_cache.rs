@@ -15,10 +15,14 @@ use tempfile::TempDir;
 /// Creates a home directory whose component cache is a link to the shared one.
 pub fn home_with_shared_cache() -> TempDir {
     let home = TempDir::new().unwrap();
-    let state = home.path().join(".quorate");
-    fs::DirBuilder::new().mode(0o700).create(&state).unwrap();
-    symlink(shared_cache(), state.join("cache")).unwrap();
+    create_state_dir(&home.path().join(".quorate"));
     home
+}
+
+/// Creates a directory for `QUORATE_HOME` that has nothing but a link to the shared cache.
+pub fn create_state_dir(state: &Path) {
+    fs::DirBuilder::new().mode(0o700).create(state).unwrap();
+    symlink(shared_cache(), state.join("cache")).unwrap();
 }
 
 /// Returns the shared directory, which the Python suites use too.

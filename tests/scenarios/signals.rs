@@ -1,4 +1,5 @@
 //! The effect of signals by kind and number, however quorate was started.
+use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
     CliOutput, RunningCli, TestEnv, operator_command, send_signal, signal_process, wait_for_exit,
     wait_for_file,
@@ -208,7 +209,7 @@ fn assert_no_leftovers(home: &Path, output: CliOutput) -> CliOutput {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn demo_ends_on_sigterm_in_any_phase() {
-    let home = tempfile::tempdir().unwrap();
+    let home = home_with_shared_cache();
     let home = home.path();
     // The cluster is up, and its ring is being read.
     let mut child = demo(home, &["--keep-running"]);

@@ -1,4 +1,5 @@
 //! A stalled reader of standard output blocks neither the job nor a stop request.
+use crate::shared_cache::create_state_dir;
 use crate::test_env::{TestEnv, operator_command, send_signal, signal_process, wait_for_file};
 use rusqlite::{Connection, OpenFlags};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
@@ -39,6 +40,13 @@ fn full_pipe() -> (PipeReader, PipeWriter, usize) {
     }
     fcntl_setfl(&writer, flags).unwrap();
     (reader, writer, within)
+}
+
+/// Empties the operator's state, so that [`UnreadJob::wait_for_record`] sees only the next job.
+fn forget_jobs(env: &TestEnv) {
+    let state = env.home.path().join(".quorate");
+    fs::remove_dir_all(&state).unwrap();
+    create_state_dir(&state);
 }
 
 /// A job whose nodes run one after the other, each until it is let go, and whose standard output
@@ -143,7 +151,9 @@ async fn unread_job_continues_and_handles_sigterm() {
     let env = TestEnv::new(1, 1, 4).await;
     // With one CPU there is nobody else to do what the one who waits for the reader would have
     // done.
-    let one_cpu = ["taskset", "-c", "0"];
+    let status = fs::read_to_string("/proc/self/status").unwrap();
+    let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).unwrap();
+    let one_cpu = ["taskset", "-c", allowed.trim().split([',', '-']).next().unwrap()];
     let has_taskset = Path::new("/usr/bin/taskset").exists();
     for before in [&[][..], &one_cpu].into_iter().take(1 + usize::from(has_taskset)) {
         for flags in [&["--plain"][..], &["--output", "json"]] {
@@ -166,7 +176,7 @@ async fn unread_job_continues_and_handles_sigterm() {
             ];
             let all = if flags == ["--plain"] { lines } else { all };
             assert!(all.iter().all(|text| out.contains(text)), "{before:?} {flags:?}: {out}");
-            fs::remove_dir_all(env.home.path().join(".quorate")).unwrap();
+            forget_jobs(&env);
         }
     }
     env.shutdown().await;
@@ -188,7 +198,7 @@ async fn immediate_stop_does_not_wait_for_reader() {
         let end = timeout(TIMEOUT, job.child.wait()).await.expect("it waits for a reader");
         assert_eq!(end.unwrap().code(), Some(5), "{signals}");
         job.release(0);
-        fs::remove_dir_all(env.home.path().join(".quorate")).unwrap();
+        forget_jobs(&env);
     }
     env.shutdown().await;
 }
