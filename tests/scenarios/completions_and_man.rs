@@ -3,7 +3,7 @@ use crate::test_env::TestEnv;
 use std::{
     collections::BTreeSet,
     fs,
-    path::Path,
+    path::PathBuf,
     process::{Command, Output},
 };
 
@@ -65,20 +65,21 @@ async fn zsh_and_fish_can_read_their_scripts() {
     env.shutdown().await;
 }
 
-/// A page without a fault that the formatter would name.
-fn well_formed(page: &Path) -> String {
+/// Asserts that the pages have the usual sections, and no fault that the formatter would name.
+fn assert_well_formed(pages: &[PathBuf]) {
     if is_installed("groff") {
         let warned = Command::new("groff")
             .args(["-K", "utf8", "-ww", "-man", "-Tutf8", "-z"])
-            .arg(page)
+            .args(pages)
             .output();
         text(&warned.unwrap());
     }
-    let page = fs::read_to_string(page).unwrap();
-    for part in [".TH ", ".SH NAME", ".SH SYNOPSIS", ".SH DESCRIPTION"] {
-        assert!(page.lines().any(|line| line.starts_with(part)), "{part} isn't in\n{page}");
+    for page in pages {
+        let page = fs::read_to_string(page).unwrap();
+        for part in [".TH ", ".SH NAME", ".SH SYNOPSIS", ".SH DESCRIPTION"] {
+            assert!(page.lines().any(|line| line.starts_with(part)), "{part} isn't in\n{page}");
+        }
     }
-    page
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -93,10 +94,10 @@ async fn every_command_has_a_page() {
     for name in ["quorate", "quorate-run", "quorate-plan-restart", "quorate-topology"] {
         assert!(pages.contains(&format!("{name}.1")), "{name}: {pages:?}");
     }
-    for name in &pages {
-        well_formed(&dir.join(name));
-    }
-    assert!(well_formed(&dir.join("quorate-restart.1")).contains(r"\-\-stop\-after"));
+    assert_well_formed(&Vec::from_iter(pages.iter().map(|name| dir.join(name))));
+    assert!(
+        fs::read_to_string(dir.join("quorate-restart.1")).unwrap().contains(r"\-\-stop\-after")
+    );
     // Again into what is there; not below what isn't.
     env.run_cli(&["man", &dir.display().to_string()]).await.code(0);
     let below = env.home.path().join("no/man");
@@ -104,7 +105,7 @@ async fn every_command_has_a_page() {
     output.assert_stderr("create its parent directory first: mkdir -p");
     assert!(!env.home.path().join("no").exists());
     let first = env.home.path().join("first.1");
-    fs::write(&first, env.run_cli(&["man"]).await.code(0).out).unwrap();
-    assert!(well_formed(&first).contains("continue"));
+    fs::write(&first, env.run_cli(&["man"]).await.code(0).assert_stdout("continue").out).unwrap();
+    assert_well_formed(&[first]);
     env.shutdown().await;
 }

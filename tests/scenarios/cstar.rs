@@ -90,6 +90,12 @@ async fn call_as(env: &TestEnv, name: &str, words: &[&str]) -> CliOutput {
     wait_for_exit(env.command_as(&link_binary_as(env, name), words).spawn().unwrap()).await
 }
 
+/// Joins flags into two command lines. Two names of one flag are neighbours in the lists, and may
+/// not be given together.
+fn halves<'a>(flags: &[&[&'a str]]) -> [Vec<&'a str>; 2] {
+    [0, 1].map(|first| flags.iter().skip(first).step_by(2).copied().flatten().copied().collect())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn accepts_every_cstar_flag() {
     let env = TestEnv::new(1, 1, 1).await;
@@ -97,17 +103,17 @@ async fn accepts_every_cstar_flag() {
         [("run", &COMMAND), ("par", &COMMAND), ("continue", &CONTINUE), ("cleanup-jobs", &CLEANUP)];
     for (verb, flags) in lists {
         // Help is printed once what stands before it was understood.
-        for flag in flags {
-            let words = [&[verb], *flag, &["--help"]].concat();
+        for half in halves(flags) {
+            let words = [&[verb], &half[..], &["--help"]].concat();
             let output = call_as(&env, "cstar", &words).await;
             assert_eq!(output.code, 0, "{words:?}: {}", output.err);
             output.assert_stdout("Usage: cstar ");
         }
     }
     call_as(&env, "cstar", &["run", "--no-such-flag", "--help"]).await.code(2);
-    for flag in &COMMAND {
-        let output = call_as(&env, "cstarpar", &[*flag, &["--help"]].concat()).await;
-        assert_eq!(output.code, 0, "{flag:?}: {}", output.err);
+    for half in halves(&COMMAND) {
+        let output = call_as(&env, "cstarpar", &[&half[..], &["--help"]].concat()).await;
+        assert_eq!(output.code, 0, "{half:?}: {}", output.err);
         output.assert_stdout("Usage: cstarpar [COMMAND]");
     }
     env.shutdown().await;
@@ -228,7 +234,7 @@ async fn cstarpar_accepts_command_in_any_position() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn strategy_shorthands_match_cstar() {
-    let env = TestEnv::new(2, 3, 1).await;
+    let env = TestEnv::new(2, 1, 1).await;
     for (flag, strategy, parallel) in [
         ("--one", "one", false),
         ("--one-per-dc", "one", true),
