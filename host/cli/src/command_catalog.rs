@@ -1,16 +1,16 @@
 //! Collects the manifests of all available commands (bundled, installed and scripts) and resolves
 //! name conflicts.
 use crate::{
-    args::Cli, error_output, terminal_client::open_components, ui::stdout_stderr::eprint_line,
+    args::Verb, error_output, terminal_client::open_components, ui::stdout_stderr::eprint_line,
 };
-use clap::CommandFactory;
+use clap::Subcommand;
 use quorate_contract::Manifest;
 use quorate_engine::{
     EngineError, InstalledPlugin, LockEntry, PluginManifest, bundled_manifests, is_reserved,
     script_name_conflict,
 };
 use quorate_ports::ComponentKind;
-use std::{collections::BTreeSet, ffi::OsString};
+use std::ffi::OsString;
 
 /// Ends the summary of a user's command that has the name of a bundled one.
 pub(crate) const OVERRIDE_NOTE: &str = " (yours; overrides quorate's)";
@@ -80,10 +80,9 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
     let (mut all, hidden): (Vec<Manifest>, Vec<Manifest>) = bundled_manifests()?
         .into_iter()
         .partition(|it| is_reserved(&it.name, ComponentKind::Command) || !is_users(&it.name));
-    let verbs = verb_names();
     // A verb always wins over a command of the same name.
     let is_called =
-        |name: &str| !verbs.contains(name) && words.iter().take(3).any(|word| *word == *name);
+        |name: &str| !is_verb_name(name) && words.iter().take(3).any(|word| *word == *name);
     let may_be_hidden =
         |it: &Manifest| is_called(&it.name) && !is_reserved(&it.name, ComponentKind::Command);
     let in_doubt = all.iter().find(|it| may_be_hidden(it)).map(|it| it.name.clone());
@@ -91,7 +90,7 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
         let name = name.to_string();
         let manifest = match described {
             Ok(PluginManifest::Command(manifest)) => {
-                match verbs.contains(&name) || all.iter().any(|known| known.name == name) {
+                match is_verb_name(&name) || all.iter().any(|known| known.name == name) {
                     false => Ok(Manifest { name: name.clone(), ..manifest }),
                     true => Err(shadowed_error(&name, &entry)),
                 }
@@ -120,7 +119,7 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
     }
     for script in listed.scripts {
         let is_taken =
-            verbs.contains(&script.name) || all.iter().any(|known| known.name == script.name);
+            is_verb_name(&script.name) || all.iter().any(|known| known.name == script.name);
         // An unusable file, which anybody may have put there, blocks no plugin and no reserved
         // name.
         let is_meant = is_called(&script.name) && !(is_taken && script.manifest.is_err());
@@ -156,12 +155,7 @@ pub(crate) fn shadowed_error(name: &str, entry: &LockEntry) -> EngineError {
     EngineError::not_started(what).hint(format!("quorate plugin remove {name}")).hint(again)
 }
 
-/// Returns the names of the built-in verbs that no command can have.
-pub(crate) fn verb_names() -> BTreeSet<String> {
-    let own = Cli::command();
-    let own = own.get_subcommands().map(clap::Command::get_name);
-    own.filter(|name| !LATER_VERBS.contains(name))
-        .chain(GENERATED_VERBS)
-        .map(str::to_owned)
-        .collect()
+/// Returns `true` for the name of a built-in verb that no command can have.
+pub(crate) fn is_verb_name(name: &str) -> bool {
+    Verb::has_subcommand(name) && !LATER_VERBS.contains(&name) || GENERATED_VERBS.contains(&name)
 }

@@ -13,7 +13,7 @@ use crate::{
     usage_errors,
     verbs::{completions, par},
 };
-use clap::{ArgMatches, FromArgMatches, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Subcommand};
 use quorate_contract::Manifest;
 use quorate_engine::{AppliedDescription, EngineError};
 use quorate_spec::{ArgumentValue, Spec};
@@ -91,6 +91,11 @@ pub(crate) fn is_built_in(verb: &str) -> bool {
     Verb::has_subcommand(verb)
 }
 
+/// Returns `true` if the word asks for the program's version.
+pub(crate) fn is_version_flag(word: &str) -> bool {
+    ["--version", "-V"].contains(&word)
+}
+
 /// Reads the arguments of a built-in verb.
 pub(crate) fn parse_verb(matches: &ArgMatches) -> Result<Verb, EngineError> {
     let invalid =
@@ -100,17 +105,59 @@ pub(crate) fn parse_verb(matches: &ArgMatches) -> Result<Verb, EngineError> {
 
 /// Parses a command line. Breaks with the exit code if it has printed help or a usage error.
 pub(crate) fn parse_or_report(
-    tree: &clap::Command,
+    program: ProgramName,
+    commands: &CommandCatalog,
     words: &[OsString],
 ) -> Result<ControlFlow<u8, ArgMatches>, EngineError> {
-    let printed = match parse(tree, words) {
+    match called_part(program, commands, words).map(|part| part.try_get_matches_from(words)) {
+        Some(Ok(matches)) => return Ok(ControlFlow::Continue(matches)),
+        Some(Err(version)) if version.kind() == clap::error::ErrorKind::DisplayVersion => {
+            let text = version.render().to_string();
+            return completions::print_bytes(text.as_bytes()).map(ControlFlow::Break);
+        }
+        // Help and errors may name other verbs and commands.
+        Some(Err(_)) | None => {}
+    }
+    let tree = with_commands(Cli::command(), program, commands);
+    let printed = match parse(&tree, words) {
         _ if help::is_options_request(words) => {
             completions::print_bytes(help::options_page(help::page_width()).as_bytes())
         }
         Ok(matches) => return Ok(ControlFlow::Continue(matches)),
-        Err(error) => report_clap_error(&error, tree.clone(), words, wants_json(words)),
+        Err(error) => report_clap_error(&error, tree, words, wants_json(words)),
     };
     printed.map(ControlFlow::Break)
+}
+
+/// Builds only the part of the tree that the command line calls, which is much quicker than
+/// [`with_commands`]. Returns `None` if the first words name no such part.
+fn called_part(
+    program: ProgramName,
+    commands: &CommandCatalog,
+    words: &[OsString],
+) -> Option<clap::Command> {
+    let command = |name: &str, program| match name {
+        par::NAME => commands.find(par::COMPONENT).map(|run| par_command(program, run)),
+        _ => commands.find(name).map(manifest_flags::subcommand),
+    };
+    let root = clap::Command::new(program.name());
+    match first_word(words) {
+        "plan" => command(first_word(&words[1..]), ProgramName::Quorate)
+            .map(|planned| root.subcommand(clap::Command::new("plan").subcommand(planned))),
+        verb if commands.find(verb).is_none() && (is_built_in(verb) || is_version_flag(verb)) => {
+            Some(with_commands(Cli::command(), program, &CommandCatalog::default()))
+        }
+        name => command(name, program).map(|called| root.subcommand(called)),
+    }
+}
+
+fn par_command(program: ProgramName, run: &Manifest) -> clap::Command {
+    match program {
+        ProgramName::Cstarpar => {
+            par::cstarpar_command(run).override_usage("cstarpar COMMAND --seed-host HOST [OPTIONS]")
+        }
+        _ => par::subcommand(run),
+    }
 }
 
 /// Returns whether JSON output is requested. Errors, including usage errors, are then also printed
@@ -159,11 +206,7 @@ pub(crate) fn with_commands(
         cli = cli.subcommand(subcommand);
         if plugin.name == par::COMPONENT {
             plan = plan.subcommand(par::subcommand(plugin));
-            cli = cli.subcommand(match program {
-                ProgramName::Cstarpar => par::cstarpar_command(plugin)
-                    .override_usage("cstarpar COMMAND --seed-host HOST [OPTIONS]"),
-                _ => par::subcommand(plugin),
-            });
+            cli = cli.subcommand(par_command(program, plugin));
         }
     }
     if !plugins.unusable.is_empty() {
@@ -220,4 +263,45 @@ fn parse_command_args(
     let show = DisplayArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
     let show = DisplayArgs { detach, ..show };
     Ok((spec, passwords, show))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the words that lead to the innermost command, and that command's values.
+    fn values(matches: &ArgMatches) -> Vec<String> {
+        if let Some((name, inner)) = matches.subcommand() {
+            return [vec![name.to_owned()], values(inner)].concat();
+        }
+        let raw = |id: &clap::Id| matches.get_raw(id.as_str()).map(Vec::from_iter);
+        matches.ids().map(|id| format!("{id}={:?}", raw(id))).collect()
+    }
+
+    #[test]
+    fn called_part_parses_like_the_whole_tree() {
+        let mut manifests = quorate_engine::bundled_manifests().unwrap();
+        manifests.retain(|manifest| manifest.name == "run");
+        manifests.push(Manifest { name: "stress".into(), ..manifests[0].clone() });
+        let commands = CommandCatalog { manifests, unusable: Vec::new() };
+        for line in [
+            "quorate --version",
+            "quorate run --version",
+            "quorate plan run --version",
+            "quorate show last -vv",
+            "quorate run --seed-host a --command true",
+            "quorate stress --seed-host a --command true",
+            "quorate plan par --seed-host a true",
+            "cstarpar true --seed-host a b",
+        ] {
+            let (program, words) = normalize(line.split(' ').map(OsString::from).collect());
+            let read = |tree: clap::Command| {
+                let parsed = tree.try_get_matches_from(&words);
+                parsed.map(|matches| values(&matches)).map_err(|error| error.to_string())
+            };
+            let part = read(called_part(program, &commands, &words).unwrap());
+            assert_eq!(part.is_err(), line.ends_with("--version"), "{line}: {part:?}");
+            assert_eq!(part, read(with_commands(Cli::command(), program, &commands)), "{line}");
+        }
+    }
 }

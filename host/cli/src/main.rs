@@ -102,7 +102,8 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     let (program, mut words) = command_line::normalize(words);
     // Load components only if a command, or the list of commands, is needed.
     let verb = command_line::first_word(&words);
-    let is_own = command_line::is_built_in(verb) && !LATER_VERBS.contains(&verb);
+    let is_own = command_line::is_built_in(verb) && !LATER_VERBS.contains(&verb)
+        || command_line::is_version_flag(verb);
     let mut plugins = match is_own && !["completions", "man"].contains(&verb) {
         true => CommandCatalog::default(),
         false => command_catalog::load_commands(&words)?,
@@ -111,8 +112,8 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         (words[1], plugins) = ("serve".into(), CommandCatalog::default());
     }
     plugins.keep_named(&words);
-    let tree = with_commands(Cli::command(), program, &plugins);
-    let matches = match command_line::parse_or_report(&tree, &words)? {
+    let tree = || with_commands(Cli::command(), program, &plugins);
+    let matches = match command_line::parse_or_report(program, &plugins, &words)? {
         ControlFlow::Continue(matches) => matches,
         ControlFlow::Break(code) => return Ok(code),
     };
@@ -157,7 +158,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         }
         Verb::Shell(args) => shell::run(None, args).await,
         Verb::Plugin(args) => plugin::plugin(args).await,
-        Verb::Completions(args) => completions::completions(args, tree),
-        Verb::Man(args) => man::man(&args, tree),
+        Verb::Completions(args) => completions::completions(args, tree()),
+        Verb::Man(args) => man::man(&args, tree()),
     }
 }

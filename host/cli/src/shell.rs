@@ -25,15 +25,14 @@ mod terminal_mode;
 mod tokens;
 
 use crate::{
-    args::{Cli, ShellArgs, Verb, cluster_of_variable},
+    args::{ShellArgs, Verb, cluster_of_variable},
     command_catalog::{CommandCatalog, load_commands},
-    command_line::{self, first_word, with_commands},
+    command_line::{self, first_word},
     control::signals::{SignalReceiver, StopSignal},
     invoked_name::ProgramName,
     logging,
 };
 use children::{Children, signal_exit_code};
-use clap::CommandFactory;
 use execution::{Confirmation, STACK_BYTES};
 use interpreter::{Interpreter, cql_verb};
 use quorate_engine::EngineError;
@@ -79,8 +78,8 @@ pub(crate) async fn parse_and_run(
 ) -> Result<u8, EngineError> {
     words[1] = VERB.into();
     let program = ProgramName::from_args(&words);
-    let tree = with_commands(Cli::command(), program, &CommandCatalog::default());
-    let matches = match command_line::parse_or_report(&tree, &words)? {
+    let commands = CommandCatalog::default();
+    let matches = match command_line::parse_or_report(program, &commands, &words)? {
         ControlFlow::Continue(matches) => matches,
         ControlFlow::Break(code) => return Ok(code),
     };

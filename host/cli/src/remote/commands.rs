@@ -1,7 +1,7 @@
 //! Reads the commands that a server has.
 use super::api_client::ApiClient;
 use crate::{
-    command_catalog::{CommandCatalog, LATER_VERBS, LOCAL_LATER_VERB, verb_names},
+    command_catalog::{CommandCatalog, LATER_VERBS, LOCAL_LATER_VERB, is_verb_name},
     ui::stdout_stderr::escape_controls,
 };
 use quorate_contract::Manifest;
@@ -16,8 +16,7 @@ pub(crate) fn fetch_commands(client: &ApiClient) -> Result<CommandCatalog, Engin
         EngineError::unreadable(format!("cannot read the server's commands: {error}"))
             .hint("use the same version of quorate as the server")
     })?;
-    let verbs = verb_names();
-    let is_verb = |name: &str| verbs.contains(name) || LATER_VERBS.contains(&name);
+    let is_verb = |name: &str| is_verb_name(name) || LATER_VERBS.contains(&name);
     manifests.retain(|it| !is_verb(&it.name) || it.name == LOCAL_LATER_VERB);
     Ok(CommandCatalog { manifests, unusable: Vec::new() })
 }

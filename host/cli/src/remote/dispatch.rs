@@ -28,8 +28,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
     let (program, words) = command_line::normalize(words);
     let mut commands = commands_for(url, &words)?;
     commands.keep_named(&words);
-    let tree = with_commands(Cli::command(), program, &commands);
-    let matches = match command_line::parse_or_report(&tree, &words)? {
+    let matches = match command_line::parse_or_report(program, &commands, &words)? {
         ControlFlow::Continue(matches) => matches,
         ControlFlow::Break(code) => return Ok(code),
     };
@@ -95,7 +94,7 @@ fn commands_for(url: &str, words: &[OsString]) -> Result<CommandCatalog, EngineE
     let verb = first_word(words);
     let subject = if verb == "help" { first_word(&words[1..]) } else { verb };
     if command_line::is_built_in(subject) && subject != LOCAL_LATER_VERB
-        || ["--version", "-V"].contains(&verb)
+        || command_line::is_version_flag(verb)
         || help::is_options_request(words)
     {
         return Ok(CommandCatalog::default());

@@ -1,7 +1,7 @@
 //! Decides which server a command line is for, and removes `--server` from it.
 use super::{api_client::ApiClient, commands::fetch_commands};
 use crate::{
-    command_catalog::{CommandCatalog, SERVE_ALIAS, load_commands, verb_names},
+    command_catalog::{CommandCatalog, SERVE_ALIAS, is_verb_name, load_commands},
     command_line::first_word,
     invoked_name::{COMPILER_VERB, ProgramName, SUCCESSOR_VERB, remember_server_flag},
 };
@@ -93,7 +93,7 @@ fn has_own_flag(words: &[OsString], inherited: Option<&str>) -> Result<bool, Eng
         "plan" => first_word(&words[1..]),
         name => name,
     };
-    if verb_names().contains(name) {
+    if is_verb_name(name) {
         return Ok(false);
     }
     let has_flag = |commands: &CommandCatalog| {

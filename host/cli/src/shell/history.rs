@@ -7,7 +7,7 @@ use super::{
     secrets::has_secret,
     tokens::tokenize,
 };
-use crate::{command_catalog::verb_names, command_line::is_built_in};
+use crate::{command_catalog::is_verb_name, command_line::is_built_in};
 use quorate_contract::Manifest;
 use reedline::{
     FileBackedHistory, History, HistoryItem, HistoryItemId, HistorySessionId, ReedlineError,
@@ -35,7 +35,7 @@ fn may_store(text: &str, commands: &[Manifest]) -> bool {
         tokens.get(verb_index(&tokens)).is_some_and(|verb| {
             let verb = verb.text.as_str();
             is_built_in(verb)
-                || verb_names().contains(verb)
+                || is_verb_name(verb)
                 || OWN_WORDS.iter().any(|(word, _)| *word == verb)
                 || commands.iter().any(|command| command.name == verb)
         })

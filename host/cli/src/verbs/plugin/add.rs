@@ -5,7 +5,7 @@ use super::{
     describe, with_compile_message,
 };
 use crate::{
-    args::AddArgs, command_catalog::verb_names, manifest_flags, ui::stdout_stderr::print_line,
+    args::AddArgs, command_catalog::is_verb_name, manifest_flags, ui::stdout_stderr::print_line,
 };
 use quorate_contract::Permission;
 use quorate_engine::{
@@ -65,7 +65,7 @@ fn check_name_is_free(
     name: &PluginName,
     kind: ComponentKind,
 ) -> Result<(), EngineError> {
-    let free = match kind == ComponentKind::Command && verb_names().contains(&**name) {
+    let free = match kind == ComponentKind::Command && is_verb_name(name) {
         true => Err(EngineError::usage(format!(
             "the name {name} is already used by a built-in command"
         ))),

@@ -2,7 +2,7 @@
 use super::describe::join_names;
 use crate::{
     args::OutputFormat,
-    command_catalog::{shadowed_error, verb_names},
+    command_catalog::{is_verb_name, shadowed_error},
     error_output,
     ui::stdout_stderr::{eprint_line, print_line},
 };
@@ -36,10 +36,9 @@ pub(crate) fn list(plugins: &PluginManager, output: OutputFormat) -> Result<u8, 
     for why in all.iter().filter_map(|plugin| plugin.manifest.as_ref().err()) {
         eprint_line(&error_output::text(why));
     }
-    let verbs = verb_names();
     for InstalledPlugin { name, entry, .. } in &all {
         let is_own = is_reserved(name, entry.kind);
-        if is_own || entry.kind == ComponentKind::Command && verbs.contains(&**name) {
+        if is_own || entry.kind == ComponentKind::Command && is_verb_name(name) {
             eprint_line(&error_output::text(&shadowed_error(name, entry)));
         }
     }

@@ -1,7 +1,7 @@
 //! `plugin new`: creates a plugin project from a template.
 use crate::{
     args::NewArgs,
-    command_catalog::verb_names,
+    command_catalog::is_verb_name,
     terminal_client::{home, open_components},
     ui::stdout_stderr::print_line,
 };
@@ -39,7 +39,7 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, EngineError> {
             return Err(EngineError::usage("a strategy cannot be a script")
                 .hint("use --lang python, javascript, go or rust"));
         }
-        if verb_names().contains(&*name) || is_reserved(&name, ComponentKind::Command) {
+        if is_verb_name(&name) || is_reserved(&name, ComponentKind::Command) {
             let what = format!("{name} is the name of a built-in command");
             return Err(EngineError::usage(what).hint("choose another file name"));
         }
