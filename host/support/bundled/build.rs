@@ -133,7 +133,13 @@ fn entry(out: &Path, kind: &str, name: &str, bytes: &[u8]) -> Result<String, Str
     let base = shares_code.then_some(DICTIONARY);
     let dictionary = base.map_or(Ok(Vec::new()), |base| component(out, "command", base))?;
     let file = format!("{kind}-{name}.zst");
-    let packed = Compressor::with_dictionary(if is_release { 19 } else { -5 }, &dictionary)
+    let level = match (is_release, shares_code) {
+        (true, _) => 19,
+        (false, true) => -5,
+        // This level stores the bytes almost as they are.
+        (false, false) => *zstd::compression_level_range().start(),
+    };
+    let packed = Compressor::with_dictionary(level, &dictionary)
         .and_then(|mut compressor| compressor.compress(bytes));
     write(&out.join(&file), &packed.map_err(at(Path::new(&file)))?)?;
     Ok(format!("Bundled::new({name:?}, include_bytes!({file:?}), {}, {base:?})", bytes.len()))

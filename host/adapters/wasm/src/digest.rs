@@ -1,16 +1,17 @@
-//! SHA-256 in lower-case hexadecimal.
-use sha2::{Digest, Sha256};
+//! SHA-256 in lower-case hexadecimal. Every job hashes megabytes at its start, and `ring` is
+//! quicker than `sha2` on processors without SHA instructions.
+use ring::digest::{Context, SHA256, digest};
 use std::fmt::Write as _;
 
 /// The digest of some bytes.
 pub(crate) fn sha256(bytes: &[u8]) -> String {
-    hex(Sha256::digest(bytes).as_slice())
+    hex(digest(&SHA256, bytes).as_ref())
 }
 
 /// The digest of what a value feeds to a hasher. Equal within one build of this program and, as far
 /// as the value allows, beyond.
 pub(crate) fn sha256_of_hash(value: impl std::hash::Hash) -> String {
-    struct Sha256Hasher(Sha256);
+    struct Sha256Hasher(Context);
 
     impl std::hash::Hasher for Sha256Hasher {
         fn write(&mut self, bytes: &[u8]) {
@@ -23,9 +24,9 @@ pub(crate) fn sha256_of_hash(value: impl std::hash::Hash) -> String {
         }
     }
 
-    let mut hasher = Sha256Hasher(Sha256::new());
+    let mut hasher = Sha256Hasher(Context::new(&SHA256));
     value.hash(&mut hasher);
-    hex(hasher.0.finalize().as_slice())
+    hex(hasher.0.finish().as_ref())
 }
 
 fn hex(bytes: &[u8]) -> String {

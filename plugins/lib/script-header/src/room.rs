@@ -51,11 +51,17 @@ fn read(filled: &[u8]) -> Option<(&str, &[u8])> {
 
 /// Where the one room of a component begins, behind its mark.
 fn find(component: &[u8]) -> Option<usize> {
-    let mut rooms = component.windows(MARK.len()).enumerate().filter(|(_, bytes)| *bytes == MARK);
-    match (rooms.next(), rooms.next()) {
-        (Some((at, _)), None) => Some(at + MARK.len()),
-        _ => None,
+    let (mut found, mut at, last) = (None, 0, component.len().checked_sub(MARK.len())?);
+    // Most places differ in the mark's first letter, which is much cheaper to compare.
+    let letter = MARK[1];
+    while at <= last {
+        let is_mark = component[at + 1] == letter && component[at..].starts_with(&MARK);
+        if is_mark && found.replace(at + MARK.len()).is_some() {
+            return None;
+        }
+        at += 1;
     }
+    found
 }
 
 /// The name and the script that a component was filled with; none where it isn't one of these.
