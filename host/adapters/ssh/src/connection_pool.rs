@@ -163,7 +163,8 @@ impl SshConnectionPool {
             let route = route.map_err(|error| {
                 TransportFault::new(TransportErrorKind::Local, error.to_string())
             })??;
-            pool.connect(&route.hops, &route.target).await
+            // The state of a login is large, and every caller's future would include it.
+            Box::pin(pool.connect(&route.hops, &route.target)).await
         };
         self.inner.get_or_connect(host.to_owned(), connect).await
     }

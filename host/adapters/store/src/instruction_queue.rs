@@ -41,7 +41,9 @@ pub(crate) fn read(
 ) -> Result<Vec<IssuedInstruction>, StoreError> {
     let to_error = |error| sqlite_error(path, &error);
     let mut query = connection
-        .prepare("SELECT id, at, by, what FROM instruction WHERE job = ?1 AND id > ?2 ORDER BY id")
+        .prepare_cached(
+            "SELECT id, at, by, what FROM instruction WHERE job = ?1 AND id > ?2 ORDER BY id",
+        )
         .map_err(to_error)?;
     let row = |row: &rusqlite::Row<'_>| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?));
     let rows = query.query_map(params![job.0, above as i64], row).map_err(to_error)?;

@@ -19,7 +19,8 @@ const REMOVAL_PAUSE: Duration = Duration::from_millis(10);
 
 pub(crate) fn journal_length(connection: &Connection, job: &JobId) -> rusqlite::Result<u64> {
     let query = "SELECT coalesce(max(seq) + 1, 0) FROM record WHERE job = ?1";
-    connection.query_row(query, [&job.0], |row| row.get(0)).map(|length: i64| length as u64)
+    let length: i64 = connection.prepare_cached(query)?.query_row([&job.0], |row| row.get(0))?;
+    Ok(length as u64)
 }
 
 /// Reads up to `limit` consecutive records. `path` names the database in errors.

@@ -8,7 +8,7 @@ use super::{
 use crate::action_io::upload_content::sha256;
 use quorate_contract::FileFacts;
 use quorate_ports::{ActionOutcome, CallError, Exit, Program, Query, Secret};
-use std::time::Duration;
+use std::{sync::LazyLock, time::Duration};
 
 /// How long one try to fetch a copy may take.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
@@ -20,9 +20,12 @@ const MAX_ERROR_BYTES: usize = 4 << 10;
 pub(crate) const MAX_READ_BYTES: u64 = 16 << 20;
 
 /// Returns the script, stripped of comments and indentation.
-fn script_text() -> String {
-    let lines = include_str!("files.sh").lines().map(str::trim_start);
-    lines.filter(|l| !l.starts_with('#')).flat_map(|l| [l, "\n"]).collect()
+fn script_text() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        let lines = include_str!("files.sh").lines().map(str::trim_start);
+        lines.filter(|l| !l.starts_with('#')).flat_map(|l| [l, "\n"]).collect()
+    });
+    &TEXT
 }
 
 /// Returns the script with these arguments.
@@ -32,7 +35,7 @@ pub(super) fn program(args: Vec<String>) -> Program {
 
 /// Returns the query that prints a file. A file that grows meanwhile may exceed `max_bytes` by one.
 pub(super) fn print_query(path: &str, max_bytes: u64) -> Query {
-    let argv = ["sh", "-c", &script_text(), "sh", "print", path, &format!("most={max_bytes}")];
+    let argv = ["sh", "-c", script_text(), "sh", "print", path, &format!("most={max_bytes}")];
     Query {
         argv: argv.map(str::to_owned).into(),
         timeout: FETCH_TIMEOUT,
