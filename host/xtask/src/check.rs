@@ -28,6 +28,8 @@ enum Mode {
     Again,
     /// Runs none, and prints their records.
     Status,
+    /// Runs none, and installs their tools.
+    Install,
 }
 
 /// Runs the suites of the level `test`, or with arguments the Rust tests that they choose.
@@ -48,7 +50,13 @@ pub(crate) fn check(arguments: &[OsString]) -> Result<ExitCode, String> {
         [] => (Mode::Continue, &EVERY_CHANGE[..]),
         ["--again"] => (Mode::Again, &EVERY_CHANGE[..]),
         ["--status"] => (Mode::Status, &LEVELS[..]),
-        _ => return Err(format!("expected --again or --status, found `{}`", flags.join(" "))),
+        ["--install"] => (Mode::Install, &EVERY_CHANGE[..]),
+        _ => {
+            return Err(format!(
+                "expected --again, --install or --status, found `{}`",
+                flags.join(" ")
+            ));
+        }
     };
     perform(mode, if names.is_empty() { default } else { &names })
 }
@@ -66,10 +74,13 @@ fn perform(mode: Mode, names: &[&str]) -> Result<ExitCode, String> {
     let list = SuiteList::parse(&text).map_err(crate::cannot("read", &path))?;
     let chosen = list.choose(names)?;
     let records = Records::new(&shell.root, &shell.target);
+    let runner = Runner { shell: &shell, records: &records, needs: &list.needs };
+    if mode == Mode::Install {
+        return runner.install_tools(&chosen).map(|()| ExitCode::SUCCESS);
+    }
     let mut states = records.states(&chosen)?;
     if mode != Mode::Status {
         crate::target::ensure(crate::target::COMPONENTS)?;
-        let runner = Runner { shell: &shell, records: &records, needs: &list.needs };
         runner.run(&chosen, &mut states, mode == Mode::Again)?;
     }
     print!("{}", report::summary(&chosen, &states, &records));

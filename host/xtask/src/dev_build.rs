@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 /// Cargo's arguments for building the binary. With one small test, dependencies get the features
 /// that the tests need; otherwise cargo would build many of them twice.
 pub(crate) const BINARY: [&str; 6] =
-    ["build", "--workspace", "--bin", "quorate", "--test", "documented"];
+    ["build", "--workspace", "--bin", "quorate", "--test", "children"];
 
 /// The variable with which cargo lints our crates while it compiles them. `cargo clippy` would
 /// check every dependency in a pass of its own. Lints stay warnings, so none can stop the demo.

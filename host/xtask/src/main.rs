@@ -26,6 +26,7 @@ Usage: cargo xtask VERB
   check [NAME…]     run the suites or levels of tests/suites.toml that have not passed on this code;
                     without a name, all that a change has to pass
     --again         also run those that have passed
+    --install       run nothing, and install the tools that they need
     --status        run nothing, and list the results; without a name, of all suites
   bench [NAME…]     run the benchmarks
   soak [NAME…]      search for faults with fuzzers and new random seeds

@@ -79,11 +79,19 @@ impl Runner<'_> {
         Ok(())
     }
 
+    /// Installs the tools of these suites, and builds nothing. This may run beside other suites.
+    pub(super) fn install_tools(&self, suites: &[&Suite]) -> Result<(), String> {
+        let needs = suites.iter().flat_map(|suite| &suite.needs);
+        let missing = self.provide(needs.filter(|name| !self.needs[*name].is_build));
+        let names = Vec::from_iter(missing.into_iter().cloned()).join(", ");
+        if names.is_empty() { Ok(()) } else { Err(format!("cannot install {names}")) }
+    }
+
     /// Installs or builds each need once. Returns those for which that failed.
     fn provide<'a>(&self, names: impl Iterator<Item = &'a String>) -> BTreeSet<&'a String> {
         let mut seen = BTreeSet::new();
         let is_missing = |name: &&String| {
-            let Need { check, run } = &self.needs[*name];
+            let Need { check, run, .. } = &self.needs[*name];
             if check.as_ref().is_some_and(|check| succeeds(&mut self.shell.command(check))) {
                 return false;
             }

@@ -1,6 +1,7 @@
 //! The shell in which the commands of `tests/suites.toml` run.
 use crate::dev_build;
 use std::{
+    cell::LazyCell,
     env,
     num::NonZero,
     path::{Path, PathBuf},
@@ -16,7 +17,7 @@ pub(super) struct Shell {
     pub(super) root: PathBuf,
     pub(super) target: PathBuf,
     pub(super) cores: usize,
-    has_nextest: bool,
+    has_nextest: LazyCell<bool>,
 }
 
 impl Shell {
@@ -25,7 +26,9 @@ impl Shell {
             root: root.to_owned(),
             target: target.to_owned(),
             cores: thread::available_parallelism().map_or(1, NonZero::get),
-            has_nextest: dev_build::succeeds(crate::cargo().args(["nextest", "--version"])),
+            has_nextest: LazyCell::new(|| {
+                dev_build::succeeds(crate::cargo().args(["nextest", "--version"]))
+            }),
         }
     }
 
@@ -33,7 +36,7 @@ impl Shell {
     pub(super) fn command(&self, script: &str) -> Command {
         let mut bash = crate::program("bash");
         bash.args(["-euo", "pipefail", "-c", script]).current_dir(&self.root).stdin(Stdio::null());
-        bash.envs(dev_build::variables(self.has_nextest)).env("TARGET_DIR", &self.target);
+        bash.envs(dev_build::variables(*self.has_nextest)).env("TARGET_DIR", &self.target);
         let package = format!("{}-unknown-linux-musl/release", env::consts::ARCH);
         for (name, folder) in [("DEBUG", "debug"), ("RELEASE", "release"), ("PACKAGE", &package)] {
             bash.env(format!("{name}_BINARY"), self.target.join(folder).join("quorate"));

@@ -20,6 +20,8 @@ pub(super) struct Need {
     /// A command that succeeds if `run` is unnecessary.
     pub(super) check: Option<String>,
     pub(super) run: String,
+    /// It builds the product, and so is no tool.
+    pub(super) is_build: bool,
 }
 
 /// A command that tests something.
@@ -97,7 +99,11 @@ impl SuiteList {
 
 fn parse_need(value: Value) -> Result<Need, String> {
     let mut fields = Fields::of(value)?;
-    let need = Need { check: fields.take("check", text_of)?, run: fields.require("run", text_of)? };
+    let need = Need {
+        check: fields.take("check", text_of)?,
+        run: fields.require("run", text_of)?,
+        is_build: fields.take("build", Value::as_bool)?.unwrap_or(false),
+    };
     fields.finish()?;
     Ok(need)
 }

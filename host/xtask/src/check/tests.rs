@@ -12,6 +12,7 @@ struct Repository {
 fn list(suites: &[(&str, &str, &str)]) -> String {
     let head = "inputs = ['source']\n\
                 need.tool = { check = 'test -e tool', run = 'echo install >>ran; touch tool' }\n\
+                need.binary = { build = true, run = 'echo build >>ran' }\n\
                 need.broken = { run = 'false' }\n";
     suites.iter().fold(head.to_owned(), |text, (name, run, keys)| {
         let run = format!("echo {name} >>ran; {run}");
@@ -159,4 +160,14 @@ fn inputs_of_the_real_suites_exist() {
             assert!(root.join(input).exists(), "{}: {input}", suite.name);
         }
     }
+}
+
+#[test]
+fn installing_tools_builds_and_runs_nothing() {
+    let repository = Repository::new(&[("a", "true", "needs = ['binary', 'broken', 'tool']")]);
+    let root = repository.root.path();
+    let (shell, records) = (Shell::new(root, root), repository.records());
+    let runner = Runner { shell: &shell, records: &records, needs: &repository.list.needs };
+    assert_eq!(runner.install_tools(&repository.suites()), Err("cannot install broken".into()));
+    assert_eq!(fs::read_to_string(root.join("ran")).unwrap(), "install\n");
 }
