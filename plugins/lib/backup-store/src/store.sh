@@ -12,6 +12,8 @@ open_store() {
     # A misspelled bucket must not be created. Older releases of rclone ignore these variables.
     export RCLONE_S3_NO_CHECK_BUCKET=true RCLONE_GCS_NO_CHECK_BUCKET=true
     export RCLONE_AZUREBLOB_NO_CHECK_CONTAINER=true
+    # Some releases otherwise spend half of their start on a table for a terminal interface.
+    export TCELL_MINIMIZE=1
     base=$STORE priority=
     case $STORE in
     /*) [ -d "$STORE" ] || fail "the directory $STORE does not exist on this node: is it mounted?" ;;
