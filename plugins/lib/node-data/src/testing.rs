@@ -83,13 +83,16 @@ impl Machine {
         let (stdin, mut writer) = io::pipe().unwrap();
         writer.write_all(&request.stdin).unwrap();
         drop(writer);
-        let end = Command::new("sh")
+        // With a changed PATH, only a full path avoids a fork of this process.
+        let end = Command::new("/bin/sh")
             .args(["-c", text, "sh"])
             .args(args)
             .current_dir(&self.root)
             .envs([("CASSANDRA_CONF", &self.root), ("CASSANDRA_HOME", &self.root)])
             .envs([("QUORATE_TEST_PROC", &self.root), ("HOME", &self.root)])
             .env("TMPDIR", &self.root)
+            // rclone ends too soon to need its garbage collector.
+            .env("GOGC", "off")
             .env_remove("LD_LIBRARY_PATH")
             .env("PATH", format!("{}/bin:{}", self.root, env::var("PATH").unwrap()))
             .envs(&request.options.env)

@@ -45,7 +45,8 @@ impl MockNode {
     fn execute(&self, text: &str, words: &[String], request: &Request) -> Finished {
         let root = self.0.path();
         let roots = ["HOME", "CASSANDRA_HOME", "QUORATE_TEST_ROOT", "QUORATE_TEST_PROC"];
-        let mut sh = Command::new("sh");
+        // With a changed PATH, only a full path avoids a fork of this process.
+        let mut sh = Command::new("/bin/sh");
         sh.args(["-c", text, "sh"]).args(words).current_dir(root).env_clear();
         sh.env("PATH", format!("{}:{}", self.path("bin"), env!("PATH")));
         sh.envs(roots.map(|name| (name, root))).envs(&request.options.env);
@@ -87,12 +88,18 @@ impl MockNode {
 
     /// Returns and clears the logged messages.
     pub(crate) fn take_messages(&self) -> String {
-        self.sh("touch said; cat said; rm said")
+        self.take_lines("said")
     }
 
     /// Returns and clears the recorded calls.
     pub(crate) fn calls(&self) -> String {
-        self.sh("touch calls; cat calls; rm calls")
+        self.take_lines("calls")
+    }
+
+    fn take_lines(&self, name: &str) -> String {
+        let Some(text) = self.file(name) else { return String::new() };
+        fs::remove_file(self.path(name)).unwrap();
+        text.replace('\n', ", ")
     }
 
     fn file(&self, name: &str) -> Option<String> {
@@ -122,7 +129,8 @@ impl MockNode {
 
 impl Host for MockNode {
     fn log(&self, _: Level, text: &str) {
-        self.execute("echo \"$1\" >>said", &[text.into()], &Request::default());
+        let file = fs::File::options().create(true).append(true).open(self.path("said"));
+        writeln!(file.unwrap(), "{text}").unwrap();
     }
     fn progress(&self, _: &str, _: u64, _: u64) {}
     fn sleep_ms(&self, _: u64) {}

@@ -1,5 +1,4 @@
 //! `restore` of what `backup` has made, on a node in a temporary directory.
-#![allow(clippy::unwrap_used)]
 use command_restore::{plan, run};
 use quorate_node_data::testing::Machine;
 use quorate_sdk::{

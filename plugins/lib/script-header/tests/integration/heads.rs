@@ -1,5 +1,4 @@
 //! Each mistake in a head has an error that names the line and what to write.
-#![allow(clippy::unwrap_used, missing_docs)]
 
 use quorate_contract::Impact;
 use quorate_script_header::{Head, Room, TEXT_BYTES, script_of, wrap};

@@ -1,5 +1,4 @@
 //! The advice to truncate, and the checks of the schema that precede it.
-#![allow(clippy::unwrap_used)]
 use command_restore::{plan, run};
 use quorate_node_data::testing::Machine;
 use quorate_sdk::{Args, Failure, Node, Outcome, PlanContext, RunContext, testing::args};

@@ -1,5 +1,4 @@
 //! Files that Cassandra starts with although they are odd. The expected values are SnakeYAML's.
-#![allow(clippy::unwrap_used)]
 use quorate_confedit::Yaml;
 
 /// Each is odd in a setting other than `wanted`.

@@ -1,5 +1,4 @@
 //! What is read of scripts, beside what cstar 0.9.0 reads of them (`cstar.json`, by `as_cstar.py`).
-#![allow(clippy::unwrap_used, missing_docs)]
 
 use quorate_script_header::Head;
 use serde_json::{Value, json};
@@ -73,7 +72,7 @@ fn is_the_same(name: &str, case: &Value, head: &Head) -> bool {
 
 #[test]
 fn what_cstar_reads_and_runs_means_the_same_here() {
-    let cases: Vec<Value> = serde_json::from_str(include_str!("cstar.json")).unwrap();
+    let cases: Vec<Value> = serde_json::from_str(include_str!("../cstar.json")).unwrap();
     assert!(cases.len() > 50);
     let (mut read, mut refused) = (BTreeSet::new(), BTreeSet::new());
     for case in &cases {

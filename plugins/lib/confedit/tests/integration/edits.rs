@@ -1,5 +1,4 @@
 //! The exact text after each kind of edit, and the line of each refusal.
-#![allow(clippy::unwrap_used)]
 use quorate_confedit::{Refusal, Yaml, env, jvm, properties};
 
 fn edit(text: &str, edit: impl Fn(&mut Yaml) -> Result<(), Refusal>) -> Result<String, Refusal> {

@@ -1,0 +1,5 @@
+//! Integration tests, in one binary so that they link once.
+#![allow(clippy::unwrap_used)]
+
+mod on_a_node;
+mod truncation;
