@@ -198,8 +198,7 @@ def test_outage_in_three_clusters_leads_to_no_action(world: World) -> None:
     for node in stopped:
         node.stop()
     for node in stopped:
-        world.finding(node, state="open")
-    world.assert_idle()
+        wait_for("the breaker", lambda node=node: holds(world.finding(node, state="open")) == ["breaker"])
     world.server.restart()
     world.admin = replace(world.admin, url=world.server.url)
     world.assert_idle()
