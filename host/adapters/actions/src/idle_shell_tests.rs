@@ -1,7 +1,10 @@
 //! Reuse of a shell for consecutive actions and queries, under every installed shell.
 use super::*;
-use crate::read_only_query;
-use quorate_ports::Query;
+use crate::{
+    query_shells::{self, OnSilence},
+    read_only_query,
+};
+use quorate_ports::{Query, SharedDir};
 use std::{os::unix::fs::symlink, process::Command};
 
 /// Runs an action and removes its files: its shell waits for the next one then.
@@ -151,7 +154,7 @@ async fn idle_shell_expires() {
 async fn repeated_script_starts_only_the_essential_programs() {
     // BusyBox has its own programs.
     for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
-        for program in ["cat", "dd", "ls", "mkdir", "mv", "rm", "setsid"] {
+        for program in ["cat", "dd", "ls", "mkdir", "mv", "setsid"] {
             node.wrap(program, &format!("echo {program} >>\"$HOME/programs\""));
         }
         let machine = local_machine(&node, &[]);
@@ -167,7 +170,7 @@ async fn repeated_script_starts_only_the_essential_programs() {
         }
         let read = |name| fs::read_to_string(node.path(name)).unwrap();
         assert_eq!(read("words"), "a 1\nb 2\na 3\n", "{}", node.shell);
-        assert_eq!(read("programs"), "mkdir\nsetsid\nmkdir\nsetsid\nrm\n", "{}", node.shell);
+        assert_eq!(read("programs"), "mkdir\nsetsid\nmkdir\nsetsid\n", "{}", node.shell);
     }
 }
 
@@ -215,13 +218,54 @@ async fn queries_share_a_shell_and_nothing_else() {
 /// As with a wrapper of nodetool that prints through `tee`.
 #[tokio::test]
 async fn late_output_stays_with_its_query() {
-    let late = "{ while kill -0 $PPID; do sleep 0.02; done 2>/dev/null; echo late; } & echo early";
+    let late = "sh -c ': >ready$1; while kill -0 $0; do sleep 0.02; done 2>/dev/null; echo late' \
+                $PPID $$ & until [ -e ready$$ ]; do sleep 0.02; done; echo early; exit 3";
     for node in nodes() {
         let machine = local_machine(&node, &[]);
-        let expected = ("early\nlate\n".into(), String::new(), Exit::Code(3));
-        assert_eq!(ask(&machine, &format!("{late}; exit 3")).await, expected, "{}", node.shell);
-        assert_eq!(ask(&machine, "echo next").await.0, "next\n", "{}", node.shell);
+        for prefix in ["", "setsid"] {
+            let expected = ("early\nlate\n".into(), String::new(), Exit::Code(3));
+            assert_eq!(
+                ask(&machine, &format!("{prefix} {late}")).await,
+                expected,
+                "{}",
+                node.shell
+            );
+            assert_eq!(ask(&machine, "echo next").await.0, "next\n", "{}", node.shell);
+        }
     }
+}
+
+#[tokio::test]
+async fn query_ends_if_the_login_discards_errors() {
+    let mut node = nodes().remove(0);
+    replace_program(&mut node, "sh", "exec $own \"$@\" 2>/dev/null");
+    let machine = local_machine(&node, &[]);
+    for _ in 0..2 {
+        let answer = ask(&machine, "echo a; exit 4").await;
+        assert_eq!(answer, ("a\n".into(), String::new(), Exit::Code(4)));
+    }
+}
+
+#[tokio::test]
+async fn idle_timeout_of_bash_ends_no_query() {
+    for node in nodes().into_iter().filter(|node| node.shell == "bash") {
+        let machine = local_machine(&node, &[("TMOUT", "2")]);
+        assert_eq!(ask(&machine, "sleep 3").await.2, Exit::Code(0));
+    }
+}
+
+#[tokio::test]
+async fn silent_shell_fails_a_script_that_must_not_run_twice() {
+    let node = nodes().remove(0);
+    let machine = local_machine(&node, &[]);
+    let shell = ask(&machine, "echo $PPID").await.0;
+    signal("-STOP", &shell);
+    let script = remote::holders(&SharedDir { cluster: "c".into(), dir: None }).unwrap();
+    let (site, connected) = (ScriptSite::Local(&machine), ConnectedSite::Local(&machine));
+    let on_silence = OnSilence::FailAfter(Duration::from_millis(50));
+    let started = query_shells::start(site, &connected, script, on_silence).await;
+    signal("-KILL", &shell);
+    assert_eq!(started.err().map(|fault| fault.kind), Some(TransportErrorKind::TimedOut));
 }
 
 #[tokio::test]

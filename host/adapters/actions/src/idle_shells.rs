@@ -86,7 +86,6 @@ impl IdleShells {
         recall: impl Future<Output = ()> + Send + 'static,
     ) {
         if shell.is_reusable()
-            && shell.age() < MAX_QUERY_SHELL_AGE
             && let Some(slot) = query_slots(host).find(|slot| !self.queries.contains(slot))
         {
             self.queries.insert(slot, shell, timeout(KEEP_FOR_NEXT_QUERY, recall));
@@ -95,7 +94,8 @@ impl IdleShells {
 
     /// Takes the shell of an earlier query on this host. The shell may have exited.
     pub(crate) fn take_for_query(&self, host: &str) -> Option<Shell> {
-        query_slots(host).find_map(|slot| self.queries.take(&slot))
+        let mut shells = query_slots(host).filter_map(|slot| self.queries.take(&slot));
+        shells.find(|shell| shell.age() < MAX_QUERY_SHELL_AGE)
     }
 }
 

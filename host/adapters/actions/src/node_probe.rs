@@ -76,14 +76,14 @@ pub(crate) async fn read_output(
     shell: &mut Shell,
     limit: Duration,
 ) -> Result<ScriptOutput, TransportFault> {
-    match timeout(limit, collect_output(shell)).await {
-        Ok(output) => output,
-        Err(_) => Err(TransportFault::new(
-            TransportErrorKind::TimedOut,
-            format!("its shell did not answer within {} s", limit.as_secs()),
-        )
-        .hint("check if the machine is overloaded, or if a directory hangs (NFS)")),
-    }
+    timeout(limit, collect_output(shell)).await.map_err(|_| timeout_fault(limit))?
+}
+
+/// Returns the fault of a script that has not answered within `limit`.
+pub(crate) fn timeout_fault(limit: Duration) -> TransportFault {
+    let message = format!("its shell did not answer within {} s", limit.as_secs());
+    TransportFault::new(TransportErrorKind::TimedOut, message)
+        .hint("check if the machine is overloaded, or if a directory hangs (NFS)")
 }
 
 async fn collect_output(shell: &mut Shell) -> Result<ScriptOutput, TransportFault> {

@@ -1,6 +1,7 @@
 //! Runs queries and lease scripts in shells that stay open. A new session costs a round trip, the
 //! login shell with its start-up files, and with `--sudo` a call of sudo.
 use crate::{
+    node_probe::timeout_fault,
     remote::Script,
     script_shell::Shell,
     script_site::{ConnectedSite, ScriptSite},
@@ -9,19 +10,35 @@ use quorate_ssh::{ChannelLifetime, TransportFault};
 use std::{future::pending, time::Duration};
 use tokio::time::timeout;
 
-/// Time for an idle shell to start a script before a new shell gets it.
+/// Time for an idle shell to start a query before a new shell gets it.
 const IDLE_START_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Starts a script in an idle shell, or else in a new one. The script must be safe to run twice,
-/// because an idle shell that did not answer in time may still run it.
+/// What to do about an idle shell that does not answer. It may still run the script later.
+#[derive(Clone, Copy)]
+pub(crate) enum OnSilence {
+    /// The script only reads, so a new shell may run it too.
+    Repeat,
+    /// The script must not run beside a copy of itself: the call fails after this time.
+    FailAfter(Duration),
+}
+
+/// Starts a script in an idle shell, or in a new one if there is none or that has ended.
 pub(crate) async fn start(
     site: ScriptSite<'_>,
     connected: &ConnectedSite<'_>,
     script: Script,
+    on_silence: OnSilence,
 ) -> Result<Shell, TransportFault> {
     if let Some(mut shell) = site.idle_shells().take_for_query(site.host()) {
         shell.start_and_stay(script.clone());
-        if timeout(IDLE_START_TIMEOUT, shell.await_start()).await == Ok(true) {
+        let start = shell.await_start();
+        let has_started = match on_silence {
+            OnSilence::Repeat => timeout(IDLE_START_TIMEOUT, start).await.unwrap_or(false),
+            OnSilence::FailAfter(limit) => {
+                timeout(limit, start).await.map_err(|_| timeout_fault(limit))?
+            }
+        };
+        if has_started {
             return Ok(shell);
         }
     }

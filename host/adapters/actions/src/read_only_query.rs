@@ -1,6 +1,6 @@
 //! Runs a query, a read-only command, and returns its output and exit status.
 use crate::{
-    query_shells,
+    query_shells::{self, OnSilence},
     remote::{self, Script},
     script_shell::{ScriptInput, Shell},
     script_site::{ConnectedSite, ScriptSite},
@@ -58,7 +58,7 @@ async fn run_once(
 ) -> Result<QueryOutput, TransportFault> {
     let mark = script.mark.clone();
     let mut shell = if query.private_files.is_empty() {
-        query_shells::start(site, connected, script).await?
+        query_shells::start(site, connected, script, OnSilence::Repeat).await?
     } else {
         // The end of the shell removes the private files.
         let mut shell = connected.open_shell(ChannelLifetime::Brief).await?;

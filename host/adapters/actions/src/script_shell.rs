@@ -18,12 +18,16 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
+use tokio::time::timeout;
 
 /// Limit for output before the mark. Only a login shell's start-up files print there; more than
 /// this is something else.
 const MAX_NOISE_BYTES: usize = 64 * 1024;
 /// A shell that holds so many long texts in its memory is not reused.
 const MAX_KEPT_TEXTS: usize = 32;
+/// How long the end mark of standard error may follow that of standard output. After that, the
+/// shell is ended, which ends the stream too.
+const STDERR_MARK_WAIT: Duration = Duration::from_millis(500);
 
 /// A shell that waits for a script, or runs one. Dropping it closes the link, which ends the
 /// script.
@@ -43,6 +47,7 @@ pub(crate) struct Shell {
     /// Output that was received and not yet returned.
     pending: VecDeque<ChannelOutput>,
     opened: Instant,
+    is_input_closed: bool,
 }
 
 /// The link that carries bytes to a shell and back.
@@ -122,6 +127,7 @@ impl Shell {
             end_marks: None,
             pending: VecDeque::new(),
             opened: Instant::now(),
+            is_input_closed: false,
         }
     }
 
@@ -138,8 +144,13 @@ impl Shell {
         self.link.write(short_form.map_or(script.text, |short| short.text));
         if let ScriptInput::Bytes(bytes) = input {
             self.link.write(bytes);
-            self.link.close_input();
+            self.close_input();
         }
+    }
+
+    fn close_input(&mut self) {
+        self.is_input_closed = true;
+        self.link.close_input();
     }
 
     /// Starts a query or a lease script so that the shell stays for another. [`Self::next`] reports
@@ -205,7 +216,15 @@ impl Shell {
             if let Some(output) = self.pending.pop_front() {
                 return Ok(output);
             }
-            self.receive().await?;
+            let awaits_stderr = self.end_marks.as_deref().is_some_and(EndMarks::awaits_only_stderr);
+            if awaits_stderr && !self.is_input_closed {
+                match timeout(STDERR_MARK_WAIT, self.receive()).await {
+                    Ok(received) => received?,
+                    Err(_) => self.close_input(),
+                }
+            } else {
+                self.receive().await?;
+            }
         }
     }
 
@@ -240,6 +259,7 @@ impl Shell {
     /// action, ask this once its files are removed.
     pub(crate) fn is_reusable(&self) -> bool {
         self.has_library
+            && !self.is_input_closed
             && self.kept_texts.len() < MAX_KEPT_TEXTS
             && self.end_marks.as_ref().is_none_or(|marks| marks.status().is_some())
             && match &self.link {

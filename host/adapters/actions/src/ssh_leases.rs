@@ -1,7 +1,7 @@
 //! Implements the `Leases` port over SSH: runs the lease scripts on a node and parses their output.
 use crate::{
     node_probe::read_output,
-    query_shells,
+    query_shells::{self, OnSilence},
     remote::{self, Script},
     script_site::{RemoteNodes, ScriptSite},
     ssh_transport::SshTransport,
@@ -86,7 +86,8 @@ async fn run_lease_script(
     let script = script?;
     let site = ScriptSite::Remote { nodes, host: &node.host };
     let connected = site.connect().await?;
-    let mut shell = query_shells::start(site, &connected, script).await?;
+    let mut shell =
+        query_shells::start(site, &connected, script, OnSilence::FailAfter(SCRIPT_TIMEOUT)).await?;
     let output = read_output(&mut shell, SCRIPT_TIMEOUT).await?.text;
     query_shells::keep(site, &connected, shell);
     let fault = output.lines().find_map(|line| line.strip_prefix("fault "));

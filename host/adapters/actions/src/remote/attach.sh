@@ -1,5 +1,6 @@
 # Attaches to an action that is known to have been claimed.
 exec 3<&0 </dev/null
+sleeper=
 if [ ! -d "$dir/run" ]; then
   say "lost $dir has disappeared"
   exit 0

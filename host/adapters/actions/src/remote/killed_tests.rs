@@ -40,6 +40,29 @@ fn action_survives_disconnect_and_output_resumes() {
 }
 
 #[test]
+fn action_of_the_released_supervisor_is_followed_and_not_repeated() {
+    let released = include_str!("../../../../../tests/golden/1d9d2f63/supervisor.txt");
+    let action = sh("echo x >>count; until [ -f go ]; do sleep 0.02; done; echo ended; exit 3");
+    let made = bundle(&action, Duration::from_secs(1)).unwrap().text.unwrap();
+    let text = [made.strip_suffix(bundle::SUPERVISE.as_str()).unwrap(), released].concat();
+    let (old, from) =
+        (Bundle { bytes: text.clone().into(), text: Some(text) }, OutputOffsets::default());
+    for node in nodes() {
+        let first = node.run_script(start(claim(&action), None, &old, from, false).unwrap().0, b"");
+        wait_for("the start", || node.path("count").exists());
+        first.kill();
+        let mut second = node.run_script(settle(claim(&action), None, from).unwrap(), b"");
+        assert_eq!(second.next(), Some(Frame::Claimed), "{}", node.shell);
+        fs::write(node.path("go"), "").unwrap();
+        for finished in [second.finish(), node.deliver(&action, from).finish()] {
+            assert_eq!(finished.code(), 3, "{}", node.shell);
+            assert_eq!(finished.text(), "ended\n", "{}", node.shell);
+        }
+        assert_eq!(fs::read_to_string(node.path("count")).unwrap(), "x\n", "{}", node.shell);
+    }
+}
+
+#[test]
 fn killed_supervisor_means_lost_action() {
     for node in nodes() {
         let mut attached = node.deliver(&sh("echo begun; sleep 100"), OutputOffsets::default());

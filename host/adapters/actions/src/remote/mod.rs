@@ -69,7 +69,7 @@ static ACTION_LIBRARY: LazyLock<Bytes> = LazyLock::new(|| {
     let serve = strip_script(include_str!("serve.sh"));
     let supervise = bundle::SUPERVISE.replace('\'', "'\\''");
     let text = format!(
-        "nl='\n'\nmask=$(umask)\nlooked=\nsupervise='{supervise}'\n{}{}\
+        "nl='\n'\nmask=$(umask)\nlooked= sleeper=\nsupervise='{supervise}'\n{}{}\
          act() {{\n{}{}{}{}exec <&3 3<&- 4>&-\n}}\n{serve}",
         *CLAIM, *UNSHARED, *PRELUDE, *START, *STREAM, *FORGET
     );

@@ -11,6 +11,8 @@ command -v setsid >/dev/null 2>&1 && apart=setsid
 } </dev/null 3<&- &
 program=$!
 (
+  # In bash, this variable limits the time of `read`.
+  unset TMOUT
   IFS= read -r line <&3
   kill -TERM "-$program" || kill -TERM "$program"
   sleep 5
@@ -24,5 +26,5 @@ code=$?
 { kill -KILL "$lifeline"; wait "$lifeline"; } 2>/dev/null
 set -- "$program"
 program=
-${quorate_end:+require_ended_group "$1"}
+${quorate_end:+require_no_leftovers "$1"}
 "${quorate_end:-exit}" "$code"

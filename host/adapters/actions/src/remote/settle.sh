@@ -1,6 +1,7 @@
 # Decides whether an action was started that was delivered, nobody knows how far: either it never
 # will be, or it is attached to.
 exec 3<&0 </dev/null
+sleeper=
 said=$(mkdir -p "$dir" 2>&1) || fault "$dir: $said"
 unshared "$root/actions" "$key" || fault "$shared"
 outlast

@@ -169,8 +169,4 @@ while :; do
   doze "$pause" 2>/dev/null
 done
 # The end is told, and whoever listens may say on the same channel that it is written down.
-IFS= read -r word <&3 && [ "$word" = forget ] || {
-  set -- "$dir"/script.*
-  [ ! -f "$1" ] || rm -f "$@"
-  exit 0
-}
+IFS= read -r word <&3 && [ "$word" = forget ] || exit 0

@@ -153,9 +153,9 @@ supervise() {
     printf '%-63s\n' "$result" 1<>"$dir/status.$$"
     mv "$dir/status.$$" "$dir/status"
   }
-  # A shell that still follows is woken, and removes the script together with the other files.
+  # A shell that still follows is woken from its pause.
   maker=$follower made=$follower_began
-  runs && kill -URG "$follower" && exit
+  ! runs || kill -URG "$follower"
   [ ! -f "$dir/script.$$" ] || rm -f "$dir/script.$$"
   exit
 }

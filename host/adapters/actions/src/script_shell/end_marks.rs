@@ -34,6 +34,11 @@ impl EndMarks {
         self.stderr.status.and(self.stdout.status)
     }
 
+    /// Whether only the mark on standard error is missing. A login may redirect that stream.
+    pub(super) fn awaits_only_stderr(&self) -> bool {
+        self.stdout.status.is_some() && self.stderr.status.is_none()
+    }
+
     /// Translates an event of the shell into those of the script.
     pub(super) fn translate(&mut self, output: ChannelOutput) -> Vec<ChannelOutput> {
         use ChannelOutput::{Closed, Stderr, Stdout};
@@ -41,6 +46,11 @@ impl EndMarks {
             output if self.has_shell_ended => vec![output],
             Stdout(bytes) => vec![Stdout(self.stdout.before_mark(&bytes, &self.mark))],
             Stderr(bytes) => vec![Stderr(self.stderr.before_mark(&bytes, &self.mark))],
+            ChannelOutput::Exit(_) if self.awaits_only_stderr() => Vec::new(),
+            Closed if self.awaits_only_stderr() => {
+                self.stderr.status = self.stdout.status;
+                vec![Stderr(self.stderr.held.split().freeze())]
+            }
             end @ (ChannelOutput::Exit(_) | Closed) => {
                 self.has_shell_ended = true;
                 let (out, err) = (self.stdout.held.split(), self.stderr.held.split());
