@@ -31,6 +31,12 @@ impl StoreFaults for DiskFaults {
             let message = "no space left on device".into();
             return Err(StoreError::Unavailable { path: "state.db".into(), message });
         }
+        if self.crash_at(append).is_some() {
+            self.0
+                .world()
+                .first_crash
+                .get_or_insert(append.index..append.index + append.records.len());
+        }
         if self.crash_at(append) == Some(CrashPoint::Before) {
             self.die().await;
         }

@@ -27,6 +27,7 @@ use quorate_schedule::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -40,7 +41,7 @@ use world::{NODES, World, WorldEvent};
 
 /// Returns the seeds to try: the one in `QUORATE_SEED`, or `QUORATE_CRASH_SEEDS` many, or by
 /// default few enough for an unoptimised build.
-fn seeds() -> std::ops::Range<u64> {
+fn seeds() -> Range<u64> {
     test_seeds(env_number("QUORATE_CRASH_SEEDS").unwrap_or(1))
 }
 
@@ -75,7 +76,12 @@ struct SuspendedProcess {
 
 impl CrashScenario {
     fn new(seed: u64, has_faults: bool, plan: Vec<plans::ExpectedStage>) -> Self {
-        let policy = with_stages(policy(), plan.iter().map(|(stage, _)| stage.clone()).collect());
+        let mut policy = policy();
+        if has_faults {
+            // Outages last for minutes, and the rounds that watch them are the main cost.
+            policy.round_pause_ms = 8_000;
+        }
+        let policy = with_stages(policy, plan.iter().map(|(stage, _)| stage.clone()).collect());
         let topology = ClusterFixture::new("dc1 r1 2, dc1 r2 2, dc1 r3 2")
             .vnodes(8)
             .shop_keyspace()
@@ -130,6 +136,7 @@ impl CrashScenario {
             Arc::new(Process {
                 world: self.world.clone(),
                 topology: self.topology.clone(),
+                keys: self.topology.nodes.iter().map(|node| node.address.to_string()).collect(),
                 clock: Arc::new(FakeClock::starting_at(now)),
                 epoch,
                 crash,
@@ -336,12 +343,12 @@ fn reboots(request: &CallRequest) -> bool {
     matches!(request, CallRequest::Act(work) if work.on_lost == OnLost::Expected)
 }
 
-/// Runs one case, and prints how to reproduce it if it fails. Returns the length of the journal.
+/// Runs one case, and prints how to reproduce it if it fails.
 fn run_case(
     plan: fn(u64) -> Vec<plans::ExpectedStage>,
     seed: u64,
     crashes: &[(usize, CrashPoint)],
-) -> usize {
+) -> CrashScenario {
     let scenario = CrashScenario::new(seed, true, plan(seed));
     let played = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
         scenario.run_to_end(crashes);
@@ -362,7 +369,7 @@ fn run_case(
         );
         std::panic::resume_unwind(panic);
     }
-    scenario.world.lock().unwrap().records().len()
+    scenario
 }
 
 /// Reads the one case to reproduce from `QUORATE_CRASHES`.
@@ -416,7 +423,9 @@ fn crash_at_every_record(plan: fn(u64) -> Vec<plans::ExpectedStage>) {
     }
     let mut cases = 0;
     for seed in seeds() {
-        let records = run_case(plan, seed, &[]);
+        let records = run_case(plan, seed, &[]).records().len();
+        // An append is atomic, so its records share each crash point. These were tried last.
+        let mut tried_appends: [Range<usize>; 4] = Default::default();
         let mut chance = TestRng(seed);
         for at in 1..records {
             let kinds = [
@@ -433,6 +442,9 @@ fn crash_at_every_record(plan: fn(u64) -> Vec<plans::ExpectedStage>) {
                 &kinds
             };
             for how in tried.iter().copied() {
+                if tried_appends[how as usize].contains(&at) {
+                    continue;
+                }
                 let mut crashes = vec![(at, how)];
                 // Some of the later processes crash too, a few of them soon.
                 let mut next = at;
@@ -440,7 +452,10 @@ fn crash_at_every_record(plan: fn(u64) -> Vec<plans::ExpectedStage>) {
                     next += 1 + chance.below(12) as usize;
                     crashes.push((next, kinds[chance.below(4) as usize]));
                 }
-                run_case(plan, seed, &crashes);
+                let scenario = run_case(plan, seed, &crashes);
+                let append = scenario.world.lock().unwrap().first_crash.take();
+                tried_appends[how as usize] =
+                    append.filter(|append| append.contains(&at)).unwrap_or_default();
                 cases += 1;
             }
         }

@@ -36,6 +36,8 @@ pub enum CrashPoint {
 pub struct Process {
     pub world: Arc<Mutex<World>>,
     pub topology: Arc<Topology>,
+    /// The key of each node of the topology.
+    pub keys: Vec<String>,
     pub clock: Arc<FakeClock>,
     pub epoch: u64,
     /// The record of the journal at which the process crashes.
@@ -56,8 +58,7 @@ impl Process {
     }
 
     fn node_index(&self, node: &NodeHost) -> usize {
-        let is = |index: &usize| self.topology.nodes[*index].address.to_string() == node.key.0;
-        (0..self.topology.nodes.len()).find(is).unwrap()
+        self.keys.iter().position(|key| *key == node.key.0).unwrap()
     }
 
     /// Connects to a machine and returns its index. Fails while the machine is unreachable.
@@ -80,14 +81,17 @@ impl Process {
         watch: &dyn ActionListener,
     ) -> Option<Result<ActionEnd, TransportError>> {
         let (id, began) = (past.id.to_string(), self.now());
-        let mut half = false;
+        let (mut half, mut quiet_ms) = (false, 0_u64);
         loop {
-            sleep(Duration::from_millis(100)).await;
+            // Poll every 100 ms, but skip the polls that would find nothing new.
+            let pause_ms = std::mem::take(&mut quiet_ms).clamp(1, 5_000).next_multiple_of(100);
+            sleep(Duration::from_millis(pause_ms)).await;
             let mut progress = None;
             {
                 let world = self.world();
                 let machine = &world.machines[node];
                 if machine.unreachable_until > world.now {
+                    quiet_ms = machine.unreachable_until - world.now;
                     continue;
                 }
                 match machine.claims.get(&id) {
@@ -107,6 +111,8 @@ impl Process {
                 // The first half of the output arrives before the action ends.
                 if !half || ended {
                     progress = Some((half, ended));
+                } else {
+                    quiet_ms = world.quiet_ms();
                 }
             }
             if let Some((had_half, ended)) = progress {

@@ -6,6 +6,7 @@ use quorate_journal::{JournalEntry, Record};
 use quorate_schedule::Transition;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::{Arc, Mutex},
 };
 
@@ -33,6 +34,8 @@ pub struct World {
     pub shown_down: BTreeSet<usize>,
     /// Violations of the invariants.
     pub violations: Vec<String>,
+    /// The records of the append at which a process first crashed.
+    pub first_crash: Option<Range<usize>>,
 }
 
 /// A decision that a node's command may touch the node.
@@ -134,12 +137,18 @@ impl World {
             permits: BTreeMap::new(),
             shown_down: BTreeSet::new(),
             violations: Vec::new(),
+            first_crash: None,
         }
     }
 
     pub fn schedule(&mut self, after: u64, event: WorldEvent) {
         self.event_count += 1;
         self.scheduled.insert((self.now + after, self.event_count), event);
+    }
+
+    /// Returns the time until the next event.
+    pub fn quiet_ms(&self) -> u64 {
+        self.scheduled.keys().next().map_or(u64::MAX, |(at, _)| at.saturating_sub(self.now))
     }
 
     /// Applies all events that are due by this time.
