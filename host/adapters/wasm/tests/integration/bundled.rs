@@ -9,7 +9,8 @@ use serde_json::json;
 use std::sync::{Arc, atomic::Ordering};
 
 async fn command(name: &str) -> Arc<WasmCommand> {
-    engine(GuestLimits::default()).load(name, bundled(name)).await.unwrap()
+    let _lock = support::lock(name);
+    support::bundled_engine().load(name, bundled(name)).await.unwrap()
 }
 
 fn failed(code: &str, message: &str) -> Outcome {
@@ -24,8 +25,7 @@ async fn capabilities_match_imports() {
         command("reboot").await.capabilities(),
         [Capability::Nodetool, Capability::Shell, Capability::Script]
     );
-    let behaves =
-        engine(GuestLimits::default()).load("waits", support::hostile("waits")).await.unwrap();
+    let behaves = support::load(&engine(GuestLimits::default()), "waits").await;
     assert_eq!(behaves.capabilities(), []);
 }
 

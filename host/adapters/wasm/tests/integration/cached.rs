@@ -1,6 +1,6 @@
 //! The cache of compiled components.
 
-use crate::support::{FakeCalls, bundled, default_input, hostile, run};
+use crate::support::{self, FakeCalls, default_input, hostile, load, made, run};
 use quorate_ports::CommandHost;
 use quorate_wasm::{CacheUse, GuestLimits, WasmEngine, WasmEngineError, WasmEngineOptions};
 use std::{
@@ -21,8 +21,8 @@ fn files(path: &Path, suffix: &str) -> Vec<PathBuf> {
 }
 
 async fn cache_use(path: &Path) -> CacheUse {
-    let command = engine(path).load("restart", bundled("restart")).await.unwrap();
-    assert_eq!(command.manifest().name, "restart");
+    let command = engine(path).load("minimal", hostile("minimal")).await.unwrap();
+    assert_eq!(command.manifest().name, "minimal");
     command.cache_use().clone()
 }
 
@@ -42,14 +42,12 @@ async fn component_is_compiled_and_described_once() {
 
 #[tokio::test]
 async fn a_component_from_the_cache_runs() {
-    let home = tempfile::tempdir().unwrap();
-    let path = home.path().join("cache");
-    for _ in 0..2 {
-        let command = engine(&path).load("behaves", hostile("behaves")).await.unwrap();
-        let calls = FakeCalls::new();
-        run(&command, default_input(), &calls).await;
-        assert_eq!(calls.lines()[0], "log Info begin");
-    }
+    load(&support::engine(GuestLimits::default()), "behaves").await;
+    let command = load(&support::engine(GuestLimits::default()), "behaves").await;
+    assert_eq!(*command.cache_use(), CacheUse::Hit);
+    let calls = FakeCalls::new();
+    run(&command, default_input(), &calls).await;
+    assert_eq!(calls.lines()[0], "log Info begin");
 }
 
 #[tokio::test]
@@ -84,8 +82,7 @@ async fn modified_entry_is_recompiled() {
     })
     .await;
     replaced("checksum does not match", &|| change("cwasm", &|bytes| bytes.truncate(100))).await;
-    replaced("was modified or is outdated", &|| edit_note("Restart Cassandra", "Rm Cassandra"))
-        .await;
+    replaced("was modified or is outdated", &|| edit_note("Does nothing", "Does harm")).await;
     replaced("was modified or is outdated", &|| edit_note("\"format\":2", "\"format\":1")).await;
     replaced(".json", &|| change("json", &|bytes| bytes.truncate(20))).await;
     replaced("No such file", &|| fs::remove_file(&files(&path, "cwasm")[0]).unwrap()).await;
@@ -108,7 +105,8 @@ async fn an_entry_of_another_component_is_not_loaded() {
     let home = tempfile::tempdir().unwrap();
     let (path, other) = (home.path().join("cache"), home.path().join("other"));
     cache_use(&path).await;
-    engine(&other).load("run", bundled("run")).await.unwrap();
+    let changed = made::with_module(&hostile("minimal"), &made::globals(1), 0);
+    engine(&other).load("minimal", changed).await.unwrap();
     for suffix in ["json", "cwasm"] {
         fs::copy(&files(&other, suffix)[0], &files(&path, suffix)[0]).unwrap();
     }
@@ -132,7 +130,7 @@ async fn unwritable_cache_is_reported_but_not_fatal() {
     let path = home.path().join("cache");
     let engine = engine(&path);
     fs::remove_dir(&path).unwrap();
-    let command = engine.load("run", bundled("run")).await.unwrap();
+    let command = engine.load("minimal", hostile("minimal")).await.unwrap();
     assert!(matches!(command.cache_use(), CacheUse::NotStored(_)), "{:?}", command.cache_use());
 }
 
@@ -143,7 +141,7 @@ async fn concurrent_loads_compile_once() {
     let mut loads = tokio::task::JoinSet::new();
     for _ in 0..64 {
         let engine = engine.with_limits(GuestLimits::default(), None);
-        loads.spawn(async move { engine.load("run", bundled("run")).await.unwrap() });
+        loads.spawn(async move { engine.load("minimal", hostile("minimal")).await.unwrap() });
     }
     let loaded = loads.join_all().await;
     let count = |wanted: CacheUse| loaded.iter().filter(|it| *it.cache_use() == wanted).count();
@@ -152,9 +150,8 @@ async fn concurrent_loads_compile_once() {
 
 #[tokio::test]
 async fn loads_of_one_component_have_their_own_limits() {
-    let home = tempfile::tempdir().unwrap();
-    let engine = engine(&home.path().join("cache"));
-    let usual = engine.load("behaves", hostile("behaves")).await.unwrap();
+    let engine = support::engine(GuestLimits::default());
+    let usual = load(&engine, "behaves").await;
     let limits = GuestLimits { memory_bytes: 1, ..GuestLimits::default() };
     let tight = engine.with_limits(limits, None).load("behaves", hostile("behaves")).await.unwrap();
     assert_eq!(*tight.cache_use(), CacheUse::InMemory);

@@ -1,7 +1,8 @@
 //! Guests that misbehave end with the right code, and harm nobody else.
 
 use crate::support::{
-    FakeCalls, default_input, engine, hostile, input, load, made, run, uncached_engine,
+    FakeCalls, default_input, engine, hostile, input, load, made, misbehaviour, run,
+    uncached_engine,
 };
 use quorate_contract::{Permission, PlanContext};
 use quorate_ports::{CommandHost, Outcome};
@@ -29,14 +30,16 @@ fn limits_for(loops: bool) -> GuestLimits {
 /// code and message.
 async fn run_with_good_guest(name: &str) -> (String, String) {
     let engine = engine(limits_for(matches!(name, "loops" | "random")));
-    let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
+    let (bad, good) = (load(&engine, "misbehaves").await, load(&engine, "behaves").await);
     let (for_bad, for_good) = (FakeCalls::new(), FakeCalls::new());
-    let (bad_end, good_end) =
-        tokio::join!(run(&bad, default_input(), &for_bad), run(&good, default_input(), &for_good));
+    let (bad_end, good_end) = tokio::join!(
+        run(&bad, misbehaviour(name), &for_bad),
+        run(&good, default_input(), &for_good)
+    );
     let Outcome::Done(done) = good_end else { panic!("the good one: {good_end:?}") };
     assert!(done.starts_with("asked at "), "{done}");
     let Outcome::Failed { code, message } = bad_end else { panic!("{name}: {bad_end:?}") };
-    assert!(message.contains(&format!("command {}", name.replace('_', "-"))), "{message}");
+    assert!(message.contains("command misbehaves"), "{message}");
     assert!(!message.contains('\n'), "{message}");
     (code, message)
 }
@@ -78,8 +81,8 @@ async fn printing_guest_hits_log_limit() {
 #[tokio::test]
 async fn endless_actions_hit_action_limit() {
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "acts").await, FakeCalls::new());
-    let end = run(&command, default_input(), &calls).await;
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    let end = run(&command, misbehaviour("acts"), &calls).await;
     assert!(matches!(&end, Outcome::Failed { code, .. } if code == "action-limit"), "{end:?}");
     assert_eq!(calls.calls().len(), 50, "no more actions than the limit came about");
     assert_limit("acts", "action-limit", "actions is 50 calls").await;
@@ -88,8 +91,8 @@ async fn endless_actions_hit_action_limit() {
 #[tokio::test]
 async fn total_request_size_is_limited() {
     let engine = engine(GuestLimits { journal_bytes: 60, ..limits() });
-    let (command, calls) = (load(&engine, "acts").await, FakeCalls::new());
-    let end = run(&command, default_input(), &calls).await;
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    let end = run(&command, misbehaviour("acts"), &calls).await;
     let Outcome::Failed { code, message } = &end else { panic!("{end:?}") };
     assert!(code == "action-limit" && message.contains("journal-bytes is 60 bytes"), "{message}");
     assert!((1..50).contains(&calls.calls().len()), "{:?}", calls.calls());
@@ -99,8 +102,8 @@ async fn total_request_size_is_limited() {
 async fn oversized_request_is_never_made() {
     assert_limit("requests", "action-limit", "request-bytes is 8388608 bytes").await;
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "requests").await, FakeCalls::new());
-    run(&command, default_input(), &calls).await;
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    run(&command, misbehaviour("requests"), &calls).await;
     assert_eq!(calls.calls(), [""; 0]);
 }
 
@@ -112,14 +115,14 @@ async fn a_trap_names_its_reason_and_its_function() {
     assert!(message.contains("panic or abort"), "{message}");
     let (code, message) = run_with_good_guest("overflows").await;
     assert_eq!(code, "trap");
-    assert!(message.contains("crashed in overflows::deeper: "), "{message}");
+    assert!(message.contains("crashed in misbehaves::deeper: "), "{message}");
 }
 
 #[tokio::test]
 async fn the_words_of_a_panic_are_logged() {
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "traps").await, FakeCalls::new());
-    run(&command, default_input(), &calls).await;
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    run(&command, misbehaviour("traps"), &calls).await;
     let lines = calls.lines().join("\n");
     assert!(lines.contains("log Warn there is nothing to divide by"), "{lines}");
 }
@@ -136,20 +139,23 @@ async fn exit_and_wasi_sleep_end_the_guest() {
 #[tokio::test]
 async fn cpu_limit_applies_between_calls() {
     let engine = engine(GuestLimits { cpu_ms: 400, actions: u64::MAX, ..GuestLimits::default() });
-    let (command, calls) = (load(&engine, "computes").await, FakeCalls::new());
-    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Done("computed".into()));
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    assert_eq!(
+        run(&command, misbehaviour("computes"), &calls).await,
+        Outcome::Done("computes".into())
+    );
 }
 
 #[tokio::test]
 async fn waiting_does_not_count_as_cpu_time() {
     let engine = engine(GuestLimits { cpu_ms: 200, ..GuestLimits::default() });
-    let (waits, loops) = (load(&engine, "waits").await, load(&engine, "loops").await);
+    let (waits, loops) = (load(&engine, "waits").await, load(&engine, "misbehaves").await);
     let calls = FakeCalls::sleeping();
     let looping = async {
         calls.until_asleep(1).await;
         // Ticks for longer than the limit of the one that waits, and wakes it then.
         for _ in 0..2 {
-            run(&loops, default_input(), &FakeCalls::new()).await;
+            run(&loops, misbehaviour("loops"), &FakeCalls::new()).await;
         }
         calls.wake.add_permits(1);
     };
@@ -160,8 +166,11 @@ async fn waiting_does_not_count_as_cpu_time() {
 #[tokio::test]
 async fn invalid_requests_return_errors() {
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "asks_wrongly").await, FakeCalls::new());
-    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Skipped("asked".into()));
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    assert_eq!(
+        run(&command, misbehaviour("asks_wrongly"), &calls).await,
+        Outcome::Skipped("asked".into())
+    );
     let lines = calls.lines();
     for (line, what) in lines.iter().zip([
         "condition",
@@ -304,8 +313,11 @@ async fn unsupported_imports_are_rejected_by_name() {
 #[tokio::test]
 async fn a_hundred_thousand_arguments_are_one_request() {
     let engine = engine(GuestLimits { actions: 1, ..GuestLimits::default() });
-    let (command, calls) = (load(&engine, "many_arguments").await, FakeCalls::new());
-    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Done("asked".into()));
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    assert_eq!(
+        run(&command, misbehaviour("many_arguments"), &calls).await,
+        Outcome::Done("many_arguments".into())
+    );
     let [asked] = &calls.calls()[..] else { panic!("one request") };
     assert!(asked.contains("\"00000000000000099999\"]"));
 }
@@ -324,7 +336,7 @@ async fn load_error(engine: &WasmEngine, name: &str, bytes: Vec<u8>) -> String {
 
 #[tokio::test]
 async fn host_memory_of_small_file_is_limited() {
-    let behaves = hostile("behaves");
+    let minimal = hostile("minimal");
     let memory = "it used too much memory: the limit memory-bytes is 67108864 bytes (raise it with \
          --plugin-limit memory-bytes=VALUE)";
     for (name, module, instances, limit) in [
@@ -335,12 +347,12 @@ async fn host_memory_of_small_file_is_limited() {
         ("grows", made::grows_its_table(), 1, memory),
         ("starts", made::loops_at_its_start(), 1, "the limit cpu-ms is 300 ms"),
     ] {
-        let bytes = made::with_module(&behaves, &module, instances);
+        let bytes = made::with_module(&minimal, &module, instances);
         let text = load_error(&engine(limits_for(name == "starts")), name, bytes).await;
         assert!(text.contains(limit), "{text}");
     }
     // As many as real components have do no harm.
-    let usual = made::with_module(&behaves, &made::globals(500), 50);
+    let usual = made::with_module(&minimal, &made::globals(500), 50);
     engine(limits()).load("usual", usual).await.unwrap();
 }
 
@@ -403,7 +415,7 @@ async fn invalid_plan_or_outcome_is_component_error() {
 
 #[tokio::test]
 async fn limits_apply_during_replay() {
-    let engine = engine(GuestLimits { cpu_ms: 100, ..limits() });
+    let engine = engine(limits());
     for (name, expected) in [
         ("loops", "cpu-limit"),
         ("allocates", "memory-limit"),
@@ -416,11 +428,12 @@ async fn limits_apply_during_replay() {
         ("exits", "plugin"),
         ("sleeps_by_wasi", "plugin"),
     ] {
-        let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
+        let engine = engine.with_limits(limits_for(name == "loops"), None);
+        let (bad, good) = (load(&engine, "misbehaves").await, load(&engine, "behaves").await);
         let (for_bad, for_good) = (FakeCalls::new(), FakeCalls::new());
         for_bad.is_replay.store(true, Ordering::SeqCst);
         let (end, good_end) = tokio::join!(
-            run(&bad, default_input(), &for_bad),
+            run(&bad, misbehaviour(name), &for_bad),
             run(&good, default_input(), &for_good)
         );
         assert!(matches!(&end, Outcome::Failed { code, .. } if code == expected), "{end:?}");

@@ -12,6 +12,8 @@ use std::sync::Arc;
 
 /// One component on the first node, another on the rest.
 struct SplitCommand {
+    /// The way in which the first misbehaves.
+    how: String,
     first: Arc<quorate_wasm::WasmCommand>,
     rest: Arc<quorate_wasm::WasmCommand>,
 }
@@ -29,9 +31,12 @@ impl CommandHost for SplitCommand {
         self.rest.plan(context)
     }
 
-    fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
-        let command = if input.node.key == "10.0.0.1" { &self.first } else { &self.rest };
-        command.run(input, calls)
+    fn run(&self, mut input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
+        if input.node.key != "10.0.0.1" {
+            return self.rest.run(input, calls);
+        }
+        input.context.arguments.insert("how".into(), self.how.clone().into());
+        self.first.run(input, calls)
     }
 }
 
@@ -40,7 +45,7 @@ async fn assert_fails_first_node_only(hostile: &str, code: &str) {
     let limits =
         GuestLimits { cpu_ms, log_lines: 100, log_bytes: 10_000, ..GuestLimits::default() };
     let engine = support::engine(limits);
-    let first = support::load(&engine, hostile).await;
+    let first = support::load(&engine, "misbehaves").await;
     let rest = support::load(&engine, "behaves").await;
     let together = Policy {
         strategy: Strategy::All,
@@ -52,7 +57,11 @@ async fn assert_fails_first_node_only(hostile: &str, code: &str) {
     };
     let in_turn = Policy { strategy: Strategy::One, unguarded: false, ..together.clone() };
     for policy in [together, in_turn] {
-        let command = Arc::new(SplitCommand { first: first.clone(), rest: rest.clone() });
+        let command = Arc::new(SplitCommand {
+            how: hostile.into(),
+            first: first.clone(),
+            rest: rest.clone(),
+        });
         let env = fake::RunnerEnv::new(3, policy, command);
         assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
         let records = env.store.records.lock().unwrap();

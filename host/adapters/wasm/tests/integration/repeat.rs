@@ -1,20 +1,28 @@
 //! Two runs with the same seed are the same run.
 
-use crate::support::{FakeCalls, default_input, engine, exited, load, run};
-use quorate_ports::{CommandHost, Outcome};
+use crate::support::{FakeCalls, default_input, engine, exited, input, load, run};
+use quorate_ports::{CommandHost, Outcome, RunInput};
 use quorate_wasm::GuestLimits;
-use std::sync::Arc;
+use serde_json::json;
+use std::{net::TcpListener, sync::Arc};
+
+/// Returns the input with which a guest looks around, and the port that it tries to reach.
+fn peeking_input() -> (RunInput, TcpListener) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    (input("UN", json!({"how": "peeks", "address": address})), listener)
+}
 
 #[tokio::test]
 async fn same_seed_gives_same_run() {
     let engine = engine(GuestLimits::default());
-    let command = load(&engine, "peeks").await;
+    let command = load(&engine, "misbehaves").await;
     let mut seen = Vec::new();
     for seed in [42, 42, 43] {
         let calls = FakeCalls::new();
-        let mut input = default_input();
+        let (mut input, _listener) = peeking_input();
         input.seed = seed;
-        assert_eq!(run(&command, input, &calls).await, Outcome::Done("looked".into()));
+        assert_eq!(run(&command, input, &calls).await, Outcome::Done("peeks".into()));
         seen.push(calls.lines());
     }
     assert_eq!(seen[0], seen[1]);
@@ -26,8 +34,9 @@ async fn same_seed_gives_same_run() {
 #[tokio::test]
 async fn a_guest_sees_nothing_of_this_machine() {
     let engine = engine(GuestLimits::default());
-    let (command, calls) = (load(&engine, "peeks").await, FakeCalls::new());
-    run(&command, default_input(), &calls).await;
+    let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
+    let (input, _listener) = peeking_input();
+    run(&command, input, &calls).await;
     let lines = calls.lines();
     assert!(lines[2].contains("1700000000"), "{}", lines[2]);
     assert_eq!(

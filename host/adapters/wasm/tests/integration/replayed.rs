@@ -77,8 +77,7 @@ async fn replay_is_independent_of_time_and_environment() {
 async fn continue_in_child(path: &Path) {
     let records = fs::read_to_string(path).unwrap();
     let records = records.lines().map(|line| decode(line).unwrap()).collect();
-    let command = support::load(&support::uncached_engine(), "draws").await;
-    let mut env = RunnerEnv::new(3, policy(), command);
+    let mut env = runner_env("draws").await;
     env.clock.suspend(Duration::from_secs(3 * 86_400));
     env.recover_from(records, RetryOptions::default());
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));

@@ -3,7 +3,7 @@
 use crate::support::{FakeCalls, engine, exited, input, run};
 use quorate_ports::{CommandHost, Outcome};
 use quorate_script_header::{Head, wrap};
-use quorate_wasm::{Capability, GuestLimits};
+use quorate_wasm::{Capability, ComponentBytes, GuestLimits};
 use serde_json::json;
 
 const TEXT: &str = r#"#!/bin/sh
@@ -21,7 +21,7 @@ async fn wrapped_script_runs_as_command() {
     assert_eq!(command.capabilities(), [Capability::Script]);
     // What is read here without running it is what it says.
     assert_eq!(*command.manifest(), Head::parse("Echo_1", TEXT.as_bytes()).unwrap().manifest);
-    assert_ne!(engine.load("Echo_2", other).await.unwrap().digest(), command.digest());
+    assert_ne!(ComponentBytes::from(other).digest(), command.digest());
     let calls = FakeCalls::answering([exited(0, "3\n", "")]);
     let end = run(&command, input("UN", json!({"Days_old": "3; id"})), &calls).await;
     assert_eq!(end, Outcome::Done("exit status 0".into()));

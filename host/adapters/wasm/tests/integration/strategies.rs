@@ -1,6 +1,6 @@
 //! Strategies: the bundled ones as components, and one that misbehaves.
 
-use crate::support::{FakeCalls, bundled, default_input, engine, hostile, run};
+use crate::support::{bundled, bundled_engine, engine, hostile, lock};
 use quorate_contract::{Group, NodeState, Proposal, StrategyNode, StrategyView};
 use quorate_ports::{CommandError, ComponentKind, LogLevel, StrategyHost};
 use quorate_wasm::{CacheUse, GuestLimits, WasmEngine, WasmEngineOptions, WasmStrategy};
@@ -13,8 +13,8 @@ fn bundled_strategy(name: &str) -> &'static [u8] {
 }
 
 async fn strategy(name: &str) -> Arc<WasmStrategy> {
-    let engine = engine(GuestLimits::default());
-    engine.load_strategy(name, bundled_strategy(name)).await.unwrap()
+    let _lock = lock(name);
+    bundled_engine().load_strategy(name, bundled_strategy(name)).await.unwrap()
 }
 
 /// So many targets: five racks in each of two data centers, the later ones the slower ones.
@@ -41,6 +41,7 @@ fn nodes(proposal: &Proposal) -> Vec<&[u32]> {
 }
 
 async fn misbehaving(limits: GuestLimits) -> Arc<WasmStrategy> {
+    let _lock = lock("strategy");
     engine(limits).load_strategy("file.wasm", hostile("strategy")).await.unwrap()
 }
 
@@ -270,13 +271,13 @@ async fn strategies_are_compiled_and_asked_once() {
 async fn commands_and_strategies_are_not_interchangeable() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("cache");
-    let (command, strategy) = (hostile("behaves"), bundled_strategy("rack"));
+    let (command, strategy) = (hostile("minimal"), bundled_strategy("rack"));
     for round in 0..2 {
         let engine = cached(&path);
-        let error = engine.load_strategy("behaves", command.clone()).await.err().unwrap();
+        let error = engine.load_strategy("minimal", command.clone()).await.err().unwrap();
         assert_eq!(
             error.to_string(),
-            "strategy behaves: it is a command, not a strategy: it exports \
+            "strategy minimal: it is a command, not a strategy: it exports \
              quorate:plugin/command-plugin@0.1.0"
         );
         let error = engine.load("rack", strategy).await.err().unwrap();
@@ -285,19 +286,14 @@ async fn commands_and_strategies_are_not_interchangeable() {
             "command rack: it is a strategy, not a command: it exports \
              quorate:plugin/strategy-plugin@0.1.0"
         );
-        let (behaves, rack) = (
-            engine.load("behaves", command.clone()).await.unwrap(),
+        let (minimal, rack) = (
+            engine.load("minimal", command.clone()).await.unwrap(),
             engine.load_strategy("rack", strategy).await.unwrap(),
         );
         let expected = if round == 0 { CacheUse::Stored } else { CacheUse::Hit };
-        assert_eq!((behaves.cache_use(), rack.cache_use()), (&expected, &expected));
-        let calls = FakeCalls::new();
-        run(&behaves, default_input(), &calls).await;
-        assert_eq!(calls.lines()[0], "log Info begin");
+        assert_eq!((minimal.cache_use(), rack.cache_use()), (&expected, &expected));
     }
-    // The bundled commands as well: none of them imports only what a strategy may.
-    for name in ["run", "restart"] {
-        let error = cached(&path).load_strategy(name, bundled(name)).await.err().unwrap();
-        assert!(error.message.starts_with("it is a command, not a strategy"), "{error}");
-    }
+    // The error names the kind, although this command also imports what no strategy may.
+    let error = cached(&path).load_strategy("run", bundled("run")).await.err().unwrap();
+    assert!(error.message.starts_with("it is a command, not a strategy"), "{error}");
 }

@@ -1,10 +1,11 @@
 //! Shared test support: the hostile components, and host calls that only record.
 #![allow(dead_code, missing_docs, unreachable_pub, clippy::unwrap_used)]
 
+mod engines;
 mod guests;
 pub mod made;
 
-#[allow(unused_imports, reason = "only one of the test binaries builds projects")]
+pub use engines::{bundled_engine, engine, lock, uncached_engine};
 pub use guests::clear_build_env;
 use guests::guest;
 use quorate_contract::{
@@ -14,12 +15,11 @@ use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
     CqlCall, Exit, HostCalls, LogLevel, ProgressCount, RunInput,
 };
-use quorate_wasm::{GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions};
+use quorate_wasm::{WasmCommand, WasmEngine};
 use std::{
     collections::{BTreeMap, VecDeque},
-    path::{Path, PathBuf},
     sync::{
-        Arc, Mutex, OnceLock,
+        Arc, Mutex,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::Instant,
@@ -48,31 +48,27 @@ pub fn bundled(name: &str) -> &'static [u8] {
     commands.iter().find(|command| command.name == name).unwrap().bytes()
 }
 
-/// Creates an engine that shares compiled components with the other tests of this binary. The first
-/// call of a run empties the cache, so a child process must use [`uncached_engine`].
-pub fn engine(limits: GuestLimits) -> WasmEngine {
-    static CACHE: OnceLock<PathBuf> = OnceLock::new();
-    let cache = CACHE.get_or_init(|| {
-        let name = concat!("compiled-by-", env!("CARGO_CRATE_NAME"));
-        let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        quorate_fixtures::once_per_run(env!("CARGO_TARGET_TMPDIR"), name, || {
-            if cache.exists() {
-                std::fs::remove_dir_all(&cache).unwrap();
-            }
-        });
-        cache
-    });
-    let cache_dir = Some(cache.clone());
-    WasmEngine::new(WasmEngineOptions { cache_dir, limits, compiler: None }).unwrap()
-}
-
-/// Creates an engine without a disk cache: it compiles each component and calls its `describe`.
-pub fn uncached_engine() -> WasmEngine {
-    WasmEngine::new(WasmEngineOptions::default()).unwrap()
-}
-
 pub async fn load(engine: &WasmEngine, name: &str) -> Arc<WasmCommand> {
+    let _lock = lock(name);
     engine.load(name, hostile(name)).await.unwrap()
+}
+
+/// Runs the current test in a child process, where no other test adds memory or threads. Returns
+/// `true` once the child has passed, and `false` in the child.
+pub fn passed_in_child() -> bool {
+    const IS_CHILD: &str = "QUORATE_TEST_IS_CHILD";
+    if std::env::var_os(IS_CHILD).is_some() {
+        return false;
+    }
+    let output = std::process::Command::new(std::env::current_exe().unwrap())
+        .args(["--exact", "--show-output", std::thread::current().name().unwrap()])
+        .env(IS_CHILD, "1")
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    print!("{text}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success() && text.contains(" 1 passed;"));
+    true
 }
 
 pub fn facts(state: &str) -> NodeFacts {
@@ -111,6 +107,11 @@ pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
 
 pub fn default_input() -> RunInput {
     input("UN", serde_json::json!({}))
+}
+
+/// Returns the input that makes the component `misbehaves` do so in this way.
+pub fn misbehaviour(how: &str) -> RunInput {
+    input("UN", serde_json::json!({"how": how}))
 }
 
 /// How the calls' sleep ends.

@@ -1,11 +1,8 @@
 //! Measures what a guest can make the host allocate. This test needs its own process.
-#![allow(clippy::unwrap_used)]
 
-mod support;
-
+use crate::support::{FakeCalls, engine, hostile, load, made, misbehaviour, passed_in_child, run};
 use quorate_ports::Outcome;
 use quorate_wasm::GuestLimits;
-use support::{FakeCalls, default_input, engine, hostile, load, made, run};
 
 /// The most memory that this process had since the peak was forgotten, in bytes.
 fn peak_bytes() -> u64 {
@@ -23,6 +20,9 @@ fn reset_peak() -> u64 {
 
 #[tokio::test]
 async fn host_memory_stays_below_twice_guest_limit() {
+    if passed_in_child() {
+        return;
+    }
     // On a busy machine anything may take its time.
     let limits = GuestLimits { cpu_ms: 60_000, ..GuestLimits::default() };
     let engine = engine(limits);
@@ -34,22 +34,22 @@ async fn host_memory_stays_below_twice_guest_limit() {
         ("logs", "log-lines is 10000 lines", 40 << 20),
         ("prints", "log-bytes is 4194304 bytes", 40 << 20),
     ] {
-        let (command, calls) = (load(&engine, name).await, FakeCalls::new());
+        let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
         let before = reset_peak();
-        let ended = run(&command, default_input(), &calls).await;
+        let ended = run(&command, misbehaviour(name), &calls).await;
         let grown = peak_bytes() - before;
         let Outcome::Failed { message, .. } = ended else { panic!("{name}: {ended:?}") };
         assert!(message.contains(end), "{message}");
         assert_eq!(calls.calls(), [""; 0]);
         assert!(grown < max_bytes, "{name} took {grown} bytes of the host");
     }
-    let behaves = hostile("behaves");
+    let minimal = hostile("minimal");
     for (name, module, instances) in [
         ("globals", made::globals(200_000), 900),
         ("memories", made::memories(100), 100),
         ("grows", made::grows_its_table(), 1),
     ] {
-        let bytes = made::with_module(&behaves, &module, instances);
+        let bytes = made::with_module(&minimal, &module, instances);
         let before = reset_peak();
         let error = engine.load(name, bytes).await.err().unwrap();
         let grown = peak_bytes() - before;

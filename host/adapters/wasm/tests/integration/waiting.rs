@@ -1,13 +1,10 @@
 //! Measures the cost of waiting guests. This test needs its own process, because it counts threads
 //! and memory.
-#![allow(clippy::unwrap_used)]
 
-mod support;
-
+use crate::support::{FakeCalls, default_input, engine, load, passed_in_child, resident_bytes};
 use quorate_ports::CommandHost;
 use quorate_wasm::GuestLimits;
 use std::sync::Arc;
-use support::{FakeCalls, default_input, engine, load, resident_bytes};
 
 const GUESTS: usize = 1_000;
 
@@ -18,6 +15,9 @@ fn threads() -> usize {
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn waiting_guests_need_no_threads_and_little_memory() {
+    if passed_in_child() {
+        return;
+    }
     let engine = engine(GuestLimits::default());
     let command = load(&engine, "waits").await;
     let calls = FakeCalls::sleeping();
