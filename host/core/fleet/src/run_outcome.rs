@@ -53,6 +53,8 @@ pub struct JobReport {
     pub result: TaskResult,
     /// The job is done, but its result is partial.
     pub is_partial: bool,
+    /// The job has left out targets that were down, or that an operator skipped.
+    pub has_skipped_nodes: bool,
     /// The reason why the run stopped.
     pub stop_reason: StopReason,
     /// The number of nodes that the run began.
@@ -77,8 +79,16 @@ pub enum RunOutcome {
 }
 
 fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange> {
-    let JobReport { runs, result, is_partial, stop_reason, starts, is_parkable, holds_queue } =
-        report;
+    let JobReport {
+        runs,
+        result,
+        is_partial,
+        has_skipped_nodes,
+        stop_reason,
+        starts,
+        is_parkable,
+        holds_queue,
+    } = report;
     let left = task.options.stop_after.map(|limit| limit.saturating_sub(starts));
     let is_own_stop = match stop_reason {
         StopReason::Requested => task.parking.is_some(),
@@ -97,9 +107,9 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
         None if goes_on => TaskChange::Parked(left),
         Some(halt) if result == TaskResult::Stopped || halt.result() == TaskResult::Cancelled => {
             let result = if result == TaskResult::Done { result } else { halt.result() };
-            TaskChange::Ended { result, error: None, is_partial }
+            TaskChange::Ended { result, error: None, is_partial, has_skipped_nodes }
         }
-        None | Some(_) => TaskChange::Ended { result, error: None, is_partial },
+        None | Some(_) => TaskChange::Ended { result, error: None, is_partial, has_skipped_nodes },
     };
     let limited_runs = delay.map_or(0, |_| task.limited_runs + 1);
     let mut changes = vec![TaskChange::RunEnded { runs, holds_queue, limited_runs }, next];

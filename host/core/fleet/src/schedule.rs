@@ -119,7 +119,7 @@ pub struct Schedule {
     /// Slots up to this time may have run in records that the database has lost.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) unknown_until: u64,
-    /// The end of its last successful task.
+    /// The end of its last task that was done and left out none of its targets.
     pub last_success: Option<u64>,
     /// The id and the result of its last task that ended.
     pub last_task: Option<(String, TaskResult)>,

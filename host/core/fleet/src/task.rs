@@ -173,13 +173,16 @@ pub enum TaskChange {
         /// Its job is done, but the job's result is partial.
         #[serde(default, skip_serializing_if = "is_default")]
         is_partial: bool,
+        /// Its job has left out targets that were down, or that an operator skipped.
+        #[serde(default, skip_serializing_if = "is_default")]
+        has_skipped_nodes: bool,
     },
 }
 
 impl TaskChange {
     /// Returns the end of a task whose job is not done.
     pub(crate) fn ended(result: TaskResult, error: Option<TaskError>) -> Self {
-        Self::Ended { result, error, is_partial: false }
+        Self::Ended { result, error, is_partial: false, has_skipped_nodes: false }
     }
 }
 

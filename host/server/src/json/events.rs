@@ -82,7 +82,7 @@ fn changed(id: &str, change: &TaskChange) -> Event {
         }
         TaskChange::Parkable(true) => ("task-changed", Audit, "can be parked".into()),
         TaskChange::Parkable(false) => ("task-changed", Audit, "cannot be parked now".into()),
-        TaskChange::Ended { result, error, is_partial } => {
+        TaskChange::Ended { result, error, is_partial, .. } => {
             details["result"] = json!(result);
             details["is_partial"] = json!(is_partial);
             let verb = if *result == TaskResult::Failed { "has" } else { "is" };

@@ -103,6 +103,7 @@ pub(super) fn report(view: &JobView) -> JobReport {
         runs: job.run_number(),
         result,
         is_partial: has_partial_result(view),
+        has_skipped_nodes: !view.notes.skipped_nodes().is_empty(),
         stop_reason,
         starts: job.start_count(),
         is_parkable: is_parkable(view),

@@ -24,6 +24,7 @@ pub(crate) const DONE: JobReport = JobReport {
     runs: 1,
     result: TaskResult::Done,
     is_partial: false,
+    has_skipped_nodes: false,
     stop_reason: StopReason::Other,
     starts: 1,
     is_parkable: true,

@@ -1,6 +1,6 @@
 //! Single rules of schedules. `simulation` tests their combinations.
 use crate::fixtures::*;
-use quorate_fleet::{Fleet, Record, RefusalKind, Role, RunOutcome, ScheduleSpec};
+use quorate_fleet::{Fleet, JobReport, Record, RefusalKind, Role, RunOutcome, ScheduleSpec};
 
 fn save(fleet: &mut Fleet, spec: &ScheduleSpec, now: u64) {
     let record = fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT), now).unwrap();
@@ -84,6 +84,23 @@ fn task_of_removed_schedule_is_not_its_successors() {
     commit(&mut fleet, now, |it| it.advance_queues(now, &LIMITS));
     commit(&mut fleet, now, |it| it.finish_try(&old, RunOutcome::Ended(DONE), now));
     assert_eq!(fleet.schedules["s"].last_success, None);
+}
+
+#[test]
+fn job_that_skips_nodes_is_no_success() {
+    let mut fleet = fleet_of(&["a"]);
+    save(&mut fleet, &backup_schedule("@hourly"), START);
+    // The first job is partial only as its request demands.
+    for (now, has_skipped_nodes) in [(START + HOUR, false), (START + 2 * HOUR, true)] {
+        assert_eq!(tick(&mut fleet, now), [("queued", 1)]);
+        commit(&mut fleet, now, |fleet| fleet.advance_queues(now, &LIMITS));
+        let task = fleet.tasks.keys().next().unwrap().clone();
+        let report = JobReport { is_partial: true, has_skipped_nodes, ..DONE };
+        commit(&mut fleet, now, |fleet| fleet.finish_try(&task, RunOutcome::Ended(report), now));
+        let schedule = &fleet.schedules["s"];
+        assert_eq!(schedule.last_task, Some((task, DONE.result)));
+        assert_eq!(schedule.last_success, Some(START + HOUR));
+    }
 }
 
 #[test]

@@ -229,6 +229,7 @@ impl Simulation<'_> {
             runs: task.runs + 1,
             result,
             is_partial: false,
+            has_skipped_nodes: false,
             stop_reason,
             starts: self.random.below(u64::from(task.nodes_left.unwrap_or(5)) + 1) as u32,
             is_parkable: !task.has_failed_node && !self.random.one_in(8),
