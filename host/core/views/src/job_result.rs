@@ -17,7 +17,11 @@ pub fn listed_state(state: &str, is_partial: bool) -> &str {
 
 /// Returns `true` if the job has completed with a partial result.
 pub fn has_partial_result(view: &JobView) -> bool {
-    !JobResult::new(view, view.job.end()).partial.is_empty()
+    let mut notes = view.notes.all(&view.job);
+    view.job.end() == Some(&JobEnd::Completed)
+        && (!view.notes.skipped_nodes().is_empty()
+            || notes.any(|(_, note)| matches!(note, ResultNote::Partial { .. }))
+            || incomplete_shares(view).next().is_some())
 }
 
 /// The notes on a job's result, as text. Both lists are empty unless the job has completed.
@@ -36,17 +40,14 @@ impl JobResult {
             return Self::default();
         }
         let (mut partial, mut next_steps) = (Vec::new(), Vec::new());
-        let mut shares = BTreeMap::<_, u64>::new();
-        for (stage, note) in view.notes.all(&view.job) {
+        for (_, note) in view.notes.all(&view.job) {
             match note {
                 ResultNote::Partial { text } => partial.push(text.clone()),
                 ResultNote::NextStep { text } => next_steps.push(text.clone()),
-                ResultNote::Share { of, billionths } => {
-                    *shares.entry((stage, of)).or_default() += u64::from(*billionths);
-                }
+                ResultNote::Share { .. } => {}
             }
         }
-        let shares = shares.into_iter().filter_map(|((_, of), sum)| share_text(of, sum));
+        let shares = incomplete_shares(view).map(|(subject, sum)| share_text(subject, sum));
         Self {
             partial: distinct(shares.chain(skipped_text(view)).chain(partial)),
             next_steps: distinct(next_steps),
@@ -73,12 +74,23 @@ impl JobResult {
     }
 }
 
-/// Rounds down, so that a part never reads as 100 %. Returns `None` for the whole.
-fn share_text(subject: &str, billionths: u64) -> Option<String> {
+/// Returns each subject of which a stage covers less than the whole, with the covered billionths.
+fn incomplete_shares(view: &JobView) -> impl Iterator<Item = (&str, u64)> {
+    let mut sums = BTreeMap::<_, u64>::new();
+    for (stage, note) in view.notes.all(&view.job) {
+        if let ResultNote::Share { of, billionths } = note {
+            *sums.entry((stage, of.as_str())).or_default() += u64::from(*billionths);
+        }
+    }
+    let shares = sums.into_iter().map(|((_, subject), sum)| (subject, sum));
+    shares.filter(|(_, sum)| *sum < u64::from(ResultNote::WHOLE))
+}
+
+/// Rounds down, so that a part never reads as 100 %.
+fn share_text(subject: &str, billionths: u64) -> String {
     match billionths * 100 / u64::from(ResultNote::WHOLE) {
-        100.. => None,
-        0 if billionths > 0 => Some(format!("covers less than 1 % of {subject}")),
-        percent => Some(format!("covers {percent} % of {subject}")),
+        0 if billionths > 0 => format!("covers less than 1 % of {subject}"),
+        percent => format!("covers {percent} % of {subject}"),
     }
 }
 

@@ -3,7 +3,9 @@ use quorate_fixtures::{ClusterFixture, created_record, view_of, with_stages};
 use quorate_journal::{JobView, JournalEntry, Record, ResultNote};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, Policy, Transition};
-use quorate_views::{JobResult, JobRow, JobSummary, end_line, ended_json, jobs_table};
+use quorate_views::{
+    JobResult, JobRow, JobSummary, end_line, ended_json, has_partial_result, jobs_table,
+};
 use serde_json::json;
 
 const COMPLETED: Option<&JobEnd> = Some(&JobEnd::Completed);
@@ -67,6 +69,27 @@ fn list_of_jobs_marks_a_partial_result() {
     let [partial, whole] = summaries.map(|summary| summary.to_json(false));
     assert_eq!((&partial["state"], &partial["partial"]), (&json!("done"), &json!(["only dc1"])));
     assert!(whole.get("partial").is_none());
+}
+
+#[test]
+fn result_is_partial_exactly_if_it_has_a_reason() {
+    let half = |subject| ResultNote::share(subject, 0.5);
+    for (notes, skips_node, expected) in [
+        (vec![ResultNote::next_step("repair")], false, false),
+        (vec![half("the ring"), half("the ring")], false, false),
+        (vec![half("the ring"), half("the tables")], false, true),
+        (vec![ResultNote::partial("only dc1")], false, true),
+        (Vec::new(), true, true),
+    ] {
+        let mut view = job(&notes);
+        if skips_node {
+            apply(&mut view, Record::Step(Transition::SkippedDown { node: NodeId(2) }));
+        }
+        assert!(!has_partial_result(&view), "the job has not completed");
+        apply(&mut view, Record::Step(Transition::Finished { end: JobEnd::Completed }));
+        assert_eq!(has_partial_result(&view), expected, "{notes:?}");
+        assert_eq!(JobResult::new(&view, COMPLETED).partial.is_empty(), !expected, "{notes:?}");
+    }
 }
 
 #[test]

@@ -42,7 +42,8 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
     let (job, mut progress) = (job.as_deref(), String::new());
     let view = job.map(|job| &job.timeline.view);
     let is_paused = view.is_some_and(|view| view.job.paused().is_some());
-    let badge = task_badge(task, is_paused, view.is_some_and(has_partial_result));
+    let is_partial = view.is_some_and(has_partial_result);
+    let badge = task_badge(task, is_paused, is_partial);
     let details = match job {
         None => html! { .card { (without_job(task)) } },
         Some(FollowedJob { timeline, periods, .. }) => {
@@ -59,7 +60,7 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
             };
             progress = format!(" {}/{}", overview.counts.finished(), overview.counts.targets);
             html! {
-                #job-notices { (job_notices(task, view, &overview)) }
+                #job-notices { (job_notices(task, view, &overview, is_partial)) }
                 (progress_card(task, &overview, now))
                 .columns #columns {
                     div { (nodes.grid()) }
@@ -119,14 +120,19 @@ fn without_job(task: &Task) -> Markup {
     }
 }
 
-fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Markup {
+fn job_notices(
+    task: &Task,
+    view: &JobView,
+    overview: &JobOverview<'_>,
+    is_partial: bool,
+) -> Markup {
     if matches!(task.phase, Phase::Running | Phase::Waiting) {
         return html! {
             @if let Some(text) = &overview.halt { (notice(Tone::Pause, sentence(text))) }
         };
     }
     let tone = match view.job.end() {
-        Some(JobEnd::Completed) if has_partial_result(view) => Tone::Warn,
+        Some(JobEnd::Completed) if is_partial => Tone::Warn,
         Some(JobEnd::Completed) => Tone::Ok,
         Some(JobEnd::Stopped { .. }) => Tone::Pause,
         Some(JobEnd::Failed { .. }) | None => Tone::Bad,
