@@ -74,7 +74,12 @@ struct TerminalClient {
 
 /// Opens the home directory: `QUORATE_HOME`, or `.quorate` in the user's home.
 pub(crate) fn home() -> Result<Home, EngineError> {
-    let root = match env::var_os("QUORATE_HOME").filter(|path| !path.is_empty()) {
+    Ok(Home::open(&home_path()?)?)
+}
+
+/// Returns the path of that directory, which may not exist.
+pub(crate) fn home_path() -> Result<PathBuf, EngineError> {
+    Ok(match env::var_os("QUORATE_HOME").filter(|path| !path.is_empty()) {
         Some(path) => PathBuf::from(path),
         None => env::home_dir()
             .filter(|path| !path.as_os_str().is_empty())
@@ -82,8 +87,7 @@ pub(crate) fn home() -> Result<Home, EngineError> {
                 EngineError::not_started("cannot find your home directory").hint("set HOME")
             })?
             .join(".quorate"),
-    };
-    Ok(Home::open(&root)?)
+    })
 }
 
 /// Returns the available components.

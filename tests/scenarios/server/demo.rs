@@ -1,10 +1,13 @@
 //! `serve --demo`, with its suggested commands. `demo_ring.rs` runs the changes of the ring.
-use crate::test_env::{RunningCli, operator_command, send_signal, wait_for_exit};
+use crate::{
+    shared_cache::{home_with_shared_cache, shared_cache},
+    test_env::{RunningCli, operator_command, send_signal, wait_for_exit},
+};
 use std::{fs, path::Path};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn suggestions_work_and_files_are_removed() {
-    let (home, temporary) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (home, temporary) = (home_with_shared_cache(), tempfile::tempdir().unwrap());
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let words = ["serve", "--demo", "--listen", "127.0.0.1:0"];
     let mut command = operator_command(home.path(), program, &words);
@@ -16,6 +19,9 @@ async fn suggestions_work_and_files_are_removed() {
         variables.push((name.to_owned(), value.to_owned()));
     }
     demo.wait_for_line("Then try:").await;
+    let demo_home = Path::new(&variables[1].1).ancestors().nth(2).unwrap();
+    let cache = demo_home.join("cache").canonicalize().unwrap();
+    assert_eq!(cache, shared_cache().canonicalize().unwrap());
     let mut printed = String::new();
     loop {
         let line = demo.wait_for_line("").await;
@@ -33,4 +39,5 @@ async fn suggestions_work_and_files_are_removed() {
     demo.finish().await.code(0);
     assert_eq!(fs::read_dir(temporary.path()).unwrap().count(), 0);
     assert!(!home.path().join(".quorate/server").exists());
+    assert!(fs::read_dir(cache).unwrap().next().is_some(), "the operator's cache must stay");
 }

@@ -1,7 +1,9 @@
 //! The parts of `serve --demo`: a temporary home, simulated clusters and their schedules.
 use super::demo::{demo_spec, invoked_path, verdict};
 use super::demo_ring::{quoted, rehearsal, row_verdict};
-use crate::{remote::api_client::ApiClient, ui::stdout_stderr::print_line};
+use crate::{
+    remote::api_client::ApiClient, terminal_client::home_path, ui::stdout_stderr::print_line,
+};
 use quorate_engine::EngineError;
 use quorate_server::Server;
 use quorate_sim::{Sim, SimSpec};
@@ -9,7 +11,7 @@ use quorate_store::Home;
 use serde_json::{Value, json};
 use std::{
     fs, io,
-    os::unix::fs::DirBuilderExt,
+    os::unix::fs::{DirBuilderExt, symlink},
     path::Path,
     time::{Duration, Instant},
 };
@@ -70,8 +72,16 @@ impl ServerDemo {
         Ok(demo)
     }
 
+    /// Creates the server's home. It shares the operator's cache if there is one, so that the demo
+    /// does not compile each command again.
     pub(super) fn home(&self) -> Result<Home, EngineError> {
-        Ok(Home::open(&self.directory.path().join("home"))?)
+        let home = Home::open(&self.directory.path().join("home"))?;
+        let existing = home_path().ok().filter(|path| path.is_dir());
+        let cache = existing.and_then(|path| Home::open(&path).ok()).map(|own| own.cache());
+        if let Some(cache) = cache.filter(|cache| cache.is_dir()) {
+            symlink(cache, home.cache()).map_err(file_error(&home.cache()))?;
+        }
+        Ok(home)
     }
 
     /// Adds the clusters and the schedules through the API, as an operator would.
