@@ -228,7 +228,10 @@ export async function formUploadsAFile() {
 }
 
 export async function worksWithoutJavaScript() {
-  const page = await logIn("/clusters/lab", settings.token, { javaScriptEnabled: false });
+  const page = await newPage({ javaScriptEnabled: false });
+  await page.goto("/clusters/lab");
+  await page.getByLabel("Token").fill(settings.token);
+  await page.keyboard.press("Enter");
   await page.getByRole("button", { name: "Suspend…" }).click();
   await page.getByLabel("Reason").fill("no scripts");
   await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();

@@ -115,28 +115,6 @@ export async function hiddenTabClaimsNoState() {
   assert.match(await page.title(), /^done 3\/3/);
 }
 
-export async function oneTokenCannotTakeAllLivePages() {
-  const follow = async (page, search, signal) => {
-    const cookie = (await page.context().cookies()).map((it) => `${it.name}=${it.value}`).join("; ");
-    return fetch(`${settings.url}/?q=${search}`, { headers: { cookie, accept: "text/event-stream" }, signal });
-  };
-  const [greedy, other] = [await logIn("/", await createToken("greedy", "viewer")), await logIn("/")];
-  const [streams, answers] = [new AbortController(), []];
-  await see(greedy, "#connection", "live");
-  try {
-    for (let search = 0; search < 64; search++) answers.push(await follow(greedy, search, streams.signal));
-    assert.deepEqual(answers.map((it) => it.status), [...Array(63).fill(200), 429]);
-    assert.equal((await follow(other, "own", streams.signal)).status, 200);
-  } finally {
-    streams.abort();
-  }
-  await waitFor("a free page", async () => {
-    const answer = await follow(greedy, "again");
-    await answer.body.cancel();
-    return answer.ok;
-  });
-}
-
 export async function scheduleAppearsInTheCalendar() {
   const page = await logIn("/run?cluster=shop&command=flush");
   await page.click("#show-plan");

@@ -25,6 +25,8 @@ mod dashboard;
 mod database_marker;
 mod digest;
 mod directories;
+#[cfg(test)]
+mod handler_tests;
 mod healing_monitor;
 mod health_monitor;
 mod http;
