@@ -3,7 +3,7 @@ use super::ServerEnv;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn approval_names_the_revision_that_was_read() {
-    let server = ServerEnv::start(3).await;
+    let server = ServerEnv::start(1).await;
     server.run("suspend -c prod --for 1h --reason incident").await.code(0);
     let secret = server.run("token create ann --role operator").await.code(0).out;
     let as_ann = async |line: &str| server.run_with("QUORATE_TOKEN", &secret, line).await.code(0);

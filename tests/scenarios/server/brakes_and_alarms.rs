@@ -33,7 +33,7 @@ async fn suspension_binds_a_failing_job() {
     let server = ServerEnv::start(3).await;
     let script = format!(
         "cd {}; echo >>ran; mkdir first && exit 1; touch second; \
-         until test -e go; do sleep 0.02; done",
+         until test -e go; do sleep 0.1; done",
         server.path("").display()
     );
     let flags = "--impact none -j 1 --max-failures 2";

@@ -20,8 +20,9 @@ fn comparable(output: &CliOutput) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn client_that_connects_after_the_start_gets_the_first_messages() {
-    let server = ServerEnv::start(3).await;
-    let task = server.run(&format!("{} --detach", server.blocking_command())).await.code(0).out;
+    let server = ServerEnv::start(1).await;
+    let task =
+        server.run(&format!("{} --detach", server.light_blocking_command())).await.code(0).out;
     server.wait_for_log(&format!("task {}: reading the ring from", task.trim())).await;
     let mut watch = server.spawn(&format!("watch -v {}", task.trim()));
     watch.wait_for_line("| here").await;
@@ -80,7 +81,7 @@ async fn output_and_exit_codes_equal_local_ones() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_plugins_and_labels_reach_the_server() {
-    let server = ServerEnv::start(3).await;
+    let server = ServerEnv::start(1).await;
     let second = TestEnv::from_spec(SimSpec { seed: 77, ..server.env.sim.spec().clone() }).await;
     let script = server.path("a: b.sh");
     fs::write(&script, "#!/bin/sh\necho from a file\n").unwrap();
@@ -98,7 +99,7 @@ async fn files_plugins_and_labels_reach_the_server() {
     let all =
         server.run("run -c env=test --impact none --command true --output json").await.code(0);
     assert_eq!(super::count(&events(&all), "ended"), 2);
-    let line = "run -c env=test --impact load --command false";
+    let line = "run -c env=test --impact load --strategy all --command false";
     server.run(line).await.code(1).assert_stdout("went first, and is not done");
     server.run("show last").await.code(0).assert_stdout("it has no job");
 

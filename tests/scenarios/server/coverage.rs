@@ -10,7 +10,7 @@ use serde_json::Value;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     let env = TestEnv::from_spec(spec_with_cql()).await;
-    let server = ServerEnv::without_cluster(env, &["--probe-interval", "200ms"]).await;
+    let server = ServerEnv::without_cluster(env, &["--probe-interval", "1s"]).await;
     server.add_cluster("prod", &server.env).await;
     server.run("repairs status -c prod --fail-when-due").await.code(0);
 

@@ -15,6 +15,7 @@ use crate::{
     shared_cache::home_with_shared_cache,
     test_env::{CliOutput, RunningCli, TestEnv, operator_command, wait_for_exit},
 };
+use quorate_sim::{SimSpec, Timings};
 use serde_json::Value;
 use std::{
     fs,
@@ -48,7 +49,8 @@ async fn spawn_server(home: &Path, address: &str, flags: &[&str]) -> (RunningCli
 impl ServerEnv {
     /// Starts a server with one data center of single-node racks.
     pub async fn start(nodes: usize) -> Self {
-        let server = Self::without_cluster(TestEnv::new(1, nodes, 1).await, &[]).await;
+        let spec = SimSpec { vnodes: 2, timings: Timings::fast(), ..SimSpec::uniform(1, nodes, 1) };
+        let server = Self::without_cluster(TestEnv::from_spec(spec).await, &[]).await;
         server.add_cluster("prod", &server.env).await;
         server
     }
@@ -76,8 +78,9 @@ impl ServerEnv {
 
     /// Builds the admin's command for a line that is quoted as in a shell.
     pub fn command(&self, line: &str) -> Command {
-        let mut command = self.env.command(&[]);
-        command.args(shlex::split(line).unwrap()).env("QUORATE_SERVER", &self.url);
+        let words = shlex::split(line).unwrap();
+        let mut command = self.env.command(&Vec::from_iter(words.iter().map(String::as_str)));
+        command.env("QUORATE_SERVER", &self.url);
         command.env("QUORATE_TOKEN_FILE", self.home.path().join(".quorate/server/admin-token"));
         command
     }
@@ -109,9 +112,13 @@ impl ServerEnv {
     pub fn blocking_command(&self) -> String {
         let (ran, go) = (self.path("ran"), self.path("go"));
         let (ran, go) = (ran.display(), go.display());
-        let script =
-            format!("echo here; echo ran >>{ran}; until test -e {go}; do sleep 0.02; done");
+        let script = format!("echo here; echo ran >>{ran}; until test -e {go}; do sleep 0.1; done");
         format!("run -c prod -j 1 --command '{script}'")
+    }
+
+    /// Returns such a command for the seed alone. It has no impact, so it needs no quorum.
+    pub fn light_blocking_command(&self) -> String {
+        format!("{} --impact none --host {}", self.blocking_command(), self.env.sim.seed())
     }
 
     /// Waits for a text in the server's log.

@@ -91,12 +91,14 @@ async fn client_follows_through_kill_and_parking() {
 async fn last_does_not_mean_a_later_check() {
     let server = ServerEnv::start(3).await;
     let canary = server.run("run -c prod --command true --canary").await.code(4).job_id();
-    server.run("status -c prod").await.code(0);
+    let seed = server.env.sim.seed();
+    let status = format!("status -c prod --host {seed}");
+    server.run(&status).await.code(0);
     server.run("continue last").await.code(3).assert_stderr(&canary);
 
-    let mut running = server.spawn(&server.blocking_command());
+    let mut running = server.spawn(&format!("{} --host {seed}", server.blocking_command()));
     running.wait_for_line(" work begun").await;
-    server.run("status -c prod").await.code(0);
+    server.run(&status).await.code(0);
     server.run("stop last").await.code(3).assert_stderr(&running.job_id());
     server.release();
     running.finish().await.code(0);
