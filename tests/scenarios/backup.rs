@@ -1,5 +1,5 @@
 //! `backup` and `restore`, with a directory as the store.
-use crate::procedure_helpers::{per_node, split_args};
+use crate::procedure_helpers::split_args;
 use crate::test_env::{TestEnv, files_containing, wait_for_exit};
 use quorate_sim::{SimRelease, SimSpec};
 use std::fs;
@@ -20,7 +20,7 @@ pub fn restore_flags<'a>(tag: &'a str, download: &'a str) -> Vec<&'a str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_returns_rows_and_refuses_damaged_file() {
-    let spec = SimSpec { data_directories: 2, ..TestEnv::installed_spec(SimRelease::V3_11_17) };
+    let spec = SimSpec { data_directories: 2, ..TestEnv::small_spec(SimRelease::V3_11_17, 1, 2) };
     let env = TestEnv::from_spec(spec).await;
     let rows = env.order_rows();
     let job = env.run_job("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();
@@ -45,7 +45,7 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
     output.assert_stdout("s; next: run `quorate repair --keyspace-name shop`");
     assert_eq!(env.order_rows(), rows);
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    assert_eq!(env.snapshot_counts(), [0; 2]);
     env.shutdown_unharmed().await;
 }
 
@@ -92,7 +92,7 @@ async fn backup_and_restore_run_beside_a_dead_machine() {
         .assert_stdout(&format!("; failed on {dead}"))
         .job_id();
     assert_eq!(complete_backups(&env), 2);
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    assert_eq!(env.snapshot_counts(), [0; 3]);
 
     env.delete_order_sstables();
     let (tag, download) = (format!("backup-{job}"), download_command(&env));
@@ -120,7 +120,7 @@ async fn backup_runs_beside_a_repair_and_outlives_a_failed_upload() {
     let output =
         env.run_job("backup", &["--upload", &fails_once, "--steal-lease", "2t9635ld"]).await;
     let job = output.code(1).assert_stdout("2 done, 1 failed").job_id();
-    let snapshots = || per_node(|node| env.sim.disk(node).snapshots().len()).iter().sum::<usize>();
+    let snapshots = || env.snapshot_counts().iter().sum::<usize>();
     assert_eq!((complete_backups(&env), snapshots()), (2, 1));
     env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
     assert_eq!((complete_backups(&env), snapshots()), (3, 0));
@@ -148,7 +148,7 @@ async fn yaml_that_lacks_a_data_directory_gives_no_backup() {
     let output = env.run_job_on_seed("backup", &["--upload", &upload_command(&env)]).await;
     output.code(1).assert_stdout("is incomplete in the data directories of cassandra.yaml");
     assert!(!env.home.path().join("store").exists());
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    assert_eq!(env.snapshot_counts(), [0; 3]);
     env.shutdown_unharmed().await;
 }
 

@@ -26,7 +26,7 @@ async fn list_shows_only_complete_backups() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn restore_prints_one_truncate_statement_per_table() {
-    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
     let job = env.run_job("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();
     let (tag, download) = (format!("backup-{job}"), download_command(&env));
     let flags = ["--tag", &tag, "--download", &download, "--keyspace-name", "shop"];

@@ -1,5 +1,4 @@
-//! `backup --store` and `backups` on three nodes, with a real rclone and a directory as the store.
-use crate::procedure_helpers::per_node;
+//! `backup --store` and `backups`, with a real rclone and a directory as the store.
 use crate::test_env::{CliOutput, TestEnv, files_containing};
 use quorate_sim::SimRelease;
 use serde_json::Value;
@@ -7,9 +6,15 @@ use std::fs;
 
 pub async fn with_store() -> (TestEnv, String) {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let store = create_store(&env);
+    (env, store)
+}
+
+/// Creates an empty store, and returns its URL.
+pub fn create_store(env: &TestEnv) -> String {
     let store = env.home.path().join("store");
     fs::create_dir(&store).unwrap();
-    (env, format!("file://{}", store.display()))
+    format!("file://{}", store.display())
 }
 
 async fn backups(env: &TestEnv, store: &str, words: &[&str]) -> CliOutput {
@@ -27,7 +32,8 @@ async fn states(env: &TestEnv, store: &str) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
 async fn backup_is_complete_only_with_every_node() {
-    let (env, store) = with_store().await;
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
+    let store = create_store(&env);
     let (outage, home) = (env.home.path().join("outage"), env.sim.home(1));
     let gate = format!(
         r#"case "$HOME $*" in '{} '*--size-only*) [ ! -f '{}' ] || exit 7 ;; esac
@@ -42,22 +48,22 @@ async fn backup_is_complete_only_with_every_node() {
     env.run_job_on_seed("backup", &["--store", &store])
         .await
         .code(0)
-        .assert_stdout("partial result: the backup covers only 1 of 3 nodes");
+        .assert_stdout("partial result: the backup covers only 1 of 2 nodes");
     assert_eq!(states(&env, &store).await, ["incomplete", "partial"]);
     backups(&env, &store, &["purge", "--keep-last", "1"]).await.code(0).assert_stdout("removed 0");
 
     fs::remove_file(outage).unwrap();
     let retry = env.run_cli(&["continue", &job, "--retry-failed"]).await;
     retry.code(0).assert_stdout("the backup is complete");
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    assert_eq!(env.snapshot_counts(), [0; 2]);
     let tag = format!("backup-{job}");
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await.code(0);
-    assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 3);
+    assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 2);
 
     let misspelled = backups(&env, &store, &["verify", "--tag", "nightly"]).await.code(1);
     misspelled.assert_stderr("the newest are backup-").assert_stderr("an argument is wrong");
 
-    let row = &env.order_rows()[2][0];
+    let row = &env.order_rows()[1][0];
     for object in files_containing(&env.home.path().join("store"), row) {
         fs::write(&object, fs::read(&object).unwrap().to_ascii_uppercase()).unwrap();
     }
@@ -68,24 +74,18 @@ async fn backup_is_complete_only_with_every_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
-async fn live_nodes_do_the_work_of_a_dead_one() {
+async fn store_is_usable_with_one_or_all_nodes_dead() {
     let (env, store) = with_store().await;
-    env.run_job("backup", &["--store", &store]).await.code(0);
+    let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();
     env.sim.kill(1);
     let verified = backups(&env, &store, &["verify", "--ignore-down-nodes"]).await.code(0);
     assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 3);
     let partial = env.run_job("backup", &["--store", &store, "--ignore-down-nodes"]).await;
     partial.code(0).assert_stdout("2 of 3 nodes");
     assert_eq!(states(&env, &store).await, ["complete", "partial"]);
-    env.shutdown().await;
-}
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs rclone"]
-async fn backups_of_a_dead_cluster_can_be_listed() {
-    let (env, store) = with_store().await;
-    let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();
-    (0..3).for_each(|node| env.sim.kill(node));
+    env.sim.kill(0);
+    env.sim.kill(2);
     let (host, config) = (env.sim.nodes()[0].address.to_string(), env.sim.ssh_config());
     let list = async |cluster: &str| {
         let access = ["--on-host", &host, "-F", config.to_str().unwrap(), "--store", &store];

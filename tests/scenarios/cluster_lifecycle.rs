@@ -251,10 +251,11 @@ async fn shell_asks_for_the_name_before_delete() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn machines_delete_keeps_members_and_needs_the_ring() {
-    let env = TestEnv::with_spares(V5_0_4, 2).await;
+    let env = TestEnv::from_spec(SimSpec { spares: 2, ..TestEnv::small_spec(V5_0_4, 1, 1) }).await;
     let provider = TestProvider::start(&env).await;
     add_prod(&env, &provider.flags()).await;
-    env.expect_cli("grow -c prod --new-machines 2 --stop-after 1", 4, "has joined").await;
+    env.expect_cli("grow -c prod --new-machines 2 --settle 1ms --stop-after 1", 4, "has joined")
+        .await;
     env.expect_cli("cancel last", 0, "").await;
     env.expect_cli("doctor -c prod", 0, "1 machine with no node in the ring").await;
     env.expect_cli("cluster set prod --nodetool false --no-check", 0, "").await;
@@ -262,7 +263,7 @@ async fn machines_delete_keeps_members_and_needs_the_ring() {
     env.expect_cli("machines delete --job last --yes", 3, "while the ring cannot be read").await;
     env.expect_cli("cluster remove prod", 0, "").await;
     env.expect_cli("machines delete --job last --yes", 0, "it is in the ring").await;
-    assert_eq!(provider.nodes(), env.sim.ring()[3..]);
+    assert_eq!(provider.nodes(), env.sim.ring()[1..]);
     env.expect_cli("continue last --reopen", 3, "deleted").await;
     let cleaned = env.expect_cli("cleanup-jobs --max-job-age 0 -v", 0, "removed").await;
     assert!(!(cleaned.out + &cleaned.err).contains("new-"));
@@ -271,38 +272,20 @@ async fn machines_delete_keeps_members_and_needs_the_ring() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn named_cluster_survives_replacing_all_nodes() {
-    let env = TestEnv::from_spec(SimSpec { spares: 3, ..TestEnv::installed_spec(V5_0_4) }).await;
-    let provider = TestProvider::owning_members(&env).await;
-    let settings = ["image=old", "size=typo", "a=1", "b=2"].join(" --provider-setting ");
-    add_prod(&env, &format!("{} --provider-setting {settings}", provider.flags())).await;
-    let replace = "replace -c prod --all --new-machine --delete-machines --accept-loss system_auth";
-    env.expect_cli(&format!("{replace} --provider-setting image=new"), 4, "").await;
-    let fix = "cluster set prod --provider-setting size=big --unset provider-setting.b";
-    env.expect_cli(fix, 0, "").await;
-    env.expect_cli("continue last --yes-through join-1", 0, "seed hosts of prod are now").await;
-    let sent = provider.requests().pop().unwrap();
-    assert_eq!(sent["settings"], json!({"a": "1", "image": "new", "size": "big"}));
-    env.expect_cli("status -c prod", 0, "reading the ring from @3, @4, @5").await;
-    env.shutdown_with_ring(&[3, 4, 5]).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
 async fn stopped_create_is_saved_with_its_ssh_destinations() {
-    let env = TestEnv::bare(V5_0_4, 3).await;
+    let env = TestEnv::bare(V5_0_4, 2).await;
     let config = fs::read_to_string(env.sim.ssh_config()).unwrap();
-    let alias = env.with_addresses("Host third\nHostName @2\nMatch final all\n");
+    let alias = env.with_addresses("Host second\nHostName @1\nMatch final all\n");
     fs::write(env.sim.ssh_config(), alias + &config).unwrap();
-    let text = "name = 'prod'\n[[data-center]]\nname = 'eu'\nhosts = ['@0', '@1', '@2 ssh=third']";
+    let text = "name = 'prod'\n[[data-center]]\nname = 'eu'\nhosts = ['@0', '@1 ssh=second']";
     env.expect_cli(&format!("{} --stop-after 1", describe(&env, text)), 4, "as prod").await;
     env.expect_cli("cluster set prod --label team=a --no-check", 0, "").await;
     env.expect_cli("continue last", 0, "").await;
     let saved = json_of(&env, "cluster show prod").await;
-    assert_eq!(saved["settings"]["seed-host"].as_array().unwrap().len(), 3);
+    assert_eq!(saved["settings"]["seed-host"].as_array().unwrap().len(), 2);
     assert_eq!(saved["labels"]["team"], "a");
     let map = fs::read_to_string(saved["settings"]["host-map"].as_str().unwrap()).unwrap();
-    assert_eq!(map, env.with_addresses("@2 third\n"));
+    assert_eq!(map, env.with_addresses("@1 second\n"));
     env.expect_cli("status -c prod", 0, "").await;
-    env.shutdown_with_ring(&[0, 1, 2]).await;
+    env.shutdown_with_ring(&[0, 1]).await;
 }

@@ -4,6 +4,21 @@ use crate::test_env::{RunningCli, TestEnv};
 use quorate_sim::{NodeDisk, SimRelease};
 use std::{fs, os::unix::fs::PermissionsExt};
 
+/// Continues a job after its canary. `jobs` and `show` must count the nodes of all stages.
+async fn continue_and_check_counts(env: &TestEnv, job: &str) {
+    let row = async || {
+        let table = env.run_cli(&["jobs"]).await.code(0).out;
+        split_args(table.lines().nth(1).unwrap())[3..7].join(" ")
+    };
+    assert_eq!(row().await, "stopped 1 0 2");
+    let hint = format!("run `quorate continue {job}`");
+    env.run_cli(&["resume", "last"]).await.code(3).assert_stderr(&hint);
+    env.run_cli(&["continue", "last"]).await.code(0);
+    assert_eq!(row().await, "done 3 0 0");
+    let shown = env.run_cli(&["show", job]).await.code(0);
+    shown.assert_stdout("3 of 3 done").assert_stdout("in an earlier stage");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn setting_reaches_canary_then_rest_preserving_other_lines() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
@@ -12,7 +27,7 @@ async fn setting_reaches_canary_then_rest_preserving_other_lines() {
     let paused =
         env.run_job("configure", &change).await.code(4).assert_stdout("check the canary node");
     assert_eq!(env.launch_counts(), [0, 0, 1]);
-    env.run_cli(&["continue", &paused.job_id()]).await.code(0);
+    continue_and_check_counts(&env, &paused.job_id()).await;
     assert_eq!(env.yamls(), wanted);
     for disk in per_node(|node| env.sim.disk(node)) {
         assert_eq!(disk.setting("concurrent_reads").unwrap(), "64");
@@ -29,7 +44,8 @@ async fn unknown_key_is_rolled_back_and_stops_job() {
     let env = TestEnv::installed(SimRelease::V4_0_17).await;
     let before = env.yamls();
     let change = split_args(
-        "--set compaction_throughput=32MiB/s --roll-back-after 5s --allow-unknown-settings",
+        "--set compaction_throughput=32MiB/s --roll-back-after 15s --round-pause 1s \
+         --allow-unknown-settings",
     );
     let refused = env.run_job("configure", &change[..2]).await.code(1);
     refused.assert_stdout("4.0 calls it compaction_throughput_mb_per_sec");
@@ -58,8 +74,8 @@ async fn rollback_after_kill_ignores_corrected_local_file() {
     let env = TestEnv::installed(SimRelease::V4_0_17).await;
     let (before, local) = (env.yamls(), env.home.path().join("yaml"));
     fs::write(&local, format!("{}compaction_throughput: 32MiB/s\n", before[0])).unwrap();
-    let change = format!("--file {}:cassandra.yaml --roll-back-after 5s", local.display());
-    let change = format!("{change} --allow-unknown-settings");
+    let change = format!("--file {}:cassandra.yaml --roll-back-after 15s", local.display());
+    let change = format!("{change} --round-pause 1s --allow-unknown-settings");
     env.sim.hold("start");
     let mut first = RunningCli::new(env.spawn_on_seed("configure", &split_args(&change)));
     first.wait_for_line(" job ").await;

@@ -2,7 +2,7 @@
 //! login works from the network. Kills are in `lifecycle_kills`.
 use crate::test_env::{TestEnv, write_script};
 use quorate_sim::{
-    SimRelease::{V3_11_17, V4_0_17, V4_1_9, V5_0_4},
+    SimRelease::{self, V3_11_17, V4_0_17, V4_1_9, V5_0_4},
     SimReplication, SimSpec,
 };
 use std::fs;
@@ -122,21 +122,31 @@ async fn single_node_is_installed_without_logins() {
     env.shutdown_with_ring(&[0]).await;
 }
 
+/// Creates the data centers `east` and `west` with these replication factors, and adds a node.
+async fn create_two_and_grow(release: SimRelease, places: &str, [east, west]: [usize; 2]) {
+    let spare = places.split(' ').count();
+    let env = TestEnv::bare(release, spare + 1).await;
+    let line = create(&env, places, "--admin O'ps --num-tokens 4 --seeds-per-dc 1");
+    env.expect_cli(&line, 0, "O'ps can log in, and cassandra cannot").await;
+    assert_secured(&env, "O'ps");
+    assert_replicated_evenly(&env, &[("east", east), ("west", west)]);
+    let first_west = places.matches("east").count();
+    assert_eq!(env.written_seeds(spare - 1), env.with_addresses(&format!("@0,@{first_west}")));
+    let host = format!("{} dc=east rack=a", env.sim.address(spare));
+    env.run_cli(&["grow", "-c", "prod", "--new-host", &host, "--no-cleanup"]).await.code(0);
+    env.shutdown_with_ring(&Vec::from_iter(0..=spare)).await;
+}
+
 #[tokio::test]
 #[ignore = "slow"]
 async fn two_data_centers_get_even_rings_and_can_grow() {
-    for release in [V3_11_17, V5_0_4] {
-        let env = TestEnv::bare(release, 7).await;
-        let flags = "--admin O'ps --num-tokens 4 --seeds-per-dc 1";
-        let line = create(&env, "east/a east/a east/b east/b west/a west/a", flags);
-        env.expect_cli(&line, 0, "O'ps can log in, and cassandra cannot").await;
-        assert_secured(&env, "O'ps");
-        assert_replicated_evenly(&env, &[("east", 3), ("west", 2)]);
-        assert_eq!(env.written_seeds(5), env.with_addresses("@0,@4"));
-        let host = env.with_addresses("@6 dc=east rack=a");
-        env.run_cli(&["grow", "-c", "prod", "--new-host", &host, "--no-cleanup"]).await.code(0);
-        env.shutdown_with_ring(&[0, 1, 2, 3, 4, 5, 6]).await;
-    }
+    create_two_and_grow(V5_0_4, "east/a east/a east/b east/b west/a west/a", [3, 2]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn two_data_centers_of_cassandra_3_can_grow() {
+    create_two_and_grow(V3_11_17, "east/a west/a", [1, 1]).await;
 }
 
 /// Each failure is fixed as an operator would, and retried.

@@ -16,14 +16,10 @@ const CLOSED: &str = "start_native_transport: false";
 
 /// Returns a cluster with stock system keyspaces, where `shop` has a replica on every node.
 fn spec(version: SimRelease, centers: usize, nodes_each: usize, spares: usize) -> SimSpec {
-    let factors = [("dc1", nodes_each), ("dc2", nodes_each)];
-    let shop = KeyspaceSpec::network_topology("shop", &factors[..centers]);
     SimSpec {
-        data_centers: SimSpec::uniform(centers, 1, nodes_each).data_centers,
-        keyspaces: [KeyspaceSpec::stock(), vec![shop]].concat(),
         cql: Some(CqlSpec::default()),
         spares,
-        ..TestEnv::installed_spec(version)
+        ..TestEnv::small_spec(version, centers, nodes_each)
     }
 }
 
@@ -102,9 +98,14 @@ async fn num_tokens_changes_in_a_live_cluster() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn move_works_on_older_releases() {
+async fn move_works_on_3_11() {
     move_cluster(V3_11_17, 2).await;
-    move_cluster(V4_1_9, 3).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn move_works_on_4_1() {
+    move_cluster(V4_1_9, 1).await;
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ async fn cluster(version: SimRelease) -> TestEnv {
 }
 
 /// Returns for each node whether any file of its installation has the first of its rows.
-fn has_data(env: &TestEnv, rows: &[Vec<String>; 3]) -> [bool; 3] {
+fn has_data(env: &TestEnv, rows: &[Vec<String>]) -> [bool; 3] {
     per_node(|node| !files_containing(env.sim.disk(node).home(), &rows[node][0]).is_empty())
 }
 
@@ -93,10 +93,14 @@ async fn node_that_cannot_list_clients_is_refused() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn cassandra_3_finds_clients_by_their_sockets() {
-    let env = cluster(V3_11_17).await;
-    env.sim.set_clients(2, 1);
+    let env = TestEnv::from_spec(SimSpec {
+        cluster_name: "prod".into(),
+        ..TestEnv::one_rack_spec(V3_11_17, 1)
+    })
+    .await;
+    env.sim.set_clients(0, 1);
     env.expect_line(DELETE, 1, "clients are connected: ").await;
-    env.sim.set_clients(2, 0);
+    env.sim.set_clients(0, 0);
     env.expect_cli("continue last --retry-failed", 0, "the data is now in").await;
     env.shutdown().await;
 }

@@ -32,7 +32,7 @@ async fn printed_commands_upgrade_the_default_demo() {
     stop(newest).await;
     assert!(!home.join(".quorate/jobs").exists(), "--no-restart ran a job");
 
-    let mut default = RunningCli::new(demo(home, &[]));
+    let mut default = RunningCli::new(demo(home, &["--no-restart"]));
     paste(home, &default.wait_for_line(" cluster add demo ").await).await.code(0);
     let upgrade = default.wait_for_line(" upgrade -c demo ").await;
     paste(home, &upgrade).await.code(4).assert_stdout("upgraded from 4.1.9 to 5.0.4");

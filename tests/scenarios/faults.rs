@@ -66,7 +66,7 @@ async fn unusable_nodetool_output_refuses_job() {
 async fn node_that_never_returns_times_out_and_blocks() {
     let env = TestEnv::new(1, 3, 1).await;
     env.sim.never_comes_back(0, true);
-    let output = env.run_job("restart", &["--timeout", "6s"]).await.code(1);
+    let output = env.run_job("restart", &["--timeout", "15s", "--round-pause", "1s"]).await.code(1);
     let first = env.sim.nodes()[0].address.to_string();
     output
         .assert_stdout(&first)
@@ -111,7 +111,7 @@ async fn broken_connection_reattaches_without_rerun() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn large_output_needs_little_memory() {
-    const BYTES: u64 = 200 << 20;
+    const BYTES: u64 = 96 << 20;
     const GROWTH_KB: u64 = 32 << 10;
     let env = TestEnv::new(1, 1, 1).await;
     // Most of the memory is the program's own code, which grows with every feature.

@@ -137,20 +137,6 @@ async fn join_always_bootstraps() {
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
 }
 
-/// A node cannot change its number of tokens later, so the stock file's must not count.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn num_tokens_comes_from_donor() {
-    let env = TestEnv::with_spares(V5_0_4, 1).await;
-    fs::set_permissions(env.sim.disk(0).yaml(), fs::Permissions::from_mode(0o640)).unwrap();
-    env.expect_line(GROW, 0, "copied the configuration of @0, with num_tokens 2").await;
-    assert_eq!(env.sim.tokens(3).len(), 2);
-    let disk = env.sim.disk(3);
-    assert_eq!(disk.yaml().metadata().unwrap().permissions().mode() & 0o777, 0o640);
-    assert!(!disk.conf().join("cassandra-topology.properties").exists());
-    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
-}
-
 /// CASSANDRA-7069: "Other bootstrapping/leaving/moving nodes detected".
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn several_hosts_join_one_at_a_time() {
@@ -267,13 +253,21 @@ async fn wiped_member_is_sent_to_replace() {
     env.shutdown().await;
 }
 
+/// A node cannot change its number of tokens later, so the stock file's must not count.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn undone_join_is_left_out_when_job_continues() {
+async fn join_copies_the_donor_and_can_be_undone() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let undo = "@3 has joined the ring; to undo: `quorate shrink --node @3`";
-    let job =
-        env.expect_line("grow --new-host @3 --no-cleanup --stop-after 1", 4, undo).await.job_id();
+    fs::set_permissions(env.sim.disk(0).yaml(), fs::Permissions::from_mode(0o640)).unwrap();
+    let stopped = env.expect_line("grow --new-host @3 --no-cleanup --stop-after 1", 4, undo).await;
+    let copied = env.with_addresses("copied the configuration of @0, with num_tokens 2");
+    let job = stopped.assert_stdout(&copied).job_id();
+    assert_eq!(env.sim.tokens(3).len(), 2);
+    let disk = env.sim.disk(3);
+    assert_eq!(disk.yaml().metadata().unwrap().permissions().mode() & 0o777, 0o640);
+    assert!(!disk.conf().join("cassandra-topology.properties").exists());
+
     env.expect_line("shrink --node @3 --yes-through leave", 0, "@3 has left the ring").await;
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("seeds, on 3 nodes");
     env.shutdown_with_ring(&[0, 1, 2]).await;

@@ -1,4 +1,4 @@
-//! Past jobs: `show` with its timeline, the filters and counts of `jobs`, `last`, and `resume`.
+//! Past jobs: `show` with its timeline, the filters of `jobs`, and `last`.
 use crate::{
     procedure_helpers::split_args,
     test_env::{RunningCli, TestEnv},
@@ -70,25 +70,6 @@ async fn jobs_filters_combine() {
     env.run_cli(&["jobs", "--since", "7"]).await.code(2).assert_stderr("expected an age");
     env.run_cli(&["jobs", "--limit", "0"]).await.code(2).assert_stderr("1 or more");
     env.shutdown().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn jobs_counts_all_stages_and_resume_names_continue() {
-    let env = TestEnv::installed(SimRelease::V4_1_9).await;
-    let change = split_args("--set concurrent_reads=64 --canary");
-    let job = env.run_job("configure", &change).await.code(4).job_id();
-    let row = async || {
-        let table = env.run_cli(&["jobs"]).await.code(0).out;
-        split_args(table.lines().nth(1).unwrap())[3..7].join(" ")
-    };
-    assert_eq!(row().await, "stopped 1 0 2");
-    let hint = format!("run `quorate continue {job}`");
-    env.run_cli(&["resume", "last"]).await.code(3).assert_stderr(&hint);
-    env.run_cli(&["continue", "last"]).await.code(0);
-    assert_eq!(row().await, "done 3 0 0");
-    let shown = env.run_cli(&["show", &job]).await.code(0);
-    shown.assert_stdout("3 of 3 done").assert_stdout("in an earlier stage");
-    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

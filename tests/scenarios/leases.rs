@@ -91,7 +91,8 @@ async fn second_job_is_refused_and_names_holder() {
 async fn job_with_stolen_lease_starts_no_node() {
     let mut shared = SharedCluster::new().await;
     let job = shared.job.clone();
-    let words = shared.env.job_args("run", &["--command", "touch ran", "--steal-lease", &job]);
+    let words = ["--command", "touch ran", "--round-pause", "1s", "--steal-lease", &job];
+    let words = shared.env.job_args("run", &words);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let mut thief = RunningCli::new(shared.spawn(&words));
     shared.first.wait_for_line_with_all(&["anna@", " took the cluster lock for job "]).await;
@@ -179,6 +180,7 @@ async fn dead_node_is_started_beside_paused_repair() {
     let deadline = Instant::now() + Duration::from_secs(120);
     while env.run_cli(&doctor).await.out.contains("is locked by") {
         assert!(Instant::now() < deadline, "the paused repair keeps the lock");
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
     env.kill_node(1).await;
     env.run_job("restart", &["--host", &host]).await.code(0);

@@ -37,6 +37,10 @@ async fn prod() -> Reader {
     Reader::with_prod(Reader::spec(V5_0_4)).await
 }
 
+async fn small_prod(nodes: usize) -> Reader {
+    Reader::with_prod(Reader::small_spec(V5_0_4, 1, nodes)).await
+}
+
 /// Gives the nodes an `aws s3 cp` that copies to and from the directory `store` of the reader.
 fn install_aws(reader: &Reader) {
     let store = reader.path("store");
@@ -333,7 +337,7 @@ async fn flatten() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn maintenance() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(1).await;
     let jmxterm = r#"read -r open; [ -e options ] || echo '{"class":"a.Tiered"}' >options
         read -r line
         case $line in get*) cat options ;; set*) echo "${line##* }" >options ;; esac"#;
@@ -343,7 +347,7 @@ async fn maintenance() {
     for (command, calls) in
         [("snapshot", 1), ("cleanup", 1), ("upgradesstables", 1), ("compact", 2)]
     {
-        assert_eq!(reader.env.nodetool_counts(command), [calls; 3], "{command}");
+        reader.env.assert_each_ran(command, calls);
     }
     reader.env.shutdown_unharmed().await;
 }

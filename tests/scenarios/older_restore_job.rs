@@ -7,7 +7,7 @@ use quorate_sim::SimRelease;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn continues_without_its_plugin_and_the_new_stage() {
-    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
     let job = env.run_job("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();
     let (tag, download) = (format!("backup-{job}"), download_command(&env));
     let flags =

@@ -159,6 +159,7 @@ async fn dead_node_is_started_and_replaced_beside_reserved_lock() {
     let deadline = Instant::now() + Duration::from_secs(120);
     while !env.run_cli(&doctor).await.out.contains("may only start or replace dead nodes") {
         assert!(Instant::now() < deadline, "the paused job does not make way");
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
     env.expect_line("restart --host @2", 3, "has failed or may lack data").await;
     env.kill_node(2).await;

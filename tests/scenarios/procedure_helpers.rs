@@ -31,13 +31,30 @@ impl TestEnv {
         per_node(|node| fs::read_to_string(self.sim.disk(node).yaml()).unwrap())
     }
 
+    /// Returns the result of `ask` for each node that the cluster began with.
+    pub fn per_member<T>(&self, ask: impl FnMut(usize) -> T) -> Vec<T> {
+        (0..self.sim.nodes().len()).map(ask).collect()
+    }
+
+    pub fn snapshot_counts(&self) -> Vec<usize> {
+        self.per_member(|node| self.sim.disk(node).snapshots().len())
+    }
+
+    /// Asserts that every node has run a command of nodetool so many times.
+    #[track_caller]
+    pub fn assert_each_ran(&self, command: &str, times: usize) {
+        let counts = self.per_member(|node| self.sim.calls_of(node, command).len());
+        assert_eq!(counts, self.per_member(|_| times), "{command}");
+    }
+
     /// The rows of `shop.orders` that each node serves.
-    pub fn order_rows(&self) -> [Vec<String>; 3] {
-        per_node(|node| self.sim.disk(node).rows("shop", "orders"))
+    pub fn order_rows(&self) -> Vec<Vec<String>> {
+        self.per_member(|node| self.sim.disk(node).rows("shop", "orders"))
     }
 
     pub fn delete_order_sstables(&self) {
-        for data in per_node(|node| self.sim.disk(node).sstables("shop", "orders")).concat() {
+        for data in self.per_member(|node| self.sim.disk(node).sstables("shop", "orders")).concat()
+        {
             fs::remove_file(data).unwrap();
         }
     }

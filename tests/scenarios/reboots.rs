@@ -60,7 +60,7 @@ async fn reboots_machines_in_turn_whatever_their_behaviour() {
 async fn lost_machine_blocks_only_its_neighbours() {
     let env = TestEnv::new(2, 3, 1).await;
     env.sim.set_reboot_behavior(0, RebootBehavior { downtime: None, ..RebootBehavior::default() });
-    let words = ["--dc-parallel", "--max-failures", "5", "--timeout", "40s"];
+    let words = ["--dc-parallel", "--max-failures", "5", "--timeout", "40s", "--round-pause", "1s"];
     let output = env.run_job("reboot", &words).await.code(1);
     let job = output.job_id();
     output

@@ -45,6 +45,7 @@ async fn refuses_mismatch_and_single_replicas() {
     env.shutdown_unharmed().await;
 }
 
+/// A provider setting that is corrected meanwhile applies, unless the job has its own.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn one_extra_machine_suffices_with_reused_addresses() {
@@ -55,16 +56,17 @@ async fn one_extra_machine_suffices_with_reused_addresses() {
     let place = |node| (env.sim.location(node), env.sim.tokens(node));
     let before = per_node(place);
     let (config, flags) = (env.sim.ssh_config().display(), provider.flags());
-    env.expect_cli(&format!("cluster add prod --seed-host @0 -F {config} {flags}"), 0, "prod")
-        .await;
+    let settings = ["image=old", "size=typo", "a=1", "b=2"].join(" --provider-setting ");
+    let flags = format!("-F {config} {flags} --provider-setting {settings}");
+    env.expect_cli(&format!("cluster add prod --seed-host @0 {flags}"), 0, "prod").await;
     let line = format!("{ALL} -c prod --new-machine --delete-machines {}", env.access_flags());
-    env.expect_cli(
-        &format!("{line} --yes-through join-1 --stop-after 2"),
-        4,
-        "deleted machine old-1",
-    )
-    .await;
+    let line = format!("{line} --provider-setting image=new --yes-through join-1 --stop-after 2");
+    env.expect_cli(&line, 4, "deleted machine old-1").await;
+    let fix = "cluster set prod --provider-setting size=big --unset provider-setting.b";
+    env.expect_cli(fix, 0, "").await;
     env.expect_cli("continue last", 0, "deleted machine old-2").await;
+    let sent = provider.requests().pop().unwrap();
+    assert_eq!(sent["settings"], serde_json::json!({"a": "1", "image": "new", "size": "big"}));
     env.expect_cli("topology -c prod", 0, "@3").await;
     assert_eq!(provider.changing_verbs(), ["create delete"; 3].join(" "));
     assert_eq!([3, 0, 1].map(place), before);

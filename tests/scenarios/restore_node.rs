@@ -1,38 +1,19 @@
 //! `restore-node` beside clients that count, and after a change of `gc_grace_seconds`.
+use crate::backup_store::create_store;
 use crate::procedure_helpers::{per_node, split_args};
 use crate::test_env::{TestEnv, wait_for_exit};
 use quorate_sim::{CqlSpec, NodetoolFault, SimRelease, SimSpec};
-use std::{fs, time::Duration};
+use std::time::Duration;
 
 /// Backs up a counter of 30. Returns the cluster and the flags that restore node 1.
 async fn backed_up() -> (TestEnv, String) {
     let spec = TestEnv::installed_spec(SimRelease::V5_0_4);
     let env = TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), ..spec }).await;
     assert_eq!(env.sim.add_to_counter("shop", "orders", 10).unwrap(), 30);
-    let store = env.home.path().join("store");
-    fs::create_dir(&store).unwrap();
-    let store = format!("file://{}", store.display());
+    let store = create_store(&env);
     let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();
     let source = format!("--store {store} --tag backup-{job} --host {}", env.sim.address(1));
     (env, format!("{source} --allow-long-down --yes-through install"))
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs rclone"]
-async fn old_data_never_returns_past_gc_grace_or_unrepaired() {
-    let (env, flags) = backed_up().await;
-    let create = "CREATE TABLE shop.queue (id int PRIMARY KEY) WITH gc_grace_seconds = 1";
-    env.inspect("cql", &[create]).await.code(0);
-    env.kill_node(1).await;
-    // The backup must be older than that, in whole seconds.
-    tokio::time::sleep(Duration::from_secs(2)).await;
-    let unrepaired = format!("{flags} --allow-old-backup --no-repair");
-    for (flags, why) in [(flags, "(1 in shop.queue)"), (unrepaired, "shop.orders has counters")] {
-        let refused = env.run_job("restore-node", &split_args(&flags)).await;
-        assert!(!env.sim.is_live(1), "the node runs with the old data:\n{}", refused.out);
-        refused.code(1).assert_stdout(why);
-    }
-    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -65,7 +46,24 @@ async fn old_data_never_overwrites_new_data() {
     assert_eq!(before_repair, 30, "its peers must treat it as down");
     assert!(!served_unrepaired);
     assert_eq!(env_file(), original);
+    assert_refused_past_gc_grace_or_unrepaired(&env, &flags).await;
     env.shutdown().await;
+}
+
+async fn assert_refused_past_gc_grace_or_unrepaired(env: &TestEnv, flags: &str) {
+    let create = "CREATE TABLE shop.queue (id int PRIMARY KEY) WITH gc_grace_seconds = 1";
+    env.inspect("cql", &[create]).await.code(0);
+    env.kill_node(1).await;
+    // The backup must be older than that, in whole seconds.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let unrepaired = format!("{flags} --allow-old-backup --no-repair");
+    for (flags, why) in
+        [(flags.to_owned(), "(1 in shop.queue)"), (unrepaired, "shop.orders has counters")]
+    {
+        let refused = env.run_job("restore-node", &split_args(&flags)).await;
+        assert!(!env.sim.is_live(1), "the node runs with the old data:\n{}", refused.out);
+        refused.code(1).assert_stdout(why);
+    }
 }
 
 /// The backup has no trace of the counter table, and the nodes have no CQL.
@@ -73,9 +71,7 @@ async fn old_data_never_overwrites_new_data() {
 #[ignore = "needs rclone"]
 async fn old_data_never_needs_cql_to_find_counters() {
     let env = TestEnv::installed(SimRelease::V5_0_4).await;
-    let store = env.home.path().join("store");
-    fs::create_dir(&store).unwrap();
-    let store = format!("--store file://{}", store.display());
+    let store = format!("--store {}", create_store(&env));
     let job = env.run_job("backup", &split_args(&store)).await.code(0).job_id();
     let restore = format!(
         "restore-node {store} --tag backup-{job} --host @1 --allow-long-down --allow-old-backup \

@@ -92,7 +92,8 @@ async fn restart_names_setting_that_ends_cassandra() {
     let (yaml, host) = (env.sim.disk(1).yaml(), env.sim.nodes()[1].address.to_string());
     let good = std::fs::read_to_string(&yaml).unwrap();
     std::fs::write(&yaml, format!("{good}\nconcurent_writes: 64\n")).unwrap();
-    let failed = env.run_job("restart", &["--plain", "--host", &host]).await.code(1);
+    let failed =
+        env.run_job("restart", &["--plain", "--round-pause", "1s", "--host", &host]).await.code(1);
     failed.assert_stdout("Cassandra has exited").assert_stdout("[concurent_writes]");
     env.run_cli(&["show", "last"]).await.assert_stdout("[concurent_writes]");
     std::fs::write(&yaml, good).unwrap();

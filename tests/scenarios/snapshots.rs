@@ -14,15 +14,13 @@ const ORIGINAL: &str =
     include_str!("../../plugins/lib/script-header/tests/scripts/clear-snapshots");
 const TEN_DAYS: Duration = Duration::from_hours(240);
 
-/// A cluster with the snapshot `old` of every table, and today's snapshot `fresh` of one keyspace.
+/// One node with the snapshot `old` of every table, and today's snapshot `fresh` of one keyspace.
 async fn with_snapshots(version: SimRelease) -> TestEnv {
-    let env = TestEnv::installed(version).await;
-    for node in 0..3 {
-        let disk = env.sim.disk(node);
-        disk.take_snapshot("old", TEN_DAYS);
-        let snapshots = disk.sstables("system", "local")[0].with_file_name("snapshots");
-        File::open(snapshots).unwrap().set_modified(SystemTime::now() - TEN_DAYS).unwrap();
-    }
+    let env = TestEnv::small(version, 1).await;
+    let disk = env.sim.disk(0);
+    disk.take_snapshot("old", TEN_DAYS);
+    let snapshots = disk.sstables("system", "local")[0].with_file_name("snapshots");
+    File::open(snapshots).unwrap().set_modified(SystemTime::now() - TEN_DAYS).unwrap();
     env.run_job("snapshot", &["--tag", "fresh", "--keyspace-name", "shop"]).await.code(0);
     assert_snapshots(&env, &["fresh", "old"]);
     env
@@ -30,7 +28,7 @@ async fn with_snapshots(version: SimRelease) -> TestEnv {
 
 #[track_caller]
 fn assert_snapshots(env: &TestEnv, tags: &[&str]) {
-    for node in 0..3 {
+    for node in 0..env.sim.nodes().len() {
         assert_eq!(Vec::from_iter(env.sim.disk(node).snapshots()), tags, "node {node}");
     }
 }
@@ -47,16 +45,14 @@ fn cleared(env: &TestEnv) -> Vec<String> {
 async fn original_script_clears_all_snapshots_on_3_11() {
     for (version, left) in [(SimRelease::V3_11_17, &[][..]), (SimRelease::V4_1_9, &["fresh"][..])] {
         let env = with_snapshots(version).await;
-        for node in 0..3 {
-            let data = env.sim.disk(node).data_directories().remove(0);
-            symlink(data, env.sim.home(node).join("tables")).unwrap();
-        }
+        let data = env.sim.disk(0).data_directories().remove(0);
+        symlink(data, env.sim.home(0).join("tables")).unwrap();
         install_script(
             &env,
             "clear-snapshots",
             &ORIGINAL.replace("/var/lib/cassandra/data", "tables"),
         );
-        env.run_job("clear-snapshots", &[]).await.code(0).assert_stdout("all 3 nodes done");
+        env.run_job("clear-snapshots", &[]).await.code(0).assert_stdout("1 node done");
         assert_eq!(cleared(&env), ["", "old"]);
         assert_snapshots(&env, left);
         env.shutdown().await;

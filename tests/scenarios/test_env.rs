@@ -1,7 +1,7 @@
 //! The shared fixture of the scenarios: a simulated cluster, a home directory, and helpers that run
 //! the real binary.
 use crate::shared_cache::{compile_commands_in, home_with_shared_cache, shared_cache};
-use quorate_sim::{CqlSpec, Sim, SimRelease, SimSpec, Timings};
+use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimRelease, SimSpec, Timings};
 use std::{
     fs,
     os::unix::fs::PermissionsExt,
@@ -149,6 +149,23 @@ impl TestEnv {
         Self::from_spec(Self::installed_spec(version)).await
     }
 
+    /// Starts one or two installed nodes that each have all of `shop`, for jobs that take no node
+    /// down. A job's cost grows with its nodes.
+    pub async fn small(version: SimRelease, nodes: usize) -> Self {
+        Self::from_spec(Self::small_spec(version, 1, nodes)).await
+    }
+
+    /// Returns the spec of one or two data centers, where `shop` has a replica on every node.
+    pub fn small_spec(version: SimRelease, centers: usize, nodes_each: usize) -> SimSpec {
+        let factors = [("dc1", nodes_each), ("dc2", nodes_each)];
+        let shop = KeyspaceSpec::network_topology("shop", &factors[..centers]);
+        SimSpec {
+            data_centers: SimSpec::uniform(centers, 1, nodes_each).data_centers,
+            keyspaces: [KeyspaceSpec::stock(), vec![shop]].concat(),
+            ..Self::installed_spec(version)
+        }
+    }
+
     pub async fn from_spec(spec: SimSpec) -> Self {
         // The suite `with-cql` runs scenarios about something else with CQL ports as well.
         let everywhere = std::env::var_os("QUORATE_SIM_CQL").map(|_| CqlSpec::default());
@@ -194,13 +211,14 @@ impl TestEnv {
     }
 
     /// Returns the arguments that start a job on this cluster: verb, seed, SSH configuration and
-    /// short waits.
+    /// short waits. A test that waits out a time limit passes a longer `--round-pause` in `rest`.
     pub fn job_args<'a>(&self, verb: &'a str, rest: &[&'a str]) -> Vec<String> {
         let config = self.sim.ssh_config().display().to_string();
         let seed = self.sim.seed();
-        let fixed =
-            ["--seed-host", &seed, "-F", &config, "--stable", "200ms", "--round-pause", "100ms"];
-        let words = [verb].into_iter().chain(fixed).chain(rest.iter().copied());
+        let fixed = [verb, "--seed-host", &seed, "-F", &config, "--stable", "200ms"];
+        let pause = (!rest.contains(&"--round-pause")).then_some(["--round-pause", "100ms"]);
+        let words =
+            fixed.into_iter().chain(pause.into_iter().flatten()).chain(rest.iter().copied());
         words.map(str::to_owned).collect()
     }
 

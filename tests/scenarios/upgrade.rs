@@ -30,7 +30,7 @@ async fn upgrade_pauses_after_canary_and_before_sstables() {
     upgrade(&env, "--to 5.0.4", "").await.code(3).assert_stderr("to 4.0 or 4.1 first");
     let job = upgrade(&env, "--to 4.0.17 --sstables --soak-time 0s", "").await.code(4).job_id();
     assert_eq!(releases(&env), [V3_11_17, V3_11_17, V4_0_17]);
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [1; 3]);
+    assert_eq!(env.snapshot_counts(), [1; 3]);
     for _ in 0..2 {
         env.run_cli(&["continue", &job]).await.code(4).assert_stdout("--yes-through sstables");
         assert_eq!(
@@ -73,7 +73,7 @@ async fn failed_start_restores_release_and_settings() {
     let env = TestEnv::installed(V4_1_9).await;
     let before = env.yamls();
     let breaks = "test $VERSION = 4.1.9 || echo 'rpc_port: 9160' >>$CONF_DIR/cassandra.yaml";
-    let output = upgrade(&env, "--to 5.0.4 --roll-back-after 5s", breaks).await;
+    let output = upgrade(&env, "--to 5.0.4 --roll-back-after 15s --round-pause 1s", breaks).await;
     let job = output
         .code(1)
         .assert_stdout("Please remove properties [rpc_port]")

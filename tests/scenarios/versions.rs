@@ -126,7 +126,7 @@ async fn mixed_versions_are_read_from_either_seed() {
             let mut spec = spec_for(rest, 3, 1);
             spec.other_versions = vec![(0, seed)];
             let env = TestEnv::from_spec(spec).await;
-            env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
+            env.expect_line("restart --host @0 --host @1", 0, "all 2 nodes done").await;
             assert!(env.sim.quorum_losses().is_empty(), "{seed} in {rest}");
             env.shutdown().await;
         }

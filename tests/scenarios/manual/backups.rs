@@ -1,32 +1,27 @@
 //! The pages on backups and restores.
-use super::{install_aws, page, prod, reader::Reader};
+use super::{install_aws, reader::Reader, small_prod};
 use std::fs;
 
-/// Runs a line of the page on backups, as the job whose tag the page on restores uses.
-async fn back_up_for_restore(reader: &Reader, containing: &str) {
-    let lines = page::command_lines(&page::read("docs/how-to/backup.md"));
-    let line = lines.iter().find(|it| it.without_comment().contains(containing)).unwrap();
-    reader.prepare(&format!("{} --enforced-job-id 2rwq63lq", line.without_comment())).await;
-    reader.env.delete_order_sstables();
-}
-
-fn assert_has_rows(reader: &Reader, rows: &[Vec<String>; 3]) {
+fn assert_has_rows(reader: &Reader, rows: &[Vec<String>]) {
     let restored = reader.env.order_rows();
-    assert!((0..3).all(|node| rows[node].iter().all(|row| restored[node].contains(row))));
+    assert!(rows.iter().zip(restored).all(|(old, now)| old.iter().all(|row| now.contains(row))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
 async fn with_store() {
-    let mut reader = prod().await;
+    // The page's repair needs two replicas.
+    let mut reader = small_prod(2).await;
     let (store, rows) = (reader.path("store"), reader.env.order_rows());
     fs::create_dir(&store).unwrap();
     reader.replace("s3://backups/cassandra", &format!("file://{}", store.display()));
+    // The page on restores uses this job's tag.
+    reader.replace("--label nightly", "--label nightly --enforced-job-id 2rwq63lq");
     reader.follow_blocks("docs/how-to/backup.md", &[0, 1]).await;
     reader.assert_printed("the backup is complete");
     reader.assert_printed("removed 0 of 1 backups");
 
-    back_up_for_restore(&reader, "--label nightly").await;
+    reader.env.delete_order_sstables();
     reader.script("bin/cqlsh", "printf %s \"$3\" >~/statement");
     reader.follow_blocks("docs/how-to/restore.md", &[0, 1, 2, 3]).await;
     reader.assert_printed(&fs::read_to_string(reader.path("statement")).unwrap());
@@ -36,7 +31,7 @@ async fn with_store() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_upload_command() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(1).await;
     install_aws(&reader);
     let rows = reader.env.order_rows();
     reader.follow_blocks("docs/how-to/backup.md", &[2]).await;

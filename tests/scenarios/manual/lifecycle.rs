@@ -14,11 +14,10 @@ async fn prod_with_provider(spares: usize) -> (Reader, TestProvider) {
     (reader, provider)
 }
 
-/// Saves three nodes as `prod`, and lists three hosts of a new data center in `DC.txt`.
+/// Saves one node as `prod`, and lists one host of a new data center in `DC.txt`.
 async fn prod_with_hosts(dc: &str) -> Reader {
-    let reader = Reader::with_prod(SimSpec { spares: 3, ..Reader::spec(V5_0_4) }).await;
-    let line = |node| format!("{} dc={dc} rack=r{node}\n", reader.env.sim.address(node));
-    reader.write(&format!("{dc}.txt"), &String::from_iter((3..6).map(line)));
+    let reader = Reader::with_prod(SimSpec { spares: 1, ..Reader::small_spec(V5_0_4, 1, 1) }).await;
+    reader.write(&format!("{dc}.txt"), &format!("{} dc={dc} rack=a\n", reader.env.sim.address(1)));
     reader
 }
 
@@ -78,7 +77,7 @@ async fn add_dc() {
     let mut reader = prod_with_hosts("dc2").await;
     reader.replace("--clients-are-local", "--clients-are-local --whole");
     reader.follow("docs/how-to/add-dc.md").await;
-    reader.env.shutdown_with_ring(&[0, 1, 2, 3, 4, 5]).await;
+    reader.env.shutdown_with_ring(&[0, 1]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -88,19 +87,17 @@ async fn move_dc() {
     reader.replace("--from dc1", "--from dc1 --whole --quiet-time 1s");
     reader.replace("JOB", "last");
     reader.follow("docs/how-to/move-dc.md").await;
-    assert_eq!(reader.env.sim.tokens(3).len(), 16);
-    reader.env.shutdown_with_ring(&[3, 4, 5]).await;
+    assert_eq!(reader.env.sim.tokens(1).len(), 16);
+    reader.env.shutdown_with_ring(&[1]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn remove_dc() {
-    let SimSpec { data_centers, keyspaces, .. } = SimSpec::uniform(2, 3, 1);
-    let spec = SimSpec { data_centers, keyspaces, ..Reader::spec(V5_0_4) };
-    let mut reader = Reader::with_prod(spec).await;
+    let mut reader = Reader::with_prod(Reader::small_spec(V5_0_4, 2, 1)).await;
     reader.replace("--from dc1", "--from dc1 --whole --quiet-time 1s");
     reader.follow("docs/how-to/remove-dc.md").await;
-    reader.env.shutdown_with_ring(&[3, 4, 5]).await;
+    reader.env.shutdown_with_ring(&[1]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -111,6 +108,8 @@ async fn replace_all() {
     reader.follow("docs/how-to/replace-all.md").await;
     assert_eq!(provider.nodes(), [3, 4, 5]);
     assert!(provider.requests().iter().all(|request| request["settings"]["image"].is_string()));
+    reader.assert_printed("seed hosts of prod are now");
+    reader.env.expect_cli("status -c prod", 0, "reading the ring from @3, @4, @5").await;
     reader.env.shutdown_with_ring(&[3, 4, 5]).await;
 }
 

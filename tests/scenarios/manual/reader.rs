@@ -39,7 +39,7 @@ pub const RUN_BY_SUITES: [(&str, &str); 8] = [
     ),
 ];
 
-/// A shell on the operator's machine, beside a cluster of three nodes.
+/// A shell on the operator's machine, beside a simulated cluster.
 pub struct Reader {
     pub env: TestEnv,
     /// Text of the pages, and what is typed in its place.
@@ -54,6 +54,14 @@ impl Reader {
         SimSpec { cql: Some(CqlSpec::default()), ..TestEnv::installed_spec(version) }
     }
 
+    /// Returns the spec of smaller data centers of such nodes, for pages that need no quorum.
+    pub fn small_spec(version: SimRelease, centers: usize, nodes_each: usize) -> SimSpec {
+        SimSpec {
+            cql: Some(CqlSpec::default()),
+            ..TestEnv::small_spec(version, centers, nodes_each)
+        }
+    }
+
     /// Starts a cluster that `~/.ssh/config` knows, and that the pages call 10.0.0.1 to 10.0.0.3.
     pub async fn new(spec: SimSpec) -> Self {
         let env = TestEnv::from_spec(spec).await;
@@ -64,7 +72,9 @@ impl Reader {
         for (index, node) in reader.env.sim.nodes().iter().enumerate() {
             reader.replace(&format!("10.0.0.{}", index + 1), &node.address.to_string());
         }
-        reader.replace("--seed-host", "--stable 200ms --round-pause 100ms --seed-host");
+        for flag in ["--seed-host", "--name prod --new-hosts"] {
+            reader.replace(flag, &format!("--stable 200ms --round-pause 100ms {flag}"));
+        }
         // Simulated nodes have no packages, and a real package manager would change this machine.
         let script =
             format!("--install-script {}", reader.env.sim.install_script().unwrap().display());
