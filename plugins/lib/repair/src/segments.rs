@@ -240,7 +240,8 @@ pub(crate) fn select_keyspaces<'a>(
             false => "not found",
         };
         let choices = Vec::from_iter(replicated.iter().map(|it| it.name.as_str())).join(", ");
-        return Err(Failure::usage(format!("keyspace {name} {why}; choose from: {choices}")));
+        let lead = if choices.is_empty() { "" } else { "; choose from: " };
+        return Err(Failure::usage(format!("keyspace {name} {why}{lead}{choices}")));
     }
     replicated
         .retain(|it| named.contains(&it.name) || named.is_empty() && it.name != "system_traces");
@@ -363,5 +364,7 @@ mod tests {
         let message = |name: &str| select_keyspaces(&all, &[name.into()]).unwrap_err().message;
         assert_eq!(message("shpo"), "keyspace shpo not found; choose from: shop");
         assert!(message("cache").starts_with("keyspace cache has fewer than 2 replicas"));
+        let without_choice = select_keyspaces(&all[1..], &["shop".into()]).unwrap_err();
+        assert_eq!(without_choice.message, "keyspace shop not found");
     }
 }
