@@ -233,7 +233,9 @@ async fn forbidden_imports_are_named() {
 async fn a_strategy_reaches_no_network() {
     let name = "strategy_connects";
     let strategy = engine(GuestLimits::default()).load_strategy(name, hostile(name)).await.unwrap();
-    let answer = strategy.propose(view(3, json!({}))).await;
+    // The guest looks up the cluster's name, and outside the sandbox this one resolves.
+    let answer =
+        strategy.propose(StrategyView { cluster: "localhost".into(), ..view(3, json!({})) }).await;
     let error = answer.proposal.unwrap_err();
     assert!(error.message.contains("failed to lookup"), "{error}");
 }
