@@ -205,7 +205,7 @@ pub trait ReadyNode: Send {
 
 /// Runs commands on nodes.
 pub trait Transport: Send + Sync {
-    /// Runs a command that only reads, once, on a connection that may be shared.
+    /// Runs a command that only reads, on a connection that may be shared. It may run twice.
     fn query<'a>(
         &'a self,
         target: &'a NodeHost,
