@@ -5,9 +5,9 @@ import re
 import shlex
 from typing import NamedTuple
 
-from tests.support.paths import ROOT
+from tests.support import paths
 
-MANUAL = ROOT / "docs" / "production-setup.md"
+MANUAL = paths.ROOT / "docs" / "production-setup.md"
 
 
 class Sudoers(NamedTuple):

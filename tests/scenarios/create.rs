@@ -146,7 +146,7 @@ async fn two_data_centers_get_even_rings_and_can_grow() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn two_data_centers_of_cassandra_3_can_grow() {
-    create_two_and_grow(V3_11_17, "east/a west/a", [1, 1]).await;
+    create_two_and_grow(V3_11_17, "east/a east/b west/a", [2, 1]).await;
 }
 
 /// Each failure is fixed as an operator would, and retried.

@@ -105,7 +105,7 @@ async fn move_works_on_3_11() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn move_works_on_4_1() {
-    move_cluster(V4_1_9, 1).await;
+    move_cluster(V4_1_9, 2).await;
 }
 
 #[tokio::test]

@@ -139,6 +139,7 @@ def test_healthy_cluster_costs_no_login(world: World) -> None:
 
     # The server reads a new cluster once, and no event marks the end of that.
     wait_for("the logins to end", stays_without_login)
+    assert stays_without_login()
 
 
 def test_operator_declines_and_accepts(world: World) -> None:

@@ -14,6 +14,8 @@ def make_home(home: Path) -> Path:
     for directory in (home, COMPILED):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     if not (home / "cache").exists():
+        # A kept home may still link to a removed target directory.
+        (home / "cache").unlink(missing_ok=True)
         (home / "cache").symlink_to(COMPILED)
     return home
 

@@ -3,8 +3,8 @@ use super::{
     client::{command, merged},
     test_server::TestServer,
 };
+use quorate_contract::ArgumentKind::{File, Upload};
 use quorate_engine::bundled_manifests;
-use quorate_fleet::takes_file;
 use serde_json::{Value, json};
 use std::{
     fs,
@@ -57,7 +57,7 @@ fn file_arguments_take_only_blobs() {
     paths.extend(["/../../../../private", "/..", "", "//private"].map(|rest| blob.clone() + rest));
     let mut requests = Vec::new();
     for manifest in bundled_manifests().unwrap() {
-        for argument in manifest.arguments.iter().filter(|argument| takes_file(argument)) {
+        for argument in manifest.arguments.iter().filter(|it| matches!(it.kind, File | Upload)) {
             let place = if argument.name == "file" { ":/tmp/copy" } else { "" };
             for path in &paths {
                 let mut request = command(&manifest.name);

@@ -76,12 +76,7 @@ struct SuspendedProcess {
 
 impl CrashScenario {
     fn new(seed: u64, has_faults: bool, plan: Vec<plans::ExpectedStage>) -> Self {
-        let mut policy = policy();
-        if has_faults {
-            // Outages last for minutes, and the rounds that watch them are the main cost.
-            policy.round_pause_ms = 8_000;
-        }
-        let policy = with_stages(policy, plan.iter().map(|(stage, _)| stage.clone()).collect());
+        let policy = with_stages(policy(), plan.iter().map(|(stage, _)| stage.clone()).collect());
         let topology = ClusterFixture::new("dc1 r1 2, dc1 r2 2, dc1 r3 2")
             .vnodes(8)
             .shop_keyspace()
@@ -364,7 +359,7 @@ fn run_case(
         }
         let at: Vec<String> = crashes.iter().map(|(at, how)| format!("{at}:{how:?}")).collect();
         println!(
-            "QUORATE_SEED={seed} QUORATE_CRASHES={} cargo test -p quorate-runner crashes:: -- --nocapture",
+            "QUORATE_SEED={seed} QUORATE_CRASHES={} cargo xtask test crashes:: -- --nocapture",
             at.join(",")
         );
         std::panic::resume_unwind(panic);
