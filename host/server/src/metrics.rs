@@ -45,7 +45,10 @@ const METRICS: [(&str, &str); 37] = [
     ("schedule_overdue", "1 if the schedule's deadline has passed."),
     ("schedule_paused", "1 if the schedule is paused."),
     ("schedule_last_failed", "1 if the schedule's last task did not succeed."),
-    ("schedule_last_success_timestamp_seconds", "End of the schedule's last successful task."),
+    (
+        "schedule_last_success_timestamp_seconds",
+        "End of the schedule's last successful task that left out no node.",
+    ),
     ("schedule_next_run_timestamp_seconds", "Time of the schedule's next run."),
     ("schedule_slots_total", "Due times of the schedule, by outcome."),
 ];

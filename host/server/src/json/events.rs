@@ -82,9 +82,10 @@ fn changed(id: &str, change: &TaskChange) -> Event {
         }
         TaskChange::Parkable(true) => ("task-changed", Audit, "can be parked".into()),
         TaskChange::Parkable(false) => ("task-changed", Audit, "cannot be parked now".into()),
-        TaskChange::Ended { result, error, is_partial, .. } => {
+        TaskChange::Ended { result, error, is_partial, has_skipped_nodes } => {
             details["result"] = json!(result);
             details["is_partial"] = json!(is_partial);
+            details["has_skipped_nodes"] = json!(has_skipped_nodes);
             let verb = if *result == TaskResult::Failed { "has" } else { "is" };
             let why = error.as_ref().map(|it| format!(": {}", it.text)).unwrap_or_default();
             (
