@@ -1,7 +1,7 @@
 //! The shell in which the commands of `tests/suites.toml` run.
 use crate::dev_build;
 use std::{
-    cell::LazyCell,
+    cell::OnceCell,
     env,
     num::NonZero,
     path::{Path, PathBuf},
@@ -12,12 +12,15 @@ use std::{
 /// The tests that run at once on each core. Most wait more than they compute.
 const TESTS_PER_CORE: usize = 3;
 
+/// Where `.ci/run` installs cargo-nextest.
+const NEXTEST_OF_CI: &str = "target/tools/nextest/bin";
+
 /// The folders and the machine that commands run with.
 pub(super) struct Shell {
     pub(super) root: PathBuf,
     pub(super) target: PathBuf,
     pub(super) cores: usize,
-    has_nextest: LazyCell<bool>,
+    has_nextest: OnceCell<bool>,
 }
 
 impl Shell {
@@ -26,9 +29,7 @@ impl Shell {
             root: root.to_owned(),
             target: target.to_owned(),
             cores: thread::available_parallelism().map_or(1, NonZero::get),
-            has_nextest: LazyCell::new(|| {
-                dev_build::succeeds(crate::cargo().args(["nextest", "--version"]))
-            }),
+            has_nextest: OnceCell::new(),
         }
     }
 
@@ -36,7 +37,14 @@ impl Shell {
     pub(super) fn command(&self, script: &str) -> Command {
         let mut bash = crate::program("bash");
         bash.args(["-euo", "pipefail", "-c", script]).current_dir(&self.root).stdin(Stdio::null());
-        bash.envs(dev_build::variables(*self.has_nextest)).env("TARGET_DIR", &self.target);
+        let mut path = env::var_os("PATH").unwrap_or_default();
+        path.push(":");
+        path.push(self.root.join(NEXTEST_OF_CI));
+        let has_nextest = *self.has_nextest.get_or_init(|| {
+            dev_build::succeeds(crate::cargo().args(["nextest", "--version"]).env("PATH", &path))
+        });
+        bash.env("PATH", path);
+        bash.envs(dev_build::variables(has_nextest)).env("TARGET_DIR", &self.target);
         let package = format!("{}-unknown-linux-musl/release", env::consts::ARCH);
         for (name, folder) in [("DEBUG", "debug"), ("RELEASE", "release"), ("PACKAGE", &package)] {
             bash.env(format!("{name}_BINARY"), self.target.join(folder).join("quorate"));
