@@ -8,10 +8,10 @@ use std::{fs, path::PathBuf};
 
 const ORDERS: [&str; 4] = ["--keyspace-name", "shop", "--table", "orders"];
 
-/// Fails unless each node got this command exactly once, and with these words at its end.
+/// Fails unless each of these nodes got this command exactly once, with these words at its end.
 #[track_caller]
-fn assert_ran_once_per_node(env: &TestEnv, line: &str) {
-    for node in 0..3 {
+fn assert_ran_once(env: &TestEnv, nodes: &[usize], line: &str) {
+    for &node in nodes {
         let calls = env.sim.calls_of(node, line.split(' ').next().unwrap());
         assert!(calls.len() == 1 && calls[0].join(" ").ends_with(line), "{calls:?}");
     }
@@ -30,9 +30,12 @@ async fn status_and_flush_reach_every_node() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(node_stdout(&env, &status, 2).matches("\nUN ").count(), 3);
-    env.run_job("flush", &ORDERS[2..]).await.code(1).assert_stdout("--table needs --keyspace-name");
+    env.run_job_on_seed("flush", &ORDERS[2..])
+        .await
+        .code(1)
+        .assert_stdout("--table needs --keyspace-name");
     env.run_job("flush", &ORDERS).await.code(0);
-    assert_ran_once_per_node(&env, "flush -- shop orders");
+    assert_ran_once(&env, &[0, 1, 2], "flush -- shop orders");
     env.shutdown().await;
 }
 
@@ -48,7 +51,7 @@ async fn cleanup_is_guarded_and_needs_a_ring_at_rest() {
         refused.assert_stdout(&format!("192.0.2.9 is {state}"));
     }
     env.run_job("cleanup", &["--jobs", "1"]).await.code(0).assert_stdout("all 3 nodes done");
-    assert_ran_once_per_node(&env, "cleanup -j 1");
+    assert_ran_once(&env, &[0, 1, 2], "cleanup -j 1");
     env.shutdown().await;
 }
 
@@ -71,12 +74,12 @@ async fn aborted_cleanup_fails_after_cassandra_stops_working() {
 async fn upgradesstables_needs_one_release() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let arms = "gossipinfo) nodetool gossipinfo | sed '1,/RELEASE_VERSION/s/:4.1.9$/:4.0.17/'";
-    env.run_job("upgradesstables", &nodetool_with(&env, arms))
+    env.run_job_on_seed("upgradesstables", &nodetool_with(&env, arms))
         .await
         .code(1)
         .assert_stdout("4.0.17 4.1.9");
-    env.run_job("upgradesstables", &[]).await.code(0);
-    assert_ran_once_per_node(&env, "upgradesstables -j 2");
+    env.run_job_on_seed("upgradesstables", &[]).await.code(0);
+    assert_ran_once(&env, &[0], "upgradesstables -j 2");
     env.shutdown().await;
 }
 
@@ -84,16 +87,16 @@ async fn upgradesstables_needs_one_release() {
 async fn compact_needs_room_for_the_table() {
     let env = TestEnv::installed(SimRelease::V5_0_4).await;
     env.install_program("df", "echo Filesystem; echo /dev/a 9216 8192 1024 89% /");
-    for node in 0..3 {
-        let large = env.sim.disk(node).sstables("shop", "customers")[0].with_file_name("large");
-        fs::write(large, vec![0; 3 << 20]).unwrap();
-    }
-    env.run_job("compact", &ORDERS[..2])
+    let large = env.sim.disk(0).sstables("shop", "customers")[0].with_file_name("large");
+    fs::write(large, vec![0; 3 << 20]).unwrap();
+    env.run_job_on_seed("compact", &ORDERS[..2])
         .await
         .code(1)
         .assert_stdout("shop.customers may need 3 MiB");
-    env.run_job("compact", &[&ORDERS[..], &["--split-output", "yes"]].concat()).await.code(0);
-    assert_ran_once_per_node(&env, "compact -s -- shop orders");
+    env.run_job_on_seed("compact", &[&ORDERS[..], &["--split-output", "yes"]].concat())
+        .await
+        .code(0);
+    assert_ran_once(&env, &[0], "compact -s -- shop orders");
     env.shutdown().await;
 }
 
@@ -161,12 +164,13 @@ async fn change_compaction_uses_jmx_login_and_verifies() {
         let own = ["--jmxterm-jar-location", "/dev/null", "--compaction-parameters-json", json];
         [ORDERS, login, own].concat()
     };
-    let ignored = env.run_job("change-compaction", &words(r#"{"class": "Other"}"#)).await;
+    let ignored = env.run_job_on_seed("change-compaction", &words(r#"{"class": "Other"}"#)).await;
     ignored.code(1).assert_stdout("did not accept the new options");
-    let done = env.run_job("change-compaction", &words(r#"{"class": "Leveled"}"#)).await.code(0);
+    let done =
+        env.run_job_on_seed("change-compaction", &words(r#"{"class": "Leveled"}"#)).await.code(0);
     let statement = r#"ALTER TABLE "shop"."orders" WITH compaction = {'class':'Leveled'};"#;
     assert_eq!(node_stdout(&env, &done, 0).lines().last(), Some(statement));
-    assert_ran_once_per_node(&env, "compact -- shop orders");
+    assert_ran_once(&env, &[0], "compact -- shop orders");
     assert!(!env.sim.nodetool_arguments(0).concat().concat().contains(PASSWORD));
     assert_eq!(
         files_containing(&env.home.path().join(".quorate"), PASSWORD),

@@ -28,10 +28,13 @@ async fn dry_run_prints_equal_masked_diffs_and_changes_nothing() {
     assert_eq!([&diffs[1], &diffs[2]], [&diffs[0]; 2]);
 
     let same = split_args("--dry-run --set concurrent_writes=32");
-    let job = env.run_job("configure", &same).await.code(0).job_id();
+    let job = env.run_job_on_seed("configure", &same).await.code(0).job_id();
     assert_eq!(fs::read_to_string(env.output_path(&job, 0, "out")).unwrap(), "no change\n");
     let typo = split_args("--dry-run --set concurent_reads=64");
-    env.run_job("configure", &typo).await.code(1).assert_stdout("did you mean concurrent_reads?");
+    env.run_job_on_seed("configure", &typo)
+        .await
+        .code(1)
+        .assert_stdout("did you mean concurrent_reads?");
 
     assert_eq!((env.yamls(), conf_file_counts(&env)), before);
     assert_eq!((env.launch_counts(), env.nodetool_counts("drain")), ([0; 3], [0; 3]));

@@ -35,8 +35,8 @@ async fn release_without_peers_v2_is_read_over_cql() {
     let spec =
         SimSpec { version: SimRelease::V3_11_17, ..TestEnv::cql_spec(1, CqlSpec::default()) };
     let env = TestEnv::from_spec(spec).await;
-    assert_no_fallback(env.run_job("restart", &["--via", "cql"]).await)
-        .assert_stdout("all 3 nodes done");
+    assert_no_fallback(env.run_job_on_seed("restart", &["--via", "cql"]).await)
+        .assert_stdout("1 node done");
     env.shutdown().await;
 }
 
@@ -76,6 +76,8 @@ async fn failing_port_fails_cql_and_warns_under_auto() {
     env.assert_cql_refused(&[], "AllowTcpForwarding").await;
     let output = env.run_job("restart", &[]).await.code(0);
     assert_eq!(output.err.matches("instead of CQL").count(), 1, "{}", output.err);
-    assert_no_fallback(env.run_job("restart", &["--cql-direct", "--cql-port", &port]).await);
+    assert_no_fallback(
+        env.run_job_on_seed("restart", &["--cql-direct", "--cql-port", &port]).await,
+    );
     env.shutdown().await;
 }

@@ -54,7 +54,7 @@ async fn password_from_any_source_is_never_stored() {
     let second = env.run_cli(&["continue", &job, "--cql-password-file", &file]).await.code(0);
     let text = format!("[authentication]\nusername = anna\npassword = {PASSWORD}\n");
     let flags = ["--via", "cql", "--cqlshrc", &write_private_file(&files, "cqlshrc", &text)];
-    let third = env.run_job("restart", &flags).await.code(0);
+    let third = env.run_job_on_seed("restart", &flags).await.code(0);
     assert!(!format!("{first:?}{second:?}{third:?}{:?}", env.sim.commands(0)).contains(PASSWORD));
     assert!(!files_containing(env.home.path(), "USER=operator").is_empty());
     for directory in [env.home.path(), &env.sim.home(0)] {
@@ -72,7 +72,7 @@ async fn role_without_rights_gets_grant_hint() {
         "--cql-password-file",
         &write_private_file(&files, "p", PASSWORD),
     ];
-    env.run_job("restart", &login).await.code(0).assert_stderr("GRANT SELECT");
+    env.run_job_on_seed("restart", &login).await.code(0).assert_stderr("GRANT SELECT");
     env.inspect("health", &[&login[..], &["--max-latency", "5s"]].concat()).await.code(0);
     env.shutdown().await;
 }
@@ -136,7 +136,7 @@ async fn client_certificate_is_sent_when_required() {
     let flags = ["--via", "cql", "--cql-ca", &ca, "--cql-cert", &cert, "--cql-key", &other];
     env.inspect("topology", &flags).await.code(3).assert_stderr("does not match --cql-cert");
     write_private_file(&files, "key", &key.serialize_pem());
-    env.run_job("restart", &flags).await.code(0);
+    env.run_job_on_seed("restart", &flags).await.code(0);
     env.shutdown().await;
 }
 
