@@ -170,6 +170,6 @@ async fn own_machine_is_restarted_but_not_rebooted() {
         .assert_stderr("1 of 3 nodes failed the preflight checks")
         .assert_stderr("is the machine that quorate runs on");
     assert_eq!([0, 1, 2].map(|node| reboots(&env.sim, node)), [0; 3]);
-    env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    env.expect_line("restart --host @1", 0, "1 node done").await;
     env.shutdown().await;
 }

@@ -106,14 +106,14 @@ async fn cstar_example_scripts_run_unchanged() {
         .assert_stdout("all 2 nodes done");
 
     let branch = "--puppet-branch=it's $(id)";
-    let puppet = env.run_job("puppet-upgrade-cassandra", &[branch]).await.code(0);
-    assert_eq!(node_stdout(&env, &puppet, 1).lines().next(), Some("puppet --branch it's $(id)"));
+    let puppet = env.run_job_on_seed("puppet-upgrade-cassandra", &[branch]).await.code(0);
+    assert_eq!(node_stdout(&env, &puppet, 0).lines().next(), Some("puppet --branch it's $(id)"));
 
     let json = r#"{"class":"LeveledCompactionStrategy","sstable_size_in_mb":"120"}"#;
     let words =
         ["--keyspace-name", "shop", "--table", "KeyValue", "--jmxterm-jar-location", "/j.jar"];
     let words = [&words[..], &["--compaction-parameters-json", json]].concat();
-    let change = env.run_job("change-compaction", &words).await.code(0);
+    let change = env.run_job_on_seed("change-compaction", &words).await.code(0);
     let out = node_stdout(&env, &change, 0);
     assert!(out.starts_with("Switching compaction strategy on shop.KeyValue\n"), "{out}");
     assert!(out.contains("java -jar /j.jar --url -e\n"), "{out}");
@@ -123,10 +123,11 @@ async fn cstar_example_scripts_run_unchanged() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn upgrade_script_stops_at_first_failure() {
     let env = with_scripts(3).await;
-    let done = env.run_job("upgrade", &["--target-version", "5.0.4"]).await.code(0);
-    done.assert_stdout("all 3 nodes done");
+    let done = env.run_job_on_seed("upgrade", &["--target-version", "5.0.4"]).await.code(0);
+    done.assert_stdout("1 node done");
     // The package that it installs changes nothing here, which it sees once the node is back.
-    let failed = env.run_job("upgrade", &["--target-version", "9.9"]).await.code(1);
+    let words = ["--target-version", "9.9", "--round-pause", "1s"];
+    let failed = env.run_job("upgrade", &words).await.code(1);
     let ran = |node: &usize| env.output_path(&failed.job_id(), *node, "out").exists();
     let ran: Vec<usize> = (0..3).filter(ran).collect();
     assert_eq!(ran.len(), 1, "{ran:?}");

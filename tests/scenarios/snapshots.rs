@@ -77,7 +77,7 @@ async fn bundled_script_clears_only_old_snapshot() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn keeps_partly_new_or_unsafe_snapshot_names() {
-    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
     let disk = env.sim.disk(0);
     for tag in ["mixed", "mixed shop", "old"] {
         disk.take_snapshot(tag, TEN_DAYS);
@@ -92,13 +92,13 @@ async fn keeps_partly_new_or_unsafe_snapshot_names() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snapshot_needs_tag_and_4_1_for_ttl() {
     let words = ["--tag", "brief", "--ttl", "3d"];
-    let env = TestEnv::installed(SimRelease::V4_0_17).await;
+    let env = TestEnv::small(SimRelease::V4_0_17, 1).await;
     env.run_job("snapshot", &["--tag", ""]).await.code(1).assert_stdout("--tag '' is invalid");
     env.run_job("snapshot", &words).await.code(1).assert_stdout("--ttl needs Cassandra 4.1");
     assert_snapshots(&env, &[]);
     env.shutdown().await;
 
-    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let env = TestEnv::small(SimRelease::V4_1_9, 1).await;
     env.run_job("snapshot", &words).await.code(0);
     assert_eq!(env.sim.calls_of(0, "snapshot"), [["snapshot", "-t", "brief", "--ttl", "3d"]]);
     assert_snapshots(&env, &["brief"]);

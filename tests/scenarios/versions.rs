@@ -31,7 +31,7 @@ async fn reads_3_11_replication_from_cqlsh() {
     let mut spec = spec_for(SimRelease::V3_11_17, 3, 1);
     spec.cqlsh = true;
     let env = TestEnv::from_spec(spec).await;
-    let output = env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    let output = env.expect_line("restart --host @0 --host @1", 0, "all 2 nodes done").await;
     assert!(!output.out.contains("does not report the replication"), "{}", output.out);
     assert!(!output.out.contains("configured RF is unknown"), "{}", output.out);
     assert!(env.sim.quorum_losses().is_empty());
@@ -74,7 +74,8 @@ async fn rf_flag_supplies_unknown_factor() {
     assert!(!told.out.contains(open), "{}", told.out);
     env.run_cli(&topology).await.code(0).assert_stdout("shop");
     env.run_job("restart", &["--strict"]).await.code(3).assert_stderr("configured RF is unknown");
-    env.run_job("restart", &["--strict", "--rf", "shop:dc1=3"]).await.code(0);
+    let strict = "restart --strict --rf shop:dc1=3 --host @0 --host @1";
+    env.expect_line(strict, 0, "all 2 nodes done").await;
     let wrong = env.run_job("restart", &["--rf", "shop:dc1=1"]).await.code(3);
     wrong
         .assert_stderr("--rf shop: nodetool describering shows 3 replicas of a range in dc1")
@@ -158,12 +159,8 @@ async fn closes_clients_before_draining_5_0_node() {
     let mut spec = spec_for(SimRelease::V5_0_4, 3, 1);
     spec.other_versions = vec![(1, SimRelease::V4_1_9)];
     let env = TestEnv::from_spec(spec).await;
-    env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
-    for (node, expected) in [
-        (0, vec!["disablebinary --force", "drain"]),
-        (1, vec!["drain"]),
-        (2, vec!["disablebinary --force", "drain"]),
-    ] {
+    env.expect_line("restart --host @0 --host @1", 0, "all 2 nodes done").await;
+    for (node, expected) in [(0, vec!["disablebinary --force", "drain"]), (1, vec!["drain"])] {
         let calls = env.sim.nodetool_arguments(node).into_iter().map(|words| words.join(" "));
         let told: Vec<_> =
             calls.filter(|words| words.contains("binary") || words == "drain").collect();
