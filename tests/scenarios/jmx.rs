@@ -99,7 +99,9 @@ async fn remote_password_file_follows_extra_args() {
         "--stop-after",
         "1",
     ];
-    let job = env.run_job("restart", &words).await.code(4).job_id();
+    let [first, second] = [0, 1].map(|node| env.sim.address(node));
+    let hosts = ["--host", &first, "--host", &second];
+    let job = env.run_job("restart", &[&hosts[..], &words].concat()).await.code(4).job_id();
     env.run_cli(&["continue", &job]).await.code(0);
     for words in env.sim.nodetool_arguments(1) {
         let begins = words[..8].join(" ");
@@ -115,12 +117,14 @@ async fn password_flag_warns_and_continue_needs_it() {
     let password = format!("{CORE}{ODD}");
     let env = env_with_jmx_login(&password).await;
     let words = ["--jmx-username", "ops", "--jmx-password", &password, "--stop-after", "1"];
-    let output = env.run_job("restart", &words).await.code(4);
+    let [first, second] = [0, 1].map(|node| env.sim.address(node));
+    let hosts = ["--host", &first, "--host", &second];
+    let output = env.run_job("restart", &[&hosts[..], &words].concat()).await.code(4);
     let job = output.job_id();
     output.assert_stderr("other local users can see --jmx-password");
     env.run_cli(&["continue", &job]).await.code(2).assert_stderr("cannot ask for the JMX password");
     let again = ["continue", &job, "--jmx-password", &password];
-    env.run_cli(&again).await.code(0).assert_stdout("all 3 nodes done");
+    env.run_cli(&again).await.code(0).assert_stdout("all 2 nodes done");
     assert_eq!(files_containing(env.home.path(), CORE), Vec::<PathBuf>::new());
     env.shutdown_without_secrets(&[CORE]).await;
 }

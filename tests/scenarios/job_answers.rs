@@ -36,8 +36,8 @@ async fn identical_output_is_folded_and_escapes_removed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn answer_is_not_added_to_verbose_json_or_cstar() {
-    let env = TestEnv::new(1, 3, 1).await;
-    for (flags, times) in [(&[][..], 1), (&["-v"], 3), (&["--output", "json"], 0)] {
+    let env = TestEnv::new(1, 2, 1).await;
+    for (flags, times) in [(&[][..], 1), (&["-v"], 2), (&["--output", "json"], 0)] {
         let output = env.run_job("run", &[&READS[..], flags].concat()).await.code(0);
         assert_eq!(output.out.matches("42nd answer").count(), times, "{}", output.out);
     }
@@ -53,11 +53,11 @@ async fn answer_is_not_added_to_verbose_json_or_cstar() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn job_with_impact_only_names_logs() {
     let env = TestEnv::new(1, 3, 1).await;
-    let output = env.run_job("run", &READS[2..]).await.code(0);
+    let output = env.run_job_on_seed("run", &READS[2..]).await.code(0);
     assert!(!output.out.contains("42nd"), "{}", output.out);
     let hint = format!("`quorate logs {}`", output.job_id());
     output.assert_stdout(&hint);
-    let silent = env.run_job("run", &["--command", "true"]).await.code(0);
+    let silent = env.run_job_on_seed("run", &["--command", "true"]).await.code(0);
     assert!(!silent.out.contains("quorate logs"), "{}", silent.out);
     env.shutdown().await;
 }

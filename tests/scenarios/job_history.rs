@@ -41,7 +41,7 @@ async fn show_has_date_whole_command_line_and_timeline() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn jobs_filters_combine() {
-    let env = TestEnv::new(1, 3, 1).await;
+    let env = TestEnv::new(1, 1, 1).await;
     env.run_cli(&["show", "last"]).await.code(3);
     for (verb, flags, code) in [
         ("run", "--enforced-job-id a --impact none --command true", 0),

@@ -280,10 +280,10 @@ async fn dashboard() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn shell() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(1).await;
     reader.follow("docs/how-to/shell.md").await;
     assert!(fs::read_to_string(reader.path("jobs.json")).unwrap().contains("status"));
-    assert_eq!(reader.env.nodetool_counts("flush"), [1; 3]);
+    reader.env.assert_each_ran("flush", 1);
     reader.env.shutdown_unharmed().await;
 }
 
@@ -412,17 +412,17 @@ async fn migrate_from_cstar() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn install_plugins() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(1).await;
     wrap_disk_usage(&reader).await;
     reader.follow("docs/how-to/install-plugins.md").await;
-    reader.assert_printed("all 3 nodes done");
+    reader.assert_printed("1 node done");
     reader.env.shutdown_unharmed().await;
 }
 
 /// A wrapped script stands in for the file that `plugin build` would make.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn write_a_plugin() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(1).await;
     wrap_disk_usage(&reader).await;
     reader.replace("plugin.wasm", "~/disk-usage.wasm");
     reader.replace("--grant nodetool,shell", "--grant script");

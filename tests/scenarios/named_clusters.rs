@@ -159,7 +159,7 @@ async fn another_ring_is_refused_until_it_is_accepted() {
     add(&env, "twin", &env, &[]).await.code(3).assert_stderr("saved as prod");
     let (seed, config) = (other.sim.seed(), other.sim.ssh_config().display().to_string());
     let there = ["--seed-host", &seed, "-F", &config];
-    run(&env, &["run", "-c", "prod", "--canary", "--", "true"]).await.code(4);
+    run(&env, &["run", "-c", "prod", "--impact", "none", "--canary", "--", "true"]).await.code(4);
     let before = shown(&env, "prod").await;
     for words in [&["restart", "-c", "prod"][..], &["cluster", "set", "prod"]] {
         run(&env, &[words, &there].concat()).await.code(3).assert_stderr("not in cluster prod");
@@ -182,7 +182,8 @@ async fn saved_window_delays_changes_but_no_questions() {
     let env = TestEnv::new(1, 3, 1).await;
     add(&env, "prod", &env, &["--between", "2090-01-07 UTC"]).await.code(0);
     run(&env, &["status", "-c", "prod"]).await.code(0);
-    let mut job = RunningCli::new(env.command(&["restart", "-c", "prod"]).spawn().unwrap());
+    let restart = ["restart", "-c", "prod", "--host", &env.sim.seed()];
+    let mut job = RunningCli::new(env.command(&restart).spawn().unwrap());
     job.wait_for_line("2090-01-07").await;
     run(&env, &["cluster", "remove", "prod"]).await.code(0);
     run(&env, &["stop", "last"]).await.code(0);

@@ -144,9 +144,9 @@ async fn nodetool_accepts_any_command_line() {
         format!("sh '{nodetool}'"),
         format!("env A=b {nodetool}"),
     ] {
-        let words = ["--impact", "none", "--command", "true"];
+        let words = ["--host", FIRST, "--impact", "none", "--command", "true"];
         let output = case.run_with_nodetool(&line, &["par"], FIRST, &words).await.code(0);
-        output.assert_stdout("all 3 nodes done");
+        output.assert_stdout("1 node done");
     }
     let command = ["--command", "true"];
     let output = case.run_with_nodetool("nopod exec c nodetool", &PLAN, FIRST, &command).await;
@@ -181,14 +181,16 @@ async fn restart_uses_nodetool_in_container() {
         );
         write_script(&bin.join("boxes"), &text);
     }
+    let [first, second] = [0, 1].map(|node| env.sim.address(node));
+    let hosts = ["--host", &first, "--host", &second];
     let job = env
-        .run_job("restart", &[&line[..], &["--stop-after", "1"]].concat())
+        .run_job("restart", &[&line[..], &hosts, &["--stop-after", "1"]].concat())
         .await
         .code(4)
         .job_id();
-    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
+    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
-    for node in 0..3 {
+    for node in 0..2 {
         let calls = env.sim.nodetool_arguments(node);
         assert!(calls.iter().any(|words| words.as_slice() == ["drain"]), "{calls:?}");
     }

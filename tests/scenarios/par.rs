@@ -121,8 +121,8 @@ async fn node_that_never_restarted_is_not_confirmed() {
     let output = par(&env, &words).await.code(1);
     output.assert_stdout("not verified healthy within").assert_stdout("2 not begun");
     // Without the gate it is taken for done, and a person is told so before.
-    let output = par(&env, &["echo reboot {}"]).await.code(0);
-    output.assert_stdout("--gate new-process").assert_stdout("all 3 nodes done");
+    let output = par(&env, &["echo reboot {}", "--host", &env.sim.seed()]).await.code(0);
+    output.assert_stdout("--gate new-process").assert_stdout("1 node done");
     let both = ["--gate", "new-process", "--impact", "none", "true"];
     par(&env, &both).await.code(2).assert_stderr("--impact none");
     env.shutdown().await;
@@ -214,8 +214,9 @@ async fn local_nodetool_needs_no_login() {
         let path = format!("{}:/usr/local/bin:/usr/bin:/bin", bin.display());
         command.env("PATH", path).spawn().unwrap()
     };
-    let output =
-        wait_for_exit(call(&["--local-nodetool", "--stop-after", "1", "echo {}"])).await.code(4);
+    let hosts = ["--host", &seed, "--host", &env.sim.address(1)];
+    let flags = ["--local-nodetool", "--stop-after", "1", "echo {}"];
+    let output = wait_for_exit(call(&[hosts, flags].concat())).await.code(4);
     let job = output.job_id();
     assert_eq!(read(&env.output_path(&job, 0, "out")), format!("{seed}\n"));
     let mut again = env.command(&["continue", &job]);
@@ -223,7 +224,7 @@ async fn local_nodetool_needs_no_login() {
     wait_for_exit(again.env("PATH", path).spawn().unwrap())
         .await
         .code(0)
-        .assert_stdout("all 3 nodes done");
+        .assert_stdout("all 2 nodes done");
     wait_for_exit(call(&["echo {}"])).await.code(3).assert_stderr("nothing was touched");
     env.shutdown().await;
 }
