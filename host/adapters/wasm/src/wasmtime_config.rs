@@ -1,5 +1,5 @@
 //! The wasmtime configuration for compiling and running components.
-use wasmtime::Config;
+use wasmtime::{Config, OptLevel};
 
 /// The address space initially reserved for a guest's memory. It is small, because there may be
 /// thousands of guests. A memory that outgrows it is moved.
@@ -20,5 +20,9 @@ pub(crate) fn config() -> Config {
         .memory_reservation(RESERVED_BYTES)
         .memory_reservation_for_growth(RESERVED_BYTES)
         .memory_guard_size(GUARD_BYTES);
+    if cfg!(debug_assertions) {
+        // A debug build's Cranelift is slow, and spends over half of its time in the optimiser.
+        config.cranelift_opt_level(OptLevel::None);
+    }
     config
 }
