@@ -19,6 +19,9 @@ use tokio::task::JoinSet;
 use crate::shared_state::World;
 use crate::{SimError, cqlsh, nodetool, port_tools, service_systemctl, sstablescrub};
 
+/// Longer output follows the commands as it is, because a shell would take long to parse it.
+const MAX_QUOTED_BYTES: usize = 16 * 1024;
+
 /// Where the calls of the scripts under `root` arrive.
 pub(crate) fn request_fifo(root: &Path) -> PathBuf {
     root.join("requests")
@@ -95,9 +98,12 @@ async fn answer(world: Arc<World>, line: Vec<u8>) -> io::Result<()> {
         "service" => service_systemctl::service(&world, node, &argv).await,
         _ => service_systemctl::systemctl(&world, node, &argv).await,
     };
-    let (out, err) = (print_command(reply.out.as_ref()), print_command(reply.err.as_ref()));
-    let exit = format!(" >&2\nexit {}\n", reply.code);
-    let commands = [&out[..], b"\n", &err, exit.as_bytes()].concat();
+    let (out, appended) = match reply.out.len() {
+        ..MAX_QUOTED_BYTES => (print_command(&reply.out), &[][..]),
+        length => (format!("tail -c {length} <&4").into_bytes(), &reply.out[..]),
+    };
+    let (err, exit) = (print_command(reply.err.as_ref()), format!(" >&2\nexit {}\n", reply.code));
+    let commands = [&out[..], b"\n", &err, exit.as_bytes(), appended].concat();
     call.write_all_at(&commands, 0)?;
     call.set_len(commands.len() as u64)?;
     ready?.write_all(b"\n").await

@@ -69,7 +69,7 @@ static ACTION_LIBRARY: LazyLock<Bytes> = LazyLock::new(|| {
     let serve = strip_script(include_str!("serve.sh"));
     let supervise = bundle::SUPERVISE.replace('\'', "'\\''");
     let text = format!(
-        "nl='\n'\nmask=$(umask)\nlooked= sleeper=\nsupervise='{supervise}'\n{}{}\
+        "nl='\n'\nmask=$(umask)\nlooked= sleeper= own_began=\nsupervise='{supervise}'\n{}{}\
          act() {{\n{}{}{}{}exec <&3 3<&- 4>&-\n}}\n{serve}",
         *CLAIM, *UNSHARED, *PRELUDE, *START, *STREAM, *FORGET
     );
@@ -263,12 +263,17 @@ pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, Transpo
         }
         variables.push_str("umask \"$mask\"\n");
     }
-    let arguments = format!("set -- {words}");
-    let script = if query.private_files.is_empty() && arguments.contains('\n') {
-        let arguments = KeptText::new(&arguments)?;
-        arguments.script(&format!("{variables}eval {}; {}", arguments.reference(), *QUERY))
+    let arguments = format!("set -- {words}; ");
+    let script = if query.private_files.is_empty() {
+        // Arguments with several lines are a script, which is worth keeping too.
+        let (own, shared) = match arguments.contains('\n') {
+            true => ("", arguments.as_str()),
+            false => (arguments.as_str(), ""),
+        };
+        let code = KeptText::new(&[&variables, shared, QUERY.trim_end()].concat())?;
+        code.script(&format!("{own}eval {}\n", code.reference()))
     } else {
-        script(&variables, &[&arguments, "; ", &QUERY])
+        script(&variables, &[&arguments, &QUERY])
     };
     let mut text = Vec::from(script.text);
     for file in &query.private_files {

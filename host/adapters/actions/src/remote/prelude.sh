@@ -39,7 +39,10 @@ boots() {
   boot_id=${QUORATE_TEST_PROC:-/proc}/sys/kernel/random/boot_id
   [ -r "$boot_id" ] || return 0
   read -r booted <"$boot_id"
-  inspect 1
+  # No shell outlives the first process.
+  began=${init_began:-}
+  [ -n "$began" ] || inspect 1
+  init_began=$began
   booted=$booted:${began#-}
 }
 # Whether the supervisor that wrote pid still runs. A process that has its number but began at

@@ -52,7 +52,7 @@ deliver() {
   fi
   # From here on something may have been started, whatever is seen of it.
   unable=fault
-  inspect "$$"
+  [ -n "$own_began" ] || { inspect "$$"; own_began=$began; }
   # The supervisor closes its output once the claim is decided: this returns then. A shell that
   # starts may print, and so may the loader: the supervisor's word is the one behind the mark.
   said=$(
@@ -60,7 +60,7 @@ deliver() {
     {
       # A shell ignores these for what it starts in the background; some can undo it.
       trap - INT QUIT
-      exec $apart sh "$bundle" "$dir" "$mask" "$apart" "$mark" "$digest" "$$" "$began"
+      exec $apart sh "$bundle" "$dir" "$mask" "$apart" "$mark" "$digest" "$$" "$own_began"
     } 2>&1 3<&- &
   )
   case $said in

@@ -6,6 +6,8 @@ use quorate_ssh::ChannelOutput;
 
 /// The three digits of the status, and the end of the line.
 const STATUS_BYTES: usize = 4;
+/// The mark is the last that the shell writes. Only a little noise of the login can follow it.
+const SEARCHED_BYTES: usize = 512;
 
 /// Watches both streams of one script.
 pub(super) struct EndMarks {
@@ -72,7 +74,8 @@ impl MarkedStream {
         }
         self.held.extend_from_slice(bytes);
         let length = mark.len() + STATUS_BYTES;
-        let lines = self.held.windows(length).enumerate();
+        let from = self.held.len().saturating_sub(SEARCHED_BYTES);
+        let lines = (from..).zip(self.held[from..].windows(length));
         let found = lines.filter(|(_, line)| line[0] == mark[0]).find_map(|(start, line)| {
             let digits = line.strip_prefix(mark)?.strip_suffix(b"\n")?;
             Some((start, str::from_utf8(digits).ok()?.parse().ok()?))
