@@ -24,7 +24,9 @@ async fn everything_runs_under_sudo_and_continue_remembers_it() {
         })
         .collect();
     let flags = ["--sudo=somebody", "--sudo-args", "-g staff", "--impact", "none"];
-    let rest = ["--stop-after", "1", "--command", "echo as $AS"];
+    let only_under_sudo = "[ \"$AS\" = somebody ] && exec nodetool \"$@\"";
+    let nodetool = crate::test_env::write_script(&env.home.path().join("checked"), only_under_sudo);
+    let rest = ["--nodetool", &nodetool, "--stop-after", "1", "--command", "echo as $AS"];
     let output = env.run_job("run", &[&flags[..], &rest].concat()).await.code(4);
     let job = output.job_id();
     let lines = || {
@@ -37,7 +39,6 @@ async fn everything_runs_under_sudo_and_continue_remembers_it() {
         lines.len()
     };
     let before = lines();
-    assert!(before > 3, "{before} channels went through sudo");
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
     assert!(lines() > before);
     for node in 0..2 {
