@@ -25,7 +25,7 @@ async fn everything_runs_under_sudo_and_continue_remembers_it() {
         .collect();
     let flags = ["--sudo=somebody", "--sudo-args", "-g staff", "--impact", "none"];
     let only_under_sudo = "[ \"$AS\" = somebody ] && exec nodetool \"$@\"";
-    let nodetool = crate::test_env::write_script(&env.home.path().join("checked"), only_under_sudo);
+    let nodetool = write_script(&env.home.path().join("checked"), only_under_sudo);
     let rest = ["--nodetool", &nodetool, "--stop-after", "1", "--command", "echo as $AS"];
     let output = env.run_job("run", &[&flags[..], &rest].concat()).await.code(4);
     let job = output.job_id();
