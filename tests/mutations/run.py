@@ -42,7 +42,9 @@ CRATES = [
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").absolute()
 WORK = TARGET / "mutations"
 # What tests of theirs read.
-SAMPLES = ["tests/cassandra/samples", "tests/golden", "host/support/bundled", "plugins/scripts"]
+SAMPLES = [
+    "tests/cassandra/samples", "tests/golden", "host/support/bundled", "plugins/scripts", "plugins/lib/lifecycle/src",
+]
 MUTATIONS = GUARDS + ACTIONS + DURABLE + FLEET + HEALING + LEASES + LOOKOUT + OUTAGES + RING_CHANGES + STAGES
 # Seconds until a build from nothing, with the tests behind it, counts as one that is stuck.
 BUILD_TIMEOUT = 600
@@ -156,7 +158,21 @@ def astray(mutation: Mutation) -> str | None:
     return None if places == 1 else f"{places} places in {mutation.file} have its text"
 
 
+def files_left_out() -> list[Path]:
+    """Returns the files that the copied crates include and the copy would lack."""
+    included = {
+        (source.parent / name).resolve()
+        for crate in CRATES
+        for source in (ROOT / crate).rglob("*.rs")
+        for name in re.findall(r'include_(?:str|bytes)!\(\s*"([^"]+)"', source.read_text())
+    }
+    return [file for file in included if not any(file.is_relative_to(ROOT / folder) for folder in CRATES + SAMPLES)]
+
+
 def check() -> int:
+    if missing := files_left_out():
+        print("FAILED the copy would lack", *missing)
+        return 1
     found = [(mutation, astray(mutation)) for mutation in MUTATIONS]
     lost = [(mutation, why) for mutation, why in found if why]
     for mutation, why in lost:
