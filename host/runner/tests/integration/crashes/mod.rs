@@ -390,6 +390,16 @@ fn staged_job_survives_crash_at_every_record() {
     crash_at_every_record(plans::random_plan);
 }
 
+/// The default seed misses this case. With this one, the first stage claims replicas.
+#[test]
+fn replica_claim_outlives_a_crash() {
+    const SEED: u64 = 8;
+    assert_eq!(plans::random_plan(SEED)[0].0["claims"], true, "the seed gives another plan now");
+    for at in 1..30 {
+        run_case(plans::random_plan, SEED, &[(at, CrashPoint::After)]);
+    }
+}
+
 /// A node dies after the first starts, and the round that confirms one run shows it to the other.
 #[test]
 fn no_drain_follows_news_of_a_dead_neighbour() {
