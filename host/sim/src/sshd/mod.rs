@@ -64,8 +64,6 @@ fn config(host_key: &PrivateKey, with_password: bool) -> Arc<Config> {
     config.keys = vec![host_key.clone()];
     config.inactivity_timeout = None;
     config.nodelay = true;
-    // As OpenSSH before 9.9. The key exchange costs far less without ML-KEM.
-    config.preferred.kex.to_mut().retain(|name| !name.as_ref().contains("mlkem"));
     Arc::new(config)
 }
 
