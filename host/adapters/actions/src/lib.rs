@@ -24,6 +24,7 @@ mod output_frames;
 mod query_shells;
 mod read_only_query;
 mod remote;
+mod script_output;
 mod script_shell;
 mod script_site;
 mod shell_quote;

@@ -2,7 +2,8 @@
 //! `Probe`.
 use crate::{
     remote::{self, Script, decode_name, job_id_from_dir},
-    script_shell::{ScriptInput, Shell},
+    script_output::{ScriptOutput, read_output},
+    script_shell::ScriptInput,
     script_site::RemoteNodes,
 };
 use bytes::Bytes;
@@ -10,12 +11,9 @@ use quorate_ports::{
     ClockSkew, DetachMethod, DirectoryPeer, LiveAction, NodeHost, Probe, ProbeRequest,
     TransportErrorKind,
 };
-use quorate_ssh::{ChannelLifetime, ChannelOutput, SshConnection, TransportFault, one_line};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use tokio::time::{sleep, timeout};
-
-/// Enough for thousands of running actions, or of nodes that share a directory.
-const MAX_OUTPUT_BYTES: usize = 1 << 20;
+use quorate_ssh::{ChannelLifetime, SshConnection, TransportFault, one_line};
+use std::time::Duration;
+use tokio::time::sleep;
 
 /// The time that logind and the like get to kill the processes of a session that has ended.
 const SESSION_CLEANUP_TIME: Duration = Duration::from_secs(1);
@@ -46,18 +44,6 @@ pub(crate) async fn probe(
     Ok(probe)
 }
 
-/// The output of a script, with its timing.
-pub(crate) struct ScriptOutput {
-    pub(crate) text: String,
-    sent_at: Duration,
-    /// When its first line arrived.
-    first_line_at: Duration,
-}
-
-fn now() -> Duration {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
-}
-
 /// Runs a script within `limit`. Opening the shell is not counted, because many callers may be
 /// queued for it.
 async fn run_script(
@@ -69,59 +55,6 @@ async fn run_script(
     let mut shell = nodes.open_shell(connection, ChannelLifetime::Brief).await?;
     shell.start(script, ScriptInput::Bytes(Bytes::new()));
     read_output(&mut shell, limit).await
-}
-
-/// Reads the output of a script that has just been started, within `limit`.
-pub(crate) async fn read_output(
-    shell: &mut Shell,
-    limit: Duration,
-) -> Result<ScriptOutput, TransportFault> {
-    timeout(limit, collect_output(shell)).await.map_err(|_| timeout_fault(limit))?
-}
-
-/// Returns the fault of a script that has not answered within `limit`.
-pub(crate) fn timeout_fault(limit: Duration) -> TransportFault {
-    let message = format!("its shell did not answer within {} s", limit.as_secs());
-    TransportFault::new(TransportErrorKind::TimedOut, message)
-        .hint("check if the machine is overloaded, or if a directory hangs (NFS)")
-}
-
-async fn collect_output(shell: &mut Shell) -> Result<ScriptOutput, TransportFault> {
-    let sent_at = now();
-    let mut bytes = Vec::new();
-    let (mut began, mut exit) = (None, None);
-    loop {
-        match shell.next().await? {
-            ChannelOutput::Stdout(more) => {
-                bytes.extend_from_slice(&more);
-                if bytes.len() > MAX_OUTPUT_BYTES {
-                    let message =
-                        format!("the preflight check printed more than {MAX_OUTPUT_BYTES} bytes");
-                    return Err(TransportFault::new(TransportErrorKind::TooMuchOutput, message));
-                }
-                if bytes.contains(&b'\n') {
-                    began.get_or_insert_with(now);
-                }
-            }
-            ChannelOutput::Stderr(_) => {}
-            ChannelOutput::Exit(how) => exit = Some(how),
-            ChannelOutput::Closed => break,
-        }
-    }
-    if !shell.has_started() {
-        return Err(shell.not_started_fault(exit));
-    }
-    let text = marked_lines(&String::from_utf8_lossy(&bytes), shell.mark());
-    Ok(ScriptOutput { text, sent_at, first_line_at: began.unwrap_or_else(now) })
-}
-
-/// Extracts our script's lines, which are the text after the mark. Ignores anything else that the
-/// node prints.
-fn marked_lines(printed: &str, mark: &str) -> String {
-    let head = format!("{mark} ");
-    let after_mark =
-        |line: &str| line.split_once(&head).map(|(_, after_mark)| format!("{after_mark}\n"));
-    printed.lines().filter_map(after_mark).collect()
 }
 
 /// Parses the output of the probe script.
@@ -260,12 +193,6 @@ mod tests {
             [LiveAction { job: "k3f9".into(), action: "n x,main,1,2".into() }]
         );
         assert_eq!(probe.write_error.as_deref(), Some("no room"));
-    }
-
-    #[test]
-    fn ignores_unmarked_output() {
-        let printed = "mk user ann\nwelcome\nWelcome back!mk directory /d\nmk\nlooked\nmk looked\n";
-        assert_eq!(marked_lines(printed, "mk"), "user ann\ndirectory /d\nlooked\n");
     }
 
     #[test]

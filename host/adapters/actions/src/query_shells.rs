@@ -1,8 +1,8 @@
 //! Runs queries and lease scripts in shells that stay open. A new session costs a round trip, the
 //! login shell with its start-up files, and with `--sudo` a call of sudo.
 use crate::{
-    node_probe::timeout_fault,
     remote::Script,
+    script_output::timeout_fault,
     script_shell::Shell,
     script_site::{ConnectedSite, ScriptSite},
 };

@@ -1,8 +1,8 @@
 //! Implements the `Leases` port over SSH: runs the lease scripts on a node and parses their output.
 use crate::{
-    node_probe::read_output,
     query_shells::{self, OnSilence},
     remote::{self, Script},
+    script_output::read_output,
     script_site::{RemoteNodes, ScriptSite},
     ssh_transport::SshTransport,
 };

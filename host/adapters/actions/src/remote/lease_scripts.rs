@@ -22,7 +22,11 @@ const RESERVED: &str = "reserved";
 
 pub(super) static SHARED: LazyLock<String> =
     LazyLock::new(|| strip_script(include_str!("shared.sh")));
-static LEASE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("lease.sh")));
+/// The code of every lease operation.
+static LEASE: LazyLock<KeptText> = LazyLock::new(|| {
+    let code = [PRELUDE.as_str(), &SHARED, &strip_script(include_str!("lease.sh"))].concat();
+    KeptText::new(&code).expect("our scripts have no NUL byte")
+});
 /// The code with which a supervisor sets a fence.
 pub(super) static FENCE: LazyLock<String> =
     LazyLock::new(|| format!("{}{}", *SHARED, strip_script(include_str!("fence.sh"))));
@@ -92,13 +96,12 @@ fn lease_script(
     term: u32,
     variables: &str,
 ) -> Result<Script, TransportFault> {
-    let code = KeptText::new(&[PRELUDE.as_str(), &SHARED, &LEASE].concat())?;
     // In a subshell, so that it leaves nothing to the next script of a shell that stays.
-    Ok(code.script(&format!(
+    Ok(LEASE.script(&format!(
         "(root=/ key= want={operation} {} term={term} {variables}; eval {}); \
          \"${{quorate_end:-exit}}\" \"$?\"\n",
         lease_dir_variable(place)?,
-        code.reference()
+        LEASE.reference()
     )))
 }
 
