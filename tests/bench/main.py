@@ -19,8 +19,11 @@ from install import DEFAULT_CACHE, Missing, make_venv, program
 from measure import measure, others_cpu
 from report import Run
 from sshd import MAX_STARTUPS, Sshd
-from tests.support.homes import make_home
 from tools import TOOLS, Call, Ground, Tool
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+
+from tests.support.homes import make_home  # noqa: E402
 
 # A tool that takes longer is ended, and that is what is reported.
 LIMIT = 900

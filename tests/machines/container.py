@@ -6,27 +6,19 @@ import os
 import signal
 import subprocess
 import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Self
 
 from node import NodeFault
 
 from tests.machines import network
+from tests.support.waits import wait_for
 
 # The exit code with which systemd-nspawn asks to be started again.
 REBOOT = 133
 
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
-
-def wait_until(what: str, condition: Callable[[], object], timeout: float = 300) -> None:
-    deadline = time.monotonic() + timeout
-    while not condition():
-        if time.monotonic() > deadline:
-            raise NodeFault(f"waited {timeout:.0f} s in vain until {what}")
-        time.sleep(0.1)
 
 
 def own_cgroups() -> list[Path]:
@@ -44,7 +36,7 @@ def own_cgroups() -> list[Path]:
 def remove_cgroup(cgroup: Path) -> None:
     for directory, _, _ in os.walk(cgroup, topdown=False):
         # The processes of a namespace end a moment after its first one.
-        wait_until(f"{directory} is empty", lambda at=directory: not Path(at, "cgroup.procs").read_text(), 60)
+        wait_for(f"{directory} to be empty", lambda at=directory: not Path(at, "cgroup.procs").read_text(), 60)
         os.rmdir(directory)
 
 
@@ -139,12 +131,12 @@ class Container:
             state = self.init_pid() and self.run("systemctl", "is-system-running").stdout.strip()
             return state in ("running", "degraded")
 
-        wait_until(f"{self.name} has booted; see {self.directory}/console.log", booted, 120)
+        wait_for(f"{self.name} to boot; see {self.directory}/console.log", booted, 120)
 
     def cut_power(self) -> None:
         with self.power_switch:
             self.switched_off = True
-        wait_until(f"{self.name} is off", self.kill_init, 60)
+        wait_for(f"{self.name} to be off", self.kill_init, 60)
 
     def kill_init(self) -> bool:
         """Kills all processes of the container. Returns whether it is off."""

@@ -12,11 +12,12 @@ from cluster import Cluster
 from shape import Shape
 from sshd import make_key
 
-from tests.machines.container import Container, wait_until
+from tests.machines.container import Container
 from tests.machines.machine import LOGIN, Machine, Setup
 from tests.machines.network import NETWORK
 from tests.machines.releases import Release
 from tests.machines.supplies import Supplies
+from tests.support.waits import wait_for
 
 PACKAGES = (Setup.INIT_SCRIPT, Setup.INIT_SCRIPT, Setup.UNIT)
 
@@ -94,7 +95,7 @@ class Machines(Cluster):
     def wait_serving(self, nodes: list[Machine], timeout: float = 300) -> None:
         # An init script returns before the server's process exists.
         for node in nodes:
-            wait_until(f"{node} has a server; see {node.container.directory}", node.pid, 60)
+            wait_for(f"the server of {node}; see {node.container.directory}", node.pid, 60)
         super().wait_serving(nodes, timeout)
 
     def restore(self) -> None:

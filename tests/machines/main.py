@@ -83,7 +83,7 @@ def run_suite(suite: Suite, cluster: Machines, args: argparse.Namespace) -> list
             if args.hold:
                 print(f"holding; enter with nsenter --all --target PID, then use {cluster.ssh_config}", flush=True)
                 signal.pause()
-    except NodeFault as fault:
+    except (AssertionError, NodeFault) as fault:
         print(f"{suite.name}: {fault}", flush=True)
     finally:
         for test in suite.tests[len(results) :]:

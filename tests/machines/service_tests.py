@@ -6,9 +6,9 @@ from pathlib import Path
 
 from scenarios import RUN_TIMEOUT
 
-from tests.machines.container import wait_until
 from tests.machines.sudoers import ROOT, SERVICE
 from tests.machines.testbed import Test, Testbed
+from tests.support.waits import wait_for
 
 REBOOT = ("--reboot-command", "sudo -n systemctl reboot")
 
@@ -75,7 +75,7 @@ def reboot_is_not_repeated_after_a_crash_of_quorate(bed: Testbed) -> None:
     boots = node.container.boots
     with bed.harmless("reboot-and-crash", stops=1):
         with bed.start("reboot", *REBOOT, on=node) as run:
-            wait_until(f"{node} boots", lambda: node.container.boots > boots or run.process.poll(), RUN_TIMEOUT)
+            wait_for(f"{node} to boot", lambda: node.container.boots > boots or run.process.poll(), RUN_TIMEOUT)
             run.kill()
         bed.quorate.go_on(bed.last_job())
     assert node.container.boots == boots + 1, f"{node} booted {node.container.boots - boots} times"

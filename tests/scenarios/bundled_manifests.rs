@@ -1,13 +1,13 @@
 //! The stored manifests of the bundled commands. The test compiles all commands into the shared
 //! cache, so `cargo xtask test` runs it before the other scenarios.
-use crate::shared_cache::shared_cache;
 use quorate_contract::Manifest;
+use quorate_fixtures::shared_cache;
 use quorate_ports::CommandHost;
 use quorate_wasm::{WasmEngine, WasmEngineOptions, inspect};
 
 #[tokio::test]
 async fn stored_manifests_and_inspect_match_compiled_components() {
-    let cache_dir = Some(shared_cache().to_owned());
+    let cache_dir = Some(shared_cache());
     let engine = WasmEngine::new(WasmEngineOptions { cache_dir, ..Default::default() }).unwrap();
     let mut manifests = Vec::new();
     for component in quorate_bundled::commands() {

@@ -31,30 +31,30 @@ impl TestEnv {
         per_node(|node| fs::read_to_string(self.sim.disk(node).yaml()).unwrap())
     }
 
-    /// Returns the result of `ask` for each node that the cluster began with.
-    pub fn per_member<T>(&self, ask: impl FnMut(usize) -> T) -> Vec<T> {
-        (0..self.sim.nodes().len()).map(ask).collect()
+    /// Returns the disks of the nodes that the cluster began with.
+    fn disks(&self) -> impl Iterator<Item = NodeDisk> {
+        (0..self.sim.nodes().len()).map(|node| self.sim.disk(node))
     }
 
     pub fn snapshot_counts(&self) -> Vec<usize> {
-        self.per_member(|node| self.sim.disk(node).snapshots().len())
+        self.disks().map(|disk| disk.snapshots().len()).collect()
     }
 
     /// Asserts that every node has run a command of nodetool so many times.
     #[track_caller]
     pub fn assert_each_ran(&self, command: &str, times: usize) {
-        let counts = self.per_member(|node| self.sim.calls_of(node, command).len());
-        assert_eq!(counts, self.per_member(|_| times), "{command}");
+        for node in 0..self.sim.nodes().len() {
+            assert_eq!(self.sim.calls_of(node, command).len(), times, "{command} on node {node}");
+        }
     }
 
     /// The rows of `shop.orders` that each node serves.
     pub fn order_rows(&self) -> Vec<Vec<String>> {
-        self.per_member(|node| self.sim.disk(node).rows("shop", "orders"))
+        self.disks().map(|disk| disk.rows("shop", "orders")).collect()
     }
 
     pub fn delete_order_sstables(&self) {
-        for data in self.per_member(|node| self.sim.disk(node).sstables("shop", "orders")).concat()
-        {
+        for data in self.disks().flat_map(|disk| disk.sstables("shop", "orders")) {
             fs::remove_file(data).unwrap();
         }
     }

@@ -1,13 +1,12 @@
 //! One cache of compiled components for all scenarios. Compiling a command takes longer than most
 //! of them.
 use quorate_bundled::Bundled;
-use quorate_fixtures::once_per_run;
+use quorate_fixtures::{once_per_run, shared_cache};
 use quorate_wasm::{WasmEngine, WasmEngineOptions};
 use std::{
     fs,
     os::unix::fs::{DirBuilderExt, symlink},
-    path::{Path, PathBuf},
-    sync::OnceLock,
+    path::Path,
     thread,
 };
 use tempfile::TempDir;
@@ -25,16 +24,6 @@ pub fn create_state_dir(state: &Path) {
     symlink(shared_cache(), state.join("cache")).unwrap();
 }
 
-/// Returns the shared directory, which the Python suites use too.
-pub fn shared_cache() -> &'static Path {
-    static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
-    DIRECTORY.get_or_init(|| {
-        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled");
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(&directory).unwrap();
-        directory
-    })
-}
-
 /// Compiles the bundled commands that a command line names. Tests that start together would
 /// otherwise each compile them.
 pub fn compile_commands_in(words: &[&str]) {
@@ -50,7 +39,7 @@ pub fn compile_commands_in(words: &[&str]) {
 
 #[tokio::main(flavor = "current_thread")]
 async fn compile(command: &'static Bundled) {
-    let cache_dir = Some(shared_cache().to_owned());
+    let cache_dir = Some(shared_cache());
     let engine = WasmEngine::new(WasmEngineOptions { cache_dir, ..Default::default() }).unwrap();
     engine.load(command.name, command.bytes()).await.unwrap();
 }

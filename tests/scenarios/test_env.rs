@@ -1,6 +1,7 @@
 //! The shared fixture of the scenarios: a simulated cluster, a home directory, and helpers that run
 //! the real binary.
-use crate::shared_cache::{compile_commands_in, home_with_shared_cache, shared_cache};
+use crate::shared_cache::{compile_commands_in, home_with_shared_cache};
+use quorate_fixtures::shared_cache;
 use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimRelease, SimSpec, Timings};
 use std::{
     fs,

@@ -1,8 +1,9 @@
 //! `serve --demo`, with its suggested commands. `demo_ring.rs` runs the changes of the ring.
 use crate::{
-    shared_cache::{home_with_shared_cache, shared_cache},
+    shared_cache::home_with_shared_cache,
     test_env::{RunningCli, operator_command, send_signal, wait_for_exit},
 };
+use quorate_fixtures::shared_cache;
 use std::{fs, path::Path};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

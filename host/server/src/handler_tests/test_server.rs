@@ -2,6 +2,7 @@
 use super::client::{Client, merged, text, wait_for};
 use crate::{Server, ServerOptions, SharedOptions};
 use quorate_engine::{Session, SystemClock, bundled_manifests};
+use quorate_fixtures::shared_cache;
 use quorate_fleet::DEFAULT_POOL;
 use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimSpec, Timings};
 use quorate_sql::{Postgres, sql};
@@ -12,7 +13,7 @@ use std::{
     env,
     fs::{self, File},
     net::{Ipv4Addr, SocketAddr},
-    os::unix::fs::{DirBuilderExt, symlink},
+    os::unix::fs::symlink,
     path::PathBuf,
     sync::{Arc, mpsc},
     thread::{self, JoinHandle},
@@ -90,14 +91,6 @@ fn shared_options() -> Option<SharedOptions> {
         pools: [DEFAULT_POOL.into()].into(),
         leader_timeout: Duration::from_secs(120),
     })
-}
-
-/// Returns the cache of compiled commands that all suites share. Cargo gives unit tests no
-/// `CARGO_TARGET_TMPDIR`, but they run from `TARGET/PROFILE/deps`.
-fn shared_cache() -> PathBuf {
-    let cache = env::current_exe().unwrap().ancestors().nth(3).unwrap().join("tmp/compiled");
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(&cache).unwrap();
-    cache
 }
 
 pub(super) struct TestServer {

@@ -1,4 +1,5 @@
 //! Engines that share compiled components between tests, also in separate processes.
+use quorate_fixtures::shared_cache;
 use quorate_wasm::{GuestLimits, WasmEngine, WasmEngineOptions};
 use std::{
     env,
@@ -36,7 +37,7 @@ pub fn engine(limits: GuestLimits) -> WasmEngine {
 
 /// Creates an engine for the bundled components, with the cache of the scenarios.
 pub fn bundled_engine() -> WasmEngine {
-    let cache_dir = Some(shared_path("compiled"));
+    let cache_dir = Some(shared_cache());
     WasmEngine::new(WasmEngineOptions { cache_dir, ..WasmEngineOptions::default() }).unwrap()
 }
 
