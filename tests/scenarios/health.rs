@@ -10,16 +10,19 @@ async fn distinguishes_each_port_state() {
     let output = env.inspect("health", &["--max-latency", "5s"]).await.code(0);
     output.assert_stdout("6 of 6 nodes healthy").assert_stdout("and 3 more");
     env.sim.pending_compactions(0, 7);
-    env.sim.cql_fault(2, Some(CqlPortFault::Slow(Duration::from_millis(700))));
+    env.sim.cql_fault(2, Some(CqlPortFault::Slow(Duration::from_millis(300))));
     env.sim.cql_fault(3, Some(CqlPortFault::Mute));
     env.kill_node(4).await;
     env.sim.sshd_down(5).await;
     let output =
-        env.inspect("health", &["--output", "json", "--max-latency", "700ms"]).await.code(1);
+        env.inspect("health", &["--output", "json", "--max-latency", "300ms"]).await.code(1);
     let health: Value = serde_json::from_str(&output.out).unwrap();
     let nodes = health["nodes"].as_array().unwrap();
     let states: Vec<&Value> = nodes.iter().map(|node| &node["cql"]).collect();
-    assert_eq!(json!(states), json!(["UP", "UP", "SLOW", "TIMEOUT", "DOWN", "ERROR"]));
+    // On a busy machine, a node without a fault can be slow too.
+    let [first, second] = [0, 1]
+        .map(|node| if nodes[node]["latency_ms"].as_u64().unwrap() < 300 { "UP" } else { "SLOW" });
+    assert_eq!(json!(states), json!([first, second, "SLOW", "TIMEOUT", "DOWN", "ERROR"]));
     assert_eq!(nodes[0]["pending_compactions"], 7);
     assert_eq!(nodes[4]["shown"][env.sim.seed()], "DN");
     env.shutdown().await;

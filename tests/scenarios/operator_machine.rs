@@ -7,7 +7,7 @@ use crate::test_env::{
 use std::{
     fs,
     io::{ErrorKind, Write},
-    os::unix::fs::PermissionsExt,
+    os::unix::fs::{MetadataExt, PermissionsExt},
     path::{Path, PathBuf},
     process::Stdio,
     time::Duration,
@@ -44,19 +44,22 @@ fn run_count(env: &TestEnv) -> usize {
     fs::read_to_string(env.home.path().join("ran")).unwrap().lines().count()
 }
 
-/// Programs that have a small disk in the place of this directory, and nobody else. Only root can
-/// make one.
+/// Programs that have a small disk in the place of this directory, and nobody else. An ordinary
+/// user mounts it in a user namespace.
 struct SmallDisk {
     holder: Child,
     path: PathBuf,
+    has_user_namespace: bool,
 }
 
 impl SmallDisk {
-    /// `None`, and a word, where that isn't allowed here.
+    /// Returns `None` where namespaces are forbidden, as in many containers. In CI that fails.
     async fn mount(path: PathBuf) -> Option<Self> {
         let text = "cp -a \"$0\" \"$0.kept\" && mount -t tmpfs -o mode=700,size=64m disk \"$0\" && \
                     cp -a \"$0.kept/.\" \"$0\" && echo up && exec sleep 1000";
+        let has_user_namespace = fs::metadata(&path).unwrap().uid() != 0;
         let mut holder = Command::new("unshare")
+            .args(has_user_namespace.then_some("--map-root-user"))
             .args(["--mount", "sh", "-c", text])
             .arg(&path)
             .stdout(Stdio::piped())
@@ -65,10 +68,11 @@ impl SmallDisk {
             .unwrap();
         let mut lines = BufReader::new(holder.stdout.take().unwrap()).lines();
         if lines.next_line().await.unwrap().as_deref() != Some("up") {
+            assert!(std::env::var_os("QUORATE_MUST_MOUNT").is_none(), "cannot mount a tmpfs");
             eprintln!("nothing can be mounted here: not tried");
             return None;
         }
-        Some(Self { holder, path })
+        Some(Self { holder, path, has_user_namespace })
     }
 
     /// The path of a file there, for everybody else.
@@ -80,7 +84,10 @@ impl SmallDisk {
     /// quorate, which has this disk.
     fn quorate(&self, env: &TestEnv, words: &[String]) -> Child {
         let (pid, home) = (self.holder.id().unwrap(), env.home.path().display());
-        let enters = [format!("--target={pid}"), "--mount".into(), format!("--wd={home}")];
+        let mut enters = vec![format!("--target={pid}"), "--mount".into(), format!("--wd={home}")];
+        if self.has_user_namespace {
+            enters.extend(["--user".into(), "--preserve-credentials".into()]);
+        }
         let words = [&enters[..], &["--".into(), QUORATE.into()], words].concat();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         operator_command(env.home.path(), Path::new("nsenter"), &words).spawn().unwrap()

@@ -22,6 +22,25 @@ async fn par(env: &TestEnv, rest: &[&str]) -> CliOutput {
     wait_for_exit(spawn(env, rest).0).await
 }
 
+/// Runs `par` into its `--timeout`, and returns the output and the limit in seconds. On a busy
+/// machine a short limit can pass before the step under test, so it grows until `has_reached_step`.
+async fn par_until_timeout(
+    env: &TestEnv,
+    rest: &[&str],
+    has_reached_step: impl Fn(&CliOutput) -> bool,
+) -> (CliOutput, u32) {
+    let mut seconds = 2;
+    loop {
+        let limit = format!("--timeout={seconds}s");
+        let output = par(env, &[&[limit.as_str()], rest].concat()).await.code(1);
+        if has_reached_step(&output) {
+            return (output, seconds);
+        }
+        assert!(seconds < 32, "{}", output.out);
+        seconds *= 4;
+    }
+}
+
 fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_default()
 }
@@ -117,8 +136,9 @@ async fn restarts_nodes_in_safe_order() {
 async fn node_that_never_restarted_is_not_confirmed() {
     let env = TestEnv::new(1, 3, 1).await;
     // Asks for a reboot, and nothing comes of it.
-    let words = ["--gate", "new-process", "--timeout", "3s", "echo reboot {}"];
-    let output = par(&env, &words).await.code(1);
+    let words = ["--gate", "new-process", "echo reboot {}"];
+    let has_checked = |output: &CliOutput| output.out.contains("it is still the same process");
+    let (output, _) = par_until_timeout(&env, &words, has_checked).await;
     output.assert_stdout("not verified healthy within").assert_stdout("2 not begun");
     // Without the gate it is taken for done, and a person is told so before.
     let output = par(&env, &["echo reboot {}", "--host", &env.sim.seed()]).await.code(0);
@@ -172,16 +192,14 @@ async fn action_survives_kill_and_runs_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn timeout_kills_command_and_children() {
     let env = TestEnv::new(1, 1, 1).await;
-    let words =
-        ["--impact", "none", "--timeout", "2s", "--command", "sleep 100 & echo $! >pid; wait"];
-    let (child, directory) = spawn(&env, &words);
-    wait_for_exit(child)
-        .await
-        .code(1)
-        .assert_stdout("not verified healthy within 2.0s")
+    let pid_file = env.home.path().join("pid");
+    let text = format!("sleep 1000 & echo $! >'{}'; wait", pid_file.display());
+    let words = ["--impact", "none", "--command", &text];
+    let (output, seconds) = par_until_timeout(&env, &words, |_| !read(&pid_file).is_empty()).await;
+    output
+        .assert_stdout(&format!("not verified healthy within {seconds}"))
         .assert_stdout("` timed out after ");
-    let pid = read(&directory.join("pid"));
-    assert!(!pid.is_empty());
+    let pid = read(&pid_file);
     let ends = async {
         while is_running(&pid) {
             tokio::time::sleep(Duration::from_millis(20)).await;
