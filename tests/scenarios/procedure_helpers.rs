@@ -32,7 +32,7 @@ impl TestEnv {
     }
 
     /// Returns the disks of the nodes that the cluster began with.
-    fn disks(&self) -> impl Iterator<Item = NodeDisk> {
+    fn disks(&self) -> impl Iterator<Item = &NodeDisk> {
         (0..self.sim.nodes().len()).map(|node| self.sim.disk(node))
     }
 
