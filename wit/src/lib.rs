@@ -27,6 +27,7 @@ mod replicas;
 mod result_note;
 mod ring_change;
 mod strategy;
+mod streams;
 pub mod wishes;
 
 pub use action::{ActionOptions, ErrorExtra, FinishedExtra, OnLost, Outcome};
@@ -45,6 +46,7 @@ pub use replicas::{Claim, Claimed, Keyspace, Range, Unmet};
 pub use result_note::ResultNote;
 pub use ring_change::{ChangeKind, RingChange};
 pub use strategy::{Group, Proposal, StrategyManifest, StrategyNode, StrategyView};
+pub use streams::{StreamKind, Streams};
 
 /// The version of the contract that this crate describes.
 pub const CONTRACT: &str = "0.1.0";

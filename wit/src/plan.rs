@@ -1,5 +1,7 @@
 //! The stages of a command.
-use crate::{ClusterChange, Impact, NewMachine, NodeFacts, ResultNote, RingChange, is_default};
+use crate::{
+    ClusterChange, Impact, NewMachine, NodeFacts, ResultNote, RingChange, Streams, is_default,
+};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -67,6 +69,10 @@ pub struct Stage {
     /// ranges.
     #[serde(skip_serializing_if = "is_default")]
     pub all_ranges: bool,
+    /// With a `change` that removes a dead node: keyspaces that may be left with fewer nodes than
+    /// their replication factor. The operator must name each with `--accept-fewer-replicas`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub accept_fewer_replicas: Vec<String>,
     /// With the impact `load`: the node serves throughout, so the guard does not count it as out.
     /// The strategy and the gates still apply. The manifest's `lighter-stages` must name the stage.
     #[serde(skip_serializing_if = "is_default")]
@@ -101,6 +107,9 @@ pub struct Stage {
     /// With the impact `load` or `down`: each run changes the ring in this way.
     #[serde(skip_serializing_if = "is_default")]
     pub change: Option<RingChange>,
+    /// Without `change`: each run starts these streams, and the host monitors them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub streams: Option<Streams>,
     /// With the impact `load` or `down`: no run starts while a node joins, leaves or moves.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_stable_ring: bool,

@@ -132,10 +132,14 @@ export interface Stage {
   impact?: Impact;
   /** With the impact `load` or `down`: each run changes the ring in this way. */
   change?: RingChange;
+  /** Without `change`: each run starts these streams, and the host monitors them. */
+  streams?: { kind: 'rebuild' | 'bulk-load'; stallMs?: number };
   /** With the impact `load` or `down`: no run starts while a node joins, leaves or moves. */
   needsStableRing?: boolean;
   /** A node's remaining repairs are all ranges that it holds, not only its primary ranges. */
   allRanges?: boolean;
+  /** Keyspaces that the removal of a dead node may leave with fewer nodes than replicas. */
+  acceptFewerReplicas?: string[];
   /** The state that a job leaves if it ends in this stage, and how to undo that. */
   ifStopped?: string;
   /** With the impact `none`: the stage starts a cluster's first node, or stops all nodes for good. */

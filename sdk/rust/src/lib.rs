@@ -83,8 +83,8 @@ pub use quorate_contract::{
     Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState, OnLost, Outcome,
     Permission, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD, Range, RemainingRanges,
     RepairQuery, RepairedRanges, ResultNote, RingChange, RingRecord, RingRecordMember, RingState,
-    RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, TokenSpan,
-    Topology, Unmet, Upload, WaitResult, WriteOptions,
+    RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, StreamKind,
+    Streams, TokenSpan, Topology, Unmet, Upload, WaitResult, WriteOptions,
 };
 pub use quorate_sdk_derive::Arguments;
 pub use service::ServiceCommand;
@@ -131,7 +131,7 @@ macro_rules! export_command {
 
             impl exported::Guest for Component {
                 fn describe() -> String {
-                    $crate::guest::describe(&$manifest())
+                    $crate::guest::describe_command(&$manifest())
                 }
                 fn plan(context: String) -> Result<String, exported::Error> {
                     $crate::guest::plan(&context, $plan)

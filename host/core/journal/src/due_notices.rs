@@ -1,6 +1,6 @@
 //! Folds records into the state of a job's notices: which are due, and which receivers have them.
 use crate::{
-    HoldCause, JobDefinition, JournalEntry, Notice, NoticeKind, Record, StoredSpec,
+    HoldCause, JobDefinition, JournalEntry, Notice, NoticeKind, Record, StoredSpec, StreamState,
     held_nodes::Holds,
 };
 use quorate_ring::NodeId;
@@ -80,10 +80,20 @@ impl NoticeState {
         self.held.cause(node)
     }
 
-    /// Returns the nodes that have been held for `--notify-after` at `now`, reported or not.
+    /// Returns the nodes that have stalled or have been held for `--notify-after` at `now`,
+    /// reported or not.
     pub fn long_held_nodes(&self, now: u64) -> Vec<NodeId> {
-        let since = now.checked_sub(self.settings.after_ms).filter(|_| self.is_running);
-        since.into_iter().flat_map(|since| self.held.held_since(since)).collect()
+        self.held.overdue(self.settings.after_ms, now).filter(|_| self.is_running).collect()
+    }
+
+    /// Sets the state of a node's streams.
+    pub(crate) fn set_streams(&mut self, node: NodeId, state: &StreamState, at: u64) {
+        self.held.set_streams(node, state, at);
+    }
+
+    /// Forgets the streams of the nodes whose run has ended.
+    pub(crate) fn retain_streams(&mut self, is_running: impl Fn(NodeId) -> bool, at: u64) {
+        self.held.retain_streams(is_running, at);
     }
 
     /// Sets whether the job starts no further node for now.
@@ -142,6 +152,7 @@ impl NoticeState {
             | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Noted { .. }
+            | Record::Streams { .. }
             | Record::Observed { .. }
             | Record::Log { .. }
             | Record::Progress { .. }
@@ -248,9 +259,9 @@ impl NoticeState {
         self.failed.insert(node);
     }
 
-    /// Returns the held nodes that are in no notice yet, each with the start of its hold.
+    /// Returns the held nodes that are in no notice yet, each with the time when one is due.
     fn held(&self) -> impl Iterator<Item = (NodeId, u64)> {
-        self.held.unnotified().filter(move |_| self.is_running)
+        self.held.unnotified(self.settings.after_ms).filter(move |_| self.is_running)
     }
 
     /// Returns `at`, or a later time that keeps the minimum interval after the last notice.
@@ -268,8 +279,7 @@ impl NoticeState {
         }
         let failed =
             (!self.failed.is_empty()).then(|| self.first_failed_at.saturating_add(BATCH_WINDOW_MS));
-        let held = self.held().map(|(_, since)| since).min();
-        let held = held.map(|since| since.saturating_add(self.settings.after_ms));
+        let held = self.held().map(|(_, due_at)| due_at).min();
         failed.into_iter().chain(held).min().map(|at| self.rate_limited(at))
     }
 
@@ -287,8 +297,7 @@ impl NoticeState {
         }
         // Include the holds that are about to become due.
         let soon = now.saturating_add(BATCH_WINDOW_MS.min(self.settings.after_ms));
-        let long = |since: u64| since.saturating_add(self.settings.after_ms) <= soon;
-        let nodes = self.held().filter(|(_, since)| long(*since)).map(|(node, _)| node);
+        let nodes = self.held().filter(|(_, due_at)| *due_at <= soon).map(|(node, _)| node);
         Some(DueNotice { kind: NoticeKind::Held, nodes: nodes.collect() })
     }
 

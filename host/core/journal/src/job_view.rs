@@ -228,6 +228,11 @@ impl JobView {
             Record::ComponentReplaced(replacement) => replacement.apply_to(&mut self.definition),
             Record::Corrected(correction) => correction.apply_to(&mut self.definition),
             Record::Noted { node, notes } => self.notes.set(&self.job, *node, notes),
+            Record::Streams { node, state } => {
+                self.notices.set_streams(*node, state, entry.at);
+                // This record may be written after the end of its run.
+                self.forget_ended_streams(entry.at);
+            }
             Record::HandedOver => self.handed_over = true,
             Record::Adopted { copy_nonce, former_nonce } => {
                 self.handed_over = false;
@@ -258,6 +263,12 @@ impl JobView {
         Ok(())
     }
 
+    fn forget_ended_streams(&mut self, at: u64) {
+        let nodes = self.job.nodes();
+        let is_running = |node| nodes.get(&node).is_some_and(|run| run.phase == NodePhase::Running);
+        self.notices.retain_streams(is_running, at);
+    }
+
     /// Adds a transition of the job.
     fn apply_transition(
         &mut self,
@@ -266,6 +277,7 @@ impl JobView {
     ) -> Result<(), IllegalTransition> {
         self.job.apply(transition, at)?;
         self.notes.apply(&self.job, transition);
+        self.forget_ended_streams(at);
         self.notices.set_halted(self.job.paused().is_some() || self.job.stopping().is_some(), at);
         if let Transition::Proposed(proposed) = transition {
             for dropped in &proposed.dropped {

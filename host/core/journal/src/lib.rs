@@ -23,6 +23,7 @@ mod record;
 mod repair_call;
 mod result_notes;
 mod run_history;
+mod stream_state;
 mod sudo_service_correction;
 
 pub use action::{ActionId, BootId, Exit, Nonce};
@@ -51,4 +52,5 @@ pub use record::{
 pub use repair_call::RepairCall;
 pub use result_notes::ResultNotes;
 pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};
+pub use stream_state::StreamState;
 pub use sudo_service_correction::Correction;

@@ -1,7 +1,7 @@
 //! The record types of the journal, and their encoding as lines of JSON.
 use crate::{
     ActionId, Blob, BootId, CallAnswer, CallRequest, ComponentReplacement, Exit, Nonce, Notice,
-    ProgressCount, RecordError, RecordValue,
+    ProgressCount, RecordError, RecordValue, StreamState,
 };
 use quorate_contract::{BackupReport, NodeFacts, RepairedRanges, ResultNote};
 use quorate_ring::{Address, NodeId, Topology};
@@ -180,6 +180,13 @@ pub enum Record {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[serde(rename = "part")]
         count: Option<ProgressCount>,
+    },
+    /// The streams of a run began, stalled or ended.
+    Streams {
+        /// The run's node.
+        node: NodeId,
+        /// The new state.
+        state: StreamState,
     },
     /// A node whose address changed was located: the host reported the node's host id, or the
     /// operator named the host for it and no Cassandra runs there.

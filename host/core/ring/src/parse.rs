@@ -39,7 +39,7 @@ pub use failure_causes::{FailureCause, ToolFailure, classify_failure, missing_pr
 pub use gossipinfo::{GossipEndpoint, gossipinfo};
 pub use info::{NodeInfo, info};
 pub use known_noise::is_noise;
-pub use netstats::{NetStats, StreamBytes, StreamOperation, StreamPlan, netstats};
+pub use netstats::{NetStats, StreamBytes, StreamOperation, StreamPlan, StreamSession, netstats};
 pub use pending_tasks::{compactionstats, listpendinghints, tpstats};
 pub use replication_options::{from_options as replication_of_options, replication_from_flag};
 pub use ring::ring;

@@ -96,6 +96,7 @@ pub(crate) fn event_text(
         | Record::BackupReported { .. }
         | Record::Repaired { .. }
         | Record::Noted { .. }
+        | Record::Streams { .. }
         | Record::Observed { .. }
         | Record::Blob(_)
         | Record::Addresses(_)

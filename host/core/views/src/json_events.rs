@@ -70,6 +70,8 @@ pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
         Record::NodeLocated { node, address, host } => {
             at(node, "found", json!({ "address": address.to_string(), "host": host }))
         }
+        // Reported as progress, and a stall also as a warning.
+        Record::Streams { .. } => None,
         // Its call is reported.
         Record::BackupReported { .. } | Record::Repaired { .. } | Record::Noted { .. } => None,
         // Reported through their consequences, and by `plugin why`.

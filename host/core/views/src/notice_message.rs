@@ -94,7 +94,7 @@ fn held_text(view: &JobView, nodes: &[NodeId]) -> String {
         Some(match view.notices.hold_cause(*node)? {
             HoldCause::Reason(reason) => reason.text(topology),
             HoldCause::Gate(gate) => gate.text(topology),
-            HoldCause::Connection(text) => text.clone(),
+            HoldCause::Connection(text) | HoldCause::Stall(text) => text.clone(),
             HoldCause::Reboot => "it has not come back from its reboot".into(),
         })
     });

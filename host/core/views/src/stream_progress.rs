@@ -1,4 +1,4 @@
-//! Describes the streams of a topology change: bytes, time left and stalls.
+//! Describes the streams of a run: bytes, time left and stalls.
 use crate::duration;
 use quorate_journal::ProgressCount;
 use std::collections::{BTreeMap, VecDeque};
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// The span over which the rate is measured. Operators change the throttle while streams run.
 const RATE_WINDOW_MS: u64 = 600_000;
 
-/// The progress of the streams of one run. `K` identifies a stream plan.
+/// The progress of the streams of one run. `K` identifies a plan, or a part of one.
 #[derive(Clone, Debug)]
 pub struct StreamProgress<K> {
     plans: BTreeMap<K, ProgressCount>,
@@ -46,9 +46,20 @@ impl<K: Ord> StreamProgress<K> {
         self.plans.extend(running);
     }
 
+    /// Returns the plans that have bytes left.
+    pub fn unfinished(&self) -> impl Iterator<Item = &K> {
+        self.plans.iter().filter(|(_, count)| count.done < count.total).map(|(plan, _)| plan)
+    }
+
     /// Returns what has changed since the last call. `is_changing` says that Cassandra is still at
-    /// work on the change, even if no stream runs.
-    pub fn update(&mut self, now: u64, is_changing: bool) -> Option<StreamUpdate> {
+    /// work on the change, even if no stream runs. Without `has_asked_all`, there may be streams
+    /// that nobody has seen, so only an unfinished plan can stall.
+    pub fn update(
+        &mut self,
+        now: u64,
+        is_changing: bool,
+        has_asked_all: bool,
+    ) -> Option<StreamUpdate> {
         let total: u64 = self.plans.values().map(|count| count.total).sum();
         let done: u64 = self.plans.values().map(|count| count.done.min(count.total)).sum();
         let amount = format!("{} of {}", bytes_text(done), bytes_text(total));
@@ -61,9 +72,10 @@ impl<K: Ord> StreamProgress<K> {
             return Some(StreamUpdate::Advanced(text, ProgressCount { done, total }));
         }
         if !is_changing && done == total {
-            self.advanced_at = now;
+            (self.advanced_at, self.is_stalled) = (now, false);
         }
-        if self.is_stalled || now.saturating_sub(self.advanced_at) <= self.stall_ms {
+        let is_unknown = done == total && !has_asked_all;
+        if self.is_stalled || is_unknown || now.saturating_sub(self.advanced_at) <= self.stall_ms {
             return None;
         }
         self.is_stalled = true;
@@ -100,7 +112,7 @@ mod tests {
         let count = gib.map(|gib| ((), ProgressCount { done: gib << 30, total: 4 << 30 }));
         progress.observe(|()| true, count);
         let (StreamUpdate::Advanced(text, _) | StreamUpdate::Stalled(text)) =
-            progress.update(second * 1000, gib.is_some())?;
+            progress.update(second * 1000, gib.is_some(), true)?;
         Some(text)
     }
 
@@ -121,7 +133,7 @@ mod tests {
 
     #[test]
     fn change_without_any_stream_stalls() {
-        let update = StreamProgress::<()>::new(0, 60_000).update(61_000, true);
+        let update = StreamProgress::<()>::new(0, 60_000).update(61_000, true, true);
         let text = "stalled: no byte was streamed for over 1m00s";
         assert_eq!(update, Some(StreamUpdate::Stalled(text.into())));
     }

@@ -65,6 +65,7 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
         .chain(&stage.if_stopped)
         .chain(stage.notes.iter().map(|note| note.text()))
         .chain(dead.clone())
+        .chain(&stage.accept_fewer_replicas)
         .chain(change.into_iter().flat_map(|change| &change.accept_loss));
     let is_unfit = |text: &String| text.len() > MAX_TEXT_BYTES || text.chars().any(is_unprintable);
     let has_impact = impact != Impact::None;
@@ -117,6 +118,21 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
             stage.needs_stable_ring && (!has_impact || stage.read_only),
             "sets `needs-stable-ring`, which needs impact load or down and excludes read-only",
         ),
+        (
+            stage.streams.is_some() && change.is_some(),
+            "sets `streams`, but the streams of a change are monitored without it",
+        ),
+        (
+            stage.streams.as_ref().is_some_and(|streams| streams.stall_ms == Some(0)),
+            "sets `stall-ms` to 0",
+        ),
+        (
+            !stage.accept_fewer_replicas.is_empty()
+                && !change.is_some_and(|it| {
+                    matches!(it.kind, ChangeKind::Remove | ChangeKind::Assassinate)
+                }),
+            "sets `accept-fewer-replicas`, which needs the change remove or assassinate",
+        ),
         (!stage.new_machines.is_empty(), "asks for new machines, but the job has its new hosts"),
         (stage.soak_ms > 0 && before.is_empty(), "has a soak, but no stage before it"),
         (stage.soak_ms > MAX_SOAK_MS, "has a soak of more than a year"),
@@ -146,6 +162,7 @@ mod tests {
             (json!({"name": "c", "impact": "none"}), "lighter-stages"),
             (json!({"name": "b", "keeps-serving": true}), "needs impact load"),
             (json!({"name": "b", "read-only": true}), "needs keeps-serving"),
+            (json!({"name": "b", "accept-fewer-replicas": ["shop"]}), "needs the change remove"),
             (json!({"name": "look"}), "is defined twice"),
             (json!({"name": "../x"}), "letters"),
             (json!({"name": "b", "select": {"rest-of": "b"}}), "does not come before"),
@@ -154,6 +171,11 @@ mod tests {
             (json!({"name": "b", "max-concurrency": 0}), "0 nodes"),
             (json!({"name": "b", "once": true, "again-elsewhere": true}), "again-elsewhere"),
             (json!({"name": "b", "claims": true}), "claims"),
+            (json!({"name": "b", "streams": {"kind": "rebuild", "stall-ms": 0}}), "stall-ms"),
+            (
+                json!({"name": "b", "streams": {"kind": "rebuild"}, "change": {"kind": "leave"}}),
+                "`streams`",
+            ),
             (json!({"name": "b", "impact": "none", "risks-data": true}), "risks-data"),
             (json!({"name": "b", "impact": "none", "gates": ["new-process"]}), "gates"),
             (json!({"name": "b", "soak-ms": u64::MAX}), "a year"),

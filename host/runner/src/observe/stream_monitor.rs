@@ -1,49 +1,63 @@
-//! Polls the streams of a run that changes the ring, and journals their progress. Nothing is
-//! decided from it, so a node that does not answer is only asked again.
+//! Polls the streams of a run, and journals their progress and their stalls. Only notices follow
+//! from that, so a node that does not answer is asked again.
+mod peers;
+mod survey;
+#[cfg(test)]
+mod tests;
+
 use crate::{
     clock_wait::{next_query_at, sleep_until_ms},
-    host_calls::log,
     journal_writer::RunnerJournal,
     locate::locator::NodeLocator,
 };
-use quorate_contract::ChangeKind;
-use quorate_journal::{LogLevel, ProgressCount, Record};
+use peers::{MAX_POLLED_PEERS, PeerRotation, neighbours, receivers};
+use quorate_contract::{ChangeKind, StreamKind};
 use quorate_ports::Cluster;
-use quorate_ring::{NodeId, NodeMode, Topology, parse::NetStats};
+use quorate_ring::NodeId;
 use quorate_schedule::Job;
-use quorate_views::{StreamProgress, StreamUpdate};
-use std::{collections::BTreeSet, sync::Arc};
-use tokio::task::JoinSet;
+use std::sync::Arc;
+use survey::{Answer, Flow, StreamSurvey};
+use tokio::{task::JoinSet, time::Instant};
 
 const DEFAULT_STALL_MS: u64 = 1_800_000;
 /// The shortest pause between two polls, as a multiple of the pause between two rounds.
 const MIN_PAUSE_ROUNDS: u64 = 3;
-/// The most nodes that are polled for the ranges of a removed node.
-const MAX_RECEIVERS: usize = 24;
+/// The shortest pause as a multiple of the time that the node's answer took. That has a line for
+/// each streamed file, and grows to megabytes.
+const MIN_PAUSE_ANSWERS: u64 = 4;
 
 /// The monitor of one run.
 pub(crate) struct StreamMonitor {
-    node: NodeId,
-    kind: ChangeKind,
-    /// The nodes whose streams count: the run's own, or those that take over from a removed node.
-    streamers: BTreeSet<NodeId>,
-    stall_ms: u64,
+    survey: StreamSurvey,
     min_pause_ms: u64,
     cluster: Arc<dyn Cluster>,
     locator: Arc<NodeLocator>,
     journal: RunnerJournal,
 }
 
-/// Returns the live nodes that get ranges when `dead` is removed.
-fn receivers(topology: &Topology, dead: NodeId) -> BTreeSet<NodeId> {
-    let mut removing = topology.clone();
-    removing.nodes[dead.index()].status.mode = NodeMode::Leaving;
-    let mut receivers = BTreeSet::<NodeId>::new();
-    for replication in BTreeSet::from_iter(topology.keyspaces.iter().map(|it| &it.replication)) {
-        receivers.extend(removing.cluster_sets(replication).iter().flat_map(|set| set.pending));
-    }
-    receivers.retain(|id| topology.node(*id).status.is_up_normal());
-    receivers
+/// Plans the survey of the run on `node`. Returns `None` if the stage streams nothing.
+fn plan_survey(job: &Job, node: NodeId, now: u64) -> Option<StreamSurvey> {
+    let (stage, topology) = (&job.stage()?.planned, job.topology());
+    let (flow, peers, runs, stall_ms) = if let Some(change) = &job.policy().change {
+        let (flow, peers) = match change.kind {
+            ChangeKind::Join | ChangeKind::Replace => (Flow::Bootstrap, neighbours(topology, node)),
+            ChangeKind::Leave => (Flow::Decommission, neighbours(topology, node)),
+            ChangeKind::Remove => (Flow::Removal, receivers(topology, change.dead?)),
+            ChangeKind::Assassinate | ChangeKind::Stop => return None,
+        };
+        (flow, peers, 1, stage.change.as_ref()?.stall_ms)
+    } else {
+        let streams = stage.streams.as_ref()?;
+        let (flow, peers) = match streams.kind {
+            StreamKind::Rebuild => (Flow::Rebuild, Vec::new()),
+            StreamKind::BulkLoad => (Flow::ExternalLoad, neighbours(topology, node)),
+        };
+        let runs = stage.max_concurrency.map_or(job.nodes().len(), |limit| limit as usize);
+        (flow, peers, runs, streams.stall_ms)
+    };
+    let peers = PeerRotation::new(peers, MAX_POLLED_PEERS / runs.max(1));
+    let stall_ms = stall_ms.unwrap_or(DEFAULT_STALL_MS);
+    Some(StreamSurvey::new(topology.clone(), node, flow, peers, now, stall_ms))
 }
 
 impl StreamMonitor {
@@ -54,73 +68,43 @@ impl StreamMonitor {
         cluster: &Arc<dyn Cluster>,
         locator: &Arc<NodeLocator>,
         journal: &RunnerJournal,
-    ) -> Option<Self> {
-        let change = job.policy().change.as_ref()?;
-        Some(Self {
-            node,
-            kind: change.kind,
-            streamers: match change.kind {
-                ChangeKind::Join | ChangeKind::Replace | ChangeKind::Leave => [node].into(),
-                ChangeKind::Remove => receivers(job.topology(), change.dead?),
-                ChangeKind::Assassinate | ChangeKind::Stop => return None,
-            },
-            stall_ms: job.stage()?.planned.change.as_ref()?.stall_ms.unwrap_or(DEFAULT_STALL_MS),
+    ) -> Option<Box<Self>> {
+        Some(Box::new(Self {
+            survey: plan_survey(job, node, journal.clock.now())?,
             min_pause_ms: job.policy().round_pause_ms.max(1).saturating_mul(MIN_PAUSE_ROUNDS),
             cluster: cluster.clone(),
             locator: locator.clone(),
             journal: journal.clone(),
-        })
+        }))
     }
 
     /// Polls until the future is dropped.
-    pub(crate) async fn run(self) -> ! {
+    pub(crate) async fn run(mut self) -> ! {
         let clock = &*self.journal.clock;
-        let started_at = clock.now();
-        let mut progress = StreamProgress::new(started_at, self.stall_ms);
+        let (started_at, mut pause_ms) = (clock.now(), self.min_pause_ms);
         loop {
-            sleep_until_ms(clock, next_query_at(clock, started_at, self.min_pause_ms)).await;
-            // If only some receivers are polled, the others may be at work.
-            let mut is_changing =
-                self.kind == ChangeKind::Remove && self.streamers.len() <= MAX_RECEIVERS;
-            for (node, stats) in self.poll().await {
-                is_changing |= matches!(stats.mode.as_str(), "JOINING" | "LEAVING");
-                let running = stats.topology_streams().map(|plan| {
-                    let bytes =
-                        if self.kind == ChangeKind::Leave { plan.sent } else { plan.received };
-                    let count = ProgressCount { done: bytes.done, total: bytes.total };
-                    ((node, plan.plan.clone()), count)
-                });
-                progress.observe(|(owner, _)| *owner == node, running);
+            sleep_until_ms(clock, next_query_at(clock, started_at, pause_ms)).await;
+            if let Some(node) = self.survey.own_node() {
+                let asked_at = Instant::now();
+                let answer = self.ask(node).await.1;
+                let took_ms =
+                    if answer.is_ok() { asked_at.elapsed().as_millis() as u64 } else { 0 };
+                pause_ms = self.min_pause_ms.max(took_ms * MIN_PAUSE_ANSWERS);
+                self.survey.add_own_answer(&answer);
             }
-            if let Some(update) = progress.update(clock.now(), is_changing) {
-                self.report(update);
+            let peers = self.survey.next_peers(clock.now());
+            let queries = JoinSet::from_iter(peers.into_iter().map(|peer| self.ask(peer)));
+            for (peer, answer) in queries.join_all().await {
+                self.survey.add_peer_answer(peer, &answer);
+            }
+            for record in self.survey.finish_poll(clock.now()) {
+                self.journal.write_later(record);
             }
         }
     }
 
-    async fn poll(&self) -> Vec<(NodeId, NetStats)> {
-        let mut queries = JoinSet::new();
-        for node in self.streamers.iter().copied().take(MAX_RECEIVERS) {
-            let (cluster, host) = (self.cluster.clone(), self.locator.target(node));
-            queries.spawn(async move { Some((node, cluster.net_stats(&host).await.ok()?)) });
-        }
-        queries.join_all().await.into_iter().flatten().collect()
-    }
-
-    fn report(&self, update: StreamUpdate) {
-        let (mut text, count) = match update {
-            StreamUpdate::Advanced(text, count) => (text, Some(count)),
-            StreamUpdate::Stalled(text) => {
-                let advice = format!(
-                    "{text}; check `nodetool netstats` and Cassandra's log. The job keeps waiting"
-                );
-                self.journal.write_later(log(Some(self.node), LogLevel::Warn, advice));
-                (text, None)
-            }
-        };
-        if self.streamers.len() > MAX_RECEIVERS {
-            text += &format!(" (on {MAX_RECEIVERS} of {} nodes)", self.streamers.len());
-        }
-        self.journal.write_later(Record::Progress { node: self.node, text, count });
+    fn ask(&self, node: NodeId) -> impl Future<Output = (NodeId, Answer)> + use<> {
+        let (cluster, host) = (self.cluster.clone(), self.locator.target(node));
+        async move { (node, cluster.net_stats(&host).await.map_err(|error| error.kind)) }
     }
 }

@@ -13,7 +13,7 @@ use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};
 use quorate_journal::{JobView, Record as JobRecord};
 use quorate_ring::NodeId;
-use quorate_schedule::{NodePhase, Transition, Windows};
+use quorate_schedule::{NodePhase, Windows};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::MissedTickBehavior};
 
@@ -37,7 +37,6 @@ pub(super) fn observer(
             brake: Brake::default(),
             is_held: task.held.is_some(),
             held_node: None,
-            advanced_at: state.session.clock.now(),
         };
         JobDisplay { stop: stop.clone(), views: Box::pin(follower.follow(views, events)) }
     })
@@ -56,8 +55,6 @@ struct Follower {
     is_held: bool,
     /// The node that this process has last reported as held.
     held_node: Option<NodeId>,
-    /// The time at which the job last began a node or counted progress, such as streamed bytes.
-    advanced_at: u64,
 }
 
 impl Follower {
@@ -89,11 +86,6 @@ impl Follower {
                     // The runner's records are consistent with its earlier ones.
                     let _ = view.apply(&entry);
                     live.watchers().publish(id, || LiveEvent::Changed);
-                    if let JobRecord::Progress { count: Some(_), .. }
-                    | JobRecord::Step(Transition::Started { .. }) = entry.record
-                    {
-                        self.advanced_at = entry.at;
-                    }
                     if matches!(entry.record, JobRecord::Step(_)) {
                         self.update(view).await;
                     }
@@ -117,7 +109,7 @@ impl Follower {
     /// Tells the fleet that the job has waited for a node for too long, or no longer does.
     async fn report_hold(&mut self, view: &JobView) {
         let now = self.state.session.clock.now();
-        let (node, reason) = long_hold(view, self.advanced_at, now).unzip();
+        let (node, reason) = long_hold(view, now).unzip();
         if (self.is_held, self.held_node) == (node.is_some(), node) {
             return;
         }

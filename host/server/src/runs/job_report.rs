@@ -5,9 +5,6 @@ use quorate_ring::NodeId;
 use quorate_schedule::{ChangeKind, Impact, JobEnd, NodePhase, StagePolicy, StopCause};
 use quorate_views::{has_partial_result, notice_text};
 
-/// The contract's default for the time without a streamed byte after which a change has stalled.
-const DEFAULT_STALL_MS: u64 = 1_800_000;
-
 /// Returns `true` if a run has begun and not ended.
 pub(super) fn has_unfinished_run(view: &JobView) -> bool {
     view.job.has_ever_run() && view.job.end().is_none()
@@ -39,28 +36,19 @@ pub(super) fn excused_ms(view: &JobView, node: NodeId) -> u64 {
     if stops && is_at_work(view, node) { view.notices.settings().after_ms } else { 0 }
 }
 
-/// Returns `true` if the node is unhealthy only because its change of the ring is under way, which
-/// may take days. `quiet_ms` is the time since the job last counted progress.
-fn is_streaming(view: &JobView, node: NodeId, quiet_ms: u64) -> bool {
-    let change = view.job.stage().and_then(|stage| stage.planned.change.as_ref());
-    change.is_some_and(|change| quiet_ms <= change.stall_ms.unwrap_or(DEFAULT_STALL_MS))
-        && view.job.nodes().get(&node).is_some_and(|run| run.phase == NodePhase::Running)
-        && matches!(view.notices.hold_cause(node), Some(HoldCause::Gate(_)))
-}
-
 /// Describes the nodes for which the job has waited too long, with the way out. Returns the node
-/// that the text is about too; `None` if there is none. The job last began a node or counted
-/// progress at `advanced_at`.
-pub(super) fn long_hold(view: &JobView, advanced_at: u64, now: u64) -> Option<(NodeId, String)> {
+/// that the text is about too; `None` if there is none.
+pub(super) fn long_hold(view: &JobView, now: u64) -> Option<(NodeId, String)> {
     let mut nodes = view.notices.long_held_nodes(now);
-    nodes.retain(|node| !is_streaming(view, *node, now.saturating_sub(advanced_at)));
     // The nodes that wait for their start usually wait for those at work.
     nodes.sort_by_key(|node| !is_at_work(view, *node));
     let (first, job) = (*nodes.first()?, &view.definition.job);
     let text = notice_text(view, &DueNotice { kind: NoticeKind::Held, nodes }, "");
     let key = view.key(first);
-    // A skip would abandon a change of the ring halfway.
-    let advice = match is_at_work(view, first) && view.job.policy().change.is_none() {
+    // A skip would abandon a change of the ring, or the node's data, halfway.
+    let is_stalled = matches!(view.notices.hold_cause(first), Some(HoldCause::Stall(_)));
+    let may_skip = view.job.policy().change.is_none() && !is_stalled;
+    let advice = match is_at_work(view, first) && may_skip {
         true => format!("fix the node, or stop waiting for it with `quorate skip {job} {key}`"),
         false => format!("see `quorate explain {job} {key}`"),
     };

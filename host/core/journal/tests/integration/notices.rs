@@ -2,7 +2,7 @@
 use quorate_fixtures::{ClusterFixture, created_record, view_of};
 use quorate_journal::{
     ActionClose, ActionDetails, ActionId, BootId, CallRequest, DueNotice, HoldCause, JobView,
-    JournalEntry, Notice, NoticeKind, NotifySettings, Record, RecordValue, StoredSpec,
+    JournalEntry, Notice, NoticeKind, NotifySettings, Record, RecordValue, StoredSpec, StreamState,
 };
 use quorate_ring::{DataCenter, NodeId};
 use quorate_schedule::{
@@ -289,4 +289,58 @@ fn clock_set_back_delays_no_notice() {
     fail_node(&mut view, START_MS + HOLD_DELAY_MS + 20_000, 1);
     step(&mut view, START_MS, Transition::RunnerStarted { stop_after: None, same_run: true });
     assert_eq!(view.notices.next_due_at(), Some(START_MS + 60_000));
+}
+
+const NEXT_DAY_MS: u64 = START_MS + 86_400_000;
+
+fn streams(view: &mut JobView, at: u64, state: StreamState) {
+    apply(view, at, Record::Streams { node: NodeId(0), state });
+}
+
+/// Returns a job whose node streams, and is not healthy yet.
+fn streaming_job() -> JobView {
+    let (mut view, node) = (job(1), NodeId(0));
+    step(&mut view, START_MS, Transition::Started { node, attempt: 1, generation: None });
+    let gate = GateFailure::NoRound("starting".into());
+    step(&mut view, START_MS, Transition::Unconfirmed { node, gate });
+    streams(&mut view, START_MS, StreamState::Active);
+    view
+}
+
+#[test]
+fn each_stall_is_reported_at_once() {
+    let mut view = streaming_job();
+    for at in [NEXT_DAY_MS, 2 * NEXT_DAY_MS] {
+        assert_eq!((view.notices.next_due_at(), view.notices.long_held_nodes(at)), (None, vec![]));
+        streams(&mut view, at, StreamState::Stalled("no byte".into()));
+        assert_eq!(view.notices.hold_cause(NodeId(0)), Some(&HoldCause::Stall("no byte".into())));
+        assert_eq!(create_due_notice(&mut view, at).kind, NoticeKind::Held);
+        assert_eq!(view.notices.next_due_at(), None);
+        assert_eq!(view.notices.long_held_nodes(at), [NodeId(0)]);
+        streams(&mut view, at, StreamState::Active);
+    }
+}
+
+#[test]
+fn streaming_time_counts_for_no_other_hold() {
+    for record in [
+        Record::Streams { node: NodeId(0), state: StreamState::Idle },
+        Record::Step(Transition::RunnerStarted { stop_after: None, same_run: true }),
+        Record::Connection { node: NodeId(0), text: "no route".into(), broken: true },
+    ] {
+        let mut view = streaming_job();
+        apply(&mut view, NEXT_DAY_MS, record);
+        assert_eq!(view.notices.next_due_at(), Some(NEXT_DAY_MS + HOLD_DELAY_MS));
+    }
+}
+
+#[test]
+fn stall_ends_with_its_run() {
+    let (mut view, stall) = (streaming_job(), StreamState::Stalled("no byte".into()));
+    streams(&mut view, START_MS, stall.clone());
+    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    step(&mut view, START_MS, Transition::Ended { node: NodeId(0), outcome });
+    assert_eq!(view.notices.hold_cause(NodeId(0)), None);
+    streams(&mut view, START_MS, stall);
+    assert_eq!(view.notices.hold_cause(NodeId(0)), None);
 }

@@ -12,7 +12,8 @@
 //! Gossip messages                 n/a         0            360         0
 //! ```
 use super::{ParseError, address, line_reader::LineReader};
-use alloc::{collections::BTreeSet, string::String, vec::Vec};
+use crate::Address;
+use alloc::{string::String, vec::Vec};
 
 /// A node's operation mode and streams.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,13 +39,22 @@ pub struct StreamPlan {
     pub operation: StreamOperation,
     /// The plan's UUID.
     pub plan: String,
-    /// The bytes that the node receives, over all sessions.
+    /// The sessions, one for each connection to a peer.
+    pub sessions: Vec<StreamSession>,
+}
+
+/// The part of a [`StreamPlan`] that concerns one peer.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StreamSession {
+    /// The peer; `None` if its address is valid on one machine only.
+    pub peer: Option<Address>,
+    /// The bytes that the node receives.
     pub received: StreamBytes,
     /// The bytes that the node sends.
     pub sent: StreamBytes,
 }
 
-/// The progress of a [`StreamPlan`] in one direction.
+/// The progress of a [`StreamSession`] in one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StreamBytes {
     /// Bytes transferred.
@@ -54,20 +64,24 @@ pub struct StreamBytes {
 }
 
 impl StreamPlan {
-    /// Adds the bytes of a session's summary line. Returns `None` for any other line.
-    fn add_session(&mut self, line: &str) -> Option<()> {
-        let sum = match line.split_whitespace().next()? {
-            "Receiving" => &mut self.received,
-            "Sending" => &mut self.sent,
+    /// Reads a session's first line or its summary. Returns `None` for any other line.
+    fn add_line(&mut self, line: &str) -> Option<()> {
+        let word = line.split_whitespace().next()?;
+        if !line.starts_with("     ") {
+            let peer = word.rsplit('/').next().and_then(|peer| address::address(peer).ok());
+            self.sessions.push(StreamSession { peer, ..StreamSession::default() });
+            return Some(());
+        }
+        let session = self.sessions.last_mut()?;
+        let bytes = match word {
+            "Receiving" => &mut session.received,
+            "Sending" => &mut session.sent,
             _ => return None,
         };
         let mut numbers =
             line.split(" bytes total").map(|part| part.rsplit(' ').next()?.parse().ok());
         let (total, done): (u64, u64) = (numbers.next()??, numbers.next()??);
-        *sum = StreamBytes {
-            done: sum.done.saturating_add(done),
-            total: sum.total.saturating_add(total),
-        };
+        *bytes = StreamBytes { done, total };
         Some(())
     }
 }
@@ -150,7 +164,6 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
         return Err(lines.unexpected(line, "a mode of one word"));
     }
     let mut streams: Vec<StreamPlan> = Vec::new();
-    let mut with_sessions = BTreeSet::new();
     let mut idle = false;
     let statistics = loop {
         let Some(line) = lines.next()? else { break false };
@@ -159,8 +172,7 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
             IDLE if streams.is_empty() && !idle => idle = true,
             // A session or a file of the stream above.
             text if text.starts_with("    ") && !streams.is_empty() => {
-                with_sessions.extend(streams.last().map(|it| it.plan.clone()));
-                streams.last_mut().and_then(|plan| plan.add_session(text));
+                streams.last_mut().and_then(|plan| plan.add_line(text));
             }
             text => {
                 let stream = (!idle).then(|| stream(text)).flatten();
@@ -177,15 +189,18 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
     }
     lines.finish()?;
     // A plan that had nothing to stream never ends, and is listed until the node restarts.
-    streams.retain(|it| mode != "NORMAL" || with_sessions.contains(&it.plan));
+    streams.retain(|it| mode != "NORMAL" || !it.sessions.is_empty());
     Ok(NetStats { mode: mode.into(), streams })
 }
 
 fn stream(text: &str) -> Option<StreamPlan> {
     let (description, plan) = text.rsplit_once(' ')?;
     let operation = StreamOperation::from_description(description)?;
-    let (received, sent) = Default::default();
-    address::is_uuid(plan).then(|| StreamPlan { operation, plan: plan.into(), received, sent })
+    address::is_uuid(plan).then(|| StreamPlan {
+        operation,
+        plan: plan.into(),
+        sessions: Vec::new(),
+    })
 }
 
 fn read_statistics(lines: &mut LineReader<'_>) -> Result<(), ParseError> {
@@ -208,19 +223,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sums_the_bytes_of_all_sessions() {
+    fn reads_peer_and_bytes_of_each_session() {
         let text = "Mode: STARTING
 Bootstrap 5ad3c2f0-1111-2222-3333-444455556666
     /10.0.0.1
         Receiving 2 files, 900 bytes total. Already received 1 files, 300 bytes total
             shop/orders-0 300/450 bytes(66%) received from idx:0/10.0.0.1
-    /10.0.0.2:7000
+    db2/10.0.0.2:7000 (using /10.1.0.2:7000)
         Receiving 1 files, 100 bytes total. Already received 0 files (0,00%), 5 bytes total (5,00%)
         Sending 1 files, 70 bytes total. Already sent 0 files (0.00%), 7 bytes total (10.00%)
 ";
         let plan = netstats(text).unwrap().streams.remove(0);
-        assert_eq!(plan.received, StreamBytes { done: 305, total: 1000 });
-        assert_eq!(plan.sent, StreamBytes { done: 7, total: 70 });
+        let [first, second] = &plan.sessions[..] else { panic!("{plan:?}") };
+        assert_eq!(first.peer, Some(Address([10, 0, 0, 1].into())));
+        assert_eq!(first.received, StreamBytes { done: 300, total: 900 });
+        assert_eq!(second.peer, Some(Address([10, 0, 0, 2].into())));
+        assert_eq!(second.received, StreamBytes { done: 5, total: 100 });
+        assert_eq!(second.sent, StreamBytes { done: 7, total: 70 });
     }
     use alloc::{format, string::ToString};
 

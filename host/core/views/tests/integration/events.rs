@@ -196,6 +196,7 @@ fn other_records() -> Vec<Record> {
             | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Noted { .. }
+            | Record::Streams { .. }
             | Record::Log { .. }
             | Record::NodeLocated { .. }
             | Record::Addresses(_)
