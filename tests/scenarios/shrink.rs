@@ -1,7 +1,7 @@
 //! `shrink`.
 use crate::kills::run_with_kills;
 use crate::procedure_helpers::split_args;
-use crate::test_env::{TestEnv, files_containing};
+use crate::test_env::{TestEnv, files_containing, wait_for_file, write_script};
 use quorate_sim::{
     CqlSpec, KeyspaceSpec, ProcessPhase, RingState,
     SimRelease::{V3_11_17, V4_0_17, V4_1_9, V5_0_4},
@@ -37,10 +37,10 @@ async fn refusals_name_keyspace_rack_and_disk() {
     let factor = "keyspace shop has replication factor 3 in dc1, but 2 nodes would be left";
     env.expect_line("shrink --node @2 --node @3", 3, factor).await;
     env.expect_line("shrink --node @1", 3, "keyspace shop has more replicas than racks").await;
+    env.expect_line("shrink --node @3", 4, "if you stop here: The ring is unchanged").await;
     env.fill_data_disks();
-    env.expect_line(SHRINK, 1, "not enough disk space: 1.0 KiB free").await;
-    let paused = "if you stop here: The ring is unchanged";
-    env.expect_line("shrink --node @3 --disk-margin 0", 4, paused).await;
+    let continued = env.run_cli(&["continue", "last", "--yes-through", "leave"]).await;
+    continued.code(1).assert_stdout("not enough disk space: 1.0 KiB free");
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
 }
 
@@ -120,9 +120,14 @@ async fn decommission_aborted_by_hand_needs_cql() {
 async fn hanging_decommission_shows_progress_and_stall() {
     let env = TestEnv::one_rack(V4_0_17, 4).await;
     env.sim.stall_streams(3);
-    let mut job = env.spawn_line(&format!("{SHRINK} --stall-after 1s --output json"));
+    let notified = env.home.path().join("notified");
+    let script = format!("! grep -q 'is blocked: stalled at ' || touch '{}'", notified.display());
+    let notify = write_script(&env.home.path().join("notify"), &script);
+    let line = format!("{SHRINK} --stall-after 1s --output json --notify {notify}");
+    let mut job = env.spawn_line(&line);
     job.wait_for_line_with_all(&["streamed ", "iB of "]).await;
     job.wait_for_line_with_all(&["stalled at ", "no byte was streamed for over 1"]).await;
+    wait_for_file(&notified).await;
     assert!(env.sim.serves_clients(3));
     env.sim.resume_streams(3);
     job.finish().await.code(0);

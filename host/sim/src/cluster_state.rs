@@ -467,6 +467,7 @@ impl ClusterState {
         state.launched = at;
         state.binary_disabled = false;
         (state.ring.failed, state.ring.has_empty_plan) = (false, false);
+        state.ring.has_ever_failed = false;
         state.started_empty = state.data_is_missing;
         state.uptime_before = Duration::ZERO;
         let duration = state.start_duration.unwrap_or(self.timings.start);

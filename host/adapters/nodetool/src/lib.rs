@@ -35,12 +35,12 @@ use std::{
 };
 
 /// Returns the limit on a command's output. `describering` of 1,000 nodes with 256 tokens is some
-/// 100 MB, `ring` 30; `tablestats` has 2 KB for each table; for any other command a cluster of
-/// 3,000 nodes prints 4 MB at most (`gossipinfo`).
+/// 100 MB, `ring` 30; `tablestats` has 2 KB for each table, and `netstats` for each streamed
+/// SSTable; for any other command a cluster of 3,000 nodes prints 4 MB at most (`gossipinfo`).
 fn max_output_bytes(command: &str) -> usize {
     match command.split_whitespace().nth(1) {
         Some("describering" | "ring") => 256 << 20,
-        Some("tablestats") => 64 << 20,
+        Some("tablestats" | "netstats") => 64 << 20,
         _ => 16 << 20,
     }
 }

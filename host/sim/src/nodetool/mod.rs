@@ -402,13 +402,15 @@ fn connect(
     if ![own.as_str(), "localhost", "127.0.0.1"].contains(&host) {
         return Err(refused());
     }
+    // This release registers its MBeans only after the bootstrap (CASSANDRA-19902).
+    let registers_late = world.version_of(node) == SimRelease::V5_0_4;
     world.with_cluster(|cluster, now| {
         let state = cluster.node(node);
         if !state.management_port_open(now) {
             return Err(refused());
         }
         jmx_auth::check(world.spec.jmx_login.as_ref(), host, arguments.user, password)?;
-        if state.phase == ProcessPhase::Starting {
+        if state.phase == ProcessPhase::Starting || registers_late && state.ring.is_in_first_bootstrap() {
             let text = "Exception in thread \"main\" java.lang.IllegalArgumentException: Server is not initialized yet, cannot run nodetool.\n\tat org.apache.cassandra.tools.NodeTool.err(NodeTool.java:319)\n\tat org.apache.cassandra.tools.NodeTool.execute(NodeTool.java:282)\n\tat org.apache.cassandra.tools.NodeTool.main(NodeTool.java:85)\n";
             return Err(ToolReply::new(1, "", text));
         }

@@ -116,6 +116,8 @@ pub(crate) struct NodeMembership {
     pub(crate) seeds: Vec<String>,
     /// The last bootstrap or decommission of this process has failed.
     pub(crate) failed: bool,
+    /// Streams of this process have failed, even if they were resumed since.
+    pub(crate) has_ever_failed: bool,
     pub(crate) rebuild_failed: bool,
     /// The bootstrap of this process had nothing to stream. `netstats` then keeps listing its plan.
     pub(crate) has_empty_plan: bool,
@@ -123,6 +125,8 @@ pub(crate) struct NodeMembership {
     pub(crate) rebuilt_keyspaces: BTreeSet<String>,
     pub(crate) finished: FinishedRanges,
     pub(crate) decommissioned: bool,
+    /// The schema has changed since the process ended.
+    pub(crate) has_old_schema: bool,
     /// Unix time at which a `LEFT` or `removed` entry expires.
     pub(crate) expires_ms: u64,
     /// `describecluster` lists the node as unreachable, although it has departed.
@@ -139,6 +143,11 @@ impl NodeMembership {
     /// Returns `true` while a change is under way, stalled or not.
     pub(crate) const fn is_busy(&self) -> bool {
         self.step.is_some() || self.streams.is_some()
+    }
+
+    /// Returns `true` until the bootstrap that is part of the process's start succeeds or fails.
+    pub(crate) const fn is_in_first_bootstrap(&self) -> bool {
+        self.is_busy() && self.state.is_bootstrapping() && !self.has_ever_failed
     }
 
     pub(crate) const fn is_decommissioning(&self) -> bool {

@@ -174,6 +174,7 @@ impl ClusterState {
     pub(super) fn fail_streams(&mut self, at: Duration, node: usize) {
         self.cancel_change(node);
         let ring = &mut self.nodes[node].ring;
+        ring.has_ever_failed = true;
         match ring.state {
             RingState::Normal => ring.rebuild_failed = true,
             _ => ring.failed = true,

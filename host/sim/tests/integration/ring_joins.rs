@@ -2,7 +2,7 @@
 use std::fs;
 
 use quorate_sim::SimRelease::{V3_11_17, V4_1_9, V5_0_4};
-use quorate_sim::{RingState, Sim, SimSpec};
+use quorate_sim::{KeyspaceSpec, RingState, Sim, SimSpec};
 
 use crate::ring_helpers::{
     assert_start_fails, assert_unharmed, cluster, crash, expect, start, until,
@@ -109,6 +109,7 @@ async fn wrong_settings_refuse_the_start() {
 async fn failed_bootstrap_can_be_resumed() {
     let sim = cluster(V5_0_4).await;
     stalled_join(&sim).await;
+    expect(&sim, 4, "nodetool netstats", 1, "Server is not initialized yet").await;
     sim.fail_streams(4);
     sim.resume_streams(4);
     expect(&sim, 4, "nodetool netstats", 0, "Mode: JOINING_FAILED\nNot sending").await;
@@ -216,4 +217,19 @@ async fn first_start_and_restart_log_their_completion() {
     let log = std::fs::read_to_string(sim.disk(1).log()).unwrap();
     assert_eq!(log.matches("Startup complete").count(), 2, "{log}");
     sim.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn replacement_awaits_schema_of_other_dead_nodes() {
+    let sim = cluster(V5_0_4).await;
+    crash(&sim, 2).await;
+    crash(&sim, 3).await;
+    sim.set_keyspace(KeyspaceSpec::simple("system_traces", 3));
+    sim.configure_spare(4, "dc1", "rack1");
+    set_flag(&sim, 4, "replace_address", 3);
+    assert_start_fails(&sim, 4, "Could not achieve schema readiness").await;
+    let skip = format!("-Dcassandra.skip_schema_check_for_endpoints={}\n", sim.address(2));
+    fs::write(sim.disk(4).conf().join("jvm-server.options"), skip).unwrap();
+    start(&sim, 4).await;
+    assert_eq!(sim.ring(), [0, 1, 2, 4]);
 }

@@ -2,12 +2,13 @@
 use crate::stream::StreamOptions;
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
+use quorate_membership::flags;
 use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
     Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, ResultNote, Select, Stage,
-    argument,
+    StreamKind, Streams, argument,
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
@@ -35,6 +36,7 @@ pub fn manifest() -> Manifest {
         argument("source-dc", Text, "With --stream: load only the nodes of this data center"),
         argument("accept-incomplete", Flag, "With --stream: accept a backup that lacks nodes"),
         argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)"),
+        flags::stall_after(),
         argument("other-host-ids", Flag, "Accept a backup from another node with the same tokens"),
         Argument {
             needs_approval: true,
@@ -160,8 +162,12 @@ fn repair_note(transfer: &Transfer) -> ResultNote {
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     let RestoreOptions { transfer, stream, .. } = RestoreOptions::read(&args)?;
+    let stall_ms = flags::stall_ms(&args)?;
     if stream.is_some() {
-        return Ok(PlanDocument { stages: stream_stages(&transfer) });
+        return Ok(PlanDocument { stages: stream_stages(&transfer, stall_ms) });
+    }
+    if stall_ms.is_some() {
+        return Err(Failure::usage("--stall-after needs --stream"));
     }
     let (targets, nodes) = (context.targets.len(), context.nodes.len());
     let mut stages = vec![
@@ -196,7 +202,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument { stages })
 }
 
-fn stream_stages(transfer: &Transfer) -> Vec<Stage> {
+fn stream_stages(transfer: &Transfer, stall_ms: Option<u64>) -> Vec<Stage> {
     let loaded = Select { done_of: Some("load".into()), ..Select::default() };
     vec![
         Stage::at_once("check", "Divide the backup among the nodes, and check its formats"),
@@ -207,6 +213,7 @@ fn stream_stages(transfer: &Transfer) -> Vec<Stage> {
             max_concurrency: Some(transfer.nodes),
             keeps_serving: true,
             notes: vec![repair_note(transfer)],
+            streams: Some(Streams::new(StreamKind::BulkLoad, stall_ms)),
             ..Stage::new("load", "Download, verify and stream one table after the other")
         },
         Stage {
@@ -230,4 +237,24 @@ fn merge_warning(targets: usize, nodes: usize) -> String {
          those first to keep only the backup's rows. Truncate only if no node was skipped since: \
          TRUNCATE also empties a skipped node, which is never loaded"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_streamed_load_is_monitored() {
+        let plan_with = |stream: bool| {
+            let given = serde_json::json!({
+                "tag": "t", "store": "file:///b", "bandwidth": "off", "keyspace-name": ["shop"],
+                "transfers": 2, "stream": stream, "stall-after": 5000,
+            });
+            let arguments = serde_json::from_value(given).unwrap();
+            plan(&PlanContext { arguments, ..PlanContext::default() })
+        };
+        let load = plan_with(true).unwrap().stages.into_iter().find(|stage| stage.name == "load");
+        assert_eq!(load.unwrap().streams, Some(Streams::new(StreamKind::BulkLoad, Some(5000))));
+        assert_eq!(plan_with(false).unwrap_err().message, "--stall-after needs --stream");
+    }
 }

@@ -46,5 +46,5 @@ pub fn open(node: &Node<impl BootstrapHost>, args: &Args) -> Result<(), Failure>
     own.await_exit(node)?;
     let log = LogEvents::read(node, &own.paths, None)?;
     service.bring_up(node)?;
-    await_join(node, &own, log.position(), &Condition::Mode { is: "NORMAL".into() })
+    await_join(node, &own, log.position(), &Condition::Mode { is: "NORMAL".into() }, &[])
 }

@@ -6,15 +6,18 @@
 use crate::{
     config_edits::{JOIN_PROPERTIES, enable_bootstrap, is_true, remove_join_properties, setting},
     config_files::{GOSSIPING_SNITCH, RACK_FILE, snitch},
+    dead_schemas,
     donor::choose_donor,
     installation::{
         ENV_FILE, Installation, MAX_FILE_BYTES, disk_problem, edit_file, edit_yaml, in_file,
         old_data_problems, refuse_problems, utf8,
     },
     preflight::GossipFacts,
+    rack_check::{RackCheck, WRONG_RACK},
     restarts::{JoinHistory, reset_mark, set_reset_option},
     scripts::{BootstrapHost, probe, record, storage},
-    watch::{LogEvents, STREAM_FAILED, WRONG_RACK, abort_join, await_join},
+    start_at_boot,
+    watch::{LogEvents, STREAM_FAILED, await_join},
 };
 use quorate_confedit::{env, properties};
 use quorate_lifecycle::{Line, Release, ScriptReport, StartLimits};
@@ -149,12 +152,19 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             _ => Condition::Healthy {},
         };
         self.node.progress("joining");
-        if let Err(failure) = await_join(self.node, &self.own, position, &goal) {
+        if let Err(failure) = await_join(self.node, &self.own, position, &goal, self.nodes) {
             match failure.code.as_str() {
                 // The log may rotate before the retry.
                 STREAM_FAILED => self.append(&["streams failed".into()])?,
-                WRONG_RACK if self.mode().is_some_and(|mode| mode != "NORMAL") => {
-                    abort_join(self.node, &self.service).map_err(|stop| stop.because(&failure))?
+                WRONG_RACK => {
+                    let (check, mode) =
+                        (RackCheck::new(self.node.facts(), self.nodes), self.mode());
+                    return Err(check.abort_join(
+                        self.node,
+                        &self.service,
+                        mode.as_deref(),
+                        failure,
+                    ));
                 }
                 _ => {}
             }
@@ -164,12 +174,20 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         if self.replaced().is_some() || self.has("resets") {
             // Cassandra ignores the flags from now on, but would obey them again after a wipe.
             let job = &self.node.context().job;
-            let unmark = |text: &str| Ok(env::unmark(&env::unmark(text, job), &reset_mark(job)));
+            let unmark = |text: &str| {
+                let text = dead_schemas::without_option(text);
+                Ok(env::unmark(&env::unmark(&text, job), &reset_mark(job)))
+            };
             edit_file(self.node, &self.own.conf_file(ENV_FILE), &unmark)?;
         }
         if let Some(seeds) = self.record.values("seeds").next() {
             let seeds = Vec::from_iter(seeds.split(','));
             edit_yaml(self.node, &self.own.paths.yaml, &|yaml| yaml.set_seeds(&seeds))?;
+        }
+        if !matches!(self.kind, JoinKind::Rebuild) {
+            let others = self.nodes.iter().filter(|other| Some(*other) != self.replaced());
+            let model = choose_donor(others, self.node.facts()).ok();
+            start_at_boot::enable_like(self.node, &self.service, model);
         }
         Ok(())
     }
@@ -472,7 +490,9 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     }
 
     fn set_replace_flag(&self) -> Result<(), Failure> {
-        self.replaced().map_or(Ok(()), |old| self.own.set_replace_flag(self.node, old))
+        let Some(old) = self.replaced() else { return Ok(()) };
+        self.own.set_replace_flag(self.node, old)?;
+        dead_schemas::ignore(self.node, self.args, self.nodes, &self.own)
     }
 
     fn replaced(&self) -> Option<&'a NodeFacts> {

@@ -11,6 +11,7 @@
 mod config_edits;
 mod config_files;
 mod dc_settings;
+mod dead_schemas;
 mod donor;
 pub mod first_node;
 mod installation;
@@ -21,11 +22,13 @@ mod new_host;
 mod preflight;
 pub mod prepare;
 mod provided_files;
+mod rack_check;
 mod restarts;
 pub mod restored;
 #[cfg(all(test, target_os = "linux"))]
 mod script_tests;
 mod scripts;
+mod start_at_boot;
 pub mod temporary_seed;
 mod tokens;
 mod watch;

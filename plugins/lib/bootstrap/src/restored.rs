@@ -7,6 +7,7 @@ use crate::{
     preflight::installed_releases,
     prepare::find_paths,
     scripts::{BootstrapHost, storage},
+    start_at_boot,
     watch::{LogEvents, await_join},
 };
 use quorate_lifecycle::{Paths, Release};
@@ -129,7 +130,7 @@ pub fn start(
         node.shell(service.argv("stop")).internal().finish()?;
         service.bring_up(node)?;
     }
-    await_join(node, own, log.position(), goal)?;
+    await_join(node, own, log.position(), goal, &[])?;
     warn_of_other_default(node, own)
 }
 
@@ -155,5 +156,6 @@ fn warn_of_other_default(
 /// make the node join empty after a loss of its disk.
 pub fn open(node: &Node<impl BootstrapHost>, args: &Args) -> Result<(), Failure> {
     edit_yaml(node, &find_paths(node, args)?.yaml, &|yaml| yaml.unset("auto_bootstrap"))?;
+    start_at_boot::enable_like(node, &Service::read(args)?, None);
     new_dc::open(node, args)
 }

@@ -2,17 +2,14 @@
 use crate::{
     config_files::{GOSSIPING_SNITCH, snitch},
     installation::Installation,
+    rack_check::RackCheck,
     scripts::{BootstrapHost, probe},
 };
 use quorate_lifecycle::{Paths, ScriptReport};
-use quorate_sdk::{Condition, Failure, Host, Node, Nodetool, OnLost, Shell};
-use quorate_service::Service;
+use quorate_sdk::{Condition, Failure, Node, NodeFacts};
 
 /// The code of a failure after which Cassandra still runs, and may be able to resume.
 pub(crate) const STREAM_FAILED: &str = "stream-failed";
-/// The code of a failure because the snitch has chosen another data center or rack.
-pub(crate) const WRONG_RACK: &str = "wrong-rack";
-const STOP_MS: u64 = 120_000;
 const MIN_WAIT_MS: u64 = 2_000;
 /// With three calls for each wait, a run's 10,000 calls last for three weeks.
 const MAX_WAIT_MS: u64 = 600_000;
@@ -24,6 +21,9 @@ const MAX_FAILED_PROBES: u32 = 3;
 const MAX_STARTS: u64 = 3;
 /// The longest wait for the probe that confirms the end of the process.
 const CONFIRM_EXIT_MS: u64 = 15_000;
+/// The time for which an unknown rack is checked without longer waits. A node without data is a
+/// member half a minute after it has announced its rack.
+const RACK_WATCH_MS: u64 = 300_000;
 
 /// The events in system.log after a position.
 pub(crate) struct LogEvents(ScriptReport);
@@ -87,22 +87,31 @@ impl LogEvents {
 }
 
 /// Waits until `goal` holds, the node's streams fail, or its process ends or keeps restarting.
+/// One of `peers` is asked for the rack of a node that does not answer.
 pub(crate) fn await_join(
     node: &Node<impl BootstrapHost>,
     own: &Installation,
     log_position: &str,
     goal: &Condition,
+    peers: &[NodeFacts],
 ) -> Result<(), Failure> {
     let (mut waited_ms, mut failed_probes, mut was_gone) = (0, 0, false);
     // The file of this snitch was checked before the start.
     let mut knows_rack = snitch(&own.yaml) == GOSSIPING_SNITCH;
+    let mut rack_check = RackCheck::new(node.facts(), peers);
     let mut running_paths = None;
     loop {
-        let max_wait_ms = if was_gone { CONFIRM_EXIT_MS } else { MAX_WAIT_MS };
+        let max_wait_ms = if !knows_rack && waited_ms < RACK_WATCH_MS {
+            MIN_WAIT_MS
+        } else if was_gone {
+            CONFIRM_EXIT_MS
+        } else {
+            MAX_WAIT_MS
+        };
         let wait_ms = (waited_ms / 4).clamp(MIN_WAIT_MS, max_wait_ms);
         match node.wait(goal.clone(), Some(wait_ms)) {
             Err(failure) if failure.code == "timed-out" => waited_ms += wait_ms,
-            Ok(_) if !knows_rack => return confirm_rack(node).map(drop),
+            Ok(_) if !knows_rack => return rack_check.confirm(node).map(drop),
             result => return result.map(drop),
         }
         let probed = own.is_running(node).and_then(|is_running| {
@@ -137,7 +146,7 @@ pub(crate) fn await_join(
         if is_running && !log.has_lines() && waited_ms >= LAUNCH_MS && running_paths.is_none() {
             running_paths = find_running_paths(node, &own.paths);
         }
-        knows_rack = knows_rack || is_running && confirm_rack(node)?;
+        knows_rack = knows_rack || is_running && rack_check.confirm(node)?;
     }
 }
 
@@ -151,45 +160,10 @@ fn find_running_paths(node: &Node<impl BootstrapHost>, assumed: &Paths) -> Optio
     Some(paths)
 }
 
-/// Stops a node that joins in the wrong place. The action is internal, because the topology check
-/// refuses that place and would hold any other.
-pub(crate) fn abort_join(node: &Node<impl Host + Shell>, service: &Service) -> Result<(), Failure> {
-    node.shell(service.argv("stop")).on_lost(OnLost::Again).internal().finish()?;
-    node.wait(Condition::Stopped {}, Some(STOP_MS)).map(drop)
-}
-
-/// Fails if Cassandra reports another location than planned. Returns `false` if it reports none.
-fn confirm_rack(node: &Node<impl Host + Nodetool>) -> Result<bool, Failure> {
-    let info = node.nodetool(["info"]).on_lost(OnLost::Again).internal().finish()?.stdout.text()?;
-    let field = |name: &str| {
-        let mut fields = info.lines().filter_map(|line| line.split_once(':'));
-        fields.find(|field| field.0.trim() == name).map(|field| field.1.trim())
-    };
-    let planned = (node.facts().data_center.as_str(), node.facts().rack.as_str());
-    match field("Data Center").zip(field("Rack")) {
-        Some((dc, rack)) if (dc, rack) != planned => Err(Failure::new(
-            WRONG_RACK,
-            format!("the snitch puts this host into {dc}:{rack}, not {}:{}", planned.0, planned.1),
-        )),
-        actual => Ok(actual.is_some()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_sdk::testing::{Reply, Scripted, exit, facts, printed};
-
-    #[test]
-    fn abort_does_not_wait_for_topology_check() {
-        let host = Scripted::new([
-            ("shell service cassandra stop", printed("")),
-            ("wait stopped", Reply::Node(facts("DN"))),
-        ]);
-        let service = Service::read(&quorate_sdk::Args::new(Default::default())).unwrap();
-        abort_join(&host.node("UJ"), &service).unwrap();
-        assert!(host.requests()[0].options.internal);
-    }
+    use quorate_sdk::testing::{Reply, Scripted, printed};
 
     #[test]
     fn failed_stream_is_found_in_custom_log_directory() {
@@ -215,7 +189,7 @@ mod tests {
                 .unwrap(),
         };
         assert_eq!(
-            await_join(&node, &own, "0:0", &Condition::Healthy {}).unwrap_err().code,
+            await_join(&node, &own, "0:0", &Condition::Healthy {}, &[]).unwrap_err().code,
             STREAM_FAILED
         );
     }
@@ -236,19 +210,8 @@ mod tests {
         let paths = Paths::find_stopped(&node, Some("/c")).unwrap();
         let own = Installation { paths, yaml: yaml.unwrap() };
         assert_eq!(
-            await_join(&node, &own, "0:0", &Condition::Healthy {}).unwrap_err().message,
+            await_join(&node, &own, "0:0", &Condition::Healthy {}, &[]).unwrap_err().message,
             "Cassandra keeps restarting (3 starts): the log says \"no heap\""
-        );
-    }
-
-    #[test]
-    fn rack_is_confirmed_once_cassandra_answers() {
-        let confirm = |reply| confirm_rack(&Scripted::new([("nodetool info", reply)]).node("UJ"));
-        assert_eq!(confirm(exit(1, "Connection refused")), Ok(false));
-        assert_eq!(confirm(printed("Data Center : dc1\nRack : r1\n")), Ok(true));
-        assert_eq!(
-            confirm(printed("Data Center : dc1\nRack : r2\n")).unwrap_err().code,
-            WRONG_RACK
         );
     }
 }

@@ -1,7 +1,7 @@
 //! The plans, and their refusals of bad input.
 use crate::{add, relocate, remove};
 use quorate_membership::testing::plan_context;
-use quorate_sdk::{NOT_IN_RING, PlanContext};
+use quorate_sdk::{NOT_IN_RING, PlanContext, StreamKind, Streams};
 use serde_json::{Value, json};
 
 /// Creates a context from rows such as `UN a`; `new b` is a new host.
@@ -76,4 +76,14 @@ fn move_checks_first_and_stops_twice() {
     let stops = stages.iter().filter(|it| it.pause.is_some() || it.no_way_back.is_some());
     assert_eq!(Vec::from_iter(stops.map(|it| &it.name)), ["clients", "drop-replicas"]);
     assert!(stages.iter().all(|it| it.if_stopped.is_some()));
+}
+
+#[test]
+fn rebuild_is_monitored() {
+    let context = context(&["UN a", "new b"], json!({"from": "a", "stall-after": 5000}));
+    for plan in [add::plan, relocate::plan] {
+        let stages = plan(&context).unwrap().stages;
+        let rebuild = stages.iter().find(|stage| stage.name == "rebuild").unwrap();
+        assert_eq!(rebuild.streams, Some(Streams::new(StreamKind::Rebuild, Some(5000))));
+    }
 }

@@ -17,6 +17,22 @@ pub fn accept_loss() -> Argument {
     Argument { repeated: true, ..argument("accept-loss", ArgumentKind::Text, help) }
 }
 
+/// Describes `--accept-fewer-replicas` of a command that removes a dead node.
+pub fn accept_fewer_replicas() -> Argument {
+    let help = "Let this keyspace have fewer nodes than replicas";
+    Argument { repeated: true, ..argument("accept-fewer-replicas", ArgumentKind::Text, help) }
+}
+
+/// Returns the keyspaces of `--accept-fewer-replicas`.
+///
+/// # Errors
+/// Code `usage`: a name is invalid.
+pub fn fewer_replicas(args: &Args) -> Result<Vec<String>, Failure> {
+    let names = args.texts("accept-fewer-replicas")?;
+    names.iter().try_for_each(|name| check_keyspace(name))?;
+    Ok(names)
+}
+
 /// Describes `--allow-rack-change`.
 pub fn allow_rack_change() -> Argument {
     argument("allow-rack-change", ArgumentKind::Flag, "Allow the number of racks to change")
@@ -26,6 +42,17 @@ pub fn allow_rack_change() -> Argument {
 pub fn stall_after() -> Argument {
     let help = "Report a stall if nothing streams for this long (default: 30m)";
     argument("stall-after", ArgumentKind::Duration, help)
+}
+
+/// Reads `--stall-after`. `None` stands for the host's default.
+///
+/// # Errors
+/// Code `usage`: the value is invalid.
+pub fn stall_ms(args: &Args) -> Result<Option<u64>, Failure> {
+    match args.duration_ms("stall-after")? {
+        Some(0) => Err(Failure::usage("--stall-after must be longer than 0")),
+        stall_ms => Ok(stall_ms),
+    }
 }
 
 /// Describes `--keep-seeds`.
@@ -47,10 +74,7 @@ pub fn ring_change(kind: ChangeKind, context: &PlanContext) -> Result<RingChange
     let args = Args::new(context.arguments.clone());
     let accept_loss = args.texts("accept-loss")?;
     accept_loss.iter().try_for_each(|name| check_keyspace(name))?;
-    let stall_ms = args.duration_ms("stall-after")?;
-    if stall_ms == Some(0) {
-        return Err(Failure::usage("--stall-after must be longer than 0"));
-    }
+    let stall_ms = stall_ms(&args)?;
     let names = if context.nodes.is_empty() { Vec::new() } else { args.texts("also-dead")? };
     let also_dead = nodes::resolve_all(&context.nodes, "also-dead", &names)?;
     Ok(RingChange {

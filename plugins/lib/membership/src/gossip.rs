@@ -82,10 +82,49 @@ pub fn states_of<H: Host + Script + PeerScript>(
     peer: &NodeFacts,
     addresses: &[&str],
 ) -> Result<Vec<Option<GossipState>>, Failure> {
-    let wanted: Vec<_> = addresses.iter().map(|it| Endpoint::parse(it).java_host()).collect();
-    let words = ["gossip", &wanted.join(" "), NODETOOL_CALL];
-    let lines = probe::on(node, peer, "nodetool gossipinfo", &words)?;
+    let lines = read_lines(node, peer, addresses)?;
     Ok(addresses.iter().map(|address| GossipState::parse(&lines, address)).collect())
+}
+
+fn read_lines<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    addresses: &[&str],
+) -> Result<Vec<String>, Failure> {
+    let wanted: Vec<_> = addresses.iter().map(|it| Endpoint::parse(it).java_host()).collect();
+    probe::on(node, peer, "nodetool gossipinfo", &["gossip", &wanted.join(" "), NODETOOL_CALL])
+}
+
+/// The place that an endpoint's snitch has announced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GossipLocation {
+    /// The data center.
+    pub data_center: String,
+    /// The rack.
+    pub rack: String,
+    /// The rest of the endpoint's state.
+    pub state: GossipState,
+}
+
+/// Reads an endpoint's place from `peer`. Returns `None` if its gossip has none yet.
+///
+/// # Errors
+/// Those of [`states_of`].
+pub fn location_of<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    address: &str,
+) -> Result<Option<GossipLocation>, Failure> {
+    let lines = read_lines(node, peer, &[address])?;
+    let mut entries = lines.iter().filter_map(|line| line.split_once(' '));
+    Ok(entries.find(|entry| same(entry.0, address)).and_then(|(_, fields)| {
+        Some(GossipLocation {
+            data_center: versioned(fields, "DC")?.replace('\t', " "),
+            rack: versioned(fields, "RACK")?.replace('\t', " "),
+            state: GossipState::parse(&lines, address)?,
+        })
+    }))
 }
 
 /// Reads one endpoint, like [`states_of`].

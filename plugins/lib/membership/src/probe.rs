@@ -95,7 +95,20 @@ pub fn removal_status<H: Host + Script + PeerScript>(
 /// A directory does not exist, or `df` prints no number.
 pub fn total_free_bytes<H: Host + Script>(node: &Node<H>, dirs: &[String]) -> Result<u64, Failure> {
     let words: Vec<_> = ["free"].into_iter().chain(dirs.iter().map(String::as_str)).collect();
-    let lines = local(node, "checking free disk space", &words)?;
+    sum_free_space(&local(node, "checking free disk space", &words)?, dirs)
+}
+
+/// Like [`total_free_bytes`], on `peer`.
+pub(crate) fn total_free_bytes_on<H: Host + Script + PeerScript>(
+    node: &Node<H>,
+    peer: &NodeFacts,
+    dirs: &[String],
+) -> Result<u64, Failure> {
+    let words: Vec<_> = ["free"].into_iter().chain(dirs.iter().map(String::as_str)).collect();
+    sum_free_space(&on(node, peer, "checking free disk space", &words)?, dirs)
+}
+
+fn sum_free_space(lines: &[String], dirs: &[String]) -> Result<u64, Failure> {
     let kibibytes = lines.iter().filter_map(|line| line.parse().ok()).reduce(u64::saturating_add);
     kibibytes.map(|it| it.saturating_mul(1024)).ok_or_else(|| {
         Failure::new("disk", format!("cannot read the free space of {} from df", dirs.join(", ")))
@@ -127,6 +140,7 @@ mod tests {
             ("3.11.17/normal", "127.0.0.2", 1, ":NORMAL,"),
             ("4.1.9/left_and_stopped", "127.0.0.5", 1, ":LEFT,-2879032019860470026,1795775595860"),
             ("5.0.4/replacing", "127.0.0.4", 2, ":BOOT_REPLACE,127.0.0.4:7000"),
+            ("5.0.4/normal", "127.0.0.1", 1, ":dc1 RACK:"),
             ("5.0.4/normal", "27.0.0.1", 0, ""),
         ] {
             let output = run(&["gossip", address], &format!("cat {sample}/$0.txt")).unwrap();
@@ -137,6 +151,24 @@ mod tests {
             let output = run(&["gossip", "0:0:0:0:0:0:0:1"], &nodetool);
             assert_eq!(output.unwrap(), "= 0:0:0:0:0:0:0:1 heartbeat:1\n");
         }
+    }
+
+    #[test]
+    fn prints_no_setting_but_the_data_directories() {
+        let file = std::env::temp_dir().join(format!("quorate-yaml-{}", std::process::id()));
+        for (yaml, expected) in [
+            (
+                "a: 1\ndata_file_directories:\n# x\n- /a # y\n\n- /b\r\nc:\n  password: z\n",
+                Some("= data_file_directories:\n= - /a\n= - /b\n"),
+            ),
+            ("# data_file_directories:\n#   - /a\n", Some("")),
+            ("{\"data_file_directories\": [/a], password: z}\n", None),
+        ] {
+            std::fs::write(&file, yaml).unwrap();
+            let output = run(&["data-setting", file.to_str().unwrap()], "");
+            assert_eq!(output.ok().as_deref(), expected, "{yaml}");
+        }
+        std::fs::remove_file(file).unwrap();
     }
 
     #[test]

@@ -5,6 +5,7 @@
 #   removal NODETOOL...              the status of removenode
 #   resolve NAME...                  NAME ADDRESS, for each address of a name
 #   free DIRECTORY...                free KiB, once for each file system
+#   data-setting YAML                the lines of data_file_directories, without comments
 #   locked DIRECTORY...              those whose content this account cannot rename
 # The filters run here, because nodetool's output in a large cluster is too long for the journal.
 # It runs after daemon.sh.
@@ -55,6 +56,8 @@ gossip)
             fields = fields " " $1
             if (address != "") is_gossip = 1
         }
+        # Spaces separate the fields, so those in a name become tabs.
+        /^ +(DC|RACK):/ { sub(/^ +/, ""); gsub(/ /, "\t"); fields = fields " " $0 }
         END { flush(); exit !is_gossip }' || fail_with_output
     ;;
 mode)
@@ -89,6 +92,16 @@ resolve)
 free)
     output=$(LC_ALL=C df -Pk "$@") || exit
     printf '%s\n' "$output" | awk '!seen[$1]++' | sed -nE 's/.* ([0-9]+) +[0-9]+% +\/.*/= \1/p'
+    ;;
+data-setting)
+    awk '
+        { sub(/\r$/, ""); sub(/(^|[ \t])#.*/, "") }
+        /^[^] \t-]/ { is_inside = /^data_file_directories *:/ }
+        is_inside && NF { print "= " $0 }
+        !is_inside && /data_file_directories/ { exit 1 }' "$1" || {
+        echo "cannot read data_file_directories from $1" >&2
+        exit 1
+    }
     ;;
 locked)
     for directory; do

@@ -2,8 +2,8 @@
 use super::options::Addition;
 use crate::planning::{change, each, guarded, once, repair};
 use quorate_bootstrap::{join_order, new_dc};
-use quorate_membership::{machines, nodes};
-use quorate_sdk::{Args, ChangeKind, Failure, PlanContext, Stage};
+use quorate_membership::{flags, machines, nodes};
+use quorate_sdk::{Args, ChangeKind, Failure, PlanContext, Stage, StreamKind, Streams};
 
 /// All stages except `join`.
 pub(crate) const LIGHTER: [&str; 13] = [
@@ -66,6 +66,7 @@ pub(crate) fn plan(
             refresh: true,
             keeps_serving: true,
             needs_stable_ring: true,
+            streams: Some(Streams::new(StreamKind::Rebuild, flags::stall_ms(args)?)),
             ..guarded("rebuild", &format!("Stream the data from {source}"), &new, &partial)
         },
         repair("repair", "Repair each range of these keyspaces once", context, &partial),
