@@ -122,8 +122,11 @@ class Cluster:
         self.write_cql_access()
 
     def write_node(self, node: Node, bootstrap: bool) -> None:
+        node.jmx_login = self.shape.jmx_login
+        node.write(self.releases, self.node_settings(node, bootstrap), self.flags)
+
+    def node_settings(self, node: Node, bootstrap: bool) -> dict[str, object]:
         shape = self.shape
-        node.jmx_login = shape.jmx_login
         settings = node.settings([self.nodes[0].address], shape.tokens) | {"auto_bootstrap": bootstrap}
         if shape.even_tokens and not bootstrap:
             settings["initial_token"] = str(self.nodes.index(node) * 2**64 // len(self.nodes) - 2**63 + 1)
@@ -139,7 +142,7 @@ class Cluster:
             settings |= {"authenticator": "PasswordAuthenticator", "authorizer": "CassandraAuthorizer"}
         if self.tls:
             settings |= self.tls.equip(node, next(self.certificates, "good"), shape.client_certificate)
-        node.write(self.releases, settings, self.flags)
+        return settings
 
     def add_spare(self, neighbour: Node, bootstrap: bool = True) -> Node:
         """Adds a host with an sshd and a stopped Cassandra, which is configured to join the neighbour's rack."""

@@ -34,10 +34,9 @@ import two_centers
 import upgrades
 from archive import make_archives
 from cluster import Cluster, Shape
-from install import DEFAULT_CACHE, DEFAULT_VERSION, HERE, Installation, Missing, install
+from install import DEFAULT_CACHE, HERE, Installation, Missing, install
 from node import NodeFault
 from quorate import Quorate
-from ring_commands import SHAPES
 from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
@@ -88,7 +87,6 @@ def chosen(names: list[str], skipped: list[str], short: bool) -> list[Scenario]:
     if short:
         by_name = {s.name: s for s in SCENARIOS}
         found = [by_name[name] for name in EVERY_CHANGE if by_name[name] in found]
-        found = [s._replace(shape=SHAPES[DEFAULT_VERSION]) for s in found]
     if not found:
         raise Missing(f"no test is called like {names}: {', '.join(s.name for s in SCENARIOS)}")
     return found

@@ -18,6 +18,8 @@ from stress import stress_without_failure
 from traffic import RATE, Traffic
 from watch import Watch
 
+from tests.ledger.beside import no_write_lost
+
 # Generous: the machine may be busy with something else. What is slow shows in the times that are
 # printed.
 RUN_TIMEOUT = 600
@@ -25,6 +27,8 @@ RESTART_TIMEOUT = 1200
 
 # Processes that make a machine busy. A round of quorate's brings four to each of two cores.
 BUSY_PER_CORE = 25
+
+LEDGER_SHAPE = Shape(own_reads=True, views=True)
 
 
 class Scenario(NamedTuple):
@@ -142,7 +146,7 @@ def restart_under_load(via: str, cluster: Cluster, quorate: Quorate, rate: int) 
 
 
 def restart_costs_nothing(cluster: Cluster, quorate: Quorate) -> None:
-    with stress_without_failure(cluster, quorate):
+    with no_write_lost(cluster), stress_without_failure(cluster, quorate):
         # Beside `stress`, the full rate would leave nodetool almost no processor time.
         restart_under_load("auto", cluster, quorate, RATE // 3)
 
@@ -202,8 +206,7 @@ def kill_until_seen(cluster: Cluster, dead: Node) -> None:
 
 def dead_node_holds_others(cluster: Cluster, quorate: Quorate) -> None:
     target, _, dead = cluster.nodes
-    with Traffic(cluster, "before-death"):
-        pass  # Its keyspace is what the dead node's neighbours are needed for.
+    make_guarded_keyspace(cluster)
     kill_until_seen(cluster, dead)
     before = quorate.jobs()
     with quorate.start("run", "--host", target.address, "--command", "echo ran") as run:
@@ -240,10 +243,10 @@ SCENARIOS = [
     Scenario("two_nodes_stopped_at_once_cost_requests", both_stopped_costs_requests),
     Scenario("a_busy_machine_costs_no_request", busy_machine_costs_nothing),
     Scenario("run_reaches_every_node_and_costs_no_request", run_reaches_all),
-    Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", restart_costs_nothing),
+    Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", restart_costs_nothing, LEDGER_SHAPE),
     Scenario("restart_by_cql_costs_no_request", functools.partial(restart_beside_one_by_hand, "auto")),
     Scenario("restart_by_nodetool_costs_no_request", functools.partial(restart_beside_one_by_hand, "nodetool")),
     Scenario("a_restart_that_was_killed_goes_on", killed_restart_goes_on),
-    Scenario("a_dead_node_holds_the_others", dead_node_holds_others),
+    Scenario("a_dead_node_holds_the_others", dead_node_holds_others, LEDGER_SHAPE),
     Scenario("restart_brings_a_dead_node_back", restart_revives),
 ]

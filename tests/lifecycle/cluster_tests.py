@@ -8,13 +8,14 @@ from types import SimpleNamespace
 
 from traffic import Traffic
 
-from tests.lifecycle import native, tarball
+from tests.lifecycle import tarball
 from tests.lifecycle.lab import NAME, Host, Lab
 from tests.lifecycle.ledger import Ledger
 from tests.lifecycle.provider_tests import links
 from tests.lifecycle.ring_checks import check_ownership, check_ring, local
 from tests.lifecycle.watchers import check_files, default_login_fails
 from tests.machines import releases
+from tests.support import native
 
 # Requests a second, of each kind of client.
 RATE = 10

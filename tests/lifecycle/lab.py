@@ -12,8 +12,9 @@ from typing import Any
 from install import Installation
 from quorate import Running
 
-from tests.lifecycle import native, tarball
+from tests.lifecycle import tarball
 from tests.lifecycle.provider import Provider
+from tests.support import native
 from tests.support.homes import make_home
 
 NAME = "lab"

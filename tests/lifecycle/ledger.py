@@ -7,10 +7,10 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from tests.lifecycle import native
 from tests.lifecycle.lab import Host, Lab
-from tests.lifecycle.watchers import repeating
+from tests.support import native
 from tests.support.paths import ROOT
+from tests.support.waits import repeating
 
 FIRST_ROWS = 500
 # The load's keyspace. Another one would add a rebuild and two repairs for each node.

@@ -4,34 +4,14 @@ from __future__ import annotations
 import collections
 import contextlib
 import os
-import threading
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
 from pathlib import Path
 
-from tests.lifecycle import native
 from tests.lifecycle.lab import Host, Lab
+from tests.support import native
+from tests.support.waits import repeating
 
 DEFAULT_LOGIN = ("cassandra", "cassandra")
-
-
-@contextlib.contextmanager
-def repeating(step: Callable[[], None], pause: float) -> Iterator[None]:
-    """Repeats a step until the `with` ends, and once more. The step's first exception is raised then."""
-    ended = threading.Event()
-
-    def repeat() -> None:
-        while not ended.wait(pause):
-            step()
-        step()
-
-    with ThreadPoolExecutor(1) as pool:
-        result = pool.submit(repeat)
-        try:
-            yield
-        finally:
-            ended.set()
-        result.result()
 
 
 @contextlib.contextmanager

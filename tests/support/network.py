@@ -1,4 +1,4 @@
-"""Ports and network namespaces, which keep tests that run side by side apart."""
+"""Ports and namespaces, which keep tests that run side by side apart."""
 
 import atexit
 import ctypes
@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
 CAPABILITY_VERSION, CAP_NET_ADMIN, CAP_SYS_ADMIN = 0x20080522, 12, 21
 PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE = 47, 2
 
@@ -30,7 +30,7 @@ def reserve_port() -> int:
 
 def _call(name: str, *arguments: object) -> None:
     if getattr(LIBC, name)(*arguments) != 0:
-        raise OSError(f"cannot set up a network namespace: {name}: {os.strerror(ctypes.get_errno())}")
+        raise OSError(f"cannot set up a namespace: {name}: {os.strerror(ctypes.get_errno())}")
 
 
 def _enter_user_namespace() -> None:
@@ -61,6 +61,12 @@ def enter_network_namespace() -> None:
     # A proxy of the machine is out of reach here.
     for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
         del os.environ[name]
+
+
+def enter_mount_namespace() -> None:
+    """Hides the later mounts of this thread, and of all that it starts, from the machine."""
+    _call("unshare", CLONE_NEWNS)
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
 
 @contextmanager

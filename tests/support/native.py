@@ -11,15 +11,20 @@ from typing import Any
 
 PORT = 9042
 ERROR, STARTUP, AUTHENTICATE, QUERY, AUTH_RESPONSE = 0x00, 0x01, 0x03, 0x07, 0x0F
-LOCAL_QUORUM, LOCAL_ONE = 0x06, 0x0A
+ALL, LOCAL_QUORUM, LOCAL_ONE = 0x05, 0x06, 0x0A
+UNAVAILABLE = 0x1000
 HEADER = struct.Struct(">BBhBi")
-HAS_WARNINGS, SKIP_METADATA, ROWS = 0x08, 0x02, 2
+HAS_WARNINGS, SKIP_METADATA, ROWS, NULL = 0x08, 0x02, 2, 0xFFFFFFFF
 
 Login = tuple[str, str]
 
 
 class CqlError(Exception):
     """An error that the node has sent."""
+
+    def __init__(self, code: int, message: str) -> None:
+        super().__init__(f"{code:#06x} {message}")
+        self.code = code
 
 
 def sized(text: str, width: int) -> bytes:
@@ -49,23 +54,32 @@ class Connection:
         for _ in range(number(body, 2) if flags & HAS_WARNINGS else 0):
             body.read(number(body, 2))
         if opcode == ERROR:
-            raise CqlError(f"{number(body, 4):#06x} {body.read(number(body, 2)).decode()}")
+            raise CqlError(number(body, 4), body.read(number(body, 2)).decode())
         return opcode, body
 
-    def execute(self, statement: str, level: int = LOCAL_ONE) -> list[dict[str, Any]]:
-        """Runs a statement. One that returns rows must be a `SELECT JSON`."""
+    def raw_rows(self, statement: str, level: int) -> list[list[bytes | None]]:
+        """Runs a statement, and returns all its rows without decoding their values."""
         _, body = self.exchange(QUERY, sized(statement, 4) + struct.pack(">HB", level, SKIP_METADATA))
         if number(body, 4) != ROWS:
             return []
-        _flags, _columns, count = struct.unpack(">iii", body.read(12))
-        return [json.loads(body.read(number(body, 4))) for _ in range(count)]
+        _flags, columns, count = struct.unpack(">iii", body.read(12))
+
+        def value() -> bytes | None:
+            length = number(body, 4)
+            return None if length == NULL else body.read(length)
+
+        return [[value() for _ in range(columns)] for _ in range(count)]
+
+    def execute(self, statement: str, level: int = LOCAL_ONE) -> list[dict[str, Any]]:
+        """Runs a statement. One that returns rows must be a `SELECT JSON`."""
+        return [json.loads(text) for (text,) in self.raw_rows(statement, level)]
 
 
 @contextlib.contextmanager
-def connect(address: str, login: Login) -> Iterator[Connection]:
+def connect(address: str, login: Login, timeout: float = 30) -> Iterator[Connection]:
     """Yields a connection that may send statements, also if the node has asked for no login."""
     with socket.create_connection((address, PORT), timeout=1) as stream:
-        stream.settimeout(30)
+        stream.settimeout(timeout)
         connection = Connection(stream)
         opcode, _ = connection.exchange(STARTUP, b"\0\1" + sized("CQL_VERSION", 2) + sized("3.0.0", 2))
         if opcode == AUTHENTICATE:

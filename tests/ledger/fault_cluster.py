@@ -1,0 +1,137 @@
+"""A cluster on loopback whose links can be cut and whose disks can fill. It needs namespaces of its own."""
+
+from __future__ import annotations
+
+import contextlib
+import random
+import shutil
+import subprocess
+from collections.abc import Iterator
+
+from cluster import Cluster
+from install import Installation
+from node import CQL_SUPERUSER, STORAGE_PORT, Node
+from shape import Shape
+
+from tests.ledger import tables
+from tests.support import native
+from tests.support.processes import run
+from tests.support.waits import wait_for
+
+LOGIN = ("ledger", "Vb7nQ4xTe2")
+WRITE_TIMEOUT_SECONDS = 4
+DISK_SIZE = "4G"
+FIRST_GROUP = 61_000
+FLAGS = (
+    "-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4",
+    "-Dcassandra.test.flush_local_schema_changes=false",
+)
+SETTINGS = {
+    # An acknowledged write is on disk, so that SIGKILL loses none.
+    "commitlog_sync": "batch",
+    "write_request_timeout_in_ms": WRITE_TIMEOUT_SECONDS * 1000,
+    # Hints would hide writes that an operation has left behind.
+    "hinted_handoff_enabled": False,
+    "stream_throughput_outbound": "128KiB/s",
+    "entire_sstable_stream_throughput_outbound": "128KiB/s",
+    # As in the stock cassandra.yaml.
+    "disk_failure_policy": "stop",
+}
+BALLAST = f"{tables.KEYSPACE}.ballast"
+BALLAST_PARTITIONS, BALLAST_BYTES = 40, 2_000_000
+
+
+class FaultCluster(Cluster):
+    """Nodes in one rack, so that each streams with several others. Their data directories are mount points."""
+
+    def __init__(self, installation: Installation, size: int, seed: int, upgrades: tuple[str, ...] = ()) -> None:
+        self.dice = random.Random(seed)
+        self.tables = tables.all_tables(installation.version, has_logins=True)
+        shape = Shape(size, version=installation.version, upgrades=upgrades, leaving_seconds=5, waits_for_peers=False)
+        super().__init__(installation, shape._replace(cql_login=True, own_reads=True, views=True), FLAGS)
+
+    def node_settings(self, node: Node, bootstrap: bool) -> dict[str, object]:
+        settings = super().node_settings(node, bootstrap) | SETTINGS
+        del settings["commitlog_sync_period_in_ms"]
+        if not bootstrap:
+            tokens = (self.dice.randrange(-(2**63) + 1, 2**63) for _ in range(self.shape.tokens))
+            settings["initial_token"] = ",".join(map(str, tokens))
+        return settings
+
+    def write_node(self, node: Node, bootstrap: bool) -> None:
+        node.rack = "rack1"
+        super().write_node(node, bootstrap)
+        (node.directory / "group").write_text(str(group_of(node)))
+        run("mount", "--mkdir", "-t", "tmpfs", "-o", f"size={DISK_SIZE},mode=755", "tmpfs", node.directory / "data")
+
+    def make_roles(self) -> None:
+        """Also creates the schema, which is quickest while the first node is alone."""
+        first = self.nodes[0]
+        first.wait_logged("Created default superuser role")
+        replication = {"class": "NetworkTopologyStrategy", first.data_center: 3}
+        with native.connect(first.address, CQL_SUPERUSER, timeout=120) as connection:
+            connection.execute("CREATE ROLE {} WITH SUPERUSER = true AND LOGIN = true AND PASSWORD = '{}'".format(*LOGIN))
+            for statement in tables.schema(self.tables, first.data_center):
+                connection.execute(statement)
+            connection.execute(f"CREATE TABLE {BALLAST} (p int PRIMARY KEY, v blob)")
+            # On every node at first, since the others join without streaming.
+            everywhere = replication | {first.data_center: len(self.nodes)}
+            connection.execute(f"ALTER KEYSPACE system_auth WITH replication = {everywhere}")
+
+    def add_ballast(self) -> None:
+        """Writes partitions of different sizes, so that stream sessions last, and end at different times."""
+        first = self.nodes[0]
+        with native.connect(first.address, LOGIN, timeout=120) as connection:
+            replication = {"class": "NetworkTopologyStrategy", first.data_center: 3}
+            connection.execute(f"ALTER KEYSPACE system_auth WITH replication = {replication}")
+
+            def insert(statement: str) -> bool:
+                with contextlib.suppress(native.CqlError):
+                    return not connection.execute(statement, native.ALL)
+                return False
+
+            for key in range(BALLAST_PARTITIONS):
+                value = self.dice.randbytes(self.dice.randrange(1, 2 * BALLAST_BYTES // BALLAST_PARTITIONS)).hex()
+                statement = f"INSERT INTO {BALLAST} (p, v) VALUES ({key}, 0x{value})"
+                wait_for("all nodes to have the schema", lambda statement=statement: insert(statement))
+
+    def down(self) -> None:
+        super().down()
+        for node in self.all_nodes:
+            run("umount", "--lazy", node.directory / "data")
+
+
+def group_of(node: Node) -> int:
+    return FIRST_GROUP + int(node.address.rpartition(".")[2])
+
+
+@contextlib.contextmanager
+def link_cut(one: Node, other: Node) -> Iterator[None]:
+    """Drops the packets between two servers. Clients, SSH and nodetool still reach both."""
+    rules = [
+        f"meta skgid {group_of(source)} ip daddr {target} tcp dport {STORAGE_PORT} drop"
+        for source, target in ((one, other), (other, one))
+    ]
+    lines = ["table ip cut {", "chain out {", "type filter hook output priority 0", *rules, "}", "}", ""]
+    subprocess.run(["nft", "--file", "-"], input="\n".join(lines), text=True, check=True)
+    try:
+        yield
+    finally:
+        run("nft", "delete", "table", "ip", "cut")
+
+
+@contextlib.contextmanager
+def disk_full(node: Node) -> Iterator[None]:
+    """Shrinks the data disk to what it holds."""
+    disk = node.directory / "data"
+
+    def resize(size: object) -> bool:
+        words = ["mount", "-o", f"remount,size={size}", disk]
+        return subprocess.run(words, capture_output=True, check=False).returncode == 0
+
+    # It fails if Cassandra has just written more. The size 0 would mean no limit.
+    wait_for(f"{disk} to be full", lambda: resize(shutil.disk_usage(disk).used or 1), 10)
+    try:
+        yield
+    finally:
+        assert resize(DISK_SIZE), f"cannot enlarge {disk}"

@@ -1,0 +1,124 @@
+"""The restores. Each takes a backup while the clients write, and then causes the loss that it mends."""
+
+from __future__ import annotations
+
+import math
+import re
+import time
+
+from quorate import Running
+
+from tests.ledger.console import NAME
+from tests.ledger.model import roll_back
+from tests.ledger.operation import ACCEPT_LOSS, Moment, Operation
+from tests.ledger.ring_operations import host_flags
+from tests.ledger.tables import GRACE_SECONDS, KEYSPACE, SINGLE_KEYSPACE
+
+KEYSPACES = (KEYSPACE, SINGLE_KEYSPACE)
+
+
+class Restoring(Operation):
+    def back_up(self) -> list[str]:
+        """Backs up all nodes, and writes more. Returns the flags that name the backup."""
+        bed, directory = self.bed, self.bed.cluster.directory / "store"
+        directory.mkdir(exist_ok=True)
+        store, earlier = ["--store", f"file://{directory}"], bed.console.jobs()
+        self.backup_began = time.time()
+        bed.console.succeed("backup", *store, "--bandwidth", "off", "--strategy", "all", "--stable", "0s")
+        self.backup_ended = time.time()
+        (job,) = bed.console.jobs() - earlier
+        bed.ledger.stop()
+        bed.ledger.fill(60)
+        bed.ledger.start()
+        return [*store, "--tag", f"backup-{job.name}"]
+
+    def erase(self, statements: list[str], keyspaces: tuple[str, ...] = KEYSPACES) -> None:
+        """Runs the statements that empty these keyspaces. The clients then go on with new partitions."""
+        ledger = self.bed.ledger
+        ledger.stop()
+        for statement in statements:
+            self.bed.execute(statement)
+        for table in ledger.tables:
+            for history in table.histories if table.keyspace in keyspaces else []:
+                roll_back(history, self.backup_began, self.backup_ended)
+        ledger.use_only_new_partitions()
+        ledger.start()
+
+
+class RestoreTables(Restoring):
+    moments = (Moment.IMPORT,)
+
+    def prepare(self) -> list[str]:
+        return ["restore", *self.back_up(), "--keyspace-name", KEYSPACE]
+
+    def on_pause(self, run: Running) -> None:
+        logs = self.bed.console.succeed("logs", "last")
+        statements = re.findall(r'TRUNCATE "[^;]+;', "\n".join(logs.lines))
+        assert statements, f"the job prints no TRUNCATE: {run.tail()}"
+        self.erase(statements, (KEYSPACE,))
+
+    def after_cancel(self, words: list[str]) -> list[str]:
+        return [*words, "--yes-through", "load"]
+
+
+class RestoreByStreaming(Restoring):
+    moments = (Moment.STREAM, Moment.SESSION_END)
+
+    def prepare(self) -> list[str]:
+        backup = self.back_up()
+        self.erase([f"DROP KEYSPACE {keyspace}" for keyspace in KEYSPACES])
+        return ["restore", *backup, "--stream", "--yes-through", "load"]
+
+
+class RestoreNode(Restoring):
+    loses_data = True
+    moments = (Moment.START, Moment.REPAIR)
+
+    def prepare(self) -> list[str]:
+        return self.lose_target(self.back_up())
+
+    def lose_target(self, backup: list[str]) -> list[str]:
+        self.bed.lose(self.target)
+        self.mover = self.target
+        self.managed = self.joining = self.emptied = [self.target]
+        return ["restore-node", *backup, "--host", self.target.address, "--yes-through", "install"]
+
+
+class RestoreNodeTooLate(RestoreNode):
+    """The tombstones of rows in the backup have expired. If quorate refuses, the node is replaced instead."""
+
+    SHORTER_GRACE_SECONDS = 20
+
+    def prepare(self) -> list[str]:
+        backup = self.back_up()
+        self.set_grace(self.SHORTER_GRACE_SECONDS)
+        time.sleep(self.SHORTER_GRACE_SECONDS)
+        # On a slow machine, the check of the node's downtime would refuse first.
+        return [*self.lose_target(backup), "--allow-long-down"]
+
+    def set_grace(self, seconds: int) -> None:
+        self.bed.execute(f"ALTER TABLE {KEYSPACE}.short_grace WITH gc_grace_seconds = {seconds}")
+
+    def on_failure(self, run: Running) -> list[str] | None:
+        if not run.matching("--allow-old-backup"):
+            return None
+        self.backup_began = -math.inf
+        return ["replace", "--node", self.target.address, *ACCEPT_LOSS, "--yes-through", "join"]
+
+    def clean_up(self) -> None:
+        self.set_grace(GRACE_SECONDS)
+
+
+class RestoreCluster(Restoring):
+    moments = (Moment.START,)
+
+    def prepare(self) -> list[str]:
+        bed, backup = self.bed, self.back_up()
+        self.leaving = list(bed.nodes)
+        self.managed = self.joining = [bed.cluster.add_spare(node) for node in bed.nodes]
+        for node in bed.nodes:
+            node.kill()
+        self.erase([], (*KEYSPACES, "system_auth"))
+        bed.console.succeed("cluster", "remove", NAME)
+        names = ["--name", NAME, "--cluster-name", "quorate test"]
+        return ["restore-cluster", *backup, *names, *host_flags(self.joining), *bed.access_flags()]

@@ -1,0 +1,97 @@
+"""A cluster with its ledger and its operator."""
+
+from __future__ import annotations
+
+import contextlib
+import shutil
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from install import Installation
+from node import Node
+from ring_commands import fresh_host
+from scenarios import say
+
+from tests.ledger.console import Console
+from tests.ledger.fault_cluster import LOGIN, WRITE_TIMEOUT_SECONDS, FaultCluster, link_cut
+from tests.ledger.placement import Placement
+from tests.ledger.tables import KEYSPACE, IndexedTable, MapTable, Table
+from tests.ledger.workload import Ledger
+from tests.support import native
+from tests.support.paths import QUORATE
+
+
+class Testbed:
+    # It is no class of tests.
+    __test__ = False
+
+    def __init__(self, cluster: FaultCluster, seed: int) -> None:
+        self.cluster = cluster
+        self.console = Console(QUORATE, cluster)
+        # The data center of the clients.
+        self.data_center = cluster.nodes[0].data_center
+        self.ledger = Ledger(cluster.tables, LOGIN, self.client_addresses, seed)
+        self.is_intact = True
+
+    @property
+    def nodes(self) -> list[Node]:
+        """The live members, as of the last finished operation."""
+        return self.cluster.nodes
+
+    def client_addresses(self) -> list[str]:
+        """Clients use any node that opens its port, as they would with an old list of contact points."""
+        return [node.address for node in self.cluster.all_nodes if node.data_center == self.data_center]
+
+    def access_flags(self) -> list[str]:
+        password = self.file("password", LOGIN[1])
+        return ["-F", str(self.cluster.ssh_config), "--cql-username", LOGIN[0], "--cql-password-from", f"file:{password}"]
+
+    def file(self, name: str, text: str) -> Path:
+        path = self.cluster.directory / name
+        path.touch(mode=0o600)
+        path.write_text(f"{text}\n")
+        return path
+
+    def execute(self, statement: str) -> None:
+        with native.connect(self.nodes[0].address, LOGIN, timeout=120) as connection:
+            connection.execute(statement, native.ALL)
+
+    def placement(self) -> Placement:
+        return Placement.read(self.nodes[0], self.ledger.tables)
+
+    def new_host(self, data_center: str | None = None) -> Node:
+        host = fresh_host(self.cluster, self.nodes[0])
+        host.data_center = data_center or self.data_center
+        return host
+
+    def lose(self, node: Node) -> None:
+        """Stops a member and deletes its data. After SIGKILL, the others would take longer to notice."""
+        node.service("stop")
+        node.wipe()
+        self.nodes.remove(node)
+        self.cluster.wait_shown({other.address: "UN" for other in self.nodes} | {node.address: "DN"}, self.nodes[:1])
+
+    def leave_writes_on_two_replicas(self, one: Node, other: Node) -> None:
+        """Writes through two nodes that do not reach each other. Only such writes show a lost replica."""
+        plain = (Table, MapTable, IndexedTable)
+        tables = [table for table in self.ledger.tables if type(table) in plain and table.keyspace == KEYSPACE]
+        with link_cut(one, other):
+            self.ledger.fill(40, tables, through=[one.address, other.address])
+            # A replica drops the writes that arrive later than this.
+            time.sleep(WRITE_TIMEOUT_SECONDS)
+
+
+@contextlib.contextmanager
+def new_testbed(installation: Installation, size: int, seed: int, upgrades: tuple[str, ...] = ()) -> Iterator[Testbed]:
+    """Yields a new cluster with some data. Its logs stay if a trial has failed."""
+    cluster = FaultCluster(installation, size, seed, upgrades)
+    say(f"{time.strftime('%H:%M:%S')} {size} nodes of {installation.version} in {cluster.directory}")
+    with cluster:
+        cluster.add_ballast()
+        bed = Testbed(cluster, seed)
+        bed.console.save_cluster(*bed.access_flags())
+        bed.ledger.fill(80)
+        yield bed
+    if bed.is_intact:
+        shutil.rmtree(cluster.directory)
