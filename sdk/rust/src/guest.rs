@@ -1,6 +1,9 @@
 //! The component's side of the contract: bindings, and the glue that [`export_command!`] and
 //! [`export_strategy!`] expand to.
 //!
+//! Generic functions are compiled again for every component. So they leave all JSON to functions
+//! that are not generic, which are compiled once, with this crate.
+//!
 //! [`export_command!`]: crate::export_command
 //! [`export_strategy!`]: crate::export_strategy
 use crate::{
@@ -78,12 +81,25 @@ pub fn describe(manifest: &impl Serialize) -> String {
     }
 }
 
+/// `describe` of a command.
+pub fn describe_command(manifest: &Manifest) -> String {
+    describe(manifest)
+}
+
 /// `plan`.
 pub fn plan(
     context: &str,
     plan: impl FnOnce(&PlanContext) -> Result<PlanDocument, Failure>,
 ) -> Result<String, Error> {
-    written(plan(&given("plan context", context)?)?)
+    encode_plan(plan(&parse_plan_context(context)?)?)
+}
+
+fn parse_plan_context(text: &str) -> Result<PlanContext, Failure> {
+    given("plan context", text)
+}
+
+fn encode_plan(plan: PlanDocument) -> Result<String, Error> {
+    written(plan)
 }
 
 /// `propose`.
@@ -92,9 +108,18 @@ pub fn propose<A: Arguments>(
     view: &str,
     propose: impl FnOnce(&StrategyView, &A) -> Result<Proposal, Failure>,
 ) -> Result<String, Error> {
-    let view: StrategyView = given("view", view)?;
-    let args = A::read(&Args::new(view.arguments.clone()).declared(&manifest.arguments))?;
-    written(propose(&view, &args)?)
+    let (view, args) = parse_view(manifest, view)?;
+    encode_proposal(propose(&view, &A::read(&args)?)?)
+}
+
+fn parse_view(manifest: &StrategyManifest, text: &str) -> Result<(StrategyView, Args), Failure> {
+    let view: StrategyView = given("view", text)?;
+    let args = Args::new(view.arguments.clone()).declared(&manifest.arguments);
+    Ok((view, args))
+}
+
+fn encode_proposal(proposal: Proposal) -> Result<String, Error> {
+    written(proposal)
 }
 
 /// `run`.
@@ -104,11 +129,23 @@ pub fn run<A: Arguments>(
     context: &str,
     run: impl FnOnce(&Node<Real>, &A) -> Result<Outcome, Failure>,
 ) -> Result<String, Error> {
+    let (node, args) = parse_run(manifest, node, context)?;
+    let outcome = run(&node, &A::read(&args)?)?;
+    finish_run(node, outcome)
+}
+
+fn parse_run(
+    manifest: &Manifest,
+    node: &str,
+    context: &str,
+) -> Result<(Node<Real>, Args), Failure> {
     let facts: NodeFacts = given("node facts", node)?;
     let context: RunContext = given("run context", context)?;
-    let args = A::read(&Args::new(context.arguments.clone()).declared(&manifest.arguments))?;
-    let node = Node::new(Real, facts, context);
-    let outcome = run(&node, &args)?;
+    let args = Args::new(context.arguments.clone()).declared(&manifest.arguments);
+    Ok((Node::new(Real, facts, context), args))
+}
+
+fn finish_run(node: Node<Real>, outcome: Outcome) -> Result<String, Error> {
     node.check_calls()?;
     let (mut document, notes) = (serde_json::json!(outcome), node.notes());
     if !notes.is_empty() {
