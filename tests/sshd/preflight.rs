@@ -123,6 +123,7 @@ impl Drop for TinyFileSystem {
 async fn a_home_without_a_free_block_is_full() {
     let server = TestSshd::start();
     let Some(tiny) = TinyFileSystem::mount(server.path("tiny")) else {
+        assert!(std::env::var_os("QUORATE_MUST_MOUNT").is_none(), "cannot mount a file system");
         eprintln!("no file system can be mounted here: a full one is not tried");
         return;
     };

@@ -43,6 +43,7 @@ impl IsolatedMachine {
         write_program(&login.join("sh"), &enters);
         node.path = format!("{}:{bin}", login.display());
         let Some(init) = spawn_init(&node, disk, boot) else {
+            assert!(std::env::var_os("QUORATE_MUST_MOUNT").is_none(), "cannot mount a file system");
             eprintln!("no machine of its own can be made here: not tried");
             return None;
         };
