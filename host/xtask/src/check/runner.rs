@@ -104,7 +104,10 @@ impl Runner<'_> {
     fn has_room(&self, suite: &Suite, running: &[Process<'_>]) -> bool {
         let others = running.iter().map(|process| process.task.suite.cores);
         let cores: Option<f64> = others.chain([suite.cores]).sum();
-        running.is_empty() || cores.is_some_and(|cores| cores <= self.shell.cores as f64)
+        let fills_idle_time =
+            |other: &Suite| other.cores == Some(0.0) && other.level == suite.level;
+        running.iter().all(|process| fills_idle_time(process.task.suite))
+            || cores.is_some_and(|cores| cores <= self.shell.cores as f64)
     }
 
     fn start<'a>(

@@ -32,7 +32,8 @@ pub(super) struct Suite {
     pub(super) needs: Vec<String>,
     /// The files and folders that the result depends on, including the product's source.
     pub(super) inputs: Vec<String>,
-    /// The cores that it keeps busy. With `None`, it runs alone.
+    /// The cores that it keeps busy. With `None`, it runs alone, except beside earlier suites
+    /// of its level that have 0.
     pub(super) cores: Option<f64>,
     /// The expected time.
     pub(super) seconds: f64,

@@ -128,6 +128,17 @@ fn suites_share_the_cores_unless_they_run_alone() {
 }
 
 #[test]
+fn suite_with_zero_cores_delays_no_later_suite() {
+    let repository = Repository::new(&[
+        ("pipe", "mkfifo pipe", ""),
+        ("reader", "timeout 60 cat pipe", "cores = 0"),
+        ("writer", "timeout 60 tee pipe", ""),
+    ]);
+    repository.check(false);
+    assert!(repository.states().iter().all(SuiteState::has_passed), "{}", repository.status());
+}
+
+#[test]
 fn soak_repeats_a_failed_round_and_then_goes_on() {
     let suites = [("round", "echo $QUORATE_SOAK_ROUND >>ran; cat fixed", "")];
     let mut repository = Repository::new(&suites);
