@@ -85,6 +85,10 @@ pub(crate) fn coverage_json(cluster: &Cluster, coverage: &CoverageSnapshot) -> V
 }
 
 pub(crate) fn schedule_json(schedule: &Schedule) -> Value {
+    const NEXT_RUNS: usize = 5;
+    let timing = schedule.timing();
+    let local_time = |at: u64| timing.as_ref()?.local_time(at);
+    let next_runs = Vec::from_iter(schedule.next_runs().take(NEXT_RUNS).filter_map(local_time));
     let next = schedule.next_run().filter(|_| !schedule.spec.paused);
     let last = schedule.last_task.as_ref();
     json!({
@@ -94,7 +98,9 @@ pub(crate) fn schedule_json(schedule: &Schedule) -> Value {
         "by": schedule.by,
         "created": timestamp(schedule.created_at),
         "next_run": next.map(timestamp),
-        "next_run_local": next.and_then(|at| schedule.timing()?.local_time(at)),
+        "next_run_local": next_runs.first(),
+        "next_runs_local": next_runs,
+        "cron_warning": schedule.cron_warning(),
         "last_task": last.map(|(task, _)| task),
         "last_result": last.map(|(_, result)| result.as_str()),
         "last_is_partial": schedule.is_last_partial,

@@ -35,7 +35,8 @@ async fn schedule_and_approval_run_and_are_audited() {
         server.run(&format!("{line} bakup")).await.code(2).assert_stderr("no command 'bakup'");
     }
     let late = "schedule add late --cron '0 3 29 2 *' --zone UTC --deadline 9d -- status -c prod";
-    server.run(late).await.code(0).assert_stderr("will be overdue");
+    let added = server.run(late).await.code(0).assert_stderr("will be overdue");
+    assert_eq!(added.out.matches("-02-29 03:00 UTC").count(), 5, "{}", added.out);
     server.run("token revoke ann").await.code(0);
     server.run_with("QUORATE_TOKEN", &secret, "jobs").await.code(3).assert_stderr("token");
     let log = server.run("audit").await.code(0).assert_stdout("ann");

@@ -37,6 +37,7 @@ pub(super) fn run(
             }
             let all = client.list(&with_query("/schedules", cluster.map(|it| ("cluster", it))))?;
             print_as(format, &list_text(&all), json!({ "schedules": all }));
+            all.iter().filter_map(cron_warning).for_each(|warning| eprint_line(&warning));
         }
         ScheduleVerb::Show { schedule, format } => {
             let path = path_of(&schedule.name);
@@ -45,6 +46,9 @@ pub(super) fn run(
             let slots = elements(&page["items"]);
             let text = show_text(&schedule, slots);
             print_as(format, &text, json!({ "schedule": schedule, "slots": slots }));
+            if let Some(warning) = cron_warning(&schedule) {
+                eprint_line(&warning);
+            }
         }
         ScheduleVerb::Run(schedule) => {
             let queued = client.post(&format!("{}/run", path_of(&schedule.name)), &json!({}))?;
@@ -96,8 +100,9 @@ fn add(
     let (saved, _) =
         client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&json!(spec)))?;
     print_text(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved["line"])));
-    print_text(&next_run_line(&saved));
-    if let Some(warning) = deadline_warning(&spec, now()) {
+    print_text(&next_runs_text(&saved));
+    // The deadline is compared with a crontab's times, so they must be those of the schedule.
+    if let Some(warning) = cron_warning(&saved).or_else(|| deadline_warning(&spec, now())) {
         eprint_line(&warning);
     }
     print_text(&format!("to try it now, run `quorate schedule run {name}`"));
@@ -127,6 +132,15 @@ fn set_paused(client: &ApiClient, name: &str, paused: bool) -> Result<(), Engine
     }
     print_text(&next_run_line(&schedule));
     Ok(())
+}
+
+fn cron_warning(schedule: &Value) -> Option<String> {
+    Some(format!("warning: {}: {}", cell(&schedule["name"]), schedule["cron_warning"].as_str()?))
+}
+
+fn next_runs_text(schedule: &Value) -> String {
+    let later = elements(&schedule["next_runs_local"]).iter().skip(1);
+    later.fold(next_run_line(schedule), |text, time| format!("{text}\n    then: {}", cell(time)))
 }
 
 fn next_run_line(schedule: &Value) -> String {
@@ -234,6 +248,20 @@ mod tests {
              weekly    prod     OVERDUE  failed    Sun 2031-03-09 02:00 CET  repair\n\
              weekly has not succeeded within 8d; see `quorate schedule show weekly`"
         );
+    }
+
+    #[test]
+    fn later_runs_and_warning_come_from_the_server() {
+        let (mut schedule, first) = (overdue(), "next run: Sun 2031-03-09 02:00 CET");
+        assert_eq!(next_runs_text(&schedule), first);
+        assert_eq!(cron_warning(&schedule), None);
+        schedule["next_runs_local"] = json!(["first", "second", "third"]);
+        schedule["cron_warning"] = json!("it differs");
+        assert_eq!(
+            next_runs_text(&schedule),
+            format!("{first}\n    then: second\n    then: third")
+        );
+        assert_eq!(cron_warning(&schedule).unwrap(), "warning: weekly: it differs");
     }
 
     #[test]

@@ -13,6 +13,7 @@ mod argument_rules;
 mod check_in;
 mod cluster;
 mod coverage_alarms;
+mod cron_dialect;
 mod dead_nodes;
 mod fleet;
 mod healing;
@@ -47,6 +48,7 @@ pub use check_in::{
 pub use cluster::{
     Cluster, ClusterNode, RepairAlarm, Suspension, check_remote_settings, resolve_paths,
 };
+pub use cron_dialect::CronDialect;
 pub use fleet::{Fleet, Limits};
 pub use healing::{
     actions::command_of,

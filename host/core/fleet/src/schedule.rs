@@ -1,5 +1,6 @@
 //! A schedule: a request, its times, and what has become of its slots.
 use crate::{
+    cron_dialect::{CronDialect, CronFields},
     refusal::Refusal,
     request::{TaskRequest, is_default},
     task::{Needs, Task, TaskResult},
@@ -64,14 +65,14 @@ impl ScheduleSpec {
     /// # Errors
     /// A value is invalid, the cron line names no time in the future, or the jitter is longer than
     /// the time between two slots.
-    pub fn validate(&self, now: u64) -> Result<(), Refusal> {
+    pub fn validate(&self, dialect: CronDialect, now: u64) -> Result<(), Refusal> {
         for (key, text) in
             [("grace", &self.grace), ("jitter", &self.jitter), ("deadline", &self.deadline)]
         {
             let parsed = text.as_deref().map(parse_period).transpose();
             parsed.map_err(|why| Refusal::invalid(key, why))?;
         }
-        let timing = Timing::parse(&self.cron, &self.zone)?;
+        let timing = Timing::parse_in(dialect, &self.cron, &self.zone)?;
         if timing.next_after(now).is_none() {
             return Err(Refusal::invalid("cron", "no date matches this line"));
         }
@@ -103,6 +104,9 @@ pub struct Schedule {
     pub name: String,
     /// Its definition.
     pub spec: ScheduleSpec,
+    /// The rules by which its cron line is read.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) dialect: CronDialect,
     /// What its tasks need of the cluster.
     pub needs: Needs,
     /// The operator who last saved it.
@@ -138,7 +142,19 @@ pub struct Schedule {
 impl Schedule {
     /// Returns the parsed cron line; `None` if this version no longer knows its zone.
     pub fn timing(&self) -> Option<Timing> {
-        Timing::parse(&self.spec.cron, &self.spec.zone).ok()
+        Timing::parse_in(self.dialect, &self.spec.cron, &self.spec.zone).ok()
+    }
+
+    /// Returns a warning if a crontab would run the schedule's line at other times.
+    pub fn cron_warning(&self) -> Option<String> {
+        let fields =
+            CronFields::split(&self.spec.cron).filter(|_| self.dialect == CronDialect::Legacy)?;
+        fields.legacy_warning(self.timing()?.changes_clocks_after(self.handled_until))
+    }
+
+    /// Returns the times at which the coming slots fall due. A paused schedule has none.
+    pub fn next_runs(&self) -> impl Iterator<Item = u64> {
+        self.slots_from(0).map(|slot| self.due_at(slot))
     }
 
     /// Returns the time at which the next slot falls due, with its jitter.

@@ -1,5 +1,6 @@
 //! Saves schedules, and turns their due slots into tasks or into records of why there is none.
 use crate::{
+    cron_dialect::CronDialect,
     fleet::{Fleet, TaskNumbers},
     record::{Record, SlotOutcome},
     refusal::Refusal,
@@ -36,6 +37,12 @@ impl Fleet {
             .ok_or_else(|| Refusal::not_found("unknown-schedule", name, "quorate schedule list"))
     }
 
+    /// Returns the dialect in which `line` is read if it is saved under this name.
+    pub fn cron_dialect_for(&self, name: &str, line: &str) -> CronDialect {
+        let old = self.schedules.get(name);
+        old.map_or(CronDialect::Crontab, |old| old.dialect.after_edit(&old.spec.cron, line))
+    }
+
     /// Creates or replaces a schedule. New times count from now. Its last success stays.
     ///
     /// # Errors
@@ -48,7 +55,8 @@ impl Fleet {
         now: u64,
     ) -> Result<Record, Refusal> {
         check_name(name)?;
-        spec.validate(now)?;
+        let dialect = self.cron_dialect_for(name, &spec.cron);
+        spec.validate(dialect, now)?;
         spec.request.check_size()?;
         caller.check_command(&spec.request.command)?;
         let cluster = self.cluster_for(caller, &spec.cluster)?;
@@ -83,6 +91,7 @@ impl Fleet {
         Ok(Record::ScheduleSaved(Box::new(Schedule {
             name: name.into(),
             spec,
+            dialect,
             needs,
             by: caller.name.clone(),
             is_by_admin,

@@ -1,5 +1,8 @@
 //! The times of a schedule: a cron line in a time zone, or a fixed interval.
-use crate::refusal::Refusal;
+use crate::{
+    cron_dialect::{CronDialect, CronFields},
+    refusal::Refusal,
+};
 use croner::{
     Cron, JobType,
     parser::{CronParser, FixedTimeRule, Seconds, Year},
@@ -71,11 +74,15 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Parses five cron fields, a name such as `@daily`, or `@every DURATION`.
+    /// Parses five cron fields as a crontab does, a name such as `@daily`, or `@every DURATION`.
     ///
     /// # Errors
     /// The line or the zone is invalid.
     pub fn parse(line: &str, zone: &str) -> Result<Self, Refusal> {
+        Self::parse_in(CronDialect::Crontab, line, zone)
+    }
+
+    pub(crate) fn parse_in(dialect: CronDialect, line: &str, zone: &str) -> Result<Self, Refusal> {
         let known = TimeZoneDatabase::bundled().get(zone).ok().filter(|it| !it.is_unknown());
         let zone = known.ok_or_else(|| {
             Refusal::invalid("zone", "unknown time zone")
@@ -93,7 +100,13 @@ impl Timing {
             None => {
                 let parser = CronParser::builder().seconds(Seconds::Disallowed);
                 let parser = parser.year(Year::Disallowed);
-                let parser = parser.fixed_time_rule(FixedTimeRule::NoWildcard).build();
+                let crontab = CronFields::split(line).filter(|_| dialect == CronDialect::Crontab);
+                let parser = parser.dom_and_dow(crontab.is_some_and(|line| line.has_day_step()));
+                let fixed_times = match crontab.is_some_and(|line| line.has_fixed_time_step()) {
+                    true => FixedTimeRule::All,
+                    false => FixedTimeRule::NoWildcard,
+                };
+                let parser = parser.fixed_time_rule(fixed_times).build();
                 let explain =
                     |error| find_invalid_field(&parser, line).unwrap_or(format!("{error}"));
                 Rule::Cron(Box::new(parser.parse(line).map_err(|error| invalid(explain(error)))?))
@@ -105,7 +118,7 @@ impl Timing {
     /// Returns the first slot after a time, in milliseconds since 1970; `None` if there is none.
     ///
     /// A fixed time that daylight saving skips runs at the end of the gap, and one that it repeats
-    /// runs once. A line with `*` or `/` in its minute or hour follows the clock as it is.
+    /// runs once. A line whose minute or hour begins with `*` follows the clock as it is.
     pub fn next_after(&self, after: u64) -> Option<u64> {
         match &self.rule {
             Rule::EveryMs(interval) => after.checked_add(*interval),
@@ -151,6 +164,12 @@ impl Timing {
                 return Some(next);
             }
         }
+    }
+
+    /// Returns `true` if the zone's clocks change after a time.
+    pub(crate) fn changes_clocks_after(&self, at: u64) -> bool {
+        let at = i64::try_from(at).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+        at.is_some_and(|at| self.zone.following(at).next().is_some())
     }
 
     /// Formats a time in the schedule's zone: `Sun 2031-03-02 02:30 CET`.

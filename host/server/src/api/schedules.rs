@@ -37,7 +37,8 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let (name, precondition) = (call.name().to_owned(), call.precondition());
     check_name(&name)?;
     let spec: ScheduleSpec = call.json()?;
-    spec.validate(call.state.now())?;
+    let dialect = call.state.fleet().cron_dialect_for(&name, &spec.cron);
+    spec.validate(dialect, call.state.now())?;
     let cluster = { call.state.fleet().cluster_for(&call.token, &spec.cluster).cloned() }?;
     // Pausing must work while a plugin or a file is missing, and needs no right to a shell.
     let only_pauses = |old: &Schedule| spec == ScheduleSpec { paused: true, ..old.spec.clone() };

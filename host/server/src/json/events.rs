@@ -326,3 +326,25 @@ impl Event {
         format!("{cluster}{}{by}", self.text)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A record without the member gives `false`, so a webhook always finds the key.
+    #[test]
+    fn ended_task_says_whether_nodes_were_skipped() {
+        let partial = json!({ "result": "done", "error": null, "is_partial": true });
+        let mut skipped = partial.clone();
+        skipped["has_skipped_nodes"] = json!(true);
+        for (ended, has_skipped_nodes) in [(partial, false), (skipped, true)] {
+            let change = json!({ "task": "t1", "cluster": "prod", "change": { "ended": ended } });
+            let record = serde_json::from_value(json!({ "task-changed": change })).unwrap();
+            let entry = EntryBody { seq: 1, at: 1, by: None, record };
+            let event = Event::new(&entry.record).into_json(&entry);
+            assert_eq!(event["event"], "task-ended");
+            assert_eq!(event["is_partial"], true);
+            assert_eq!(event["has_skipped_nodes"], has_skipped_nodes);
+        }
+    }
+}

@@ -118,7 +118,7 @@ fn compare_with_oracle(stride: usize) {
         let near = changes.flat_map(|step| step - 5..step + 5).map(|it| FIRST + it as u64 * STEP);
         let near = Vec::from_iter(near.flat_map(|at| [at - 1, at]));
         for ((line, _), matches) in LINES.iter().zip(&matches) {
-            let is_fixed = !line.split(' ').take(2).any(|field| field.contains(['*', '/']));
+            let is_fixed = !line.split(' ').take(2).any(|field| field.starts_with('*'));
             let slots = oracle(&clock, matches, is_fixed);
             assert!(slots.len() >= 2, "{line}");
             let timing = Timing::parse(line, zone).unwrap();
@@ -149,6 +149,7 @@ fn every_slot_of_ten_years_agrees_with_oracle() {
 fn skipped_time_runs_at_end_of_gap() {
     for (line, zone, expected) in [
         ("30 2 30 3 *", "Europe/Berlin", "Sun 2031-03-30 03:00 CEST"),
+        ("30 2-22/4 30 3 *", "Europe/Berlin", "Sun 2031-03-30 03:00 CEST"),
         ("30 23 29 3 *", "America/Nuuk", "Sun 2031-03-30 00:00 -01"),
     ] {
         let timing = Timing::parse(line, zone).unwrap();

@@ -1,6 +1,8 @@
 //! Single rules of schedules. `simulation` tests their combinations.
 use crate::fixtures::*;
-use quorate_fleet::{Fleet, JobReport, Record, RefusalKind, Role, RunOutcome, ScheduleSpec};
+use quorate_fleet::{
+    CronDialect, Fleet, JobReport, Record, RefusalKind, Role, RunOutcome, ScheduleSpec,
+};
 
 fn save(fleet: &mut Fleet, spec: &ScheduleSpec, now: u64) {
     let record = fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT), now).unwrap();
@@ -46,7 +48,7 @@ fn new_times_count_from_now() {
 fn jitter_must_fit_between_slots() {
     let check = |cron: &str, jitter: &str| {
         let spec = ScheduleSpec { jitter: Some(jitter.into()), ..backup_schedule(cron) };
-        spec.validate(START).map_err(|it| it.message)
+        spec.validate(CronDialect::Crontab, START).map_err(|it| it.message)
     };
     assert_eq!(check("@every 15m", "15m"), Ok(()));
     assert!(check("@every 15m", "16m").unwrap_err().starts_with("jitter: "));
@@ -55,7 +57,7 @@ fn jitter_must_fit_between_slots() {
 
 #[test]
 fn rejects_line_without_a_date() {
-    let refusal = backup_schedule("0 0 30 2 *").validate(START).unwrap_err();
+    let refusal = backup_schedule("0 0 30 2 *").validate(CronDialect::Crontab, START).unwrap_err();
     assert_eq!(refusal.message, "cron: no date matches this line");
 }
 
@@ -138,4 +140,81 @@ fn coming_slots_can_begin_at_any_time() {
     assert_eq!(first_two(backup_schedule("@every 7h"), START + DAY), [28, 35]);
     assert_eq!(first_two(backup_schedule("@daily"), START + 2 * DAY), [48, 72]);
     assert!(first_two(ScheduleSpec { paused: true, ..backup_schedule("@daily") }, 0).is_empty());
+}
+
+/// Returns a fleet with a schedule that was stored without a dialect.
+fn legacy_fleet(spec: &ScheduleSpec) -> Fleet {
+    let schedule = serde_json::json!({
+        "name": "s", "spec": spec, "needs": LIGHT, "by": "admin", "version": 1,
+        "created_at": START, "handled_until": START, "is_overdue": false, "slot_counts": {},
+    });
+    let mut fleet = fleet_of(&["a"]);
+    fleet.apply(&Record::ScheduleSaved(from_json(schedule)), START);
+    fleet
+}
+
+/// Returns the weekdays and dates of the next three runs.
+fn next_days(fleet: &Fleet) -> String {
+    let (schedule, timing) = (&fleet.schedules["s"], fleet.schedules["s"].timing().unwrap());
+    let day = |at| timing.local_time(at).unwrap()[..14].replace("2031-", "");
+    Vec::from_iter(schedule.next_runs().take(3).map(day)).join(", ")
+}
+
+#[test]
+fn step_in_a_day_field_needs_both_fields() {
+    for (line, days) in [
+        ("0 2 1-7 * */7", "Sun 01-05, Sun 02-02, Sun 03-02"),
+        ("0 2 */2 * SUN", "Sun 01-05, Sun 01-19, Sun 02-09"),
+        ("0 2 */2 * WED", "Wed 01-01, Wed 01-15, Wed 01-29"),
+    ] {
+        let mut fleet = fleet_of(&["a"]);
+        let record = fleet.save_schedule(&admin(), "s", (backup_schedule(line), LIGHT), START);
+        fleet.apply(&from_json(serde_json::json!(record.unwrap())), START);
+        assert_eq!(next_days(&fleet), days, "{line}");
+        assert_eq!(fleet.schedules["s"].cron_warning(), None);
+    }
+}
+
+#[test]
+fn legacy_schedule_keeps_its_days_and_warns() {
+    let spec = backup_schedule("0 2 */2 * SUN");
+    let (mut fleet, either) = (legacy_fleet(&spec), "Wed 01-01, Fri 01-03, Sun 01-05");
+    assert_eq!(next_days(&fleet), either);
+    save(&mut fleet, &ScheduleSpec { paused: true, ..spec.clone() }, START);
+    assert_eq!(next_days(&fleet), "");
+    save(&mut fleet, &backup_schedule("30 4  */2 * sun"), START);
+    assert_eq!(next_days(&fleet), either);
+
+    let warning = fleet.schedules["s"].cron_warning().unwrap();
+    let parts = Vec::from_iter(warning.split('\''));
+    for (advised, days) in [(parts[1], "Sun 01-05, Sun 01-19, Sun 02-09"), (parts[3], either)] {
+        let mut fleet = legacy_fleet(&spec);
+        save(&mut fleet, &backup_schedule(advised), START);
+        assert_eq!(next_days(&fleet), days, "{advised}");
+        assert_eq!(fleet.schedules["s"].cron_warning(), None);
+    }
+}
+
+#[test]
+fn legacy_line_without_crontab_date_can_be_paused() {
+    let spec = backup_schedule("0 2 30 2 */7");
+    let mut fleet = legacy_fleet(&spec);
+    save(&mut fleet, &ScheduleSpec { paused: true, ..spec }, START);
+    assert!(fleet.schedules["s"].spec.paused);
+}
+
+#[test]
+fn legacy_schedule_warns_only_of_a_difference() {
+    for (line, zone, warns) in [
+        ("0 2 */2 * *", "UTC", false),
+        ("0 2 1,15 * SUN", "UTC", false),
+        ("0 2 1-7 * */7", "UTC", true),
+        ("@every 6h", "Europe/Berlin", false),
+        ("30 */4 * * *", "Europe/Berlin", false),
+        ("30 2-22/4 * * *", "Asia/Tokyo", false),
+        ("30 2-22/4 * * *", "Europe/Berlin", true),
+    ] {
+        let fleet = legacy_fleet(&ScheduleSpec { zone: zone.into(), ..backup_schedule(line) });
+        assert_eq!(fleet.schedules["s"].cron_warning().is_some(), warns, "{line} in {zone}");
+    }
 }

@@ -48,7 +48,10 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
                     small { (short_line(&spec.request.command_line())) }
                 }
                 td { (cluster_link(&spec.cluster)) }
-                td { code { (spec.cron) } small { (spec.zone) } }
+                td {
+                    code { (spec.cron) } small { (spec.zone) }
+                    @if schedule.cron_warning().is_some() { small { "differs from a crontab" } }
+                }
                 td data-label="next" {
                     @if let Some(at) = next_run(schedule) { (relative(at, now)) }
                 }
@@ -158,6 +161,11 @@ pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page
             }
             .buttons #actions tabindex="-1" {
                 @if context.may_run(&spec.request.command) { (actions(&schedule)) }
+            }
+        }
+        #notices {
+            @if let Some(warning) = schedule.cron_warning() {
+                (notice(Tone::Warn, html! { b { "Check the cron line: " } (warning) "." }))
             }
         }
         dl.facts.card.body #facts {
