@@ -391,8 +391,15 @@ async fn invalid_arguments_and_files_are_usage_errors() {
     write("group_vars/all.yml", b"ansible_become: true\n");
     let hosts = write("hosts", b"n1\n");
     let output = run(&["--inventory", &hosts]).await.code(2);
-    output
-        .assert_stderr("group_vars has variables")
-        .assert_stderr("ansible-inventory -i FILE --list");
+    output.assert_stderr("group_vars/all.yml:1").assert_stderr("pass --sudo");
+    // With a saved inventory, the cure is one for the cluster.
+    let add = ["cluster", "add", "shop", "--no-check", "--seed-host", "n1", "--inventory", &hosts];
+    env.run_cli(&add).await.code(0);
+    write("hosts", b"plugin: aws_ec2\n");
+    for verb in ["topology", "status"] {
+        let output = env.run_cli(&[verb, "-c", "shop"]).await.code(2);
+        output.assert_stderr("`quorate cluster set shop --unset inventory`");
+    }
+    env.run_cli(&["cluster", "set", "shop", "--no-check", "--unset", "inventory"]).await.code(0);
     env.shutdown().await;
 }

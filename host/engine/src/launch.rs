@@ -8,7 +8,7 @@
 use crate::{
     EngineError, EngineErrorKind, JobOutcome, NotStartedReason, Session,
     access::open_adapters::ClusterAccess,
-    clusters::lifecycle::begin_creation,
+    clusters::{lifecycle::begin_creation, named_cluster::explain_saved_flags},
     execute::{
         job_cql, notifier_setup,
         run_locked_jobs::{JobExecutor, LockedJob},
@@ -45,10 +45,10 @@ impl Session {
     /// [`crate::EngineErrorKind`] says whether anything was changed.
     pub async fn launch(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
         let session = self.for_next_request();
-        let outcome = session.prepare_and_execute(spec).await;
+        let outcome = session.prepare_and_execute(spec.clone()).await;
         session.flush_notices(outcome.iter().flat_map(|all| &all.jobs)).await;
         session.status_tasks.finish().await;
-        outcome
+        outcome.map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))
     }
 
     async fn prepare_and_execute(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {

@@ -88,7 +88,8 @@ impl ClientTls {
 
 fn handshake_error(cause: io::Error) -> CqlError {
     use CertificateError::{BadSignature, ExpiredContext, NotValidYetContext, UnknownIssuer};
-    let plain = "if the node does not use client encryption, remove --cql-tls and --cql-ca";
+    let plain = "if the node does not use client encryption, remove --cql-tls and --cql-ca, \
+                 and set `ssl = false` in the cqlshrc if you use one";
     let (what, hint) = match cause.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(rustls::Error::InvalidCertificate(why)) => match why {
             ExpiredContext { .. } => ("has expired".into(), "renew the certificate"),

@@ -51,7 +51,7 @@ impl ClusterSelection {
     }
 
     /// Returns `true` if the request replaces or ignores the saved value of `setting`.
-    fn replaces(&self, setting: &Setting) -> bool {
+    pub(crate) fn replaces(&self, setting: &Setting) -> bool {
         self.without.contains(setting.key)
             || setting.key == "seed-host" && !self.uses_saved_seeds()
             || setting.parent.is_some_and(|parent| self.without.contains(parent))
@@ -147,7 +147,7 @@ impl ClusterSpec {
         }
     }
 
-    fn is_set(&self, key: &str) -> bool {
+    pub(crate) fn is_set(&self, key: &str) -> bool {
         self.settings.get(key).is_some_and(|value| *value != SettingValue::Switch(false))
     }
 

@@ -21,6 +21,7 @@ mod login;
 mod notify;
 mod order_and_limits;
 mod provider;
+mod saved_flag_hints;
 mod secret_reference;
 mod targets;
 mod to_command_line;
@@ -35,7 +36,7 @@ pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use cql_plugin_rules::{check_plugin_cql, split_at_secret_handle};
 pub use cql_secrets::{cql_has_secret, redact_cql};
 pub use cql_statements::{
-    begins_with_cql_keyword, cql_applies_in_steps, cql_ends_in_comment, cql_has_flag,
+    CqlEnding, begins_with_cql_keyword, cql_applies_in_steps, cql_ending, cql_has_flag,
     cql_length_in_line, cql_statement_line, first_cql_keyword, is_read_only_cql,
     split_cql_statements,
 };

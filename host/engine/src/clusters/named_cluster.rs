@@ -109,6 +109,21 @@ pub(super) fn check_has_one_name(
     Ok(())
 }
 
+/// Adds a hint for each flag that an error names and that `request` took from its named cluster.
+pub(crate) fn explain_saved_flags(
+    caller: &Caller,
+    home: &Home,
+    request: &Spec,
+    error: EngineError,
+) -> EngineError {
+    // If the cluster cannot be read, the error already says so.
+    let Ok(Some(cluster)) = NamedCluster::selected_by(caller, || Ok(home.clone()), request) else {
+        return error;
+    };
+    let text = format!("{} {}", error.summary(), error.hints.join(" "));
+    error.hints(cluster.saved.saved_flag_hints(request, &text))
+}
+
 impl NamedCluster {
     /// Creates a cluster that the client stores.
     pub(super) fn from_definition(name: &str, definition: ClusterDefinition) -> Self {

@@ -5,6 +5,9 @@ mod host_pattern;
 mod ini_format;
 mod json_format;
 mod misspelled_variables;
+mod variable_files;
+#[cfg(test)]
+mod variable_files_tests;
 mod variables;
 mod yaml_format;
 mod yaml_scalar;
@@ -16,11 +19,12 @@ use crate::{
     Caller, EngineError,
     hosts::ansible_inventory::{
         connection_variables::{
-            HOST, HostRefusal, LoginFlags, NODE, PORT, PRIORITY, USER, check_priority, find_unused,
-            is_encrypted, is_template, value_text,
+            HOST, HostRefusal, LIST_HINT, LoginFlags, NODE, PORT, PRIORITY, USER, check_priority,
+            find_unused, is_encrypted, is_template, value_text,
         },
         ini_format::parse_ini,
         json_format::{has_yaml_structure, parse_json},
+        variable_files::{VAULT_HEADER, VariableFiles},
         variables::Variables,
         yaml_format::{begins_yaml, parse_yaml},
     },
@@ -28,7 +32,6 @@ use crate::{
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs, io,
     path::Path,
 };
 
@@ -36,9 +39,6 @@ use std::{
 const ALL_GROUP: &str = "all";
 /// The group of hosts that are in no other.
 const UNGROUPED: &str = "ungrouped";
-/// The hint for inventories that only Ansible can read.
-const LIST_HINT: &str =
-    "pipe it through Ansible: ansible-inventory -i FILE --list | quorate … --inventory -";
 
 /// A host of an inventory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -81,6 +81,10 @@ struct Inventory {
     /// The variables of `group_vars` and `host_vars` are included, as in the output of
     /// `ansible-inventory --list`.
     includes_var_files: bool,
+    /// The contents of `group_vars`.
+    group_files: VariableFiles,
+    /// The contents of `host_vars`.
+    host_files: VariableFiles,
 }
 
 /// The membership of hosts in groups, and of groups in each other.
@@ -97,67 +101,35 @@ struct GroupTree<'a> {
 /// Reads the hosts of one group of an inventory, or all hosts.
 ///
 /// # Errors
-/// A line cannot be parsed; directories beside the file hold variables; the group does not exist.
+/// A file cannot be read or parsed, or the group does not exist.
 pub(crate) fn read(
     caller: &Caller,
     path: &Path,
     group: Option<&str>,
     login_flags: LoginFlags,
 ) -> Result<Vec<InventoryHost>, EngineError> {
-    let (text, file_name) = (caller.read_file("--inventory", path)?, path.display().to_string());
-    let inventory = Inventory::parse(&text, &file_name)?;
-    if !inventory.includes_var_files {
-        reject_var_directories(path)?;
-    }
-    inventory.hosts(group, login_flags, &file_name)
+    Inventory::load(caller, path)?.hosts(group, login_flags, &path.display().to_string())
 }
 
-/// Warns of variables whose names are almost those of variables that are read.
+/// Returns warnings of misspelled connection variables, and of encrypted files of variables.
 ///
 /// # Errors
 /// The file can't be read, or is no inventory.
-pub(crate) fn warn_of_misspellings(caller: &Caller, path: &Path) -> Result<(), EngineError> {
-    let (text, file_name) = (caller.read_file("--inventory", path)?, path.display().to_string());
-    let inventory = Inventory::parse(&text, &file_name)?;
-    for warning in misspelled_variables::warnings(&text, inventory.variable_lines()) {
-        caller.report(&format!("warning: {file_name}{warning}"));
-    }
-    Ok(())
-}
-
-/// Fails if `group_vars` or `host_vars` beside the inventory has files: Ansible would read them,
-/// and quorate does not.
-fn reject_var_directories(path: &Path) -> Result<(), EngineError> {
-    for name in ["group_vars", "host_vars"] {
-        let directory = path.parent().unwrap_or(Path::new("")).join(name);
-        let invalid = |what: &str| {
-            EngineError::usage(format!(
-                "--inventory: {}: {}{what}",
-                path.display(),
-                directory.display()
-            ))
+pub(crate) fn warnings(caller: &Caller, path: &Path) -> Result<Vec<String>, EngineError> {
+    let (text, inventory) =
+        (caller.read_file("--inventory", path)?, Inventory::load(caller, path)?);
+    let own = misspelled_variables::warnings(&text, inventory.variable_lines());
+    let mut all = Vec::from_iter(own.iter().map(|warning| format!("{}{warning}", path.display())));
+    for files in [inventory.group_files, inventory.host_files] {
+        all.extend(files.misspellings);
+        let which = match &files.encrypted[..] {
+            [] => continue,
+            [file] => file.clone(),
+            [file, more @ ..] => format!("{file} and {} more", more.len()),
         };
-        let unreadable = |error: io::Error| invalid(&format!(" cannot be read: {error}"));
-        let entries = match fs::read_dir(&directory) {
-            Ok(entries) => entries,
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
-                ) =>
-            {
-                continue;
-            }
-            Err(error) => return Err(unreadable(error)),
-        };
-        for entry in entries {
-            // Ansible ignores hidden files.
-            if !entry.map_err(unreadable)?.file_name().as_encoded_bytes().starts_with(b".") {
-                return Err(invalid(" has variables that quorate does not read").hint(LIST_HINT));
-            }
-        }
+        all.push(format!("{which}: variables that are encrypted with Ansible Vault are ignored"));
     }
-    Ok(())
+    Ok(all)
 }
 
 /// Reports the variables that are ignored because a flag overrides them.
@@ -174,12 +146,26 @@ pub(crate) fn report_overridden(caller: &Caller, hosts: &[InventoryHost], file_n
 }
 
 impl Inventory {
+    /// Reads an inventory, and the files of variables beside it.
+    fn load(caller: &Caller, path: &Path) -> Result<Self, EngineError> {
+        let text = caller.read_file("--inventory", path)?;
+        let mut inventory = Self::parse(&text, &path.display().to_string())?;
+        if !inventory.includes_var_files && path != Path::new("-") {
+            let read =
+                |name, owners| VariableFiles::read(caller, &path.with_file_name(name), owners);
+            let groups = inventory.groups.keys().cloned().chain([ALL_GROUP.to_owned()]);
+            inventory.group_files = read("group_vars", groups.collect())?;
+            inventory.host_files = read("host_vars", inventory.members(None).unwrap_or_default())?;
+        }
+        Ok(inventory)
+    }
+
     fn parse(text: &str, file_name: &str) -> Result<Self, EngineError> {
         let invalid = |what: String| EngineError::usage(format!("--inventory: {file_name}{what}"));
         let mut lines = text.split(['\n', '\r']).map(str::trim);
         let first = lines.find(|line| !line.is_empty() && !line.starts_with('#'));
         let first = first.unwrap_or_default();
-        if first.starts_with("$ANSIBLE_VAULT;") {
+        if first.starts_with(VAULT_HEADER) {
             return Err(
                 invalid(":1: the file is encrypted with Ansible Vault".into()).hint(LIST_HINT)
             );
@@ -341,7 +327,7 @@ impl Inventory {
     }
 
     /// Builds a host from its own variables and those of its groups. The deeper group wins; at
-    /// equal depth, the last by name.
+    /// equal depth, the last by name. Any file of a group wins over all groups of the inventory.
     fn resolve_host(
         &self,
         name: String,
@@ -357,21 +343,24 @@ impl Inventory {
             }
         }
         let (mut vars, mut refused) = (Variables::default(), None);
-        for (_, group) in groups {
+        for &(_, group) in &groups {
             let Some(of_group) = self.groups.get(group).map(|group| &group.vars) else { continue };
             if let Some(priority) = of_group.values.get(PRIORITY) {
                 refused = refused.or(check_priority(group, priority));
             }
             vars.extend(of_group);
         }
-        if let Some(of_host) = self.vars.get(&name) {
-            vars.extend(of_host);
+        let of_groups = groups.iter().filter_map(|(_, group)| self.group_files.by_name.get(*group));
+        for layer in of_groups.chain(self.vars.get(&name)).chain(self.host_files.by_name.get(&name))
+        {
+            vars.extend(layer);
         }
+        let refused = refused.or(remove_unreadable_login(&mut vars));
         let unused = find_unused(&vars.values, login_flags);
-        let line = unused.refused_name.and_then(|name| vars.lines.get(&name));
-        let unsupported = unused.refused.map(|refusal| match line {
-            Some(line) => {
-                HostRefusal { message: format!("{} (line {line})", refusal.message), ..refusal }
+        let place = unused.refused_name.and_then(|name| vars.place(&name));
+        let unsupported = unused.refused.map(|refusal| match place {
+            Some(place) => {
+                HostRefusal { message: format!("{} ({place})", refusal.message), ..refusal }
             }
             None => refusal,
         });
@@ -409,6 +398,21 @@ impl Inventory {
             name,
         })
     }
+}
+
+/// Removes a user or port that `group_vars` or `host_vars` give as a template or encrypted, and
+/// returns the refusal. Those files also serve other machines, which must not stop a job.
+fn remove_unreadable_login(vars: &mut Variables) -> Option<HostRefusal> {
+    let is_unreadable = |value: &Value| is_encrypted(value) || is_template(&value_text(value));
+    let mut refusal = None;
+    for name in USER.into_iter().chain(PORT) {
+        if vars.files.contains_key(name) && vars.values.get(name).is_some_and(is_unreadable) {
+            vars.values.remove(name);
+            let message = format!("{name} is a template or is encrypted ({})", vars.place(name)?);
+            refusal = Some(HostRefusal { message, hint: "write the value itself" });
+        }
+    }
+    refusal
 }
 
 #[cfg(test)]

@@ -126,7 +126,9 @@ impl HostMap {
             let place = path.display().to_string();
             let hosts = ansible_inventory::read(caller, path, None, login_flags)?;
             ansible_inventory::report_overridden(caller, &hosts, &place);
-            ansible_inventory::warn_of_misspellings(caller, path)?;
+            for warning in ansible_inventory::warnings(caller, path)? {
+                caller.report(&format!("warning: {warning}"));
+            }
             map.entries.extend(hosts.into_iter().map(|host| entry_from_inventory(host, &place)));
         }
         Ok(map)

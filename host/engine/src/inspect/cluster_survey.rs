@@ -6,7 +6,7 @@ use crate::{
         open_adapters::{ClusterAccess, QueryOptions, open_ssh},
         passwords::PasswordNeed,
     },
-    clusters::named_cluster::NamedCluster,
+    clusters::named_cluster::{NamedCluster, explain_saved_flags},
     hosts::{ansible_inventory::connection_variables::LoginFlags, host_map::HostMap},
     machines::{provider_in, ring_membership::unused_machines_note, use_pinned_keys},
     preflight::{PreflightContext, lease_check, open_file_limit::prepare_connections},
@@ -101,7 +101,9 @@ impl ClusterSurvey {
         cluster.iter().try_for_each(|cluster| cluster.apply_to_survey(&mut spec))?;
         use_pinned_keys(&home, &mut spec);
         let provider = provider_in(caller, &home, &spec)?;
-        Ok(Self { provider, ..Self::connect(caller, &spec, cluster.as_ref()).await? })
+        let survey = Self::connect(caller, &spec, cluster.as_ref()).await;
+        let survey = survey.map_err(|error| explain_saved_flags(caller, &home, &spec, error))?;
+        Ok(Self { provider, ..survey })
     }
 
     /// Reads the clusters of a spec that already has the settings of `expected`.

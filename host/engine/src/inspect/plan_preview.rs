@@ -1,6 +1,7 @@
 //! `plan`: previews the waves of a job. Reads the topology and starts nothing.
 use crate::{
     Caller, EngineError, Session,
+    clusters::named_cluster::explain_saved_flags,
     prepare::{
         build_jobs::{PreparedJob, prepare_jobs},
         launch_request::LaunchRequest,
@@ -36,7 +37,8 @@ impl Session {
     /// # Errors
     /// Those of [`Session::launch`] before anything is started.
     pub async fn plan(&self, spec: Spec, each: impl FnMut(JobPreview)) -> Result<(), EngineError> {
-        self.for_next_request().prepare_and_preview(spec, each).await
+        let planned = self.for_next_request().prepare_and_preview(spec.clone(), each).await;
+        planned.map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))
     }
 
     async fn prepare_and_preview(

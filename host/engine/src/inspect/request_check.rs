@@ -1,5 +1,8 @@
 //! Checks a request without connecting to its cluster, for a client that runs it later.
-use crate::{EngineError, Session, prepare::launch_request::LaunchRequest};
+use crate::{
+    EngineError, Session, clusters::named_cluster::explain_saved_flags,
+    prepare::launch_request::LaunchRequest,
+};
 use quorate_schedule::Gate;
 use quorate_spec::Spec;
 
@@ -21,7 +24,9 @@ impl Session {
     /// The spec is invalid, or a file that it names cannot be read.
     pub async fn check_request(&self, spec: Spec) -> Result<CheckedRequest, EngineError> {
         let LaunchRequest { needs_lease, affects_clients, spec, command, stages, .. } =
-            LaunchRequest::new(&self.for_next_request(), spec).await?;
+            LaunchRequest::new(&self.for_next_request(), spec.clone())
+                .await
+                .map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))?;
         let declared =
             command.manifest().gates.iter().chain(stages.iter().flat_map(|it| &it.gates));
         let declared: Vec<Gate> = declared.flat_map(|name| name.parse()).collect();

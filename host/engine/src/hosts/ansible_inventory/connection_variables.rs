@@ -7,6 +7,10 @@ use quorate_ssh::directive_matters;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
+/// The hint for inventories that only Ansible can read. A saved cluster cannot use a pipe.
+pub(super) const LIST_HINT: &str =
+    "run `ansible-inventory -i FILE --list >hosts.json`, and use --inventory hosts.json";
+
 /// The variables of one host or group.
 pub(crate) type AnsibleVariables = BTreeMap<String, Value>;
 
@@ -110,7 +114,7 @@ pub(crate) const PRIORITY: &str = "ansible_group_priority";
 pub(crate) fn check_priority(group: &str, value: &Value) -> Option<HostRefusal> {
     (value_text(value) != "1").then(|| HostRefusal {
         message: format!("{PRIORITY} of {group} is not supported"),
-        hint: "let Ansible apply the priorities: ansible-inventory -i FILE --list | quorate … --inventory -",
+        hint: LIST_HINT,
     })
 }
 

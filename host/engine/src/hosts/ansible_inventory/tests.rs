@@ -1,6 +1,5 @@
 //! Tests of reading an Ansible inventory.
 use super::*;
-use crate::session::client::tests::silent_caller;
 
 const INI: &str = "# of all\n\
     bastion.example.com\n\
@@ -99,33 +98,6 @@ fn comment_may_follow_child_group() {
     let text = "n1\nn2\n[a]\nn1\n";
     let ungrouped = hosts(text, "hosts", Some("ungrouped"), LoginFlags::default()).unwrap();
     assert_eq!(ungrouped.iter().map(|host| &host.name).collect::<Vec<_>>(), ["n2"]);
-}
-
-#[test]
-fn rejects_var_directories_unless_included() {
-    let home = tempfile::tempdir().unwrap();
-    let file = |name: &str, text: &str| {
-        let path = home.path().join(name);
-        fs::write(&path, text).unwrap();
-        path
-    };
-    let plain = file("hosts", "n1\n");
-    let list = file("list", r#"{"ring": {"hosts": ["n1"]}, "_meta": {"hostvars": {}}}"#);
-    let script = file("script", r#"{"ring": {"hosts": ["n1"]}}"#);
-    let read = |path: &Path| read(&silent_caller(), path, None, LoginFlags::default());
-    for name in ["group_vars", "host_vars"] {
-        let directory = home.path().join(name);
-        fs::create_dir(&directory).unwrap();
-        fs::write(directory.join(".gitkeep"), "").unwrap();
-        assert!([&plain, &list, &script].into_iter().all(|path| read(path).is_ok()));
-        fs::write(directory.join("all.yml"), "ansible_port: 2222\n").unwrap();
-        assert!(read(&list).is_ok());
-        for path in [&plain, &script] {
-            let message = read(path).unwrap_err().to_string();
-            assert!(message.contains(name) && message.contains("--list"), "{message}");
-        }
-        fs::remove_dir_all(&directory).unwrap();
-    }
 }
 
 /// Ansible's order. Regression: the first by name won.

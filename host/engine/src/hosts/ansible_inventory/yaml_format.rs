@@ -3,8 +3,8 @@
 //! Ansible warns of an unknown or duplicate key and drops what is below it. Both are errors here,
 //! because a job would leave out the dropped hosts.
 use super::{
-    Inventory, LIST_HINT,
-    connection_variables::VAULT_KEY,
+    Inventory,
+    connection_variables::{LIST_HINT, VAULT_KEY},
     host_pattern::{is_group_name, parse_host_pattern},
     variables::Variables,
     yaml_tree::{ExpansionBudget, YamlEntry, YamlError, YamlNode, parse_document},
@@ -140,16 +140,35 @@ impl GroupReader {
         let mut vars = Variables::default();
         for variable in mapping(owner, &expected)? {
             self.budget.spend(variable, copies)?;
-            // No variable that quorate reads is a list or a mapping, so only the type is kept.
-            let value = match &*variable.value {
-                YamlNode::Scalar(value) => value.clone(),
-                YamlNode::Encrypted => json!({ VAULT_KEY: "" }),
-                YamlNode::List(_) => json!([]),
-                YamlNode::Mapping(_) => json!({}),
-            };
-            vars.set(&variable.key, value, variable.line);
+            vars.set(&variable.key, variable_value(variable), variable.line);
         }
         Ok(vars)
+    }
+}
+
+/// Parses a file of `group_vars` or `host_vars`.
+pub(super) fn parse_variable_file(text: &str) -> Result<Variables, YamlError> {
+    let (root, line) = parse_document(text)?;
+    let (mut vars, mut budget) = (Variables::default(), ExpansionBudget::default());
+    let entries: &[YamlEntry] = match &*root {
+        YamlNode::Mapping(entries) => entries,
+        root if root.is_null() => &[],
+        _ => return Err(YamlError::new(line, "expected variables (NAME: VALUE)")),
+    };
+    for variable in entries {
+        budget.spend(variable, 1)?;
+        vars.set(&variable.key, variable_value(variable), variable.line);
+    }
+    Ok(vars)
+}
+
+/// Converts a value. No variable that quorate reads is a list or a mapping, so those are emptied.
+fn variable_value(variable: &YamlEntry) -> Value {
+    match &*variable.value {
+        YamlNode::Scalar(value) => value.clone(),
+        YamlNode::Encrypted => json!({ VAULT_KEY: "" }),
+        YamlNode::List(_) => json!([]),
+        YamlNode::Mapping(_) => json!({}),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests of YAML inventories, from the text to the hosts.
 use super::*;
 use crate::session::client::tests::silent_caller;
+use std::fs;
 
 /// Each inventory, and what `ansible-inventory -i FILE --list` of ansible-core 2.19 prints for it.
 const SAMPLES: [(&str, &str); 3] = [
@@ -74,7 +75,7 @@ fn format_is_recognised_by_content() {
 }
 
 #[test]
-fn files_for_ansible_alone_get_the_pipe_hint() {
+fn files_for_ansible_alone_get_the_list_hint() {
     for (text, expected) in [
         ("# EC2\nplugin: aws_ec2\nsecret_key: s3cret\n", "f:2: this file configures an inventory"),
         (r#"{"plugin": "aws_ec2"}"#, "f:1: this file configures an inventory"),
@@ -190,7 +191,7 @@ fn nesting_is_bounded() {
 }
 
 #[test]
-fn var_directories_are_refused_as_for_ini() {
+fn file_is_read_with_its_host_vars() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("hosts.yml");
     fs::write(&path, "\u{feff}all:\n  hosts: n1\n").unwrap();
@@ -198,5 +199,5 @@ fn var_directories_are_refused_as_for_ini() {
     assert_eq!(read_file().unwrap()[0].name, "n1");
     fs::create_dir(home.path().join("host_vars")).unwrap();
     fs::write(home.path().join("host_vars/n1.yml"), "ansible_port: 2222\n").unwrap();
-    assert!(read_file().unwrap_err().to_string().contains("host_vars has variables"));
+    assert_eq!(read_file().unwrap()[0].port, Some(2222));
 }
