@@ -127,7 +127,7 @@ async fn cql_line_is_a_statement_and_writes_are_changes() {
     let run = async |flags: &[&str], line: &str| {
         env.run_cli(&[&["shell", "-c", "shop", "-e", line], flags].concat()).await
     };
-    let insert = "cql -k shop INSERT INTO items (id, name) VALUES (1, 'a | \"b\" > #c')";
+    let insert = "cql -k shop INSERT INTO items (\nid, name\n) VALUES (1, 'a | \"b\" > #c')";
     for line in [insert, "stress", "cql SELECT * FROM shop.items; TRUNCATE shop.items"] {
         run(&[], line).await.code(2).assert_stderr("add --confirm shop");
     }

@@ -5,8 +5,8 @@ use super::tokens::{Token, TokenKind, tokenize};
 use clap::Command;
 use quorate_engine::EngineError;
 use quorate_spec::{
-    begins_with_cql_keyword, cql_has_flag, cql_length_in_line, first_cql_keyword,
-    split_cql_statements,
+    CqlEnding, begins_with_cql_keyword, cql_ending, cql_has_flag, cql_length_in_line,
+    first_cql_keyword, split_cql_statements,
 };
 use std::path::PathBuf;
 
@@ -82,6 +82,7 @@ impl Line {
             let rest = &text[tokens[at].span.start..];
             if !rest.starts_with(['\'', '"']) {
                 let (statement, rest) = rest.split_at(cql_length_in_line(rest));
+                check_is_closed(statement)?;
                 if cql_has_flag(statement) {
                     return Err(EngineError::usage("CQL would ignore a flag after the statement")
                         .hint("put flags before the statement; begin a comment with `-- `"));
@@ -151,6 +152,16 @@ impl Line {
     pub(super) fn verb(&self) -> &str {
         self.words.first().map_or("", String::as_str)
     }
+}
+
+/// Refuses a statement that is still open. In a script it has taken all later lines.
+fn check_is_closed(statement: &str) -> Result<(), EngineError> {
+    let what = match cql_ending(statement) {
+        CqlEnding::InText => "a quote or a comment",
+        CqlEnding::InBlock => "a bracket or a batch",
+        CqlEnding::Unterminated | CqlEnding::Terminated => return Ok(()),
+    };
+    Err(EngineError::usage(format!("{what} of the statement is not closed")))
 }
 
 /// Explains two things that work in cqlsh, and not here.
@@ -229,6 +240,8 @@ mod tests {
             ("jobs > a | json", "must be the end"),
             ("run --command 'hunter2", "inside quotes"),
             ("cql 'SELECT hunter2", "inside quotes"),
+            ("cql SELECT 'hunter2\njobs", "a quote or a comment"),
+            ("cql CREATE TABLE t (\njobs", "a bracket or a batch"),
             ("cql TRUNCATE t --cluster b", "would ignore a flag"),
             ("cql DROP TABLE t; --dry-run", "would ignore a flag"),
             ("SELECT * FROM t;", "looks like CQL"),

@@ -1,21 +1,30 @@
 //! Reads a script, and splits it into the lines that are run.
 use super::{
-    line::{CQL_VERB, verb_index},
-    tokens::tokenize,
+    line::{CQL_VERB, statement_index, verb_index},
+    tokens::{TokenKind, tokenize},
 };
+use crate::args::Cli;
+use clap::{Command, CommandFactory};
 use quorate_engine::EngineError;
-use quorate_spec::cql_ends_in_comment;
+use quorate_spec::{CqlEnding, cql_ending, cql_length_in_line};
 use std::{
     fs::File,
     io::{self, Read},
     path::Path,
+    sync::LazyLock,
 };
 
 /// The size limit of a script.
 const MAX_BYTES: u64 = 16 << 20;
 
-/// Words that can only continue a CQL statement. A `DELETE` without them would delete too much.
-const CQL_CLAUSES: [&str; 8] = ["AND", "FROM", "IF", "LIMIT", "USING", "VALUES", "WHERE", "WITH"];
+/// Words that can follow a CQL statement which seems complete. They matter only if the statement
+/// has no semicolon: a `DELETE` without its `and` would delete too much.
+const CQL_CLAUSES: &str = "allow and finalfunc from group if initcond limit masked norecursive of \
+                           on order per static using values where with";
+
+/// The flags of the verb `cql`. CQL would read a flag as the start of a comment.
+static CQL_FLAGS: LazyLock<Option<Command>> =
+    LazyLock::new(|| Cli::command().find_subcommand(CQL_VERB).cloned());
 
 /// One command of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,39 +66,97 @@ pub(super) fn is_cql(text: &str) -> bool {
     tokens.get(verb_index(&tokens)).is_some_and(|verb| verb.is(CQL_VERB))
 }
 
-/// Returns `true` if `next` is the rest of the statement in the `cql` line `text`.
-fn continues_statement(text: &str, next: &str) -> bool {
-    let indent = |line: &str| line.len() - line.trim_start().len();
-    let word = next.split_whitespace().next().unwrap_or_default();
-    let is_clause = word == "SET" || CQL_CLAUSES.iter().any(|it| it.eq_ignore_ascii_case(word));
-    let is_comment = ["--", "//", "/*"].iter().any(|start| word.starts_with(start));
-    // A semicolon may be the end of a comment, so it never cuts a clause off.
-    let is_indented = indent(next) > indent(text) && !text.trim_end().ends_with(';');
-    is_cql(text) && (is_clause || is_comment || is_indented || cql_ends_in_comment(text))
+/// Returns the state of the CQL with which a `cql` line ends. Returns `None` if the line has no
+/// statement, has it in quotes, or has a filter after it.
+fn statement_ending(text: &str) -> Option<CqlEnding> {
+    let tokens = tokenize(text);
+    let statement = &text[tokens[statement_index(&tokens, CQL_FLAGS.as_ref()?)?].span.start..];
+    if statement.starts_with(['\'', '"']) {
+        return ends_unfinished(statement).then_some(CqlEnding::InText);
+    }
+    (cql_length_in_line(statement) == statement.len()).then(|| cql_ending(statement))
+}
+
+/// Returns `true` if a command ends inside quotes or after a backslash.
+fn ends_unfinished(text: &str) -> bool {
+    tokenize(text).last().is_some_and(|token| token.is_unfinished)
+}
+
+fn is_cql_comment(line: &str) -> bool {
+    ["--", "//", "/*"].iter().any(|start| line.trim_start().starts_with(start))
+}
+
+/// Returns `true` if a semicolon without quotes comes before the next `cql` line. No other command
+/// can have one, so it ends the statement before these lines.
+fn reaches_semicolon(lines: &[&str]) -> bool {
+    let mut command = String::new();
+    for line in lines {
+        if command.is_empty() && is_cql(line) {
+            return false;
+        }
+        if command.is_empty() && is_cql_comment(line) {
+            continue;
+        }
+        command.push_str(line);
+        let tokens = tokenize(&command);
+        if tokens.iter().any(|token| token.kind == TokenKind::Unsupported && token.text == ";") {
+            return true;
+        }
+        match ends_unfinished(&command) {
+            true => command.push('\n'),
+            false => command.clear(),
+        }
+    }
+    // A quote that never closes may be an apostrophe in a comment of CQL.
+    command.contains(';')
+}
+
+/// Returns `true` if the first of `rest` belongs to the statement in the `cql` line `text`.
+fn continues_statement(text: &str, ending: Option<CqlEnding>, rest: &[&str]) -> bool {
+    let (next, indent) = (rest[0], |line: &str| line.len() - line.trim_start().len());
+    let is_in_name = |c: char| c.is_alphanumeric() || "@_-".contains(c);
+    let word = next.trim_start().split(|c| !is_in_name(c)).next().unwrap_or_default();
+    let is_clause = CQL_CLAUSES.split(' ').any(|clause| clause.eq_ignore_ascii_case(word));
+    let may_be_command = word.starts_with(['@', '_']) || word.contains(char::is_lowercase);
+    let is_indented = indent(next) > indent(text);
+    // A clause after a stray semicolon stays with its statement, so that both are refused.
+    is_clause
+        || is_cql_comment(next)
+        || match ending {
+            Some(CqlEnding::InText | CqlEnding::InBlock) => true,
+            Some(CqlEnding::Unterminated) => {
+                is_indented || !may_be_command || reaches_semicolon(rest)
+            }
+            Some(CqlEnding::Terminated) => false,
+            None => is_indented || !may_be_command,
+        }
 }
 
 /// Splits a text into commands. One continues after a backslash or inside quotes. A CQL statement
-/// also continues on lines that are indented, are comments, or begin with a clause.
+/// continues up to its semicolon or, without one, up to the next line that may be a command.
 pub(super) fn split(text: &str, name: &str) -> Vec<ScriptLine> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let (mut commands, mut is_open) = (Vec::<ScriptLine>::new(), false);
-    for (index, line) in text.lines().enumerate() {
-        // Files that were joined have a byte order mark in the middle.
-        let line = line.trim_start_matches('\u{feff}');
+    // Files that were joined have a byte order mark in the middle.
+    let lines = Vec::from_iter(text.lines().map(|line| line.trim_start_matches('\u{feff}')));
+    let (mut commands, mut is_open, mut ending) = (Vec::<ScriptLine>::new(), false, None);
+    for (index, &line) in lines.iter().enumerate() {
+        let continues =
+            |text: &str| is_cql(text) && continues_statement(text, ending, &lines[index..]);
         match commands.last_mut() {
             _ if !is_open && tokenize(line).is_empty() => continue,
-            Some(last) if is_open || continues_statement(&last.text, line) => {
-                last.text.extend(["\n", line]);
-            }
+            Some(last) if is_open || continues(&last.text) => last.text.extend(["\n", line]),
             _ => {
                 let location = format!("{name}:{}", index + 1);
                 commands.push(ScriptLine { location, text: line.into() });
             }
         }
         let Some(ScriptLine { text, .. }) = commands.last_mut() else { continue };
-        is_open = match is_cql(text) {
-            true => text.ends_with('\\') && text.pop().is_some(),
-            false => tokenize(text).last().is_some_and(|token| token.is_unfinished),
+        is_open = if is_cql(text) {
+            let has_backslash = text.ends_with('\\') && text.pop().is_some();
+            ending = statement_ending(text);
+            has_backslash || ending == Some(CqlEnding::InText)
+        } else {
+            ends_unfinished(text)
         };
     }
     commands
@@ -122,6 +189,42 @@ mod tests {
         }
         assert_eq!(commands("cql SELECT \\\n1"), ["s:1 cql SELECT \n1"]);
         assert_eq!(commands("cql SELECT 1;\n  jobs").len(), 2);
+    }
+
+    #[test]
+    fn statement_may_have_any_layout() {
+        for statement in [
+            "CREATE TABLE shop.notes (\n    id int PRIMARY KEY,\n    body text\n\
+             ) WITH comment = 'notes on orders';",
+            "create table t (\nid int primary key, -- it's (one\nstatus text,\ncql text\n)",
+            "ALTER KEYSPACE k WITH replication = {\n'class': 'SimpleStrategy'\n}",
+            "begin batch\ninsert into t (a) values (1);\ndelete from t where a = 2;\napply batch",
+            "INSERT INTO t (a) VALUES ('one;\n\n# two\njobs\n')",
+            "CREATE FUNCTION f() AS $$\nreturn 1;\n$$",
+            "update t\nset a = 1\n-- it's one row\nwhere b = 2; -- done",
+            "update t\nset a = 1 -- it's one row\nwhere b = 2;",
+            "select\nstatus\nfrom t\norder by a\n; > out",
+            "SELECT a FROM t\nORDER BY a\nallow filtering\n| json",
+            "DELETE FROM t WHERE a = 1\nand(b) = (2)",
+            "\"CREATE TABLE t (\nid int PRIMARY KEY\n);\"",
+        ] {
+            for verb in ["cql", "@eu cql --cluster shop"] {
+                let found = commands(&format!("{verb} {statement}\njobs\n"));
+                let next = format!("s:{} jobs", 1 + statement.lines().count());
+                assert_eq!(found, [format!("s:1 {verb} {statement}"), next]);
+            }
+        }
+    }
+
+    #[test]
+    fn statement_does_not_swallow_commands() {
+        for first in ["cql SELECT '(' FROM t", "cql -f create.cql", "cql SELECT 1 | grep \\("] {
+            for last in ["cql SELECT 2;", "run --command 'a\nb;\n'", "@eu jobs # a;", "run \\;"] {
+                let found = commands(&format!("{first}\nset last -j 2\n{last}"));
+                assert_eq!(found[1..], ["s:2 set last -j 2".to_owned(), format!("s:3 {last}")]);
+            }
+        }
+        assert_eq!(commands("cql SELECT 1; -- one\n  jobs").len(), 2);
     }
 
     #[test]

@@ -92,9 +92,40 @@ pub fn cql_has_flag(text: &str) -> bool {
     comments.any(|rest| rest.starts_with(char::is_alphabetic))
 }
 
-/// Returns `true` if the text ends inside a `/* … */` comment.
-pub fn cql_ends_in_comment(text: &str) -> bool {
-    tokens(text).last().is_some_and(|it| it.kind == TokenKind::Unclosed && it.text.starts_with('/'))
+/// The state of the last statement at the end of a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CqlEnding {
+    /// A quote or a `/* … */` comment is not closed.
+    InText,
+    /// A bracket or a batch is not closed.
+    InBlock,
+    /// The statement has no semicolon. It may be complete.
+    Unterminated,
+    /// The statement has its semicolon.
+    Terminated,
+}
+
+/// Returns the state of the last statement of a text.
+pub fn cql_ending(text: &str) -> CqlEnding {
+    let (mut current, mut has_semicolon) = (Vec::new(), false);
+    for token in tokens(text).filter(Token::is_code) {
+        has_semicolon = token.text == ";" && !is_open_batch(&current);
+        if has_semicolon {
+            current.clear();
+        } else {
+            current.push(token);
+        }
+    }
+    let count = |brackets: &[&str]| current.iter().filter(|token| token.is_any(brackets)).count();
+    if has_semicolon {
+        CqlEnding::Terminated
+    } else if current.last().is_some_and(|token| token.kind == TokenKind::Unclosed) {
+        CqlEnding::InText
+    } else if is_open_batch(&current) || count(&["(", "[", "{"]) > count(&[")", "]", "}"]) {
+        CqlEnding::InBlock
+    } else {
+        CqlEnding::Unterminated
+    }
 }
 
 /// Returns the length of the CQL at the start of a shell's line. `|` is not CQL, and `>` cannot
