@@ -1,6 +1,7 @@
 //! The shared state of a simulation: the cluster behind a lock, its clock, and its subscribers.
 use std::collections::VecDeque;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -59,6 +60,8 @@ pub(crate) struct World {
     /// The nodes and spares as they were created. The cluster has their current identities.
     pub(crate) machines: Vec<SimMember>,
     schema: Mutex<Schema>,
+    /// The schema has changed since the cluster last advanced.
+    pub(crate) has_new_schema: AtomicBool,
     /// The nodes' installations; empty where the spec asks for none.
     pub(crate) disks: Vec<NodeDisk>,
     pub(crate) holds: CallHolds,
@@ -96,6 +99,7 @@ impl World {
             versions: Mutex::new((0..members.len()).map(|node| spec.version_of(node)).collect()),
             disks: Vec::new(),
             holds: CallHolds::default(),
+            has_new_schema: AtomicBool::new(false),
             schema: Mutex::new(Schema::new(&spec.keyspaces, keyspace_ranges)),
             spec,
             root,
@@ -116,6 +120,9 @@ impl World {
         let mut cluster = lock(&self.cluster);
         let now = self.started.elapsed();
         let (known, deadline) = (cluster.history().len(), cluster.next_deadline());
+        if self.has_new_schema.swap(false, Ordering::Relaxed) {
+            cluster.outdate_stopped_nodes();
+        }
         self.apply(&mut cluster, |cluster| cluster.advance(now));
         let result = self.apply(&mut cluster, |cluster| act(cluster, now));
         cluster.judge_default_login(now);

@@ -26,6 +26,8 @@ pub struct Exceptions {
     pub also_dead: BTreeSet<usize>,
     /// Keyspaces that need no live source.
     pub accept_loss: BTreeSet<String>,
+    /// Keyspaces that may fall below their factor when a dead node is removed.
+    pub accept_fewer_replicas: BTreeSet<String>,
     /// A rack may be added or removed.
     pub allow_rack_change: bool,
 }
@@ -55,6 +57,8 @@ pub enum Objection {
     RackChange,
     /// A range of this keyspace has no live replica to stream from.
     NoSource(String),
+    /// The same for a replacement, and a keyspace with several replicas. No exception helps.
+    CannotBootstrap(String),
 }
 
 /// A cluster at one moment. Members without tokens are not in the ring.
@@ -109,32 +113,53 @@ impl ClusterState {
         }
         let moved = (0..after.len()).find(|n| before.get(*n).is_some_and(owns) != owns(&after[*n]));
         for (name, replication) in &self.keyspaces {
+            found.extend(self.source_objection(change, exceptions, (name, replication)));
             if name == "system_traces" || name == "system_distributed" {
                 continue;
             }
             if let Some(node) = moved {
                 let [old, new] = [before, after].map(|it| spread(it, replication, &after[node].dc));
-                if new.is_none() && !owns(&after[node]) {
+                let is_accepted =
+                    change.dead().is_some() && exceptions.accept_fewer_replicas.contains(name);
+                if new.is_none() && !owns(&after[node]) && !is_accepted {
                     found.insert(Objection::BelowFactor(name.clone()));
                 }
                 if old.is_some() && new.is_some() && old != new && !exceptions.allow_rack_change {
                     found.insert(Objection::RackChange);
                 }
             }
-            let may_be_lost = exceptions.accept_loss.contains(name)
-                || name == "system_auth" && change.dead().is_some();
-            if let Change::Replace(node, _) | Change::Rebuild(node) | Change::Remove(node) = change
-                && !may_be_lost
-            {
-                for range in place_replicas(before, replication) {
-                    let mut full = &BTreeSet::from_iter(range.replicas) - &range.transient;
-                    if full.remove(node) && full.is_subset(&exceptions.also_dead) {
-                        found.insert(Objection::NoSource(name.clone()));
-                    }
-                }
-            }
         }
         found
+    }
+
+    /// Objects if the change discards the last live copy of a range.
+    fn source_objection(
+        &self,
+        change: &Change,
+        exceptions: &Exceptions,
+        (name, replication): (&String, &Replication),
+    ) -> Option<Objection> {
+        let (node, bootstraps) = match change {
+            Change::Replace(node, _) | Change::Rebuild(node) => (node, true),
+            Change::Remove(node) | Change::Assassinate(Some(node)) => (node, false),
+            Change::Join(_) | Change::Leave(_) | Change::Assassinate(None) => return None,
+        };
+        place_replicas(&self.members, replication).into_iter().find(|range| {
+            let mut full = &BTreeSet::from_iter(range.replicas.clone()) - &range.transient;
+            full.remove(node) && full.is_subset(&exceptions.also_dead)
+        })?;
+        let factor: usize = match replication {
+            Replication::NetworkTopology(factors) => factors.iter().map(|it| it.1.all).sum(),
+            Replication::Simple(factor) => factor.all,
+            Replication::Everywhere | Replication::Local => 0,
+        };
+        if bootstraps && factor > 1 {
+            return Some(Objection::CannotBootstrap(name.clone()));
+        }
+        let may_be_lost = exceptions.accept_loss.contains(name)
+            || ["system_traces", "system_distributed"].contains(&name.as_str())
+            || name == "system_auth" && change.dead().is_some();
+        (!may_be_lost).then(|| Objection::NoSource(name.clone()))
     }
 
     /// Returns the cluster with the change's node added or removed. A replacement changes nothing.

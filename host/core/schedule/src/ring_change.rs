@@ -27,6 +27,9 @@ pub struct StageChange {
     pub also_dead: BTreeSet<NodeId>,
     /// Keyspaces whose ranges need no live replica.
     pub accept_loss: BTreeSet<KeyspaceName>,
+    /// Keyspaces that the removal of a dead node may leave with fewer nodes than replicas.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub accept_fewer_replicas: BTreeSet<KeyspaceName>,
     /// The change may add or remove a rack.
     pub allow_rack_change: bool,
     /// The change adds or removes whole data centers.
@@ -55,6 +58,11 @@ impl StageChange {
                 .map(|key| find_node(key))
                 .collect::<Result<_, _>>()?,
             accept_loss: change.accept_loss.iter().map(KeyspaceName::new).collect(),
+            accept_fewer_replicas: stage
+                .accept_fewer_replicas
+                .iter()
+                .map(KeyspaceName::new)
+                .collect(),
             allow_rack_change: change.allow_rack_change,
             whole_data_center: change.whole_data_center,
         }))

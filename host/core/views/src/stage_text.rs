@@ -85,6 +85,10 @@ fn exception_lines(stage: &StagePolicy) -> Vec<String> {
     };
     let lines = [
         list("accepts DATA LOSS in these keyspaces", &change.accept_loss),
+        list(
+            "accepts fewer nodes than replicas in these keyspaces",
+            &stage.planned.accept_fewer_replicas,
+        ),
         list("proceeds although these nodes are down too", &change.also_dead),
         change.allow_rack_change.then(|| "allows the number of racks to change".to_owned()),
     ];
@@ -216,6 +220,7 @@ pub(crate) fn planned_json(stage: &StagePolicy) -> Value {
         "change": planned.change.as_ref().map(|change| change.kind),
         "exceptions": planned.change.as_ref().map(|change| json!({
             "accept_loss": change.accept_loss,
+            "accept_fewer_replicas": planned.accept_fewer_replicas,
             "also_dead": change.also_dead,
             "allow_rack_change": change.allow_rack_change,
             "text": exception_lines(stage),

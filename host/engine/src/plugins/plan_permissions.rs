@@ -28,6 +28,13 @@ pub(crate) fn check_plan(
         if let Err(advice) = permissions.require(manifest, Permission::ChangeRing) {
             return Err(refusal("changes the ring").hint(advice));
         }
+        // No grant covers this exception, so a server's approval of the flag is enough.
+        let accepted = listed_values(given_argument(manifest, spec, "accept-fewer-replicas"));
+        let is_unasked = |name: &&String| !accepted.contains(&name.as_str());
+        if let Some(name) = stage.accept_fewer_replicas.iter().find(is_unasked) {
+            let what = format!("assumes `--accept-fewer-replicas {name}`, which you did not give");
+            return Err(refusal(&what).hint("if you agree and the plugin has that flag, add it"));
+        }
         if let Err(advice) = permissions.require(manifest, Permission::OverrideRingChecks)
             && let Some(flag) = unrequested_exception(change, manifest, spec, nodes)
         {
@@ -39,24 +46,35 @@ pub(crate) fn check_plan(
     Ok(())
 }
 
-/// Returns the first exception that the request lacks, as the contract's flag for it. A spec holds
-/// no defaults. A positional argument does not count, because the operator never types its name.
+/// Returns the value that the operator gave to a flag. A spec holds no defaults. A positional
+/// argument does not count, because the operator never types its name.
+fn given_argument<'a>(
+    manifest: &Manifest,
+    spec: &'a Spec,
+    name: &str,
+) -> Option<&'a ArgumentValue> {
+    manifest.arguments.iter().find(|argument| argument.name == name && !argument.positional)?;
+    spec.arguments.get(name)
+}
+
+fn listed_values(value: Option<&ArgumentValue>) -> Vec<&str> {
+    match value {
+        Some(ArgumentValue::Texts(texts)) => {
+            texts.iter().flat_map(|text| text.split(',')).collect()
+        }
+        Some(ArgumentValue::Flag(_)) | None => Vec::new(),
+    }
+}
+
+/// Returns the first exception that the request lacks, as the contract's flag for it.
 fn unrequested_exception(
     change: &RingChange,
     manifest: &Manifest,
     spec: &Spec,
     nodes: &[NodeFacts],
 ) -> Option<String> {
-    let given = |name: &str| {
-        manifest.arguments.iter().find(|argument| argument.name == name && !argument.positional)?;
-        spec.arguments.get(name)
-    };
-    let values = |name: &str| match given(name) {
-        Some(ArgumentValue::Texts(texts)) => {
-            texts.iter().flat_map(|text| text.split(',')).collect()
-        }
-        Some(ArgumentValue::Flag(_)) | None => Vec::new(),
-    };
+    let given = |name: &str| given_argument(manifest, spec, name);
+    let values = |name: &str| listed_values(given(name));
     let (keyspaces, dead) = (values("accept-loss"), values("also-dead"));
     if let Some(lost) = change.accept_loss.iter().find(|name| !keyspaces.contains(&name.as_str())) {
         return Some(format!("--accept-loss {lost}"));
@@ -95,10 +113,11 @@ mod tests {
             "arguments": [
                 {"name": "accept-loss", "kind": "text", "help": "h", "positional": positional},
                 {"name": "also-dead", "kind": "text", "help": "h", "default": "n2"},
+                {"name": "accept-fewer-replicas", "kind": "text", "help": "h"},
                 {"name": "allow-rack-change", "kind": "flag", "help": "h"},
             ],
         });
-        let stage = json!({"name": "swap", "change": {
+        let stage = json!({"name": "swap", "accept-fewer-replicas": ["logs"], "change": {
             "kind": "replace", "accept-loss": ["shop"], "also-dead": ["n2"],
             "allow-rack-change": true,
         }});
@@ -114,7 +133,18 @@ mod tests {
     }
 
     fn all_flags() -> Value {
-        json!({"accept-loss": ["shop"], "also-dead": ["n2"], "allow-rack-change": true})
+        json!({
+            "accept-loss": ["shop"], "also-dead": ["n2"], "allow-rack-change": true,
+            "accept-fewer-replicas": ["logs"],
+        })
+    }
+
+    #[test]
+    fn no_grant_accepts_fewer_replicas() {
+        let mut given = all_flags();
+        given["accept-fewer-replicas"] = json!(["shop"]);
+        let why = check(&["change-ring", "override-ring-checks"], &given, false).unwrap_err();
+        assert!(why.contains("assumes `--accept-fewer-replicas logs`"), "{why}");
     }
 
     #[test]

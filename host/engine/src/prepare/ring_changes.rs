@@ -222,8 +222,13 @@ pub(crate) fn check_changes(
             )));
         }
         let is_known = |name: &&_| topology.keyspaces.iter().any(|it| it.name == **name);
-        if let Some(name) = change.accept_loss.iter().find(|name| !is_known(name)) {
-            return Err(EngineError::usage(format!("--accept-loss: there is no keyspace {name}")));
+        for (flag, names) in [
+            ("accept-loss", &change.accept_loss),
+            ("accept-fewer-replicas", &change.accept_fewer_replicas),
+        ] {
+            if let Some(name) = names.iter().find(|name| !is_known(name)) {
+                return Err(EngineError::usage(format!("--{flag}: there is no keyspace {name}")));
+            }
         }
     }
     let violations = policy.check_first_change(topology, targets);

@@ -149,6 +149,7 @@ fn already_exists(keyspace: &str, table: &str) -> ErrorResponse {
 /// Counts a change, and tells the subscribers. Returns the body of the result.
 pub(crate) fn changed(world: &World, schema: &mut Schema, change: &str, names: &[&str]) -> Vec<u8> {
     schema.changes += 1;
+    world.has_new_schema.store(true, std::sync::atomic::Ordering::Relaxed);
     if let [keyspace] = names {
         let event = CqlEvent::KeyspaceChanged((*keyspace).into());
         let nodes = 0..world.machines.len();

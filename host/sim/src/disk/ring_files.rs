@@ -59,6 +59,9 @@ impl NodeDisk {
             resets_bootstrap: self
                 .jvm_property(version, "reset_bootstrap_progress")
                 .is_some_and(|value| value.starts_with("true")),
+            skips_schema_of: self
+                .jvm_property(version, "skip_schema_check_for_endpoints")
+                .map_or_else(Vec::new, |list| list.split(',').map(without_port).collect()),
             dc,
             rack,
             replaces: replaces.as_deref().map(without_port),

@@ -43,6 +43,8 @@ pub(crate) struct StartConfig {
     pub(crate) refuses_repeated_streams: bool,
     /// A bootstrap forgets the ranges that an earlier one has finished.
     pub(crate) resets_bootstrap: bool,
+    /// The addresses whose schema version a bootstrap does not wait for.
+    pub(crate) skips_schema_of: Vec<String>,
     pub(crate) auto_bootstrap: bool,
     pub(crate) dc: String,
     pub(crate) rack: String,

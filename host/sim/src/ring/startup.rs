@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::finished_ranges::FinishedRanges;
 use super::node_membership::{ChangeStep, RingState};
 use super::start_config::{BootstrapState, DiskWrite, StartConfig};
-use crate::cluster_state::ClusterState;
+use crate::cluster_state::{ClusterState, ProcessPhase};
 use crate::seeded_rng::SeededRng;
 use crate::sim_spec::SimRelease;
 
@@ -69,6 +69,7 @@ fn check_saved_settings(saved: &StartConfig, config: &StartConfig) -> Result<(),
 impl ClusterState {
     /// Lets a starting process enter the ring. Returns `false` if the process refuses to start.
     pub(crate) fn admit(&mut self, at: Duration, node: usize) -> bool {
+        self.nodes[node].ring.has_old_schema = false;
         let Some(config) = self.nodes[node].ring.launched_with.take() else {
             self.rejoin(at, node);
             return !self.nodes[node].ring.decommissioned;
@@ -287,8 +288,37 @@ impl ClusterState {
         member.tokens.sort_unstable();
     }
 
+    /// Records that the nodes without a process have missed a change of the schema.
+    pub(crate) fn outdate_stopped_nodes(&mut self) {
+        for state in self.nodes.iter_mut().filter(|state| state.phase == ProcessPhase::Down) {
+            state.ring.has_old_schema = true;
+        }
+    }
+
+    /// A bootstrap needs the schema version of every member, except that of the replaced one.
+    fn check_schemas(&self, node: usize, replaced: Option<usize>) -> Result<(), String> {
+        let Some(config) = &self.nodes[node].ring.config else { return Ok(()) };
+        let is_awaited = |member: usize| {
+            self.nodes[member].ring.has_old_schema
+                && Some(member) != replaced
+                && !config.skips_schema_of.contains(&self.members[member].address.to_string())
+        };
+        match self.nodes_in(RingState::owns_tokens).into_iter().any(is_awaited) {
+            false => Ok(()),
+            true if config.version < SimRelease::V4_1_9 => Err(runtime_error(
+                "Didn't receive schemas for all known versions within the timeout. Use -Dcassandra.skip_schema_check=true to skip this check.",
+            )),
+            true => Err(startup_error(
+                "IllegalStateException",
+                "Could not achieve schema readiness in PT30S",
+            )),
+        }
+    }
+
     pub(super) fn take_tokens(&mut self, at: Duration, node: usize, dead: Option<usize>) {
-        if let Err(why) = self.check_no_other_change(node) {
+        if let Err(why) =
+            self.check_schemas(node, dead).and_then(|()| self.check_no_other_change(node))
+        {
             return self.abort_start(at, node, why);
         }
         match dead {

@@ -11,7 +11,7 @@ use alloc::{
 };
 use quorate_contract::ChangeKind;
 use quorate_ring::{
-    KeyspaceName, Liveness, NodeId, NodeMode, NodeStatus, Topology, is_release_before, release_line,
+    Liveness, NodeId, NodeMode, NodeStatus, Topology, is_release_before, release_line,
 };
 
 /// The first release whose ring is managed by the cluster metadata service.
@@ -23,8 +23,8 @@ const UP_LEAVING: NodeStatus = NodeStatus { liveness: Liveness::Up, mode: NodeMo
 #[derive(Clone, Debug)]
 pub(super) struct ChangeRule {
     change: StageChange,
-    /// See [`StageChange::sole_replicas`].
-    sole_replicas: BTreeMap<NodeId, BTreeSet<KeyspaceName>>,
+    /// See [`StageChange::missing_sources`].
+    missing_sources: BTreeMap<NodeId, Vec<ChangeViolation>>,
 }
 
 /// Finds a node that joins, leaves or moves, in the topology or for any observer. Ignores the
@@ -46,7 +46,7 @@ pub(super) fn find_changing_node(
 
 impl ChangeRule {
     pub(super) fn new(topology: &Topology, change: &StageChange) -> Self {
-        Self { change: change.clone(), sole_replicas: change.sole_replicas(topology) }
+        Self { change: change.clone(), missing_sources: change.missing_sources(topology) }
     }
 
     /// Returns why the run on `node` may not start or continue; `None` if it may.
@@ -193,9 +193,7 @@ impl ChangeRule {
     fn check_replication(&self, topology: &Topology, nodes: &[NodeId]) -> Vec<ChangeViolation> {
         let mut violations = self.change.check_result(topology, nodes);
         for emptied in nodes.iter().map(|node| self.change.dead.unwrap_or(*node)) {
-            let keyspaces = self.sole_replicas.get(&emptied).into_iter().flatten().cloned();
-            violations
-                .extend(keyspaces.map(|keyspace| ChangeViolation::NoSource(emptied, keyspace)));
+            violations.extend(self.missing_sources.get(&emptied).into_iter().flatten().cloned());
         }
         violations
     }

@@ -1,5 +1,5 @@
 //! Checks that replication factors, racks and data survive a change of the ring.
-use super::{ChangeViolation, StageChange};
+use super::{ChangeViolation, StageChange, violation::is_expendable};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -7,15 +7,22 @@ use alloc::{
 use quorate_contract::ChangeKind;
 use quorate_ring::{DataCenter, KeyspaceName, Node, NodeId, NodeMode, Replication, Topology};
 
-/// Keyspaces that hold only traces and repair history. Their default factors exceed the size of
-/// small clusters.
-const EXPENDABLE_KEYSPACES: [&str; 2] = ["system_traces", "system_distributed"];
+/// Returns the replicas that a keyspace asks for in all data centers; 0 if it has no factor.
+fn total_factor(replication: &Replication) -> u32 {
+    match replication {
+        Replication::NetworkTopology(factors) => {
+            factors.values().map(|factor| factor.total).fold(0, u32::saturating_add)
+        }
+        Replication::Simple(factor) => factor.total,
+        Replication::Everywhere | Replication::Local | Replication::Meta(_) => 0,
+    }
+}
 
 /// Returns each possible replication of the keyspaces that matter, users' keyspaces first.
 fn replications(topology: &Topology) -> Vec<(KeyspaceName, Replication)> {
     let mut all = Vec::new();
     for (name, candidate) in topology.replication_candidates() {
-        if !EXPENDABLE_KEYSPACES.contains(&name.as_str()) {
+        if !is_expendable(name) {
             all.push((name.clone(), candidate.replication));
         }
     }
@@ -127,6 +134,9 @@ impl StageChange {
             .collect();
         let mut violations = Vec::new();
         for (keyspace, replication) in replications(topology) {
+            if self.has_coordinator() && self.accept_fewer_replicas.contains(&keyspace) {
+                continue;
+            }
             let below_factor = remaining.iter().find_map(|(center, nodes)| {
                 let factor = match &replication {
                     Replication::NetworkTopology(_) if self.whole_data_center => {
@@ -142,6 +152,7 @@ impl StageChange {
                     data_center: center.cloned(),
                     factor,
                     nodes_left,
+                    is_dead: self.has_coordinator(),
                 })
             });
             violations.extend(below_factor);
@@ -155,31 +166,53 @@ impl StageChange {
         violations
     }
 
-    /// Returns, for each node, the keyspaces of which it has ranges that no other live node has.
-    /// Empty unless the change streams a node's data from other replicas.
-    pub(crate) fn sole_replicas(
+    /// Returns, for each node, the violations that arise if its data is discarded: it has ranges
+    /// that no other live node has. Empty for a join and a leave, which discard nothing.
+    pub(crate) fn missing_sources(
         &self,
         topology: &Topology,
-    ) -> BTreeMap<NodeId, BTreeSet<KeyspaceName>> {
-        let mut sole: BTreeMap<NodeId, BTreeSet<KeyspaceName>> = BTreeMap::new();
-        if !matches!(self.kind, ChangeKind::Replace | ChangeKind::Remove | ChangeKind::Stop) {
-            return sole;
+    ) -> BTreeMap<NodeId, Vec<ChangeViolation>> {
+        let mut missing: BTreeMap<NodeId, Vec<ChangeViolation>> = BTreeMap::new();
+        let bootstraps = matches!(self.kind, ChangeKind::Replace | ChangeKind::Stop);
+        if !bootstraps && self.dead.is_none() {
+            return missing;
         }
+        // A replacement skips a range without a source only if the keyspace has one replica.
+        let must_stream = |replication: &Replication| bootstraps && total_factor(replication) > 1;
         let mut groups: BTreeMap<Replication, Vec<KeyspaceName>> = BTreeMap::new();
-        for (keyspace, replication) in replications(topology) {
+        for (keyspace, candidate) in topology.replication_candidates() {
             // By default it has one replica, and the dead node's part is lost already.
             let is_lost = keyspace.as_str() == "system_auth" && self.dead.is_some();
-            if !is_lost && !self.accept_loss.contains(&keyspace) {
-                groups.entry(replication).or_default().push(keyspace);
+            let may_lose =
+                is_lost || is_expendable(keyspace) || self.accept_loss.contains(keyspace);
+            if !may_lose || must_stream(&candidate.replication) {
+                groups.entry(candidate.replication).or_default().push(keyspace.clone());
             }
         }
         for (replication, keyspaces) in groups {
-            for set in topology.cluster_sets(&replication).iter() {
-                for node in set.full {
-                    if set.full.iter().all(|other| other == node || self.also_dead.contains(other))
-                    {
-                        sole.entry(*node).or_default().extend(keyspaces.iter().cloned());
+            for node in self.sole_replicas(topology, &replication) {
+                let found = missing.entry(node).or_default();
+                for keyspace in &keyspaces {
+                    let violation = match must_stream(&replication) {
+                        true => ChangeViolation::CannotBootstrap(node, keyspace.clone()),
+                        false => ChangeViolation::NoSource(node, keyspace.clone()),
+                    };
+                    if !found.contains(&violation) {
+                        found.push(violation);
                     }
+                }
+            }
+        }
+        missing
+    }
+
+    /// Returns the nodes with a range that no other live node has.
+    fn sole_replicas(&self, topology: &Topology, replication: &Replication) -> BTreeSet<NodeId> {
+        let mut sole = BTreeSet::new();
+        for set in topology.cluster_sets(replication).iter() {
+            for node in set.full {
+                if set.full.iter().all(|other| other == node || self.also_dead.contains(other)) {
+                    sole.insert(*node);
                 }
             }
         }

@@ -4,6 +4,12 @@ use alloc::{format, string::String};
 use quorate_ring::{DataCenter, KeyspaceName, NodeId, NodeMode, Topology};
 use serde::{Deserialize, Serialize};
 
+/// Returns `true` for the keyspaces that hold only traces and repair history. Their default factors
+/// exceed the size of small clusters.
+pub(super) fn is_expendable(keyspace: &KeyspaceName) -> bool {
+    ["system_traces", "system_distributed"].contains(&keyspace.as_str())
+}
+
 /// A part of the rule for topology changes that does not hold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", rename_all_fields = "kebab-case")]
@@ -54,6 +60,9 @@ pub enum ChangeViolation {
         factor: u32,
         /// The number of nodes that would be left.
         nodes_left: u32,
+        /// The departing node is dead. If it was stopped cleanly, Cassandra alters no keyspace.
+        #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+        is_dead: bool,
     },
     /// The keyspace has replicas in a data center that is being removed.
     StillReplicated(KeyspaceName, DataCenter),
@@ -63,6 +72,8 @@ pub enum ChangeViolation {
     LastOfRack(NodeId, KeyspaceName),
     /// Some range of the keyspace has no live replica besides this node.
     NoSource(NodeId, KeyspaceName),
+    /// Like `NoSource`, in a keyspace with several replicas. A replacement would fail to start.
+    CannotBootstrap(NodeId, KeyspaceName),
 }
 
 impl ChangeViolation {
@@ -150,12 +161,16 @@ impl ChangeViolation {
                 name(dead),
                 rack(dead)
             ),
-            Self::BelowFactor { keyspace, data_center, factor, nodes_left } => {
+            Self::BelowFactor { keyspace, data_center, factor, nodes_left, is_dead } => {
                 let place = data_center.as_ref().map(|dc| format!(" in {dc}")).unwrap_or_default();
                 let nodes = if *nodes_left == 1 { "node" } else { "nodes" };
+                let fix = match is_dead {
+                    true => format!("replace the node, or add --accept-fewer-replicas {keyspace}"),
+                    false => "add a node, or lower the factor first".into(),
+                };
                 format!(
                     "keyspace {keyspace} has replication factor {factor}{place}, but {nodes_left} \
-                     {nodes} would be left: add or replace a node, or lower the factor first"
+                     {nodes} would be left: {fix}"
                 )
             }
             Self::StillReplicated(keyspace, center) => format!(
@@ -174,6 +189,12 @@ impl ChangeViolation {
                 name(node),
                 rack(node)
             ),
+            Self::CannotBootstrap(node, keyspace) => format!(
+                "Cassandra cannot replace {}, because a range of keyspace {keyspace} has no other \
+                 live replica: {}",
+                name(node),
+                bootstrap_fix(topology, *node, keyspace)
+            ),
             Self::NoSource(node, keyspace) => format!(
                 "some data of keyspace {keyspace} on {} has no other live replica, and would be \
                  lost. If that node is up, raise the replication factor and repair (to accept the \
@@ -181,5 +202,20 @@ impl ChangeViolation {
                 name(node)
             ),
         }
+    }
+}
+
+/// Describes the ways out of [`ChangeViolation::CannotBootstrap`]. A higher factor makes an empty
+/// replica the source, which suits only data that may be lost.
+fn bootstrap_fix(topology: &Topology, node: NodeId, keyspace: &KeyspaceName) -> String {
+    let removal = "remove the dead nodes with `quorate remove-node`, and then use `quorate grow`";
+    let is_out = |id: &NodeId| *id == node || !topology.node(*id).status.is_up_normal();
+    match is_expendable(keyspace) {
+        true => format!(
+            "run `ALTER KEYSPACE {keyspace} WITH replication = {{'class': 'SimpleStrategy', \
+             'replication_factor': {}}}`. If Cassandra refuses that, {removal}",
+            topology.ids().filter(is_out).count() + 1
+        ),
+        false => format!("start one of its replicas, or {removal}"),
     }
 }

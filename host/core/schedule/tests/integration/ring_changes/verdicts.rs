@@ -70,6 +70,7 @@ fn random_case(rng: &mut TestRng) -> Case {
     let exceptions = Exceptions {
         also_dead: (2..new).filter(|_| dead.is_some() && rng.one_in(5)).collect(),
         accept_loss: rng.one_in(3).then(|| "shop".into()).into_iter().collect(),
+        accept_fewer_replicas: rng.one_in(3).then(|| "shop".into()).into_iter().collect(),
         allow_rack_change: rng.one_in(4),
     };
     for n in 0..new {
@@ -97,7 +98,7 @@ fn random_case(rng: &mut TestRng) -> Case {
         "also-dead": keys(&exceptions.also_dead),
         "accept-loss": exceptions.accept_loss,
         "allow-rack-change": exceptions.allow_rack_change,
-    }});
+    }, "accept-fewer-replicas": exceptions.accept_fewer_replicas});
     // The quorum check, which a rebuild has to pass too, has its own tests.
     let unguarded = change == Change::Rebuild(0) || rng.one_in(4);
     let base = Policy { unguarded, ..Policy::default() };
@@ -120,6 +121,7 @@ fn to_objection(violation: ChangeViolation) -> Objection {
         V::BelowFactor { keyspace, .. } => Objection::BelowFactor(keyspace.to_string()),
         V::NewRack(..) | V::LastOfRack(..) => Objection::RackChange,
         V::NoSource(_, keyspace) => Objection::NoSource(keyspace.to_string()),
+        V::CannotBootstrap(_, keyspace) => Objection::CannotBootstrap(keyspace.to_string()),
         V::After(_) | V::NothingToReplace(_) | V::AddressInUse(_) => {
             panic!("{violation:?} needs a job that has run")
         }
@@ -172,7 +174,7 @@ fn verdicts_match_oracle() {
     }
     let all = "Join Replace Rebuild Leave Remove Assassinate OtherChange NodeOut NotDown DeadIsUp \
                SchemaVersions MixedReleases UnsupportedRelease UnknownDataCenter WrongRack \
-               BelowFactor NewRack LastOfRack NoSource";
+               BelowFactor NewRack LastOfRack NoSource CannotBootstrap";
     if seeds().count() > 1 {
         assert_eq!(seen, all.split(' ').map(String::from).collect());
     }
@@ -211,4 +213,22 @@ fn join_in_wrong_rack_asks_for_a_stop() {
     topology.nodes[0].status.mode = quorate_ring::NodeMode::Joining;
     let text = ChangeViolation::WrongRack { node, dead: NodeId(1) }.text(&topology);
     assert!(text.contains("stop its Cassandra now"), "{text}");
+}
+
+#[test]
+fn refusals_for_dead_nodes_name_what_cassandra_allows() {
+    let mut cluster = ClusterFixture::new("dc0 r0 1,dc0 r0 1,dc0 r0 1");
+    cluster.assign_random_tokens(1, &mut TestRng(1));
+    let cluster = cluster.keyspace("shop", "dc0=3").keyspace("system_traces", "simple 2");
+    let topology = topology_with(&cluster.status(1, "DN").status(2, "DN"), &[]);
+    for (kind, node, expected) in [
+        ("remove", 0, "or add --accept-fewer-replicas shop"),
+        ("replace", 1, "'replication_factor': 3}`. If Cassandra refuses that, remove"),
+    ] {
+        let change = json!({"kind": kind, "dead": key(1), "also-dead": [key(2)]});
+        let stage = json!({"name": "a", "select": {"keys": [key(node)]}, "change": change});
+        let policy = resolved_policy(Policy::default(), &topology, json!([stage]));
+        let found = policy.check_first_change(&topology, &topology.ids().collect());
+        assert!(matches!(&found[..], [one] if one.text(&topology).contains(expected)), "{found:?}");
+    }
 }
