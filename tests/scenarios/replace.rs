@@ -62,7 +62,7 @@ async fn failed_stream_and_repair_are_retried() {
     env.sim.fail_streams(3);
     let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
     env.sim.break_nodetool(3, Some(fault)).unwrap();
-    let line = "replace --node @2 --new-host @3 --yes-through join";
+    let line = "replace --node @2 --new-host @3 --max-wait 0s --yes-through join";
     let failed = env.expect_line(line, 1, "streaming failed").await.assert_stdout("num_tokens 2");
     let refused = env.retry_failed(&failed).await.code(1).assert_stdout("does not resume a join");
     refused.assert_stdout("stop Cassandra on this host");
@@ -212,6 +212,8 @@ async fn down_replica_closes_the_node_only_with_counters() {
     env.kill_node(1).await;
     env.kill_node(2).await;
     env.sim.wipe(2);
+    // Node 1 misses this change of the schema, and cannot send its version to a new node.
+    env.sim.set_keyspace(KeyspaceSpec::simple("system_traces", 2));
     let flags = format!("{SCRUB_FLAGS} --also-dead @1");
     env.expect_line(&format!("replace {flags} --yes-through join"), 0, "replaced @2").await;
     assert!(env.sim.serves_clients(2));

@@ -27,10 +27,16 @@ async fn replaces_one_rack_after_consent() {
     let env = three_racks(1).await;
     let provider = TestProvider::owning_members(&env).await;
     let (place, tokens) = (env.sim.location(0), env.sim.tokens(0));
-    let line = format!("{} --only-rack {}", with_machines(&provider), place.1);
-    env.expect_line(&line, 4, "--yes-through machine-1").await;
+    let line = format!("{} --only-rack {} --repair-first", with_machines(&provider), place.1);
+    env.expect_line(&line, 4, "--yes-through repair-1").await;
     assert_eq!(provider.changing_verbs(), "");
-    env.expect_cli("continue last --yes-through machine-1", 0, "deleted machine old-0").await;
+    env.sim.pending_hints(0, 1, 1);
+    let mut job = env.spawn_cli("continue last --yes-through repair-1");
+    job.wait_for_line("hint file to deliver").await;
+    assert!(env.sim.serves_clients(0) && env.sim.unrepaired("shop").is_empty());
+    env.sim.pending_hints(0, 1, 0);
+    job.finish().await.code(0).assert_stdout("deleted machine old-0");
+    assert_eq!(env.sim.repairs().last().map(|repair| repair.coordinator), Some(3));
     assert_eq!((env.sim.location(3), env.sim.tokens(3)), (place, tokens));
     assert_eq!(env.written_seeds(1), env.with_addresses("@1,@2,@3"));
     env.shutdown_with_ring(&[1, 2, 3]).await;
@@ -96,6 +102,7 @@ async fn seed_lists_always_have_a_live_seed() {
     tokio::join!(job.finish(), watch).0.code(0);
     assert_eq!(env.nodetool_counts("drain"), [1; 3]);
     assert_eq!(per_node(|node| env.sim.is_service_enabled(node)), [false; 3]);
+    assert!((3..6).all(|node| env.sim.is_service_enabled(node)));
     assert!(env.yamls().iter().all(|yaml| yaml.contains("deleted_by_quorate_job")));
     env.shutdown_with_ring(&[3, 4, 5]).await;
 }

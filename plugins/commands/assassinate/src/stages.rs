@@ -7,7 +7,7 @@ use quorate_membership::{
 };
 use quorate_sdk::{
     Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
-    Permission, PlanContext, PlanDocument, RingChange, Select, Stage,
+    Permission, PlanContext, PlanDocument, ResultNote, RingChange, Select, Stage,
 };
 
 /// The most nodes from which a ghost is assassinated again.
@@ -25,6 +25,7 @@ struct AssassinateOptions {
 pub fn manifest() -> Manifest {
     let mut arguments = AssassinateOptions::describe();
     arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
+    arguments.push(flags::accept_fewer_replicas());
     arguments.extend([flags::assume_stopped(), Paths::argument()]);
     let summary = "Force a dead endpoint out of gossip";
     Manifest {
@@ -75,9 +76,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         dead: member.map(|dead| dead.key.clone()),
         ..flags::ring_change(ChangeKind::Assassinate, context)?
     };
+    let fewer_replicas = flags::fewer_replicas(&args)?;
     let acting = |name, summary, select| Stage {
         select,
         change: Some(change.clone()),
+        accept_fewer_replicas: fewer_replicas.clone(),
         if_stopped: Some(if_stopped.into()),
         ..Stage::new(name, summary)
     };
@@ -92,7 +95,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     stages.push(acting("assassinate", "Run nodetool assassinate", actor));
     stages[1].no_way_back = Some(format!("{} is forced out: {no_way_back}", options.node));
     match member {
-        Some(_) => stages.push(verify(live.clone())),
+        Some(_) => stages.push(Stage {
+            notes: vec![ResultNote::next_step("run `quorate repair` now, then `quorate seeds`")],
+            ..verify(live.clone())
+        }),
         None => stages.extend([
             reading("survey", "Find nodes that still have the old entry", done_of("check", None)),
             acting("retry", "Run it again on those nodes", done_of("survey", Some(MAX_RETRIES))),

@@ -85,3 +85,12 @@ fn new_left_entry_is_not_a_heartbeat() {
     let calls = [gossip("generation:1"), ("sleep 5000", ok()), left(), (ASSASSINATE, ok()), left()];
     assert!(run("retry", &calls).is_ok());
 }
+
+#[test]
+fn member_plan_has_exceptions_and_asks_for_a_repair() {
+    let given = json!({"node": "n2", "accept-data-loss": "id2", "accept-fewer-replicas": ["shop"]});
+    let arguments = serde_json::from_value(given).unwrap();
+    let plan = crate::plan(&PlanContext { arguments, ..plan_context(&["UN", "DN"]) }).unwrap();
+    assert_eq!(plan.stages[2].accept_fewer_replicas, ["shop"]);
+    assert!(plan.stages[3].notes[0].text().contains("quorate repair"));
+}

@@ -7,7 +7,7 @@ use crate::{
     request::{ConfigureRequest, FileUpload},
 };
 use quorate_confedit::{Refusal, Yaml, jvm};
-use quorate_lifecycle::{Paths, Release, without_start_limits};
+use quorate_lifecycle::{Paths, Release, require_no_start_limit};
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
 pub(crate) const MAX_TEXT_BYTES: u64 = 1 << 20;
@@ -164,6 +164,9 @@ impl FileDraft {
         if old.is_some() && path.ends_with(ENV_SCRIPT) {
             require_no_start_limit(host, &path)?;
         }
+        if old.is_some() && diff::file_name(&path) == diff::file_name(&paths.yaml) {
+            require_no_start_block(host, &path)?;
+        }
         let draft = Self { old, path, differences: Vec::new(), owner: None, content };
         let new = draft.dry_run(host)?;
         let mut differences = match &draft.old {
@@ -188,15 +191,20 @@ impl FileDraft {
     }
 }
 
-/// Refuses to replace the file that keeps an unrepaired node from starting or from serving.
-fn require_no_start_limit(host: &impl Files, path: &str) -> Result<(), Failure> {
+/// Refuses to replace a cassandra.yaml in which a job has blocked the start with an unknown key.
+/// The node is replaced or removed, or has only a part of its data.
+fn require_no_start_block(host: &impl Files, path: &str) -> Result<(), Failure> {
     let bytes = host.read(path, MAX_TEXT_BYTES)?.bytes;
     let text = String::from_utf8_lossy(&bytes);
-    if without_start_limits(&text) == text {
-        return Ok(());
-    }
-    let why = "its lines with `# quorate until-` protect a node that is not repaired yet: finish \
-               the job that added them first";
+    let mut keys = text.lines().filter_map(|line| Some(line.split_once(':')?.0));
+    let is_block = |key: &&str| {
+        key.contains("quorate_") && key.chars().all(|c| c.is_ascii_lowercase() || c == '_')
+    };
+    let Some(key) = keys.find(is_block) else { return Ok(()) };
+    let why = format!(
+        "its key {key} keeps a node with old or incomplete data from starting: finish the job that \
+         added it first"
+    );
     Err(Failure::new("refused", why).because(path))
 }
 

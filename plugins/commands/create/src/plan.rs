@@ -59,7 +59,7 @@ pub fn manifest() -> Manifest {
         dc_parallel: true,
         cluster_change: Some(ClusterChange::Create),
         lighter_stages: lighter_stages.map(Into::into).into(),
-        programs: vec!["service".into()],
+        programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::DefaultLogin],
         ..quorate_sdk::manifest("create", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }

@@ -6,6 +6,7 @@ use quorate_membership::{
     machines::{self, Placement},
     nodes, seeds,
 };
+use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ChangeKind, Failure, Impact, Machines, Manifest, Node, NodeFacts,
     Outcome, PeerFiles, Permission, PlanContext, PlanDocument, Stage, argument,
@@ -23,6 +24,7 @@ pub fn manifest() -> Manifest {
         flags::keep_seeds(),
         flags::stall_after(),
     ]);
+    arguments.extend(embedded::basic_arguments());
     let summary = "Add nodes to a cluster";
     Manifest {
         arguments,
@@ -30,8 +32,8 @@ pub fn manifest() -> Manifest {
         lighter_stages: [machines::CREATE, "check", "install", "configure", "seeds", "cleanup"]
             .map(Into::into)
             .into(),
-        programs: vec!["service".into()],
-        permissions: vec![Permission::ChangeRing],
+        programs: vec!["service".into(), "systemctl".into()],
+        permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest("grow", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
@@ -42,6 +44,7 @@ pub fn manifest() -> Manifest {
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
+    embedded::check_plan(context)?;
     nodes::require_all_targets(context)?;
     if !prepare::lists_hosts(&args)? && !machines::are_requested(&args)? {
         return Err(Failure::usage(
@@ -58,6 +61,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     stages.push(Stage {
         select: hosts,
         change: Some(flags::ring_change(ChangeKind::Join, context)?),
+        all_ranges: true,
         if_stopped: Some(
             "a finished join is undone only by `quorate shrink`. To keep it, continue this job, \
              which checks that the node is complete before the cleanup. A join in progress \
@@ -97,7 +101,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed.
-pub fn run<H: BootstrapHost + PeerFiles + Machines>(
+pub fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -112,7 +116,7 @@ pub fn run<H: BootstrapHost + PeerFiles + Machines>(
 }
 
 fn join(
-    node: &Node<impl BootstrapHost>,
+    node: &Node<impl BootstrapHost + SegmentHost>,
     args: &Args,
     nodes: &[NodeFacts],
 ) -> Result<Outcome, Failure> {

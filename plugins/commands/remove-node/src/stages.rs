@@ -1,10 +1,11 @@
 //! The manifest and the plan.
-use crate::{check, remove, repair};
+use crate::{check, remove};
 use quorate_lifecycle::Paths;
-use quorate_membership::{MembershipHost, flags, nodes, seeds, start_block, text};
+use quorate_membership::{MembershipHost, disk, flags, nodes, seeds, start_block, text};
+use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
-    NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Repairs, RingChange, Stage,
+    NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, ResultNote, RingChange, Stage,
 };
 
 #[derive(Arguments)]
@@ -22,8 +23,10 @@ struct RemoveOptions {
 pub fn manifest() -> Manifest {
     let mut arguments = RemoveOptions::describe();
     arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
+    arguments.push(flags::accept_fewer_replicas());
     arguments.extend([flags::assume_stopped(), flags::keep_seeds(), flags::stall_after()]);
     arguments.push(Paths::argument());
+    arguments.extend(embedded::basic_arguments());
     let summary = "Remove a dead node and restore its replicas";
     Manifest {
         arguments,
@@ -42,6 +45,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let (args, all) = (Args::new(context.arguments.clone()), &context.nodes);
     let options = RemoveOptions::read(&args)?;
     Paths::check(&args)?;
+    embedded::check_plan(context)?;
     nodes::require_all_targets(context)?;
     if !options.no_repair && !args.texts("also-dead")?.is_empty() {
         return Err(Failure::usage(
@@ -68,6 +72,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     });
     stages.push(Stage {
         select: coordinator,
+        notes: Vec::from_iter(
+            options.no_repair.then(|| ResultNote::next_step("run `quorate repair`")),
+        ),
+        accept_fewer_replicas: flags::fewer_replicas(&args)?,
         change: Some(RingChange {
             dead: dead.map(|dead| dead.key.clone()),
             ..flags::ring_change(ChangeKind::Remove, context)?
@@ -77,8 +85,13 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
              remove-node` follows or restarts the removal. Once it is gone, run `quorate repair`."
                 .into(),
         ),
-        ..Stage::new("remove", "Run nodetool removenode; the other replicas stream the data")
+        ..Stage::new(
+            "remove",
+            "Run nodetool removenode; the other replicas stream the data. Until a repair has \
+             ended, even QUORUM reads may miss writes",
+        )
     });
+    // Each range comes from one replica, and Cassandra completes a removal even if streams fail.
     stages.extend((!options.no_repair).then(|| Stage {
         select: nodes::select(all.iter().filter(|node| nodes::is_normal(node))),
         refresh: true,
@@ -87,7 +100,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if_stopped: Some(
             "The node is removed. Reads may miss rows until `quorate repair` has run.".into(),
         ),
-        ..Stage::at_once("repair", "Repair each node's primary ranges, one repair per replica")
+        ..Stage::at_once("repair", "Repair each node's primary ranges, one segment per replica")
     }));
     Ok(PlanDocument { stages })
 }
@@ -106,10 +119,13 @@ fn dead_node<'a>(all: &'a [NodeFacts], name: &str) -> Result<&'a NodeFacts, Fail
 ///
 /// # Errors
 /// The step that failed, and what to do next.
-pub fn run<H: MembershipHost + Repairs>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: MembershipHost + SegmentHost>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     let (options, stage) = (RemoveOptions::read(args)?, node.context().stage.as_str());
     if stage == "repair" {
-        return repair::run(node);
+        return embedded::all_primary_ranges(node);
     }
     let all = node.host().topology()?.nodes;
     let dead = nodes::resolve(&all, "node", &options.node)?;
@@ -117,6 +133,7 @@ pub fn run<H: MembershipHost + Repairs>(node: &Node<H>, args: &Args) -> Result<O
         "seeds" => seeds::run_removal(node, args, &all, &[dead]),
         start_block::STAGE => start_block::block_dead(node, args),
         "remove" => {
+            disk::check_receivers(node, args, &all, dead, options.disk_margin)?;
             remove::run(node, args, &all, dead)?;
             let todo = if options.no_repair { "; now run `quorate repair`" } else { "" };
             Ok(Outcome::done(format!("removed {}{todo}", dead.address)))

@@ -1,9 +1,9 @@
 //! The command against a scripted host.
-use crate::{remove, repair};
+use crate::remove;
 use quorate_membership::testing::{plan_context, ring};
 use quorate_sdk::{
-    CallError, Node, NodeFacts, Outcome, PlanContext, Stage,
-    testing::{Reply, Scripted, args, exit, facts, ok, printed},
+    CallError, PlanContext, Stage,
+    testing::{Reply, Scripted, args, exit, ok, printed},
 };
 use serde_json::{Value, json};
 
@@ -52,6 +52,14 @@ fn second_dead_node_rules_out_the_repair() {
 }
 
 #[test]
+fn removal_accepts_fewer_replicas_of_named_keyspaces() {
+    let stages = plan(json!({"node": "n2", "accept-fewer-replicas": ["shop"]})).unwrap();
+    let removal = stages.iter().find(|stage| stage.change.is_some()).unwrap();
+    assert_eq!(removal.accept_fewer_replicas, ["shop"]);
+    assert!(plan(json!({"node": "n2", "accept-fewer-replicas": ["a b"]})).is_err());
+}
+
+#[test]
 fn follows_removal_that_outlives_nodetool() {
     let end = run_remove(&[
         gossip("NORMAL"),
@@ -96,19 +104,8 @@ fn refuses_node_that_is_being_replaced() {
 }
 
 #[test]
-fn repair_lists_ranges_before_4_0() {
-    let ranges = [("1", "2", "n2"), ("5", "6", "n3")]
-        .map(|(start, end, other)| json!({"start": start, "end": end, "replicas": ["n1", other]}));
-    let host = Scripted::new([
-        ("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": 2}]))),
-        ("ranges shop", Reply::Json(json!(ranges))),
-        ("claim n1 n2 n3", Reply::Json(json!({}))),
-        ("nodetool repair -full -st 1 -et 2,5:6 shop", printed("Repair completed successfully")),
-        ("repairs add shop", Reply::Json(Value::Null)),
-        ("release 0", Reply::Json(Value::Null)),
-    ]);
-    let facts = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
-    let node = Node::new(host.clone(), facts, host.node("UN").context().clone());
-    assert_eq!(repair::run(&node), Ok(Outcome::done("repaired 1 keyspace")));
-    assert_eq!(host.repaired()[0].ranges.len(), 2);
+fn plan_warns_of_stale_reads_and_checks_the_pace() {
+    let stages = plan(json!({"node": "id2"})).unwrap();
+    assert!(stages.iter().any(|stage| stage.summary.contains("QUORUM reads may miss")));
+    assert!(plan(json!({"node": "id2", "intensity": "2"})).unwrap_err().contains("--intensity"));
 }

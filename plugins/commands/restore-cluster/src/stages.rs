@@ -42,7 +42,7 @@ pub fn manifest() -> Manifest {
         dc_parallel: true,
         cluster_change: Some(ClusterChange::Create),
         lighter_stages: own.into_iter().chain(shared).map(Into::into).collect(),
-        programs: vec!["service".into()],
+        programs: vec!["service".into(), "systemctl".into()],
         optional_cql: true,
         permissions: vec![
             Permission::ChangeRing,

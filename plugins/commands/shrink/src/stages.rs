@@ -2,7 +2,7 @@
 use crate::check;
 use quorate_departure as departure;
 use quorate_lifecycle::Paths;
-use quorate_membership::{MembershipHost, flags, machines, nodes, seeds, text};
+use quorate_membership::{MembershipHost, disk, flags, machines, nodes, seeds, text};
 use quorate_sdk::{
     Args, Argument, Arguments, ChangeKind, Cql, CqlChange, Failure, Impact, Machines, Manifest,
     Node, NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Shell, Stage,
@@ -104,11 +104,15 @@ fn leavers<'a>(all: &'a [NodeFacts], names: &[String]) -> Result<Vec<&'a NodeFac
         );
         return Err(Failure::new("refused", message));
     }
-    // A decommission that has begun holds all others, so it has to finish first.
+    put_running_first(&mut leavers);
+    Ok(leavers)
+}
+
+/// A decommission that has begun holds all others, so it has to finish first.
+fn put_running_first(leavers: &mut [&NodeFacts]) {
     if let Some(index) = leavers.iter().position(|node| node.state.0 == "UL") {
         leavers[..=index].rotate_right(1);
     }
-    Ok(leavers)
 }
 
 /// Runs one node's part of a stage.
@@ -124,12 +128,17 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
         return machines::run(node);
     }
     let all = node.host().topology()?.nodes;
-    let leavers = nodes::resolve_all(&all, "node", &options.node)?;
+    let mut leavers = nodes::resolve_all(&all, "node", &options.node)?;
+    put_running_first(&mut leavers);
     match stage {
         "stop" => departure::stop(node, args, &all, &leavers),
-        "leave" => departure::leave_with_cql(node, &all, &leavers),
+        "leave" => {
+            disk::check_receivers(node, args, &all, node.facts(), options.disk_margin)?;
+            departure::leave_with_cql(node, &all, &leavers)
+        }
         "seeds" => seeds::run_removal(node, args, &all, &leavers),
         _ if nodes::contains(&leavers, node.facts()) => {
+            check::disk(node, args, &leavers, options.disk_margin)?;
             departure::check_transfers(node)?;
             departure::check_leaver(node, args, &all, &leavers)
         }

@@ -35,3 +35,16 @@ fn disk_must_hold_load_of_local_leavers() {
     assert!(check(51, "LOAD:1:4096.0").unwrap_err().message.starts_with("not enough disk"));
     assert!(check(1, "heartbeat:1").unwrap_err().message.contains("the load of 192.0.2.3"));
 }
+
+#[test]
+fn leaver_needs_room_only_for_earlier_leavers() {
+    let nodes = ring(&["UN", "UN", "UN"]);
+    let load = printed("= 192.0.2.2 LOAD:1:4096.0");
+    let mut calls = vec![("script [] gossip 192.0.2.2 {quorate:nodetool}", load)];
+    calls.extend(yaml_calls("data_file_directories: [/a]\n"));
+    calls.push(("script [] free /a", printed("= 3\n")));
+    let node = Scripted::new(calls).node("UN");
+    let check = |order: [usize; 3]| check::disk(&node, &args([]), &order.map(|at| &nodes[at]), 100);
+    assert!(check([0, 1, 2]).is_ok());
+    assert_eq!(check([1, 0, 2]).unwrap_err().code, "disk");
+}

@@ -9,11 +9,10 @@ use crate::{
     server::{self, UpgradeHost},
     trial,
 };
-use quorate_lifecycle::{Paths, Release, check_tag, free_bytes, repairs_by_itself};
-use quorate_sdk::{Condition, Failure, Node, NodeFactsExt, OnLost, Outcome};
-
-/// Bytes that each data directory needs for the flushes of the snapshot and of the drain.
-const MIN_FREE_BYTES: u64 = 1 << 30;
+use quorate_lifecycle::{
+    Paths, Release, check_tag, clear_snapshot, repairs_by_itself, require_no_start_limit,
+};
+use quorate_sdk::{Condition, Failure, Node, NodeFactsExt, Outcome};
 
 /// A node's progress towards the new release.
 pub(crate) enum UpgradeState {
@@ -112,13 +111,9 @@ pub(crate) fn check(
         UpgradeState::NotStarted(record) => record,
     };
     options.service.check(node)?;
+    require_no_start_limit(node.host(), &format!("{}/cassandra-env.sh", record.paths.conf_dir))?;
     warn_of_repairs(node)?;
-    let mut obstacles = Vec::new();
-    for dir in &record.layout.data {
-        if free_bytes(node, dir)? < MIN_FREE_BYTES {
-            obstacles.push(format!("less than 1 GiB is free in {dir}"));
-        }
-    }
+    let mut obstacles = data::describe_full_disks(node, &record)?;
     let (installer, java) = (&options.installer, JavaFacts::find(node, &record)?);
     obstacles.extend(installer.describe_misplaced_files(node, &record.target(&record.to))?);
     if installer.config_script.is_none() {
@@ -192,7 +187,7 @@ pub(crate) fn snapshot(
         }
         UpgradeState::NotStarted(record) => record,
     };
-    take_snapshot(node, &record.tag, node.context().attempt > 1)?;
+    take_snapshot(node, &record, node.context().attempt > 1)?;
     refuse(node, options, data::describe_date_tiered(node, &record)?.map(StartupFinding::certain))?;
     Ok(Outcome::done(format!("took the snapshot {}", record.tag)))
 }
@@ -215,16 +210,21 @@ pub(crate) fn ensure_snapshot(
     match data::require_snapshot(node, record) {
         Err(failure) if failure.code == "exit" => {
             node.warn(&format!("the snapshot {} is missing; taking it now", record.tag));
-            take_snapshot(node, &record.tag, true)
+            take_snapshot(node, record, true)
         }
         end => end,
     }
 }
 
-fn take_snapshot(node: &Node<impl UpgradeHost>, tag: &str, again: bool) -> Result<(), Failure> {
+fn take_snapshot(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+    again: bool,
+) -> Result<(), Failure> {
+    let tag = record.tag.as_str();
     // Cassandra refuses a tag of which a part is left.
     if again {
-        node.nodetool(["clearsnapshot", "-t", tag]).on_lost(OnLost::Again).internal().check()?;
+        clear_snapshot(node, tag, &record.layout.data)?;
     }
     node.nodetool(["snapshot", "-t", tag]).internal().check().map(drop)
 }

@@ -4,22 +4,23 @@
 //! must know of. `started` is written only while the directories are empty, so it proves that their
 //! content is this job's. That content is moved only with evidence that the node has not joined.
 use crate::{
-    config_edits::{JOIN_PROPERTIES, enable_bootstrap, is_true, remove_join_properties, setting},
+    config_edits::{enable_bootstrap, remove_join_properties},
     config_files::{GOSSIPING_SNITCH, RACK_FILE, snitch},
     dead_schemas,
     donor::choose_donor,
+    first_start::{self, join_properties},
     installation::{
-        ENV_FILE, Installation, MAX_FILE_BYTES, disk_problem, edit_file, edit_yaml, in_file,
-        old_data_problems, refuse_problems, utf8,
+        ENV_FILE, Installation, disk_problem, edit_file, edit_yaml, in_file, old_data_problems,
+        read_own, refuse_problems,
     },
     preflight::GossipFacts,
     rack_check::{RackCheck, WRONG_RACK},
     restarts::{JoinHistory, reset_mark, set_reset_option},
     scripts::{BootstrapHost, probe, record, storage},
-    start_at_boot,
+    start_at_boot, token_settings,
     watch::{LogEvents, STREAM_FAILED, await_join},
 };
-use quorate_confedit::{env, properties};
+use quorate_confedit::env;
 use quorate_lifecycle::{Line, Release, ScriptReport, StartLimits};
 use quorate_membership::{
     counters,
@@ -125,7 +126,11 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
                 locked.push(path);
             }
         }
-        let mut problems = Vec::new();
+        let mut problems = self.place_problems()?;
+        let peer = choose_donor(self.nodes, node.facts())?;
+        if let Some(count) = token_settings::count_in_ring(node, peer, node.facts())? {
+            problems.extend(token_settings::count_problem(own, &count));
+        }
         if !locked.is_empty() {
             problems.push(format!("cannot change {} (try --sudo)", locked.join(", ")));
         }
@@ -380,7 +385,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             self.append(&[format!("seeds {}", old.join(","))])?;
         }
         edit_yaml(self.node, &path, &|yaml| enable_bootstrap(yaml, &seeds))?;
-        for (_, file) in properties_among(&self.jvm_options()?, &JOIN_PROPERTIES) {
+        for (_, file) in join_properties(&self.jvm_options()?, false) {
             edit_file(self.node, file, &remove_join_properties)?;
         }
         Ok(())
@@ -390,40 +395,32 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
     /// data. A script or a configuration manager may have changed the files.
     fn check_configuration(&mut self) -> Result<(), Failure> {
         self.own = Installation::read(self.node, self.own.paths.clone())?;
-        let (yaml, path, safe) = (&self.own.yaml, &self.own.paths.yaml, self.safe_seeds()?);
-        let mut problems = Vec::new();
-        for seed in yaml.seeds().map_err(in_file(path))? {
-            if !safe.iter().any(|it| it == seed) {
-                problems.push(format!(
-                    "the seed {seed} in {path} is this node, the replaced one or an unknown name; \
-                     a node that is its own seed joins without its data"
-                ));
-            }
-        }
-        if setting(yaml, "auto_bootstrap").is_some_and(|value| !is_true(value)) {
-            problems.push(format!("auto_bootstrap is off in {path}, so the node would join empty"));
-        }
-        if setting(yaml, "cluster_name").unwrap_or("Test Cluster") != self.node.context().cluster {
-            problems.push(format!("cluster_name in {path} is not this cluster's"));
-        }
-        if snitch(yaml) == GOSSIPING_SNITCH {
-            let (path, host) = (self.own.conf_file(RACK_FILE), self.node.facts());
-            let text = utf8(&path, self.node.host().read(&path, MAX_FILE_BYTES)?.bytes)?;
-            for (key, planned) in [("dc", &host.data_center), ("rack", &host.rack)] {
-                if properties::get(&text, key).map_err(in_file(&path))?.as_ref() != Some(planned) {
-                    problems.push(format!("{path} must have {key}={planned}"));
-                }
-            }
-        }
-        let mut forbidden = JOIN_PROPERTIES.to_vec();
+        let mut problems = first_start::seed_problems(&self.own, &self.safe_seeds()?)?;
+        problems.extend(first_start::bootstrap_problem(&self.own));
+        problems.extend(self.place_problems()?);
+        problems.extend(token_settings::list_problem(&self.own));
         if self.is_closed() {
             problems.extend(self.own.open_port_problem(matches!(self.kind, JoinKind::First)));
-            forbidden.extend(["start_native_transport", "start_rpc"]);
         }
-        for (name, file) in properties_among(&self.jvm_options()?, &forbidden) {
-            problems.push(format!("{file} sets -Dcassandra.{name} (remove it)"));
-        }
+        let options = self.jvm_options()?;
+        let properties = join_properties(&options, self.is_closed());
+        problems.extend(properties.into_iter().map(first_start::property_problem));
         refuse_problems(&problems)
+    }
+
+    /// Describes the settings that would put the node into another cluster or rack.
+    fn place_problems(&self) -> Result<Vec<String>, Failure> {
+        let (node, own) = (self.node, &self.own);
+        let mut problems = Vec::from_iter(first_start::name_problem(own, &node.context().cluster));
+        if snitch(&own.yaml) == GOSSIPING_SNITCH {
+            let path = own.conf_file(RACK_FILE);
+            problems.extend(first_start::rack_problems(
+                &path,
+                &read_own(node, &path)?,
+                node.facts(),
+            )?);
+        }
+        Ok(problems)
     }
 
     fn move_data_aside(&mut self) -> Result<(), Failure> {
@@ -552,13 +549,4 @@ pub fn stays_out(node: &Node<impl BootstrapHost>, failure: Failure) -> Failure {
         node.context().job
     );
     Failure { code: STAYS_OUT.into(), message, ..failure }
-}
-
-/// Returns the name and the file of each system property with one of these names.
-fn properties_among<'a>(
-    options: &'a ScriptReport,
-    names: &[&str],
-) -> impl Iterator<Item = (&'a str, &'a str)> {
-    let properties = options.values("property").filter_map(|line| line.split_once(' '));
-    properties.filter(|(name, _)| names.contains(name))
 }

@@ -8,12 +8,19 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod config_checks;
 mod config_edits;
 mod config_files;
+#[cfg(all(test, target_os = "linux"))]
+mod config_tests;
 mod dc_settings;
 mod dead_schemas;
+mod directories;
 mod donor;
 pub mod first_node;
+mod first_start;
+mod host_addresses;
+mod identity;
 mod installation;
 mod join;
 pub mod new_cluster;
@@ -29,7 +36,12 @@ pub mod restored;
 mod script_tests;
 mod scripts;
 mod start_at_boot;
+#[cfg(all(test, target_os = "linux"))]
+mod storage_tests;
 pub mod temporary_seed;
+#[cfg(all(test, target_os = "linux"))]
+mod test_hosts;
+mod token_settings;
 mod tokens;
 mod watch;
 

@@ -1,21 +1,25 @@
 //! Starts a node from the files of a backup, without streaming.
 use crate::{
     config_edits::{is_true, setting},
+    directories,
+    first_start::short_value,
     installation::{Installation, MUST_STOP, edit_yaml, old_data_problems, refuse_problems},
-    new_cluster::ACCOUNT,
     new_dc,
     preflight::installed_releases,
-    prepare::find_paths,
-    scripts::{BootstrapHost, storage},
-    start_at_boot,
+    prepare::{find_installation, find_paths},
+    scripts::BootstrapHost,
+    start_at_boot, token_settings,
     watch::{LogEvents, await_join},
 };
+use quorate_confedit::{Refusal, Yaml};
+use quorate_install::Installer;
 use quorate_lifecycle::{Paths, Release};
+use quorate_membership::start_block;
 use quorate_sdk::{Args, Condition, Failure, Node};
 use quorate_service::Service;
 
 /// Cassandra exits on a key that it does not know, and names that key in its log.
-pub(crate) const BLOCK_KEY: &str = "being_restored_by_quorate_job";
+const BLOCK_KEY: &str = "being_restored_by_quorate_job";
 const DATA_KEY: &str = "data_file_directories";
 
 /// Checks that Cassandra is stopped, and returns the installed release.
@@ -31,12 +35,21 @@ pub fn check_stopped(
     installed_releases(node, &own.paths)?.pop().ok_or_else(unknown)
 }
 
+/// Checks that every link leads to its disk, and that restored files would belong to Cassandra.
+pub fn check_directories(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+) -> Result<(), Failure> {
+    directories::check_restorable(node, own)
+}
+
 /// Gives Cassandra's account the directories that are missing or belong to root, as on a new disk.
+/// Makes the checks of [`check_directories`] first.
 pub fn create_directories(
     node: &Node<impl BootstrapHost>,
     own: &Installation,
 ) -> Result<(), Failure> {
-    storage(node, "creating the directories", &["create", ACCOUNT], &own.directories()?).map(drop)
+    directories::prepare_restore(node, own)
 }
 
 /// Checks that Cassandra is stopped and has no data.
@@ -81,6 +94,50 @@ pub fn block_start(node: &Node<impl BootstrapHost>, own: &Installation) -> Resul
     })
 }
 
+/// Removes the keys with which an earlier job has blocked a host that has no data now.
+pub(crate) fn remove_blocks(yaml: &mut Yaml) -> Result<(), Refusal> {
+    yaml.unset(start_block::KEY)?;
+    yaml.unset(BLOCK_KEY)
+}
+
+/// Checks that a new host's settings fit a node of the backup. Before the stage `download`, it
+/// passes if an install or a script may still change them.
+pub fn check_new_host(
+    node: &Node<impl BootstrapHost>,
+    args: &Args,
+    token_count: usize,
+    partitioner: Option<&str>,
+    storage_mode: Option<&str>,
+) -> Result<(), Failure> {
+    let (installer, is_kept) = (Installer::read(args)?, args.flag("keep-config")?);
+    let is_given = args.texts("set")?.iter().any(|text| text.starts_with("partitioner="));
+    let class = partitioner.and_then(|name| name.rsplit('.').next()).filter(|_| !is_given);
+    let may_change = installer.has_method() || installer.config_script.is_some();
+    if may_change && node.context().stage != "download" {
+        return Ok(());
+    }
+    let own = match find_installation(node, args) {
+        // The stage `check` says how to install Cassandra.
+        Err(failure) if failure.code == "exit" => return Ok(()),
+        found => found?,
+    };
+    let (path, mut problems) = (&own.paths.yaml, Vec::new());
+    if let Some(class) = class.filter(|_| short_value(&own.yaml, "partitioner") != class) {
+        problems
+            .push(format!("{path} needs the backup's partitioner: add --set partitioner={class}"));
+    }
+    // The job could set these, but a configuration manager would undo that.
+    if is_kept {
+        problems.extend(token_settings::count_problem(&own, &token_count.to_string()));
+        let mode = setting(&own.yaml, "storage_compatibility_mode").unwrap_or("CASSANDRA_4");
+        let wanted = storage_mode.filter(|wanted| !wanted.eq_ignore_ascii_case(mode));
+        problems.extend(
+            wanted.map(|mode| format!("{path} must have storage_compatibility_mode: {mode}")),
+        );
+    }
+    refuse_problems(&problems)
+}
+
 /// Makes a new host take these tokens without a bootstrap. Returns the changed installation.
 pub fn configure(
     node: &Node<impl BootstrapHost>,
@@ -94,7 +151,7 @@ pub fn configure(
     }
     edit_yaml(node, &own.paths.yaml, &|yaml| {
         yaml.set("num_tokens", &tokens.len().to_string())?;
-        yaml.set("initial_token", &format!("'{}'", tokens.join(",")))?;
+        token_settings::set_for_job(yaml, tokens)?;
         yaml.set("auto_bootstrap", "false")?;
         storage_mode.map_or(Ok(()), |mode| yaml.set("storage_compatibility_mode", mode))
     })?;

@@ -23,8 +23,7 @@ pub fn manifest() -> Manifest {
     let mut arguments = vec![argument("from", ArgumentKind::Text, from)];
     arguments.extend(options::arguments());
     arguments.push(Argument { conflicts, ..argument("finish", ArgumentKind::Text, finish) });
-    let manifest = planning::manifest("add-dc", "Add a data center", arguments, &stages::LIGHTER);
-    Manifest { programs: vec!["service".into()], ..manifest }
+    planning::manifest("add-dc", "Add a data center", arguments, &stages::LIGHTER)
 }
 
 /// Plans the checks, the joins, the rebuild, the repair and the opening.

@@ -1,6 +1,6 @@
 //! The stage `stop`: keeps a node that has left from starting again.
 use crate::{leave::DECOMMISSIONED, wipe::Wipe};
-use quorate_membership::{MembershipHost, probe};
+use quorate_membership::{MembershipHost, probe, start_block};
 use quorate_sdk::{Args, Failure, Node, Outcome, Shell};
 use quorate_service::Service;
 
@@ -11,7 +11,8 @@ pub(crate) fn run<H: MembershipHost + Shell>(
     wipe: Option<Wipe>,
 ) -> Result<Outcome, Failure> {
     // The job may be continued much later, when the machine has become a node again.
-    if let Some(mode) = probe::mode(node, node.facts())?.filter(|mode| mode != DECOMMISSIONED) {
+    let mode = probe::mode(node, node.facts())?;
+    if let Some(mode) = mode.as_ref().filter(|mode| *mode != DECOMMISSIONED) {
         let message =
             format!("Cassandra was not stopped, because its mode is {mode}, not {DECOMMISSIONED}");
         return Err(Failure::new("refused", message));
@@ -26,6 +27,14 @@ pub(crate) fn run<H: MembershipHost + Shell>(
              at the next boot"
         ));
         summary = "stopped, but the service is not disabled".into();
+    }
+    // Cassandra records its decommission a ring delay after it has left. If it ended before that,
+    // its next start takes the old tokens again, with outdated data.
+    if mode.is_none() && wipe.is_none() {
+        match start_block::block_dead(node, args)? {
+            Outcome::Done(_) => summary += "; Cassandra cannot start",
+            _ => summary += "; it must never start with its old data",
+        }
     }
     if let Some(wipe) = wipe {
         summary += &match wipe.apply(node)?.as_slice() {

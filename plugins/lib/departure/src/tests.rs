@@ -106,6 +106,26 @@ fn reports_service_that_stays_enabled() {
 }
 
 #[test]
+fn node_that_ended_by_itself_cannot_start_again() {
+    let facts_of_file = serde_json::to_value(quorate_sdk::FileFacts::default()).unwrap();
+    let [(_, paths), read] = <[Call; 2]>::try_from(yaml_calls("cluster_name: test\n")).unwrap();
+    let host = Scripted::new([
+        mode("stopped"),
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", Reply::Node(facts("--"))),
+        ("shell systemctl disable cassandra", ok()),
+        ("peer-script n1 [] paths  stopped", paths),
+        mode("stopped"),
+        ("peer-script n1 [] running /c", printed("no\n")),
+        read.clone(),
+        read,
+        ("write /c/cassandra.yaml", Reply::Json(facts_of_file)),
+    ]);
+    let end = stop::run(&host.node("--"), &args([]), None);
+    assert_eq!(end, Ok(Outcome::done("stopped and disabled; Cassandra cannot start")));
+}
+
+#[test]
 fn never_stops_a_serving_node() {
     let node = Scripted::new([mode("NORMAL")]).node("--");
     assert_eq!(stop::run(&node, &args([]), None).unwrap_err().code, "refused");

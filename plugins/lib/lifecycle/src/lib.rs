@@ -11,6 +11,7 @@ mod repairs;
 mod report;
 mod schema_snapshot;
 pub mod settings;
+mod snapshots;
 mod start;
 mod start_limits;
 
@@ -23,5 +24,6 @@ pub use repairs::{
 };
 pub use report::ScriptReport;
 pub use schema_snapshot::with_schema_snapshot;
+pub use snapshots::clear_snapshot;
 pub use start::{Started, start_limit_ms, try_start};
-pub use start_limits::{StartLimit, StartLimits, without_start_limits};
+pub use start_limits::{StartLimit, StartLimits, require_no_start_limit, without_start_limits};

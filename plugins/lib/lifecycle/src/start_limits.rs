@@ -64,6 +64,23 @@ pub fn without_start_limits(text: &str) -> String {
     text.split_inclusive('\n').filter(|line| !line.contains(COMMENT)).collect()
 }
 
+/// Checks that a cassandra-env.sh has no limit, before a command that may replace the file.
+///
+/// # Errors
+/// Code `refused`: it has one. Else the file exists, and cannot be read.
+pub fn require_no_start_limit(host: &impl Files, path: &str) -> Result<(), Failure> {
+    let bytes = match host.read(path, MAX_FILE_BYTES) {
+        Err(error) if error.code == "absent" => return Ok(()),
+        content => content?.bytes,
+    };
+    if !String::from_utf8_lossy(&bytes).contains(COMMENT) {
+        return Ok(());
+    }
+    let why = "its lines with `# quorate until-` protect a node that is not repaired yet: finish \
+               the job that added them first";
+    Err(Failure::new("refused", why).because(path))
+}
+
 fn closes_clients(line: &str) -> bool {
     !line.starts_with('#') && line.contains(&format!("\" # quorate {UNTIL_REPAIRED}"))
 }

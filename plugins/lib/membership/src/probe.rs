@@ -3,8 +3,12 @@ use quorate_sdk::{
     Call, Failure, Host, NODETOOL_CALL, Node, NodeFacts, OnLost, PeerScript, Script,
 };
 
-const PROBE: &str =
-    concat!("#!/bin/sh\n", include_str!("../../lifecycle/src/daemon.sh"), include_str!("probe.sh"));
+const PROBE: &str = concat!(
+    "#!/bin/sh\n",
+    include_str!("../../lifecycle/src/daemon.sh"),
+    include_str!("../../lifecycle/src/volumes.sh"),
+    include_str!("probe.sh")
+);
 /// A Cassandra that hangs may accept a JMX connection and never answer.
 const TIMEOUT_MS: u64 = 120_000;
 
@@ -89,7 +93,8 @@ pub fn removal_status<H: Host + Script + PeerScript>(
     Ok(status.filter(|status| !status.starts_with("No ")))
 }
 
-/// Returns the free space of these directories together. Each file system counts once.
+/// Returns the free space of these directories together. Each file system counts once. With
+/// keyspaces or tables on other disks, the one that would be full first sets the limit.
 ///
 /// # Errors
 /// A directory does not exist, or `df` prints no number.

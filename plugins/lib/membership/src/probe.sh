@@ -8,7 +8,7 @@
 #   data-setting YAML                the lines of data_file_directories, without comments
 #   locked DIRECTORY...              those whose content this account cannot rename
 # The filters run here, because nodetool's output in a large cluster is too long for the journal.
-# It runs after daemon.sh.
+# It runs after daemon.sh and volumes.sh.
 # shellcheck shell=sh
 set -u
 
@@ -90,6 +90,10 @@ resolve)
     done
     ;;
 free)
+    if [ -n "$(data_volumes "$@")" ]; then
+        room_with_volumes "$@" | sed 's/^/= /'
+        exit
+    fi
     output=$(LC_ALL=C df -Pk "$@") || exit
     printf '%s\n' "$output" | awk '!seen[$1]++' | sed -nE 's/.* ([0-9]+) +[0-9]+% +\/.*/= \1/p'
     ;;

@@ -6,7 +6,7 @@ pub use quorate_sdk::words::split;
 
 use quorate_sdk::{
     Args, Argument, Condition, Failure, Finished, Host, Node, NodeFacts, NodeFactsExt, Nodetool,
-    OnLost, ServiceCommand, Shell,
+    OnLost, PeerScript, ServiceCommand, Shell,
 };
 
 /// Closes clients' connections at once; a drain of 5.0 first refuses requests on them for a tenth
@@ -165,24 +165,57 @@ impl Service {
     /// # Errors
     /// `systemctl` fails, or `--service` is the operator's own program.
     pub fn disable<H: Host + Shell>(&self, node: &Node<H>) -> Result<(), Failure> {
+        self.run_systemctl(node, "disable")
+    }
+
+    /// Makes the service start at boot. The manifest must name the program `systemctl`.
+    ///
+    /// # Errors
+    /// Those of [`disable`](Self::disable).
+    pub fn enable<H: Host + Shell>(&self, node: &Node<H>) -> Result<(), Failure> {
+        self.run_systemctl(node, "enable")
+    }
+
+    /// Returns whether the service starts at boot on the node with this key. Returns `None` if
+    /// systemd does not decide that.
+    ///
+    /// # Errors
+    /// The node can't be reached.
+    pub fn is_enabled_on<H: Host + PeerScript>(
+        &self,
+        node: &Node<H>,
+        key: &str,
+    ) -> Result<Option<bool>, Failure> {
+        let Some(mut argv) = self.systemctl_argv("is-enabled") else { return Ok(None) };
+        // The query needs no privilege, and a sudo rule may allow only the stop and the start.
+        let program = argv.iter().position(|word| word != "sudo" && !word.starts_with('-'));
+        if let Some(program) = program.filter(|at| argv[*at].ends_with("systemctl")) {
+            argv.drain(..program);
+        }
+        let query = node.peer_script(key, "#!/bin/sh\nexec \"$@\"\n", argv);
+        Ok(match query.finish()?.stdout.last_line().as_deref() {
+            Some("enabled") => Some(true),
+            Some("disabled") => Some(false),
+            _ => None,
+        })
+    }
+
+    fn run_systemctl<H: Host + Shell>(&self, node: &Node<H>, verb: &str) -> Result<(), Failure> {
         let unknown = || Failure::new(REFUSED, "--service uses neither systemctl nor service");
-        let argv = self.disable_argv().ok_or_else(unknown)?;
+        let argv = self.systemctl_argv(verb).ok_or_else(unknown)?;
         node.shell(argv).on_lost(OnLost::Again).internal().check().map(drop)
     }
 
     /// Returns `None` for an operator's own program, which need only know `stop` and `start`.
-    fn disable_argv(&self) -> Option<Vec<String>> {
-        let argv = self.argv("disable");
+    fn systemctl_argv(&self, verb: &str) -> Option<Vec<String>> {
+        let argv = self.argv(verb);
         let words: Vec<_> = argv.iter().map(String::as_str).collect();
         match words[..] {
-            [
-                ref prefix @ ..,
-                "service" | "/sbin/service" | "/usr/sbin/service",
-                name,
-                "disable",
-            ] => Some(
-                prefix.iter().chain(&["systemctl", "disable", name]).map(|&it| it.into()).collect(),
-            ),
+            [ref prefix @ .., "service" | "/sbin/service" | "/usr/sbin/service", name, last]
+                if last == verb =>
+            {
+                Some(prefix.iter().chain(&["systemctl", verb, name]).map(|&it| it.into()).collect())
+            }
             _ => words
                 .iter()
                 .any(|word| word.rsplit('/').next() == Some("systemctl"))
@@ -292,7 +325,10 @@ mod tests {
             ("docker {verb} cassandra", None),
         ] {
             let service = Service::read(&args([("service", template.into())])).unwrap();
-            assert_eq!(service.disable_argv().map(|it| it.join(" ")).as_deref(), expected);
+            assert_eq!(
+                service.systemctl_argv("disable").map(|it| it.join(" ")).as_deref(),
+                expected
+            );
         }
     }
 }

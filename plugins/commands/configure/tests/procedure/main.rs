@@ -307,3 +307,14 @@ fn upload_cannot_open_an_unrepaired_node() {
     node.state().set("/c/cassandra-env.sh", closed);
     assert_contains(&node.run("check", &args), "not repaired yet");
 }
+
+#[test]
+fn upload_cannot_unblock_a_start() {
+    for key in
+        ["deleted_by_quorate_job", "being_restored_by_quorate_job", "quorate_flatten_unfinished"]
+    {
+        let (node, args) = (machine(), json!({"file": file("num_tokens: 4", "cassandra.yaml")}));
+        node.state().set("/c/cassandra.yaml", &format!("num_tokens: 4\n{key}: job\n"));
+        assert_contains(&node.run("check", &args), &format!("its key {key} keeps"));
+    }
+}

@@ -180,6 +180,9 @@ impl Script for MockNode {
         words: &[String],
         request: &Request,
     ) -> Result<Finished, CallError> {
+        if String::from_utf8_lossy(text).contains("tablestats") {
+            return Ok(self.execute("echo shop t 4 0 0", &[], request));
+        }
         Ok(self.execute(&String::from_utf8_lossy(text), words, request))
     }
 }
@@ -188,7 +191,8 @@ impl Files for MockNode {
     fn read(&self, path: &str, _: u64) -> Result<Content, CallError> {
         let modified_ms = if self.file("edited-since-start").is_some() { 20_000 } else { 0 };
         let facts = FileFacts { modified_ms, replaceable: true, ..FileFacts::default() };
-        Ok(Content { bytes: fs::read(path).unwrap(), facts })
+        let bytes = fs::read(path).map_err(|error| CallError::new("absent", error.to_string()))?;
+        Ok(Content { bytes, facts })
     }
     fn write_atomic(
         &self,
@@ -228,5 +232,27 @@ impl Replicas for MockNode {
     }
     fn release(&self, _: u64) -> Result<(), CallError> {
         panic!("an upgrade claims no nodes")
+    }
+}
+
+impl Repairs for MockNode {
+    fn add_repaired(&self, _: &RepairedRanges) -> Result<(), CallError> {
+        self.write("repaired", "");
+        Ok(())
+    }
+    fn remaining(&self, _: &RepairQuery) -> Result<RemainingRanges, CallError> {
+        let range =
+            Range { start: "0".into(), end: "9".into(), replicas: vec!["n1".into(), "n2".into()] };
+        let ranges = Vec::from_iter(self.file("repaired").is_none().then_some(range));
+        Ok(RemainingRanges { ranges, ..RemainingRanges::default() })
+    }
+    fn ring(&self, _: bool) -> Result<RingState, CallError> {
+        Ok(RingState::default())
+    }
+}
+
+impl Tunables for MockNode {
+    fn changed(&self) -> Result<std::collections::BTreeMap<String, Value>, CallError> {
+        Ok([].into())
     }
 }

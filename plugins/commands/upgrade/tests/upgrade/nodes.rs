@@ -178,8 +178,8 @@ fn snapshot_rollback_stays_out_until_repaired() {
     }
     machine.sh("rm loses-server");
     machine.run("back", &args).unwrap();
-    // Before 4.0, a repair that names no data center would mark the data as repaired.
-    assert!(machine.calls().ends_with("start, repair -full -dc dc1, enablebinary"));
+    // Before 4.0, a repair that names no range would mark the data as repaired.
+    assert!(machine.calls().ends_with("start, repair -full -st 0 -et 9 shop, enablebinary"));
     assert_eq!(machine.sh("cat conf/cassandra-env.sh"), "A=1");
 }
 
@@ -289,4 +289,12 @@ fn skipped_node_blocks_irreversible_stages() {
         assert!(failure.message.contains("skipped some"), "{failure}");
     }
     assert_eq!(machine.calls(), "");
+}
+
+#[test]
+fn unrepaired_node_is_not_upgraded() {
+    let machine = MockNode::on("4.1.9");
+    machine.sh("echo 'JVM_OPTS=\"-Da=b\" # quorate until-repaired' >conf/cassandra-env.sh");
+    let failure = machine.run("check", &upgrade_args("5.0.4", "")).unwrap_err();
+    assert!(failure.message.contains("not repaired yet"), "{failure}");
 }
