@@ -45,7 +45,8 @@ async fn dead_machine_outlives_consent_and_repair() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
     let provider = TestProvider::owning_members(&env).await;
     env.kill_node(2).await;
-    env.expect_line(&replace_line(&provider), 4, "--yes-through machines").await;
+    env.expect_line(&(replace_line(&provider) + " --max-wait 0s"), 4, "--yes-through machines")
+        .await;
     assert_eq!(provider.changing_verbs(), "");
     let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
     env.sim.break_nodetool(3, Some(fault)).unwrap();
@@ -93,6 +94,9 @@ async fn no_power_off_without_dead_node_and_successor() {
     let provider = TestProvider::owning_members(&env).await;
     let line = format!("{} --yes-through join", replace_line(&provider));
     (0..3).for_each(|observer| env.sim.misreport(observer, 2, Some(false)));
+    provider.choose_no_address(true);
+    env.expect_line(&line, 3, "would use the wrong address for gossip").await;
+    provider.choose_no_address(false);
     provider.set_quota(Some(3));
     let refused = env.spawn_line(&line).finish().await;
     assert_eq!(provider.changing_verbs(), "");

@@ -13,7 +13,7 @@ async fn backed_up() -> (TestEnv, String) {
     let store = create_store(&env);
     let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();
     let source = format!("--store {store} --tag backup-{job} --host {}", env.sim.address(1));
-    (env, format!("{source} --allow-long-down --yes-through install"))
+    (env, format!("{source} --allow-long-down --max-wait 0s --yes-through install"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

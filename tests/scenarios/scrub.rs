@@ -26,8 +26,8 @@ async fn node_lacking_data_stays_out_until_repaired() {
     let fault =
         NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "error".into() };
     (0..3).for_each(|node| env.sim.break_nodetool(node, Some(fault.clone())).unwrap());
-    let flags =
-        "--mode delete --all-sstables --keyspace-name shop --table orders --yes-through delete";
+    let flags = "--mode delete --all-sstables --keyspace-name shop --table orders --max-wait 0s \
+                 --yes-through delete";
     let job = env
         .run_job("scrub", &split_args(flags))
         .await

@@ -108,6 +108,10 @@ const CREATION_FLAGS: [&str; 4] = ["provider", "provider-setting", "sudo", "dry-
 /// The shared flags in the help of other commands that use a provider. They have many of their own.
 const MACHINE_FLAGS: [&str; 4] = ["cluster", "provider-setting", "dry-run", "detach"];
 
+/// The shared flags in a help that needs room for the flags of another command.
+const FEW_FLAGS: [&str; 7] =
+    ["cluster", "seed-host", "host", "dc-filter", "sudo", "dry-run", "detach"];
+
 /// The shared flags that the help of `cluster add` and `cluster set` shows.
 const COMMON_SETTINGS: [&str; 12] = [
     "seed-host",
@@ -228,11 +232,13 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     // `run` and `par` cannot know what their program does.
     let with_impact = [&["impact"], &COMMON_FLAGS[..]].concat();
     let is_shown = |id: &str| shared.iter().any(|arg| arg.get_id() == id);
+    let borrowed = take_borrowed_flags(verb.trim_start_matches("plan "), &mut own, width);
     let names: &[&str] = match verb.trim_start_matches("plan ") {
         "run" | "par" => &with_impact,
         "cluster add" | "cluster set" => &COMMON_SETTINGS,
         _ if is_shown("provider") && !is_shown("cluster") => &CREATION_FLAGS,
         _ if is_shown("provider") => &MACHINE_FLAGS,
+        _ if !borrowed.is_empty() => &FEW_FLAGS,
         _ => &COMMON_FLAGS,
     };
     let find = |name: &&str| shared.iter().find(|arg| arg.get_long() == Some(name));
@@ -240,7 +246,6 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
         true => shared.iter().map(|arg| flag_row(arg)).collect(),
         false => names.iter().filter_map(find).map(|arg| flag_row(arg)).collect(),
     };
-    let borrowed = take_borrowed_flags(&mut own, width);
     page.push_str(&section("Commands", &subcommand_rows(command), width));
     page.push_str(&section("Options", &Vec::from_iter(own.into_iter().map(flag_row)), width));
     page.push_str(&borrowed);

@@ -58,11 +58,14 @@ pub(crate) fn repair_coordinators(hosts: &[&NodeFacts]) -> Select {
     nodes::select(local.take(if count <= MAX_FACTOR { 1 } else { count }))
 }
 
+/// The default time limit of a segment of `repair`. A new cluster's few roles are less than one.
+const REPAIR_TIMEOUT_MS: u64 = 1_800_000;
+
 /// Repairs the node's ranges of `system_auth` in all data centers.
 pub(crate) fn repair_roles(node: &Node<impl Host + Nodetool>) -> Result<Outcome, Failure> {
     let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
     words.push(AUTH.into());
-    match repair(node, &words, None) {
+    match repair(node, &words, Some(REPAIR_TIMEOUT_MS)) {
         // The operator has skipped all other hosts.
         Err(failure) if failure.message.contains("No repair is needed") => {
             Ok(Outcome::done("system_auth has only one replica"))

@@ -1,14 +1,17 @@
 //! Makes a node that was restarted during its join complete, before the cleanup deletes the former
 //! replicas' copies of the writes that it has missed.
 use quorate_bootstrap::{BootstrapHost, JoinHistory};
-use quorate_membership::repair;
+use quorate_repair::embedded::{NodeRepair, SegmentHost};
 use quorate_sdk::{Failure, Node};
 
 /// Keyspaces that have one replica by default, or whose rows are only diagnostics.
 const SYSTEM: [&str; 3] = ["system_auth", "system_distributed", "system_traces"];
 
 /// Repairs the run's node. Fails if a repair cannot bring it all writes.
-pub(crate) fn repair(node: &Node<impl BootstrapHost>, history: JoinHistory) -> Result<(), Failure> {
+pub(crate) fn repair(
+    node: &Node<impl BootstrapHost + SegmentHost>,
+    history: JoinHistory,
+) -> Result<(), Failure> {
     if history == JoinHistory::StreamedAgain {
         node.warn("Cassandra was restarted during the join, and streamed all ranges again");
     } else {
@@ -16,10 +19,8 @@ pub(crate) fn repair(node: &Node<impl BootstrapHost>, history: JoinHistory) -> R
         check_repairable(node)?;
     }
     let incomplete = "the node has joined but may lack writes, so run no cleanup before a retry";
-    match repair::all_keyspaces(node).map_err(|failure| failure.because(incomplete))?.as_str() {
-        repair::REPAIRED => Ok(()),
-        partial => Err(Failure::new("incomplete", partial).because(incomplete)),
-    }
+    let repaired = NodeRepair::new(node, "joined").all_keyspaces();
+    repaired.map(drop).map_err(|failure| failure.because(incomplete))
 }
 
 /// Refuses keyspaces with one replica. Their former replica takes no part in a repair.

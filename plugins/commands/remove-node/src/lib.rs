@@ -5,7 +5,6 @@
 
 mod check;
 mod remove;
-mod repair;
 mod stages;
 #[cfg(test)]
 mod tests;

@@ -2,11 +2,12 @@
 use crate::{all_nodes, dead_node};
 use quorate_bootstrap::{BootstrapHost, prepare};
 use quorate_membership::{flags, machines, nodes};
+use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
     Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
-    PlanDocument, Repairs, argument,
+    PlanDocument, argument,
 };
 
 /// Returns the manifest of `replace`.
@@ -26,6 +27,10 @@ pub fn manifest() -> Manifest {
         excluding(&["node"], argument("only-rack", Text, "With --all: only this rack")),
         excluding(&["node"], Argument { repeated: true, ..except }),
         excluding(
+            &["node"],
+            argument("repair-first", Flag, "With --all: repair each node before its stop"),
+        ),
+        excluding(
             &["new-hosts", "new-host"],
             argument("new-machine", Flag, "Get each new host from the provider"),
         ),
@@ -40,15 +45,16 @@ pub fn manifest() -> Manifest {
         flags::keep_seeds(),
         flags::stall_after(),
     ]);
+    arguments.extend(embedded::basic_arguments());
     let summary = "Replace a dead node, or move all nodes to new hosts";
     let on_hosts =
-        ["check", "seeds", "install", "configure", "prepare", "seeds-again", "block-old"];
+        ["check", "seeds", "install", "configure", "prepare", "repair", "seeds-again", "block-old"];
     let at_provider = [machines::FIND, "power-off", machines::CREATE, "machine"];
     Manifest {
         arguments,
         lighter_stages: on_hosts.into_iter().chain(at_provider).map(Into::into).collect(),
         programs: vec!["service".into(), "systemctl".into()],
-        permissions: vec![Permission::ChangeRing],
+        permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest("replace", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
@@ -59,6 +65,7 @@ pub fn manifest() -> Manifest {
 /// The arguments are invalid, or do not fit the ring.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
+    embedded::check_plan(context)?;
     nodes::require_all_targets(context)?;
     let has_new_host = args.flag("new-machine")? || prepare::lists_hosts(&args)?;
     for flag in ["all", "delete-machines"] {
@@ -78,7 +85,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
+pub fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {

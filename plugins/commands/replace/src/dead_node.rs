@@ -2,9 +2,10 @@
 use crate::{join, old_machine};
 use quorate_bootstrap::{BootstrapHost, prepare, temporary_seed};
 use quorate_membership::{machines, nodes, seeds, start_block};
+use quorate_repair::embedded::SegmentHost;
 use quorate_sdk::{
     Args, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
-    PlanDocument, Repairs, Stage,
+    PlanDocument, Stage,
 };
 
 const CONSEQUENCE: &str =
@@ -148,7 +149,7 @@ fn choose_host<'a>(
     }
 }
 
-pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
+pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {

@@ -1,10 +1,13 @@
 //! The stage in which a host takes over a stopped node's tokens.
 use quorate_bootstrap::{BootstrapHost, Join, JoinKind, keep_out_on_retry, prepare};
 use quorate_membership::{flags, machines, nodes, repair};
+use quorate_repair::embedded::{NodeRepair, SegmentHost};
 use quorate_sdk::{
-    Args, ChangeKind, Failure, Machines, Node, NodeFacts, Outcome, PlanContext, Repairs,
-    RingChange, Stage,
+    Args, ChangeKind, Failure, Machines, Node, NodeFacts, Outcome, PlanContext, RingChange, Stage,
 };
+
+/// Each range streams from one replica, which may not be among those that acknowledged a write.
+const STALE_READS: &str = "until the repair ends, even QUORUM reads may miss writes";
 
 /// Plans the stage `join`. The nodes are `None` in the argument check.
 pub(crate) fn stage(
@@ -17,10 +20,8 @@ pub(crate) fn stage(
     let is_in_place = dead.is_some() && host == dead;
     let summary = match args.flag("delete-machines")? {
         true => "Stream the old node's data, repair it, and delete the old machine",
-        false if is_in_place => {
-            "Stream the old node's data, repair it, and then accept clients; other nodes' reads \
-             may miss rows during the repair"
-        }
+        false if is_in_place => "Stream the old node's data, repair it, and then accept clients",
+        false if args.flag("no-repair")? => "Stream the old node's data",
         false => "Stream the old node's data, and repair it",
     };
     Ok(Stage {
@@ -28,7 +29,7 @@ pub(crate) fn stage(
         change: Some(RingChange { dead: dead.map(|dead| dead.key.clone()), ..change }),
         risks_data: true,
         without_clients: is_in_place,
-        all_ranges: is_in_place,
+        all_ranges: true,
         needs_provider: args.flag("delete-machines")?,
         if_stopped: Some(
             "an unfinished join continues without quorate, but the node may miss writes until it \
@@ -36,13 +37,13 @@ pub(crate) fn stage(
              --retry-failed` finishes both"
                 .into(),
         ),
-        ..Stage::new("join", summary)
+        ..Stage::new("join", &format!("{summary}; {STALE_READS}"))
     })
 }
 
 /// Joins and repairs the run's node, and only then applies `--delete-machines`.
 pub(crate) fn run(
-    node: &Node<impl BootstrapHost + Machines + Repairs>,
+    node: &Node<impl BootstrapHost + Machines + SegmentHost>,
     args: &Args,
     nodes: &[NodeFacts],
     dead: &NodeFacts,
@@ -59,7 +60,9 @@ pub(crate) fn run(
         node.note(repair::next_step(node.facts()));
     } else {
         let members = node.host().topology().map_err(|error| join.keep_out(error.into()))?.nodes;
-        let repaired = repair::all_keyspaces_among(node, &members)
+        let repaired = NodeRepair::new(node, "joined")
+            .among_live(&members)
+            .all_keyspaces()
             .map_err(|failure| join.keep_out(failure))?;
         join.open_to_clients(&members).map_err(|failure| join.keep_out(failure))?;
         summary += &format!(" and {repaired}");

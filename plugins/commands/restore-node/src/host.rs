@@ -1,8 +1,9 @@
 //! The permissions of `restore-node`.
 use quorate_bootstrap::BootstrapHost;
-use quorate_sdk::{Cql, Repairs};
+use quorate_repair::embedded::SegmentHost;
+use quorate_sdk::Cql;
 
 /// A host with every interface that the command uses.
-pub trait RestoreHost: BootstrapHost + Cql + Repairs {}
+pub trait RestoreHost: BootstrapHost + Cql + SegmentHost {}
 
-impl<H: BootstrapHost + Cql + Repairs> RestoreHost for H {}
+impl<H: BootstrapHost + Cql + SegmentHost> RestoreHost for H {}

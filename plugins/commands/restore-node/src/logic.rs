@@ -4,14 +4,15 @@ use crate::{
     counters,
     host::RestoreHost,
     live_schema::{self, LiveSchema},
-    rejoin,
+    rejoin, settings,
     stages::tag,
 };
 use quorate_backup_store::{NodeFiles, NodeSource, Store, StoreOptions};
 use quorate_bootstrap::{Installation, keep_out_on_retry, restored, stays_out};
-use quorate_lifecycle::{Paths, StartLimit, StartLimits};
+use quorate_lifecycle::{DirectorySettings, Paths, StartLimit, StartLimits};
 use quorate_membership::{counters::find_missing_replica, start_block};
 use quorate_node_data::predecessors;
+use quorate_repair::embedded::forget_segments;
 use quorate_sdk::{Args, Backups, Failure, Node, Outcome, STAYS_OUT};
 use quorate_service::Service;
 
@@ -100,6 +101,26 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         start_block::check(self.node, &self.own.paths)?;
         StartLimits::new(self.node, &self.own.paths).check()?;
         let members = rejoin::members(self.node)?;
+        let own = &self.own;
+        restored::check_directories(self.node, own)?;
+        settings::check_token_count(
+            own.yaml.scalar("num_tokens").ok().flatten(),
+            manifest.origin.identity.tokens.len(),
+            &own.paths.yaml,
+        )?;
+        let present = DirectorySettings::parse(own.yaml.text(), &own.paths)?;
+        let logins = settings::LoginCheck {
+            node: self.node,
+            args: self.args,
+            members: &members,
+            path: &own.paths.yaml,
+        };
+        logins.check(
+            "authenticator",
+            manifest.authenticator.as_deref(),
+            present.authenticator()?,
+        )?;
+        logins.check("authorizer", manifest.authorizer.as_deref(), present.authorizer()?)?;
         let live = live_schema::read(self.node, &members);
         self.check_age(source, &live)?;
         if self.args.flag("no-repair")? {
@@ -153,6 +174,7 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
             // The job may have stood before this stage for days.
             self.check(source)?;
             is_checked = true;
+            forget_segments(node)?;
             restored::block_start(node, own)?;
             let places = own.move_data_aside(node)?;
             if !places.is_empty() {

@@ -6,6 +6,7 @@ use crate::{counters, host::RestoreHost};
 use quorate_bootstrap::{Installation, restored};
 use quorate_lifecycle::{StartLimit, StartLimits};
 use quorate_membership::{counters::find_missing_replica, nodes, repair};
+use quorate_repair::embedded::NodeRepair;
 use quorate_sdk::{
     Args, Condition, Failure, NODETOOL_CALL, Node, NodeFacts, NodeFactsExt, ResultNote,
 };
@@ -48,7 +49,7 @@ pub(crate) fn with_repair(
     if limits.has(StartLimit::NoJoin)? || is_unjoined() {
         restored::start(node, args, own, &Condition::SchemaAgreed {})?;
         if await_gossip(node, &members)? {
-            repair_all(node, &members)?;
+            repair_all(node, "unjoined", &members)?;
         } else {
             node.warn(
                 "the node cannot see all members from outside the ring, so it joins before its \
@@ -65,7 +66,7 @@ pub(crate) fn with_repair(
     } else {
         restored::start(node, args, own, &Condition::Healthy {})?;
     }
-    let repaired = repair_all(node, &members)?;
+    let repaired = repair_all(node, "joined", &members)?;
     let keyspaces = || counters::keyspaces_after_start(node, &own.paths, &members);
     if let Some(missing) = find_missing_replica(node, &members, keyspaces)? {
         let why = format!(
@@ -105,10 +106,14 @@ pub(crate) fn without_repair(
 }
 
 /// With the backup's schema, the repair would leave out the tables that were created since.
-fn repair_all(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<String, Failure> {
+fn repair_all(
+    node: &Node<impl RestoreHost>,
+    pass: &str,
+    members: &[NodeFacts],
+) -> Result<String, Failure> {
     node.progress("waiting for schema agreement");
     node.wait(Condition::SchemaAgreed {}, None)?;
-    repair::all_keyspaces_among(node, members)
+    NodeRepair::new(node, pass).among_live(members).all_keyspaces_sized_by_peers()
 }
 
 /// Waits until the node sees the live members. No health check can pass before it has joined.

@@ -1,6 +1,7 @@
 //! The arguments and the stages of `restore-node`.
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::{Paths, check_repairable, check_tag};
+use quorate_repair::embedded;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
@@ -22,13 +23,14 @@ pub fn manifest() -> Manifest {
         Service::argument(),
         Paths::argument(),
     ]);
+    arguments.extend(embedded::basic_arguments());
     let summary = "Restore all data of one stopped node, and start it";
     Manifest {
         arguments,
         lighter_stages: ["check", "download", "clear"].map(Into::into).into(),
         optional_cql: true,
         programs: vec!["service".into()],
-        permissions: vec![Permission::ReportBackups],
+        permissions: vec![Permission::ReportBackups, Permission::ReportRepairs],
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }
@@ -48,6 +50,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     StoreOptions::require(&args)?;
     Service::read(&args)?;
     Paths::check(&args)?;
+    embedded::check_plan(context)?;
     if context.targets.len() > 1 {
         return Err(Failure::usage("restore-node restores one node: name it with --host"));
     }
@@ -65,7 +68,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             check_repairable(&context.nodes)?;
             "It counts as down during a first repair, and accepts no clients until the end of a \
              second one. During the second, other nodes' reads at ONE may miss recent writes. If \
-             members have changed since the backup, it may have to join before any repair"
+             members have changed since the backup, it may have to join before any repair, and \
+             then even QUORUM reads may miss writes"
         }
     };
     let install = Stage {

@@ -5,6 +5,7 @@ use crate::{
     table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
 use quorate_lifecycle::{StartLimit, check_repairable};
+use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
     Args, Condition, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas,
     Script, Shell,
@@ -117,7 +118,7 @@ fn await_cql(node: &Node<impl Host>) -> bool {
 }
 
 /// Every failure keeps the node out unless it is known to have its data.
-pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
+pub(crate) fn run<H: SegmentHost + Shell + Files>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
@@ -128,7 +129,7 @@ pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
 }
 
 /// A retry restarts the node too, which ends whatever repair an earlier attempt has left running.
-fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>(
+fn quarantine_and_repair<H: SegmentHost + Shell + Files>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
@@ -156,6 +157,10 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
     let starts_closed = can_start_closed(node, &table, options)?;
     // An offline scrub may have closed the node, and then only a repair may open it.
     let was_closed = table.limits.has(no_clients)?;
+    // A job moves files only once, so its retry keeps the repaired segments.
+    if node.context().attempt == 1 || !*may_lack_data {
+        forget_segments(node)?;
+    }
     stop(node, &service)?;
     if starts_closed {
         table
@@ -182,7 +187,7 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
         true => start(node, &service, options)?,
         false => start_and_close(node, &service, options)?,
     }
-    repair_table(node, options)?;
+    repair_table(&table, options)?;
     let quarantine = table.query("repaired")?;
     *may_lack_data = false;
     open(&table, options, &quarantine)

@@ -4,8 +4,9 @@ use quorate_bootstrap::{
     BootstrapHost, Installation, Join, JoinKind, keep_out_on_retry, temporary_seed,
 };
 use quorate_lifecycle::Paths;
-use quorate_membership::{flags, nodes, repair};
-use quorate_sdk::{Args, ChangeKind, Failure, Node, Outcome, PlanContext, Repairs, Stage};
+use quorate_membership::{flags, nodes};
+use quorate_repair::embedded::{NodeRepair, SegmentHost};
+use quorate_sdk::{Args, ChangeKind, Failure, Node, Outcome, PlanContext, Stage};
 
 pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Failure> {
     nodes::require_all_targets(context)?;
@@ -24,8 +25,9 @@ pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Fa
         without_clients: true,
         all_ranges: true,
         no_way_back: Some(
-            "writes to any table that reached no other replica are lost, and reads may miss rows \
-             until the node is repaired: it accepts no clients, but other nodes read from it"
+            "writes to any table that reached no other replica are lost, and even QUORUM reads \
+             may miss rows until the node is repaired: it accepts no clients, but other \
+             nodes read from it"
                 .into(),
         ),
         if_stopped: Some(
@@ -40,7 +42,7 @@ pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Fa
 }
 
 pub(crate) fn run(
-    node: &Node<impl BootstrapHost + Repairs>,
+    node: &Node<impl BootstrapHost + SegmentHost>,
     args: &Args,
     name: &str,
 ) -> Result<Outcome, Failure> {
@@ -58,7 +60,7 @@ pub(crate) fn run(
     let mut join = join.map_err(|failure| keep_out_on_retry(node, failure))?;
     let result = join.run_closed().and_then(|()| {
         let members = node.host().topology()?.nodes;
-        let repaired = repair::all_keyspaces_among(node, &members)?;
+        let repaired = NodeRepair::new(node, "joined").among_live(&members).all_keyspaces()?;
         join.open_to_clients(&members).map(|()| repaired)
     });
     let repaired = result.map_err(|failure| join.keep_out(failure))?;

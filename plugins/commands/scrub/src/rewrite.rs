@@ -5,6 +5,7 @@ use crate::{
     table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
 use quorate_lifecycle::StartLimit;
+use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
     Args, Failure, Files, Finished, Host, Node, Nodetool, OnLost, Outcome, Replicas, ResultNote,
     Script, Shell,
@@ -76,13 +77,17 @@ fn is_replicated(
     Ok(keyspaces.iter().any(|it| it.name == options.keyspace_name() && it.replicas > 1))
 }
 
-pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files + Replicas>(
+pub(crate) fn offline<H: SegmentHost + Shell + Files>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
     let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
     let (name, repairs) = (options.qualified_table(), needs_repair(node, &table, options)?);
+    if repairs {
+        // Each attempt may drop further rows.
+        forget_segments(node)?;
+    }
     stop(node, &service)?;
     if repairs {
         let closed = table.limits.add(&[StartLimit::NoClients { table: Some(&name) }]);
@@ -94,7 +99,7 @@ pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files + Replicas>(
         return scrubbed.map(|()| scrubbed_outcome(node, options));
     }
     scrubbed
-        .and_then(|()| repair_table(node, options))
+        .and_then(|()| repair_table(&table, options))
         .and_then(|()| table.limits.open_to_clients(Some(&name)))
         .map_err(|failure| stays_out(node, options, failure))?;
     Ok(Outcome::done(format!("scrubbed and repaired {name}; clear the snapshot pre-scrub-*")))

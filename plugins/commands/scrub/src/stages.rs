@@ -8,9 +8,10 @@ use crate::{
 use quorate_bootstrap::BootstrapHost;
 use quorate_lifecycle::Paths;
 use quorate_membership::flags;
+use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     Args, Arguments, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext,
-    PlanDocument, Repairs, Stage,
+    PlanDocument, Stage,
 };
 use quorate_service::Service;
 
@@ -22,11 +23,12 @@ pub fn manifest() -> Manifest {
             ScrubOptions::describe(),
             vec![flags::accept_loss(), flags::also_dead(), flags::stall_after()],
             vec![Service::argument(), Paths::argument()],
+            embedded::basic_arguments(),
         ]
         .concat(),
         lighter_stages: ["check", "online", "seeds", "seeds-again"].map(Into::into).into(),
         programs: vec!["service".into()],
-        permissions: vec![Permission::ChangeRing],
+        permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest("scrub", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }
@@ -40,6 +42,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let options = ScrubOptions::checked(&args)?;
     Service::read(&args)?;
     Paths::check(&args)?;
+    embedded::check_plan(context)?;
     if !options.sstable.is_empty() && context.targets.len() > 1 {
         return Err(Failure::usage(
             "--sstable needs exactly one --host: the same name means a different file on each node",
@@ -51,8 +54,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "Run nodetool scrub") }]
         }
         ScrubMode::Offline if options.skip_corrupted => {
-            let summary = "Drain, stop, sstablescrub, start, repair counters; until then, other \
-                           nodes' reads may miss rows";
+            let summary = "Drain, stop, sstablescrub, start, repair counters; until then, even \
+                           QUORUM reads may miss rows";
             vec![check, repairing_stage("offline", summary)]
         }
         ScrubMode::Offline => {
@@ -66,7 +69,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             };
             let delete = Stage {
                 no_way_back: Some(format!(
-                    "writes to {} that reached no other replica are lost, and reads may \
+                    "writes to {} that reached no other replica are lost, and even QUORUM reads may \
                      miss rows until the node is repaired: it accepts no clients, but other nodes \
                      read from it{revived}",
                     options.qualified_table()
@@ -90,6 +93,7 @@ fn repairing_stage(name: &str, summary: &str) -> Stage {
         refresh: true,
         risks_data: true,
         without_clients: true,
+        all_ranges: true,
         ..Stage::new(name, summary)
     }
 }
@@ -98,7 +102,10 @@ fn repairing_stage(name: &str, summary: &str) -> Stage {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: BootstrapHost + Repairs>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: BootstrapHost + SegmentHost>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     let options = ScrubOptions::checked(args)?;
     match (options.mode()?, node.context().stage.as_str()) {
         (ScrubMode::Online, _) => rewrite::online(node, &options),

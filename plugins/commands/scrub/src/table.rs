@@ -1,6 +1,7 @@
 //! Operations on a table's files on a node, and the stop and start around them.
 use crate::options::ScrubOptions;
-use quorate_lifecycle::{Paths, Release, StartLimit, StartLimits, full_repair_options, repair};
+use quorate_lifecycle::{Paths, StartLimit, StartLimits};
+use quorate_repair::embedded::{NodeRepair, SegmentHost};
 use quorate_sdk::{
     Args, Call, Condition, Failure, Files, Host, Node, Nodetool, OnLost, STAYS_OUT, Script, Shell,
 };
@@ -113,14 +114,15 @@ pub(crate) fn start_after_failure<H: Host + Shell>(
 }
 
 /// Repairs all of the node's ranges of the table.
-pub(crate) fn repair_table<H: Host + Nodetool>(
-    node: &Node<H>,
+pub(crate) fn repair_table(
+    table: &TableFiles<'_, impl SegmentHost + Files>,
     options: &ScrubOptions,
 ) -> Result<(), Failure> {
-    node.progress("repairing");
-    let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
-    words.extend([options.keyspace_name().to_owned(), options.table().to_owned()]);
-    repair(node, &words, None)
+    let size = table.query("size")?;
+    let bytes = size.lines().last().and_then(|line| line.parse().ok());
+    let bytes = bytes
+        .ok_or_else(|| Failure::new("exit", format!("cannot read the table's size: {size}")))?;
+    NodeRepair::new(table.node, "table").table(options.keyspace_name(), options.table(), bytes)
 }
 
 /// Makes a failure keep the node out, because it may lack data of the table.

@@ -56,6 +56,9 @@ each() {
 
 count() { found=$((found + 1)); }
 
+# A compaction may remove the file meanwhile.
+add_size() { bytes=$((bytes + $(stat -Lc %s "$file" 2>/dev/null || echo 0))); }
+
 # Each named SSTable is there once, or an earlier try has moved it.
 check_names() {
     [ "$SSTABLES" != all ] || return 0
@@ -118,6 +121,12 @@ counters)
     # A table without files has no counters to lose.
     if [ $found = 0 ] && ! any "$pending" "$@"; then counters=no; fi
     echo $counters
+    ;;
+size)
+    SSTABLES=all bytes=0
+    each add_size Data.db "$@"
+    for table; do each add_size Data.db.quarantined "$table/$pending"/*; done
+    echo $bytes
     ;;
 block | unblock)
     # That check of Cassandra's does not follow a link.

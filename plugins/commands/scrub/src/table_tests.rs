@@ -53,6 +53,7 @@ fn quarantines_all_sstable_components_once() {
     let run = |verb| disk.run(verb, "nb-1-big").unwrap();
     assert_eq!([run("state"), run("move"), run("state")], ["whole", "", "lacking"]);
     assert_eq!(disk.live(), [false, false, true, true]);
+    assert_eq!(run("size"), "6", "the quarantine counts");
     disk.write(ONE, "new");
     run("move");
     assert!(disk.at(ONE).exists());
@@ -153,4 +154,16 @@ fn unblock_also_removes_the_block_of_an_abandoned_job() {
     fs::rename(disk.at("a *"), disk.at("c")).unwrap();
     symlink("c", disk.at("a *")).unwrap();
     assert_eq!(disk.run("block", "").unwrap(), "link");
+}
+
+#[test]
+fn quarantine_stays_on_the_disk_of_a_linked_table() {
+    let disk = TestDisk::new();
+    fs::rename(disk.at("b/shop/orders-1"), disk.at("ssd")).unwrap();
+    symlink("../../ssd", disk.at("b/shop/orders-1")).unwrap();
+    for verb in ["move", "repaired"] {
+        disk.run(verb, "all").unwrap();
+    }
+    assert!(disk.at("b/shop/orders-1").is_symlink());
+    assert!(disk.at("ssd/quorate-quarantine-j/j-2/nb-11-big-Data.db.quarantined").exists());
 }

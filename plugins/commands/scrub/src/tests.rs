@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 type Calls = Vec<(&'static str, Reply)>;
-const REPAIR: &str = "nodetool repair -full shop orders";
+const REPAIR: &str = "nodetool repair -full -st 0 -et 9 shop orders";
 const CLOSED: &str = "JVM_OPTS=\"$JVM_OPTS -Dcassandra.start_native_transport=false \
                       -Dcassandra.start_rpc=false\" # quorate until-repaired:shop.orders\n";
 const BLOCKED: &str = "JVM_OPTS=\"$JVM_OPTS -Dcassandra.config.loader=\
@@ -115,6 +115,29 @@ fn status_calls(status: &str) -> Calls {
     [replicas(3), neighbour("UN"), vec![("nodetool status", printed(status))]].concat()
 }
 
+fn forgotten() -> Calls {
+    vec![("script [] n1", ok())]
+}
+
+/// The repair of a small table, up to nodetool's reply. A subrange marks no data as repaired.
+fn repair_calls(attempt: u32, reply: Reply) -> Calls {
+    let ring = || ("repairs ring", Reply::Json(json!({"id": "a"})));
+    let ranges = json!({"ranges": [{"start": "0", "end": "9", "replicas": ["n1", "n2"]}]});
+    let left = || ("repairs remaining shop", Reply::Json(ranges.clone()));
+    let mut calls = vec![("script [] size /d", printed("7\n")), ("topology", up()), ring()];
+    calls.extend([left(), left(), ("tunables", Reply::Json(json!({})))]);
+    calls.extend((attempt > 1).then(|| ("wait no-repair", up())));
+    calls.extend([ring(), (REPAIR, reply)]);
+    calls
+}
+
+fn repaired(attempt: u32) -> Calls {
+    let mut calls = repair_calls(attempt, printed("Repair completed successfully"));
+    calls.push(("repairs add shop", Reply::Json(Value::Null)));
+    calls.extend(["tunables", "repairs remaining shop"].map(|call| (call, Reply::Json(json!({})))));
+    calls
+}
+
 fn moved(before: &str, reply: Reply) -> Calls {
     let call = vec![("script [] move /d", reply)];
     [
@@ -123,6 +146,7 @@ fn moved(before: &str, reply: Reply) -> Calls {
         status_calls("UN  192.0.2.2  1 GiB"),
         read_env(""),
         read_env(""),
+        if before == "whole" { forgotten() } else { vec![] },
         stopped(),
         edited_env(""),
         blocked(),
@@ -134,11 +158,10 @@ fn moved(before: &str, reply: Reply) -> Calls {
 #[test]
 fn clients_return_after_repair_in_any_attempt() {
     for (attempt, before) in [(1, "whole"), (2, "lacking")] {
-        let rest = vec![
-            (REPAIR, printed("Repair completed successfully")),
-            ("script [] repaired /d", printed("/q\n")),
-        ];
-        let host = Scripted::new([moved(before, ok()), started(), rest, opened()].concat());
+        let rest = vec![("script [] repaired /d", printed("/q\n"))];
+        let host = Scripted::new(
+            [moved(before, ok()), started(), repaired(attempt), rest, opened()].concat(),
+        );
         let end = run_on(&host, "delete", attempt);
         let texts = host.written().into_iter().map(|(bytes, _)| String::from_utf8(bytes).unwrap());
         assert_eq!(Vec::from_iter(texts), [CLOSED, ""]);
@@ -162,7 +185,15 @@ fn a_node_that_may_lack_data_stays_out() {
                 vec![("shell service cassandra start", lost())],
             ],
         ),
-        (1, vec![moved("whole", ok()), started(), vec![(REPAIR, ok())]]),
+        (
+            1,
+            vec![
+                moved("whole", ok()),
+                started(),
+                repair_calls(1, lost()),
+                vec![("wait stopped", up())],
+            ],
+        ),
         (1, vec![found(), state("lacking"), replicas(3), neighbour("DN")]),
         (2, vec![vec![("script [] paths", lost())]]),
     ] {
@@ -257,32 +288,20 @@ fn check_refuses_an_uncontrollable_service() {
     host.assert_finished();
 }
 
-/// A plain `-full` would mark the table's data as repaired.
-#[test]
-fn repair_before_4_0_names_the_data_centers() {
-    let old = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
-    let peer = NodeFacts { data_center: "east".into(), ..old.clone() };
-    let mut stop = moved("whole", ok());
-    stop.retain(|(call, _)| *call != "nodetool disablebinary --force");
-    let rest = vec![
-        ("topology", Reply::Node(peer)),
-        ("nodetool repair -full -dc east shop orders", printed("Repair completed successfully")),
-        ("script [] repaired /d", printed("/q\n")),
-    ];
-    let host = Scripted::new([stop, started(), rest, opened()].concat());
-    let context = host.node_in("delete", "UN").context().clone();
-    let args = Args::new(arguments(json!({"all-sstables": true})));
-    run(&Node::new(host.clone(), old, context), &args).unwrap();
-    host.assert_finished();
-}
-
 #[test]
 fn dropped_counters_are_repaired_before_clients_return() {
-    let before =
-        [found(), replicas(3), counters("yes\n"), status_calls(""), read_env(""), stopped()]
-            .concat();
+    let before = [
+        found(),
+        replicas(3),
+        counters("yes\n"),
+        status_calls(""),
+        read_env(""),
+        forgotten(),
+        stopped(),
+    ]
+    .concat();
     let scrub = vec![("script [] scrub /d", ok())];
-    let repair = vec![(REPAIR, printed("Repair completed successfully"))];
+    let repair = repaired(1);
     let host = Scripted::new(
         [before, edited_env(""), blocked(), scrub, started(), repair, opened()].concat(),
     );
@@ -352,7 +371,8 @@ fn read_only_configuration_closes_cql_after_the_start() {
         ("refresh n1", Reply::Node(NodeFacts { live, ..facts("UN") }))
     };
     let checks = [found(), state("whole"), status_calls(""), env(), counters("no"), env(), env()];
-    let restart = [stopped(), blocked(), vec![("script [] move /d", ok())], unblocked()];
+    let restart =
+        [forgotten(), stopped(), blocked(), vec![("script [] move /d", ok())], unblocked()];
     let repair = vec![
         ("shell service cassandra start", ok()),
         ("wait mode NORMAL", up()),
@@ -361,10 +381,14 @@ fn read_only_configuration_closes_cql_after_the_start() {
         serving(true),
         ("nodetool disablebinary", ok()),
         ("wait healthy", up()),
-        (REPAIR, printed("Repair completed successfully")),
-        ("script [] repaired /d", printed("/q\n")),
     ];
-    let opening = [env(), found().split_off(1), vec![("nodetool enablebinary", ok())]];
+    let opening = [
+        repaired(1),
+        vec![("script [] repaired /d", printed("/q\n"))],
+        env(),
+        found().split_off(1),
+        vec![("nodetool enablebinary", ok())],
+    ];
     run_stage("delete", 1, &[checks.concat(), restart.concat(), repair, opening.concat()]).unwrap();
 }
 

@@ -6,9 +6,8 @@ use crate::{
     record::{DirectoryLayout, UpgradePhase, UpgradeRecord},
     server::{self, UpgradeHost},
 };
-use quorate_lifecycle::{
-    Release, StartLimit, StartLimits, Started, full_repair_options, start_limit_ms, try_start,
-};
+use quorate_lifecycle::{Release, StartLimit, StartLimits, Started, start_limit_ms, try_start};
+use quorate_repair::embedded::{NodeRepair, forget_segments};
 use quorate_sdk::{Condition, Failure, Node, Outcome, STAYS_OUT};
 
 /// The stage `check` of `--back`.
@@ -189,7 +188,11 @@ fn reinstall(
     restore_configuration()?;
     record.restore_service(node)?;
     java::restore(node, options, record)?;
-    if restores { record.save_phase(node, UpgradePhase::Unrepaired) } else { Ok(()) }
+    if restores {
+        forget_segments(node)?;
+        record.save_phase(node, UpgradePhase::Unrepaired)?;
+    }
+    Ok(())
 }
 
 fn start(
@@ -255,8 +258,7 @@ fn repair(
     server::stop_with_optional_drain(node, &options.service, record)?;
     start(node, options, record)?;
     node.wait(Condition::SchemaAgreed {}, Some(options.limit_ms))?;
-    node.progress("repairing");
-    quorate_lifecycle::repair(node, &full_repair_options(node, Some(&record.from))?, None)?;
+    NodeRepair::new(node, "snapshot").all_keyspaces()?;
     StartLimits::new(node, &record.paths).open_to_clients(None)
 }
 

@@ -1,17 +1,16 @@
 //! Finds out which Cassandra release runs on a node, and stops it before an install.
 use crate::{java, record::UpgradeRecord};
 use quorate_lifecycle::Release;
-use quorate_sdk::{
-    Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas, Script, Shell,
-};
+use quorate_repair::embedded::SegmentHost;
+use quorate_sdk::{Failure, Files, Node, NodeFactsExt, OnLost, Shell};
 use quorate_service::Service;
 
 /// How long a Cassandra that may be half started gets for its drain.
 const DRAIN_TIMEOUT_MS: u64 = 300_000;
 
 /// Every permission that an upgrade needs.
-pub trait UpgradeHost: Host + Nodetool + Shell + Script + Files + Replicas {}
-impl<H: Host + Nodetool + Shell + Script + Files + Replicas> UpgradeHost for H {}
+pub trait UpgradeHost: SegmentHost + Shell + Files {}
+impl<H: SegmentHost + Shell + Files> UpgradeHost for H {}
 
 /// The release that runs now. The code `exit` says that no Cassandra answers.
 pub(crate) fn release(node: &Node<impl UpgradeHost>) -> Result<Release, Failure> {

@@ -6,15 +6,18 @@ use crate::{
     server::UpgradeHost,
 };
 use quorate_lifecycle::Release;
+use quorate_repair::embedded;
 use quorate_sdk::{
-    Args, Failure, Impact, Manifest, Node, Outcome, PlanContext, PlanDocument, Select, Stage,
+    Args, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext, PlanDocument, Select,
+    Stage,
 };
 use std::collections::BTreeSet;
 
 /// Returns the manifest of `upgrade`.
 pub fn manifest() -> Manifest {
     Manifest {
-        arguments: UpgradeOptions::arguments(),
+        arguments: [UpgradeOptions::arguments(), embedded::basic_arguments()].concat(),
+        permissions: vec![Permission::ReportRepairs],
         lighter_stages: ["check", "fetch", "snapshot", "settle", "sstables"].map(Into::into).into(),
         programs: vec!["date".into(), "service".into()],
         ..quorate_sdk::manifest(
@@ -33,6 +36,7 @@ pub fn manifest() -> Manifest {
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     let options = UpgradeOptions::read(&args)?;
+    embedded::check_plan(context)?;
     let mut stages = vec![Stage::at_once("check", "Check that every node is ready")];
     if options.back {
         options.installer.require()?;
@@ -137,11 +141,13 @@ fn restart_stage(name: &str, summary: &str) -> Stage {
 /// A stage that replaces a node's release, and with `--from-snapshot` maybe its data.
 fn replace_stage(options: &UpgradeOptions, name: &str, summary: &str) -> Stage {
     let warning = match options.from_snapshot {
-        true => "; other nodes read old data from a node that is on its snapshot, until its repair",
+        true => "; until a node on its snapshot is repaired, even QUORUM reads may miss writes",
         false => "",
     };
     Stage {
         risks_data: options.from_snapshot,
+        // An earlier job may have left a node on its snapshot.
+        all_ranges: true,
         ..restart_stage(name, &format!("{summary}{warning}"))
     }
 }

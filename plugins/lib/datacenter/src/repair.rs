@@ -7,7 +7,7 @@ use crate::{
     record::{WorkRecord, keyspace_line},
     replication::Replication,
 };
-use quorate_repair::embedded::{RunPart, primary_ranges};
+use quorate_repair::embedded::{PrimaryRepair, RunPart};
 use quorate_sdk::{Failure, NodeFacts, Outcome};
 
 /// The repair that fills a new data center, or the one that saves the writes of a leaving one.
@@ -40,6 +40,7 @@ impl<H: DataCenterHost> RepairPass<'_, H> {
         let (keyspaces, known) = (self.cluster.keyspaces(self.center)?, node.host().keyspaces()?);
         let covered = Vec::from_iter(keyspaces.iter().filter(|it| self.covers(it)));
         let (pass, mut repaired) = (self.pass_line(), Vec::new());
+        let repair = PrimaryRepair::new(node, self.old_replica(&members));
         for (&keyspace, index) in covered.iter().zip(0..) {
             let (name, line) = (&keyspace.keyspace, keyspace_line(&pass, keyspace));
             if record.has(&line) {
@@ -53,7 +54,7 @@ impl<H: DataCenterHost> RepairPass<'_, H> {
                 node.warn(&format!("{name} has just changed, and is left to a later stage"));
                 continue;
             };
-            primary_ranges(node, known, RunPart { index, count: covered.len() as u64 })?;
+            repair.run(known, &line, RunPart { index, count: covered.len() as u64 })?;
             WorkRecord::append(node, &line)?;
             repaired.push(keyspace);
         }
@@ -61,6 +62,15 @@ impl<H: DataCenterHost> RepairPass<'_, H> {
             WorkRecord::append(node, &pass)?;
         }
         Ok(Outcome::done(format!("repaired {}", names(&repaired))))
+    }
+
+    /// Returns a node of another data center if the run's node is in this one, where data may be
+    /// missing. The runs choose different nodes.
+    fn old_replica<'m>(&self, members: &[&'m NodeFacts]) -> Option<&'m str> {
+        let node = self.cluster.node;
+        let others = members.iter().filter(|member| member.data_center != self.center);
+        let other = others.cycle().nth(node.context().target_index as usize)?;
+        (node.facts().data_center == self.center).then_some(other.key.as_str())
     }
 
     /// Fails if the present stage, which was planned for `nodes`, runs without one of them.

@@ -2,8 +2,8 @@
 use crate::nodes;
 use quorate_lifecycle::{Release, full_repair_options, repair};
 use quorate_sdk::{
-    Condition, Failure, Host, Node, NodeFacts, NodeFactsExt, Nodetool, RepairQuery, Repairs,
-    Replicas, ResultNote,
+    Condition, Failure, Host, Keyspace, Node, NodeFacts, NodeFactsExt, Nodetool, RepairQuery,
+    Repairs, Replicas, ResultNote,
 };
 
 /// The result of [`all_keyspaces`] if no keyspace was left out.
@@ -20,8 +20,12 @@ pub fn require_none(node: &Node<impl Host>) -> Result<(), Failure> {
 /// # Errors
 /// The host cannot list the keyspaces.
 pub fn keyspaces(host: &impl Replicas) -> Result<Vec<String>, Failure> {
-    let names = host.keyspaces()?.into_iter().filter(|it| it.replicas > 1).map(|it| it.name);
-    Ok(names.filter(|name| name != "system_traces" && name != "system_distributed").collect())
+    Ok(host.keyspaces()?.into_iter().filter(covers).map(|keyspace| keyspace.name).collect())
+}
+
+/// Returns `true` for the keyspaces of [`keyspaces`].
+pub fn covers(keyspace: &Keyspace) -> bool {
+    keyspace.replicas > 1 && !["system_traces", "system_distributed"].contains(&&*keyspace.name)
 }
 
 /// Returns those of `members` that are down and share a range of `query` with the run's node.
@@ -49,20 +53,12 @@ pub fn next_step(node: &NodeFacts) -> ResultNote {
 /// Repairs all ranges of the run's node with the replicas that are up. Returns the words for the
 /// run's summary, which name the keyspaces that could not be repaired.
 ///
-/// # Errors
-/// The first repair that fails.
-pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<String, Failure> {
-    all_keyspaces_among(node, &node.host().topology()?.nodes)
-}
-
-/// Like [`all_keyspaces`], for a caller that knows newer states of the nodes than the job does.
+/// Each keyspace is one call without a time limit. `quorate_repair::embedded` suits more data.
 ///
 /// # Errors
 /// The first repair that fails.
-pub fn all_keyspaces_among<H: Host + Nodetool + Replicas>(
-    node: &Node<H>,
-    all: &[NodeFacts],
-) -> Result<String, Failure> {
+pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<String, Failure> {
+    let all = node.host().topology()?.nodes;
     // The facts of the run's node date from before it joined.
     let others = || all.iter().filter(|it| nodes::is_member(it) && it.key != node.facts().key);
     let options = if others().all(NodeFactsExt::is_up) {
@@ -83,23 +79,31 @@ pub fn all_keyspaces_among<H: Host + Nodetool + Replicas>(
             // The operator has accepted the loss of a range whose other replicas are all dead. The
             // long list of hosts may cut off the rest of Cassandra's message.
             Err(failure) if failure.message.contains("Specified hosts [") => {
-                node.warn(&format!(
-                    "{name} is not repaired, because a range has no other live replica: run \
-                     `quorate repair --node {}` when all nodes are up",
-                    node.facts().address
-                ));
                 unrepaired.push(name);
             }
             Err(failure) => return Err(failure),
         }
     }
+    Ok(summarize(node, &unrepaired))
+}
+
+/// Returns the words for a run's summary, and reports the keyspaces in which a range had no other
+/// live replica.
+pub fn summarize(node: &Node<impl Host>, unrepaired: &[String]) -> String {
     if unrepaired.is_empty() {
-        return Ok(REPAIRED.into());
+        return REPAIRED.into();
+    }
+    for name in unrepaired {
+        node.warn(&format!(
+            "{name} is not repaired, because a range has no other live replica: run `quorate \
+             repair --node {}` when all nodes are up",
+            node.facts().address
+        ));
     }
     let summary = format!("could not repair {}", unrepaired.join(", "));
     node.note(ResultNote::partial(&summary));
     node.note(next_step(node.facts()));
-    Ok(summary)
+    summary
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use quorate_sdk::{Failure, Host, Node, RepairQuery, Repairs, ResultNote};
 
 const RING: &str = "the ring";
 /// The greatest time of the contract. No repair began later, so all of a node's work remains.
-const END_OF_TIME_MS: u64 = (1 << 53) - 1;
+pub(crate) const END_OF_TIME_MS: u64 = (1 << 53) - 1;
 
 /// Returns the note of a job on all nodes. Its runs' shares need not add up if the ring changes.
 pub(crate) fn whole_ring() -> ResultNote {

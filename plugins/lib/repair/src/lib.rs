@@ -9,6 +9,7 @@ mod options;
 mod repairer;
 mod rounds;
 mod segments;
+mod solo;
 mod stages;
 mod survey;
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! The command's arguments.
 use quorate_lifecycle::{check_keyspace, check_table};
-use quorate_sdk::{Args, Arguments, Claim, Failure};
-use std::time::Duration;
+use quorate_sdk::{Args, ArgumentKind, Arguments, Claim, Failure};
+use serde_json::Value;
+use std::{collections::BTreeMap, time::Duration};
 
 /// What is repaired; the same for the whole job.
 #[derive(Arguments)]
@@ -20,7 +21,7 @@ pub(crate) struct RepairScope {
     /// Repair only among the replicas in this data center.
     pub(crate) in_dc: Option<String>,
     /// Approximate amount of data in a segment, such as 500M (default: 1G).
-    segment_size: Option<String>,
+    pub(crate) segment_size: Option<String>,
     /// Approximate number of segments per node and keyspace, whatever their size.
     pub(crate) segments: Option<u32>,
     /// Run one repair per node and keyspace, without a time limit.
@@ -103,6 +104,20 @@ pub(crate) struct RepairPace {
     job_threads: u32,
 }
 
+/// Adds the defaults of the flags of [`RepairPace`] that a command does not declare.
+pub(crate) fn with_default_pace(mut given: BTreeMap<String, Value>) -> Args {
+    for flag in RepairPace::describe() {
+        let text = flag.default.unwrap_or_default();
+        let number =
+            [("", 1), ("m", 60_000), ("h", 3_600_000)].into_iter().find_map(|(unit, factor)| {
+                Some(text.strip_suffix(unit)?.parse::<u64>().ok()? * factor)
+            });
+        let value = if flag.kind == ArgumentKind::Text { text.into() } else { number.into() };
+        given.entry(flag.name).or_insert(value);
+    }
+    Args::new(given)
+}
+
 /// The gate that still blocks a segment after `--max-wait`.
 pub(crate) const NO_REPAIR: &str = "no-repair";
 
@@ -146,10 +161,19 @@ impl RepairPace {
 
     /// A light claim does not wait for compactions.
     pub(crate) fn claim(&self, replicas: &[String], is_light: bool) -> Claim {
-        let below = u64::from(self.max_pending_compactions) + 1;
+        let below = self.compaction_limit();
         let mut gates = vec![NO_REPAIR.into()];
         gates.extend((!is_light).then(|| format!("pending-compactions<{below}")));
-        Claim { nodes: replicas.to_vec(), gates, patience_ms: self.max_wait.as_millis() as u64 }
+        Claim { nodes: replicas.to_vec(), gates, patience_ms: self.max_wait_ms() }
+    }
+
+    /// Returns the lowest number of pending compactions that holds a segment back.
+    pub(crate) fn compaction_limit(&self) -> u64 {
+        u64::from(self.max_pending_compactions) + 1
+    }
+
+    pub(crate) fn max_wait_ms(&self) -> u64 {
+        self.max_wait.as_millis() as u64
     }
 
     pub(crate) fn limit_ms(&self, is_doubled: bool) -> u64 {

@@ -1,7 +1,8 @@
-//! Repairs segments one at a time, each under a claim on its replicas.
+//! Repairs segments one at a time, each under a claim on its replicas if the stage has claims.
 use crate::{
-    options::{NO_REPAIR, RepairPace, RepairScope},
+    options::{NO_REPAIR, RepairPace, RepairScope, with_default_pace},
     segments::{Division, MAX_RANGES, Segment},
+    solo::SoloPacer,
 };
 use quorate_sdk::{
     Claim, Claimed, Condition, Failure, Host, Node, Nodetool, Range, RepairQuery, Repairs,
@@ -79,8 +80,10 @@ impl<'a> KeyspaceProgress<'a> {
 }
 
 pub(crate) struct SegmentRepairer<'a, H> {
-    node: &'a Node<H>,
-    scope: &'a RepairScope,
+    pub(crate) node: &'a Node<H>,
+    pub(crate) scope: &'a RepairScope,
+    /// Present in a stage without claims.
+    solo: Option<SoloPacer>,
     /// The id of the ring from which the segments come.
     ring: String,
     /// The keyspace of each successful `nodetool repair`.
@@ -118,6 +121,7 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
         Self {
             node,
             scope,
+            solo: None,
             ring,
             repaired: Vec::new(),
             has_waited_long: false,
@@ -128,6 +132,10 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             has_been_blocked: false,
             has_given_up_waiting: false,
         }
+    }
+
+    pub(crate) fn without_claims(self) -> Self {
+        Self { solo: Some(SoloPacer::default()), ..self }
     }
 
     /// Repairs as many segments as possible, and fails at the end if any is left.
@@ -299,7 +307,9 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             (segment.work.division != Division::Whole).then(|| pace.limit_ms(is_doubled));
         let outcome = match quorate_lifecycle::repair(self.node, &words, limit_ms) {
             Ok(()) => {
-                host.add_repaired(&segment.to_record(started_ms))?;
+                if segment.work.participants.is_complete() {
+                    host.add_repaired(&segment.to_record(started_ms))?;
+                }
                 self.repaired.push(segment.keyspace().into());
                 SegmentOutcome::Repaired
             }
@@ -327,7 +337,9 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             false if is_first_long_wait => "the job has waited for over a day",
             false => return Ok(()),
         };
-        self.node.host().release(0)?;
+        if self.solo.is_none() {
+            self.node.host().release(0)?;
+        }
         Err(Failure::new(OUTDATED, format!("{why}: checking which ranges are left")))
     }
 
@@ -346,13 +358,23 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
     /// Releases the claim, with the rest that the intensity asks for.
     fn release(&self, started_ms: u64, min_rest_ms: u64) -> Result<(), Failure> {
         let host = self.node.host();
-        let rest_ms = self.pace()?.rest_ms(host.now_ms().saturating_sub(started_ms))?;
-        Ok(host.release(rest_ms.max(min_rest_ms))?)
+        let pace = self.pace()?;
+        let rest_ms = pace.rest_ms(host.now_ms().saturating_sub(started_ms))?;
+        match &self.solo {
+            Some(solo) => solo.rest_ms.set(rest_ms.max(min_rest_ms.min(pace.max_wait_ms()))),
+            None => host.release(rest_ms.max(min_rest_ms))?,
+        }
+        Ok(())
     }
 
     /// Claims the replicas, and claims them again if the operator changed the gates during the
     /// wait.
     fn claim(&self, segment: &Segment) -> Result<(Claimed, RepairPace), Failure> {
+        if let Some(solo) = &self.solo {
+            let pace = self.pace()?;
+            solo.wait(self.node, &pace, segment.work.is_tiny)?;
+            return Ok((Claimed::default(), pace));
+        }
         if self.total <= MAX_SEGMENTS_WITH_WAIT_PROGRESS || self.done == 0 {
             self.progress("waiting for its replicas");
         }
@@ -407,7 +429,9 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
     }
 
     fn pace(&self) -> Result<RepairPace, Failure> {
-        RepairPace::checked(&self.node.tuned()?)
+        let mut arguments = self.node.context().arguments.clone();
+        arguments.extend(self.node.host().changed()?);
+        RepairPace::checked(&with_default_pace(arguments))
     }
 
     fn progress(&self, text: &str) {

@@ -1,32 +1,33 @@
 //! Asks the job what a node has left and repairs that, until nothing is left. The answer changes
 //! when the ring does.
 use crate::{
-    options::RepairScope,
     repairer::{OUTDATED, RunPart, SegmentRepairer, counted},
     segments::{self, KeyspaceWork},
 };
-use quorate_sdk::{Failure, Host, Node, Nodetool, Outcome, Repairs, Replicas, Tunables};
+use quorate_sdk::{Failure, Host, Nodetool, Outcome, Repairs, Replicas, Tunables};
 use std::{collections::BTreeSet, rc::Rc};
 
 /// Ends a run whose work never ends, for example because the ring keeps changing.
 const MAX_ROUNDS: u32 = 50;
 
-/// Repairs all that is left of `work`. `ring` is the id of the ring when the run began. `expire`
-/// is called after a wait so long that finished segments may be too old.
+/// Repairs all that is left of `work`. `expire` is called after a wait so long that finished
+/// segments may be too old.
 pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunables>(
-    node: &Node<H>,
-    scope: &RepairScope,
+    mut repairer: SegmentRepairer<'_, H>,
     mut work: Vec<KeyspaceWork>,
-    (ring, part): (String, RunPart),
-    expire: impl FnOnce(&mut [KeyspaceWork]),
+    part: RunPart,
+    expire: &dyn Fn(&mut [KeyspaceWork]),
 ) -> Result<Outcome, Failure> {
-    let (mut repairer, mut expire) = (SegmentRepairer::new(node, scope, ring), Some(expire));
+    let (node, scope, mut expire) = (repairer.node, repairer.scope, Some(expire));
     for round in 0..MAX_ROUNDS {
         expire.take_if(|_| repairer.has_waited_long).into_iter().for_each(|it| it(&mut work));
         let (mut all, mut stranded, mut retry) = (Vec::new(), Vec::new(), BTreeSet::new());
         for work in &work {
             let left = node.host().remaining(&work.query)?;
-            all.extend(segments::divide(&Rc::new(work.clone()), left.ranges));
+            all.extend(segments::divide(
+                &Rc::new(work.clone()),
+                work.participants.select(left.ranges),
+            ));
             stranded.extend((!left.stranded.is_empty()).then_some(work.query.keyspace.as_str()));
             retry.extend(left.retry);
         }
@@ -39,7 +40,9 @@ pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunable
         segments::check_count(all.len(), scope)?;
         match repairer.repair_all(&all, part) {
             Err(failure) if failure.code == OUTDATED => node.info(&failure.message),
-            end => end?,
+            Err(failure) => return Err(failure),
+            // The job would list the other work for ever.
+            Ok(()) => work.retain(|work| work.participants.is_complete()),
         }
     }
     Err(Failure::new("incomplete", format!("ranges are still left after {MAX_ROUNDS} rounds")))

@@ -38,6 +38,34 @@ pub(crate) enum Division {
     Size(f64),
 }
 
+/// The ranges and replicas of a repair, given the keys of the nodes that are known to be dead.
+#[derive(Clone, Debug)]
+pub(crate) enum Participants {
+    /// The ranges without a dead replica.
+    All { down: Vec<String> },
+    /// The other ranges, with their live replicas. The journal does not get such a repair, because
+    /// it would count as a complete one. `addresses` has the key and address of each live node.
+    Live { down: Vec<String>, addresses: Vec<(String, String)> },
+}
+
+impl Participants {
+    pub(crate) fn is_complete(&self) -> bool {
+        matches!(self, Self::All { .. })
+    }
+
+    /// Returns the ranges to repair, each with the replicas that take part.
+    pub(crate) fn select(&self, mut ranges: Vec<Range>) -> Vec<Range> {
+        let (Self::All { down } | Self::Live { down, .. }) = self;
+        ranges.retain_mut(|range| {
+            let count = range.replicas.len();
+            range.replicas.retain(|key| !down.contains(key));
+            let live = range.replicas.len();
+            if self.is_complete() { live == count } else { (2..count).contains(&live) }
+        });
+        ranges
+    }
+}
+
 /// What a run repairs in one keyspace.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyspaceWork {
@@ -53,12 +81,18 @@ pub(crate) struct KeyspaceWork {
     pub(crate) is_small: bool,
     /// The data is so little that pending compactions are no reason to wait.
     pub(crate) is_tiny: bool,
+    /// Ranges with different replicas may fill a whole segment.
+    pub(crate) mixes_replicas: bool,
+    pub(crate) participants: Participants,
 }
 
 impl KeyspaceWork {
     pub(crate) fn new(query: RepairQuery, division: Division, primary_width: f64) -> Self {
         let (is_small, is_tiny) = (false, false);
         Self {
+            // Each incremental segment rewrites SSTables, which costs more than any lock.
+            mixes_replicas: query.incremental,
+            participants: Participants::All { down: Vec::new() },
             query,
             excluded_tables: Vec::new(),
             division,
@@ -101,6 +135,11 @@ impl Segment {
         let mut words = Vec::from_iter((!query.incremental).then(|| "-full".to_owned()));
         words.extend(quorate_lifecycle::range_options(&self.ranges));
         words.extend(query.data_center.as_ref().map(|_| "-local".to_owned()));
+        if let Participants::Live { addresses, .. } = &self.work.participants {
+            for (_, address) in addresses.iter().filter(|(key, _)| self.replicas.contains(key)) {
+                words.extend(["-hosts".to_owned(), address.clone()]);
+            }
+        }
         [words, options, vec![query.keyspace.clone()], query.tables.clone()].concat()
     }
 
@@ -155,8 +194,7 @@ pub(crate) fn divide(work: &Rc<KeyspaceWork>, ranges: Vec<Range>) -> Vec<Segment
             let primary = if work.primary_width > 0.0 { work.primary_width } else { all };
             let (target, is_large) =
                 (primary / count, replicas_of(&ranges).len() > LARGE_NEIGHBOURHOOD);
-            match work.query.incremental {
-                // Each segment rewrites SSTables, which costs more than any lock.
+            match work.mixes_replicas {
                 true => by_replicas(ranges, target, target, usize::MAX),
                 false if is_large => {
                     by_replicas(ranges, target, target * MIXED_PART, MAX_MIXED_REPLICAS)

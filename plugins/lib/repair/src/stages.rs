@@ -2,7 +2,7 @@
 use crate::{
     coverage,
     options::{RepairPace, RepairScope},
-    repairer::RunPart,
+    repairer::{RunPart, SegmentRepairer},
     rounds, segments,
     survey::{Survey, plain_work},
 };
@@ -192,14 +192,14 @@ fn repair(
     let ring = node.host().ring(is_retry)?;
     let keyspaces = node.host().keyspaces()?;
     let selected = segments::select_keyspaces(&keyspaces, &scope.keyspace_name)?;
-    let start = (ring.id, RunPart::WHOLE);
+    let repairer = SegmentRepairer::new(node, scope, ring.id);
     if ring.has_left && is_whole_node {
         return Err(Failure::new("refused", "the node has left the ring"));
     }
     if ring.has_left {
         // The node cannot repair any more, but has to fail if nobody takes its ranges over.
         let work = selected.iter().map(|it| plain_work(&it.name, &[], scope)).collect();
-        rounds::repair_remaining(node, scope, work, start, |_| {})?;
+        rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {})?;
         return Ok(Outcome::skipped("the node has left the ring, and others have its ranges"));
     }
     let survey = Survey::new(node, scope, selected);
@@ -214,7 +214,7 @@ fn repair(
     if is_retry {
         survey.expire_segments(&mut work);
     }
-    rounds::repair_remaining(node, scope, work, start, |work| survey.expire_segments(work))
+    rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|work| survey.expire_segments(work))
 }
 
 pub(crate) fn check_no_other_repair<H: Host + Nodetool>(

@@ -17,7 +17,7 @@ const DEFAULT_GC_GRACE_SECONDS: u64 = 864_000;
 const MAX_INCREMENTAL_SEGMENTS: f64 = 16.0;
 
 /// To repair so little data costs a node less than the JVM that would read its compactions.
-const TINY_BYTES: f64 = (16 << 20) as f64;
+pub(crate) const TINY_BYTES: f64 = (16 << 20) as f64;
 
 /// Returns the work on all tables that the flags name, as far as it follows from the flags alone.
 pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) -> KeyspaceWork {

@@ -1,7 +1,9 @@
 //! Reads the names, settings and sizes of tables: over CQL if possible, which starts no JVM, and
 //! otherwise with `nodetool tablestats`.
 use quorate_lifecycle::Release;
-use quorate_sdk::{Cql, CqlOptions, CqlRows, Failure, Host, NODETOOL_CALL, Node, OnLost, Script};
+use quorate_sdk::{
+    Call, Cql, CqlOptions, CqlRows, Failure, Host, NODETOOL_CALL, Node, OnLost, PeerScript, Script,
+};
 use std::{cell::OnceCell, collections::BTreeMap};
 
 const TABLESTATS: &str = include_str!("tablestats.sh");
@@ -20,7 +22,7 @@ pub(crate) struct Table {
     pub(crate) bytes: u64,
 }
 
-type Tables = Result<Vec<Table>, Failure>;
+pub(crate) type Tables = Result<Vec<Table>, Failure>;
 
 /// The facts of one run's node. Each source is asked at most once.
 pub(crate) struct TableFacts<'a, H> {
@@ -48,6 +50,25 @@ fn parse_stats(line: &str, shows_twcs: bool, only_unrepaired: bool) -> Option<Ta
 
 fn unreadable(source: &str) -> Failure {
     Failure::new("nodetool", format!("cannot parse the answer of {source}"))
+}
+
+/// Reads the tables of the run's node with nodetool.
+pub(crate) fn own_stats(node: &Node<impl Host + Script>, only_unrepaired: bool) -> Tables {
+    let call = node.script(TABLESTATS, [NODETOOL_CALL]).on_lost(OnLost::Again).internal();
+    let shows_twcs = Release::of(node.facts()).is_ok_and(|it| it.shows_time_windows());
+    read_stats(call, shows_twcs, only_unrepaired)
+}
+
+/// Reads the sizes of another target's tables with nodetool.
+pub(crate) fn peer_stats(node: &Node<impl Host + PeerScript>, key: &str) -> Tables {
+    read_stats(node.peer_script(key, TABLESTATS, [NODETOOL_CALL]), false, false)
+}
+
+fn read_stats(call: Call<'_>, shows_twcs: bool, only_unrepaired: bool) -> Tables {
+    let text = call.titled("nodetool tablestats").check()?.stdout.text()?;
+    let tables = text.lines().map(|line| parse_stats(line, shows_twcs, only_unrepaired));
+    let tables = tables.collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty());
+    tables.ok_or_else(|| unreadable("nodetool tablestats"))
 }
 
 impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
@@ -91,14 +112,7 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
     }
 
     fn stats(&self) -> Result<&[Table], Failure> {
-        let read = || {
-            let call = self.node.script(TABLESTATS, [NODETOOL_CALL]).titled("nodetool tablestats");
-            let text = call.on_lost(OnLost::Again).internal().check()?.stdout.text()?;
-            let shows_twcs = Release::of(self.node.facts()).is_ok_and(|it| it.shows_time_windows());
-            let tables = text.lines().map(|it| parse_stats(it, shows_twcs, self.is_incremental));
-            let tables = tables.collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty());
-            tables.ok_or_else(|| unreadable("nodetool tablestats"))
-        };
+        let read = || own_stats(self.node, self.is_incremental);
         self.stats.get_or_init(read).as_deref().map_err(Failure::clone)
     }
 
@@ -107,26 +121,35 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
         self.schema().or_else(|_| self.stats()).map_err(|it| it.because("cannot list the tables"))
     }
 
+    /// Asks a node, by default the run's, for its sizes over CQL.
+    pub(crate) fn disk_usage(&self, node: Option<&String>) -> Tables {
+        let rows = self.query(SIZES, node)?.rows;
+        let tables = rows.iter().map(|row| {
+            let [keyspace, name, mebibytes] = &row[..] else { return None };
+            Some(Table {
+                keyspace: keyspace.as_str()?.into(),
+                name: name.as_str()?.into(),
+                bytes: mebibytes.as_u64()?.saturating_mul(1 << 20),
+                ..Table::default()
+            })
+        });
+        tables.collect::<Option<_>>().ok_or_else(|| unreadable("system_views.disk_usage"))
+    }
+
     /// Returns the size of each table that has data: the largest on this node and on `peers`. A
     /// node that has lost its data would otherwise repair everything in one segment. Peers are
     /// asked only over CQL, and may not answer.
     pub(crate) fn sizes(&self, peers: &[&String]) -> Tables {
-        let read = |node| {
-            let rows = self.query(SIZES, node).ok()?.rows;
-            let sizes = rows.iter().map(|row| {
-                let [keyspace, name, mebibytes] = &row[..] else { return None };
-                let table = (keyspace.as_str()?.to_owned(), name.as_str()?.to_owned());
-                Some((table, mebibytes.as_u64()?.saturating_mul(1 << 20)))
-            });
-            sizes.collect::<Option<Vec<_>>>()
-        };
+        let read = |node| self.disk_usage(node).ok();
         // No virtual table has the unrepaired size.
         let Some(own) = (!self.is_incremental).then(|| read(None)).flatten() else {
             return self.stats().map(Vec::from);
         };
         let mut largest = BTreeMap::<_, u64>::new();
-        for (table, bytes) in peers.iter().filter_map(|key| read(Some(key))).flatten().chain(own) {
-            largest.entry(table).and_modify(|it| *it = bytes.max(*it)).or_insert(bytes);
+        for Table { keyspace, name, bytes, .. } in
+            peers.iter().filter_map(|key| read(Some(key))).flatten().chain(own)
+        {
+            largest.entry((keyspace, name)).and_modify(|it| *it = bytes.max(*it)).or_insert(bytes);
         }
         let table = |((keyspace, name), bytes)| Table { keyspace, name, bytes, ..Table::default() };
         Ok(largest.into_iter().map(table).collect())

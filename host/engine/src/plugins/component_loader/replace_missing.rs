@@ -217,6 +217,7 @@ async fn check_plan(
     let needs_more = |(old, new): &(&Stage, &Stage)| {
         impact(new) > impact(old)
             || new.claims && !old.claims
+            || new.all_ranges && !old.all_ranges
             || new.change != old.change
             || new.needs_stable_ring && !old.needs_stable_ring
             || old.keeps_serving && !new.keeps_serving

@@ -17,7 +17,8 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
     let old = pairs::old_nodes(&context.nodes, &context.new_hosts, args)?;
     let new = pairs::new_nodes(&context.nodes, &context.new_hosts);
     let (racks, has_machines) = (pairs::one_per_rack(&old).len(), args.flag("new-machine")?);
-    check_old_nodes(&old, racks, has_machines)?;
+    let per_node = 3 + usize::from(has_machines) + usize::from(args.flag("repair-first")?);
+    check_old_nodes(&old, racks, per_node)?;
     if has_machines && new.is_empty() && !old.is_empty() {
         return Ok(machines::request_successors(&old));
     }
@@ -55,7 +56,7 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
     Ok(PlanDocument { stages })
 }
 
-fn check_old_nodes(old: &[&NodeFacts], racks: usize, has_machines: bool) -> Result<(), Failure> {
+fn check_old_nodes(old: &[&NodeFacts], racks: usize, per_node: usize) -> Result<(), Failure> {
     if let Some(down) = old.iter().find(|node| !node.is_up()) {
         let message = format!(
             "{0} is down: start it, or first run `quorate replace --node {0}`",
@@ -63,7 +64,6 @@ fn check_old_nodes(old: &[&NodeFacts], racks: usize, has_machines: bool) -> Resu
         );
         return Err(Failure::new("refused", message));
     }
-    let per_node = 3 + usize::from(has_machines);
     let max_nodes = MAX_STAGES.saturating_sub(UNNUMBERED_STAGES + racks) / per_node;
     if old.len() > max_nodes {
         return Err(Failure::usage(format!(
@@ -83,6 +83,14 @@ fn replacement_stages(
 ) -> Result<Vec<Stage>, Failure> {
     let (old, new) = pair.map(|pair| (pair.old, pair.new)).unzip();
     let address = old.map_or("the old node", |old| &old.address);
+    let repair = Stage {
+        select: nodes::select(old),
+        refresh: true,
+        claims: true,
+        all_ranges: true,
+        if_stopped: Some(format!("{address} still serves")),
+        ..Stage::at_once("repair", &format!("Repair all ranges of {address}"))
+    };
     let machine = Stage {
         name: "machine".into(),
         summary: format!("Create the machine that replaces {address}"),
@@ -104,6 +112,8 @@ fn replacement_stages(
     let stop = Stage {
         select: nodes::select(old),
         impact: Some(Impact::Down),
+        // Each hint is a write that a source of the streams may lack. The old node's would be lost.
+        gates: vec!["hints<1".into(), "no-repair".into()],
         change: Some(flags::ring_change(ChangeKind::Stop, context)?),
         if_stopped: Some(format!(
             "{address} may be down, with all its data: continue the job soon. To keep that node \
@@ -113,7 +123,8 @@ fn replacement_stages(
         )),
         ..Stage::new("stop", &format!("Drain, stop and disable {address}"))
     };
-    let mut stages = Vec::from_iter(args.flag("new-machine")?.then_some(machine));
+    let mut stages = Vec::from_iter(args.flag("repair-first")?.then_some(repair));
+    stages.extend(args.flag("new-machine")?.then_some(machine));
     stages.extend([prepare, stop, join::stage(context, args, new, old)?]);
     Ok(stages)
 }

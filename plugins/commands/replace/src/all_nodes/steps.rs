@@ -4,12 +4,11 @@ use crate::join;
 use quorate_bootstrap::{BootstrapHost, prepare};
 use quorate_lifecycle::Paths;
 use quorate_membership::{gossip, machines, nodes, probe, seeds, start_block};
-use quorate_sdk::{
-    Args, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles, Repairs,
-};
+use quorate_repair::embedded::{NodeRepair, SegmentHost};
+use quorate_sdk::{Args, Failure, Machines, NOT_IN_RING, Node, NodeFacts, Outcome, PeerFiles};
 use quorate_service::Service;
 
-pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
+pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -20,6 +19,9 @@ pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + Repairs>(
         machines::FIND => return machines::run(node),
         "machine" => return machines::create(node),
         "check" if !new_hosts.contains(&node.facts().key) => return check_old_node(node, args),
+        "repair" => {
+            return NodeRepair::new(node, "old").with_claims().all_keyspaces().map(Outcome::done);
+        }
         "stop" => return stop(node, args),
         _ => {}
     }

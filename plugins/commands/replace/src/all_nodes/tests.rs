@@ -75,3 +75,14 @@ fn pairs_and_seeds_survive_ring_changes() {
     let ring = seed_candidates(&all, &pairs, 2).into_iter().map(|it| it.key + &it.state.0);
     assert_eq!(Vec::from_iter(ring), ["n2--", "n3--", "n4UN", "n5UN", "n6--", "n7UN"]);
 }
+
+#[test]
+fn old_node_hands_its_writes_over_before_it_stops() {
+    let flags = json!({"new-hosts": "listed", "except": ["id2"], "repair-first": true});
+    let stages = plan(&["UN", "UN", "--"], flags).unwrap();
+    let [.., repair, _, stop, join, _] = &stages[..] else { panic!("{stages:?}") };
+    assert_eq!((repair.name.as_str(), &repair.select), ("repair-1", &stop.select));
+    assert!(repair.claims && repair.all_ranges && join.all_ranges);
+    assert_eq!(stop.gates, ["hints<1", "no-repair"]);
+    assert!(join.summary.contains("QUORUM reads may miss"));
+}

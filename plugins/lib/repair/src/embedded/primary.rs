@@ -1,0 +1,109 @@
+//! Repairs of the whole ring, in which each node takes its primary ranges. Their stage needs
+//! `claims`, and all nodes.
+use super::{
+    flags::scope,
+    sizes::{DataSizes, SegmentHost},
+    start_time,
+};
+use crate::{
+    options::RepairScope,
+    repairer::{RunPart, SegmentRepairer},
+    rounds,
+    segments::KeyspaceWork,
+    stages, survey,
+    table_facts::{own_stats, peer_stats},
+};
+use quorate_sdk::{
+    Failure, Host, Keyspace, Node, Nodetool, Outcome, PeerScript, Repairs, Replicas, Tunables,
+};
+use std::cell::OnceCell;
+
+/// Checks that nothing else repairs the run's node.
+///
+/// # Errors
+/// A repair is running, or auto repair is enabled.
+pub fn check_node<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<(), Failure> {
+    let scope = scope(&node.context().arguments)?;
+    stages::check_no_other_repair(node, &scope, &node.host().keyspaces()?).map(drop)
+}
+
+/// Repairs the node's primary ranges in all keyspaces but Cassandra's traces and repair history.
+/// Every earlier repair of the job counts.
+///
+/// # Errors
+/// Some segments are not repaired.
+pub fn all_primary_ranges(node: &Node<impl SegmentHost>) -> Result<Outcome, Failure> {
+    let (host, scope) = (node.host(), scope(&node.context().arguments)?);
+    let repairer = SegmentRepairer::new(node, &scope, host.ring(false)?.id);
+    let sizes = DataSizes::read(node, &scope, &|| vec![own_stats(node, false)]);
+    let mut work = Vec::new();
+    for keyspace in host.keyspaces()?.iter().filter(|it| quorate_membership::repair::covers(it)) {
+        work.push(primary_work(host, keyspace, &scope, &sizes)?);
+    }
+    rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {})
+}
+
+/// Repairs the node's primary ranges in one keyspace, without running a script. Unlike
+/// [`PrimaryRepair`], it therefore knows no size, and no earlier repair counts.
+///
+/// # Errors
+/// Some segments are not repaired.
+pub fn primary_ranges<H: Host + Nodetool + Repairs + Replicas + Tunables>(
+    node: &Node<H>,
+    keyspace: &Keyspace,
+    part: RunPart,
+) -> Result<(), Failure> {
+    let (host, scope) = (node.host(), scope(&node.context().arguments)?);
+    let repairer = SegmentRepairer::new(node, &scope, host.ring(false)?.id);
+    let mut work = primary_work(host, keyspace, &scope, &DataSizes::default())?;
+    work.query.since_ms = host.now_ms();
+    rounds::repair_remaining(repairer, vec![work], part, &|_| {}).map(drop)
+}
+
+fn primary_work(
+    host: &impl Replicas,
+    keyspace: &Keyspace,
+    scope: &RepairScope,
+    sizes: &DataSizes,
+) -> Result<KeyspaceWork, Failure> {
+    let mut work = survey::plain_work(&keyspace.name, &host.ranges(&keyspace.name)?, scope);
+    sizes.divide(&mut work, scope, keyspace.replicas).map(|()| work)
+}
+
+/// One run's repairs in a job that changes the replication, one keyspace after the other.
+pub struct PrimaryRepair<'a, H> {
+    node: &'a Node<H>,
+    old_replica: Option<&'a str>,
+    began_ms: u64,
+    sizes: OnceCell<DataSizes>,
+}
+
+impl<'a, H: SegmentHost + PeerScript> PrimaryRepair<'a, H> {
+    /// Begins the repairs, after the replication was read. `old_replica` is the key of a target
+    /// that is measured too, because the run's node may still lack data.
+    pub fn new(node: &'a Node<H>, old_replica: Option<&'a str>) -> Self {
+        Self { node, old_replica, began_ms: node.host().now_ms(), sizes: OnceCell::new() }
+    }
+
+    /// Repairs one keyspace. A retry keeps the finished segments if `pass`, one word, is the same.
+    /// So that word must change with the replication.
+    ///
+    /// # Errors
+    /// Some segments are not repaired.
+    pub fn run(&self, keyspace: &Keyspace, pass: &str, part: RunPart) -> Result<(), Failure> {
+        let (node, scope) = (self.node, scope(&self.node.context().arguments)?);
+        let measure = || {
+            let mut all = vec![own_stats(node, false)];
+            all.extend(self.old_replica.map(|key| peer_stats(node, key)));
+            all
+        };
+        let repairer = SegmentRepairer::new(node, &scope, node.host().ring(false)?.id);
+        let sizes = self.sizes.get_or_init(|| DataSizes::read(node, &scope, &measure));
+        let mut work = primary_work(node.host(), keyspace, &scope, sizes)?;
+        work.query.since_ms = match work.is_small || scope.whole {
+            true => self.began_ms,
+            false => start_time::recall(node, pass, self.began_ms)?,
+        };
+        rounds::repair_remaining(repairer, vec![work], part, &|_| {}).map(drop)
+    }
+}
