@@ -69,9 +69,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             };
             let delete = Stage {
                 no_way_back: Some(format!(
-                    "writes to {} that reached no other replica are lost, and even QUORUM reads may \
-                     miss rows until the node is repaired: it accepts no clients, but other nodes \
-                     read from it{revived}",
+                    "writes to {} that reached no other replica are lost, and even QUORUM reads \
+                     may miss rows until the node is repaired: it accepts no clients, but other \
+                     nodes read from it{revived}",
                     options.qualified_table()
                 )),
                 ..repairing_stage(
