@@ -56,7 +56,18 @@ fn start<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failu
     let own = prepare::find_installation(node, args)?;
     new_cluster::require_authenticator(node, args)?;
     let files = NodeFiles::new(node, own.data_directories()?);
-    let source = files.place(|_| restored::check_empty(node, &own))?;
+    let source = files.place(|source| {
+        // The job may have stood before this stage for days.
+        source.check_release(&restored::check_stopped(node, &own)?)?;
+        restored::check_empty(node, &own)
+    })?;
+    let manifest = &source.manifest;
+    restored::check_settings(
+        node,
+        &own,
+        manifest.partitioner.as_deref(),
+        manifest.storage_mode.as_deref(),
+    )?;
     restored::check_closed(&own, &source.manifest.origin.identity.tokens)?;
     let goal = match node.context().stage.as_str() {
         "first" => Condition::Mode { is: "NORMAL".into() },
@@ -105,19 +116,33 @@ impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
             return Ok(Outcome::done(format!("restored from {tag}, in place of {old}")));
         }
         self.source.check_release(&restored::check_stopped(node, &own)?)?;
+        if self.args.flag("keep-config")? {
+            self.check_settings()?;
+        }
         restored::block_start(node, &own)?;
         let mode = manifest.storage_mode.as_deref();
         let own = restored::configure(node, own, tokens, mode)?;
         restored::check_settings(node, &own, manifest.partitioner.as_deref(), mode)?;
+        // A --config-script may have named other directories.
+        restored::create_directories(node, &own)?;
         files.download(self.store, &self.source, false)?;
         Ok(Outcome::done(format!("has the files of {}", part.address)))
     }
 
-    /// Makes the checks that need no installation.
+    fn check_settings(&self) -> Result<(), Failure> {
+        let manifest = &self.source.manifest;
+        let (partitioner, mode) =
+            (manifest.partitioner.as_deref(), manifest.storage_mode.as_deref());
+        let count = manifest.origin.identity.tokens.len();
+        restored::check_new_host(self.node, self.args, count, partitioner, mode)
+    }
+
+    /// Makes the checks that precede every change of the host.
     fn check(&self) -> Result<Outcome, Failure> {
         let NodeSource { part, manifest, .. } = &self.source;
         let wanted = self.args.text("cassandra-version")?.unwrap_or(&part.release);
         self.source.check_release(&Release::parse(wanted)?)?;
+        self.check_settings()?;
         match login_problem(manifest, self.args)? {
             Some(why) => Err(Failure::new("refused", format!("the backup's cluster {why}"))),
             None => Ok(Outcome::done(format!("takes the place of {}", part.address))),

@@ -18,10 +18,10 @@ pub(crate) const JOIN_PROPERTIES: [&str; 12] = [
     "override_decommission",
 ];
 /// The first of these keys that is set holds the address that gossip shows.
-const GOSSIP_KEYS: [&str; 2] = ["broadcast_address", "listen_address"];
+pub(crate) const GOSSIP_KEYS: [&str; 2] = ["broadcast_address", "listen_address"];
 const CLIENT_KEYS: [&str; 2] = ["broadcast_rpc_address", "rpc_address"];
 /// Addresses that mean the same on every machine.
-const NEUTRAL: [&str; 5] = ["0.0.0.0", "::", "localhost", "127.0.0.1", "::1"];
+pub(crate) const NEUTRAL: [&str; 5] = ["0.0.0.0", "::", "localhost", "127.0.0.1", "::1"];
 
 /// Returns a setting, or `None` if it is unset or not a single value.
 pub(crate) fn setting<'a>(yaml: &'a Yaml, key: &str) -> Option<&'a str> {
@@ -130,7 +130,7 @@ pub(crate) fn remove_join_properties(text: &str) -> Result<String, Refusal> {
 }
 
 /// Returns whether nodes encrypt any of the traffic between them.
-fn encrypts_internode(yaml: &Yaml) -> bool {
+pub(crate) fn encrypts_internode(yaml: &Yaml) -> bool {
     setting(yaml, "server_encryption_options.internode_encryption").is_some_and(|it| it != "none")
 }
 

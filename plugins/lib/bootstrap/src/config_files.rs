@@ -1,16 +1,22 @@
-//! Drafts a new node's configuration files from the donor's, and writes them.
+//! Drafts a new node's configuration files from the donor's or from its own, and writes them.
 use crate::{
     config_edits::{
-        enable_bootstrap, remove_join_properties, replace_addresses, replace_word, set_addresses,
-        setting,
+        NEUTRAL, enable_bootstrap, remove_join_properties, replace_addresses, replace_word,
+        set_addresses, setting,
     },
+    directories,
     donor::Donor,
-    installation::{ENV_FILE, Installation, in_file, replacing, with_replace_flag},
+    host_addresses::{HostAddresses, MULTI_REGION_SNITCH},
+    identity::{JvmIdentity, donor_words, has_host_options, mentions, without_comment},
+    installation::{
+        ENV_FILE, Installation, edit_file, edit_yaml, in_file, read_own, replacing,
+        with_replace_flag,
+    },
     scripts::{BootstrapHost, probe_peer, storage},
 };
 use quorate_confedit::{Refusal, Yaml, properties};
-use quorate_lifecycle::without_start_limits;
-use quorate_membership::endpoint::Endpoint;
+use quorate_lifecycle::{ScriptReport, without_start_limits};
+use quorate_membership::{endpoint::Endpoint, nodes::is_member};
 use quorate_sdk::{Failure, Node, NodeFacts, WriteOptions};
 
 pub(crate) const RACK_FILE: &str = "cassandra-rackdc.properties";
@@ -26,6 +32,12 @@ struct DraftFile {
     text: String,
 }
 
+impl DraftFile {
+    fn has_jvm_options(&self) -> bool {
+        ![RACK_FILE, TOPOLOGY_FILE].contains(&self.name.as_str())
+    }
+}
+
 /// The configuration that a host will have.
 pub(crate) struct ConfigDraft {
     /// The new cassandra.yaml, with the donor's paths if the host has no installation yet.
@@ -33,20 +45,34 @@ pub(crate) struct ConfigDraft {
     files: Vec<DraftFile>,
     /// Reasons why the draft cannot be used yet, which an install may remove.
     pub(crate) address_problems: Vec<String>,
+    /// The files are the host's own, and are edited instead of replaced.
+    pub(crate) is_kept: bool,
+    traces: DonorTraces,
+}
+
+/// The means to find values of the donor's machine in a copy.
+#[derive(Default)]
+struct DonorTraces {
+    /// Each address or name in the donor's cassandra.yaml, with the host's.
+    addresses: Vec<(String, String)>,
+    /// The names and addresses that only the donor has.
+    words: Vec<String>,
+    /// The JVM options that could not get the host's value.
+    options: Vec<String>,
 }
 
 impl ConfigDraft {
     /// Drafts the files for the host's `own` installation, if it has one. `read` returns a file of
     /// the donor, and `edit` makes the last changes to cassandra.yaml.
     pub(crate) fn new(
-        host: &NodeFacts,
+        node: &Node<impl BootstrapHost>,
         donor: &Donor,
         own: Option<&Installation>,
         seeds: &[String],
         read: &dyn Fn(&str) -> Result<String, Failure>,
         edit: YamlEdit,
     ) -> Result<Self, Failure> {
-        let model = &donor.installation;
+        let (host, model) = (node.facts(), &donor.installation);
         let paths = own.unwrap_or(model).paths.clone();
         let relocate = |text: &str| match model.paths.home.as_ref().zip(paths.home.as_ref()) {
             Some((old, new)) => replace_word(text, old, new),
@@ -55,14 +81,17 @@ impl ConfigDraft {
         let source = format!("cassandra.yaml of {}", donor.facts.key);
         let mut yaml = Yaml::parse(&relocate(model.yaml.text())).map_err(in_file(&source))?;
         let [old, new] = [&donor.facts, host].map(|it| Endpoint::parse(&it.address).host);
-        let addresses = set_addresses(&mut yaml, own.map(|own| &own.yaml), &old, &new)
+        let mut addresses = set_addresses(&mut yaml, own.map(|own| &own.yaml), &old, &new)
             .map_err(in_file(&source))?;
+        let interfaces = HostAddresses::read(node)?;
+        interfaces.fit(&mut yaml, &mut addresses).map_err(in_file(&source))?;
         enable_bootstrap(&mut yaml, seeds).map_err(in_file(&source))?;
         edit(&mut yaml)?;
+        interfaces.check_snitch(snitch(&yaml))?;
 
         let (mut files, gossips) = (Vec::new(), snitch(&yaml) == GOSSIPING_SNITCH);
         for (access, name) in donor.listing.values("file").filter_map(|it| it.rsplit_once(' ')) {
-            let text = without_start_limits(&read(&model.conf_file(name))?);
+            let text = interfaces.allow_ipv6(without_start_limits(&read(&model.conf_file(name))?));
             let text = match name {
                 TOPOLOGY_FILE if gossips => continue,
                 RACK_FILE if gossips => with_location(&text, host),
@@ -82,7 +111,97 @@ impl ConfigDraft {
             format!("{key} in {source} is a second address (set this host's in {})", paths.yaml)
         };
         let address_problems = addresses.unknown.into_iter().map(describe).collect();
-        Ok(Self { installation: Installation { paths, yaml }, files, address_problems })
+        let installation = Installation { paths, yaml };
+        let traces = DonorTraces { addresses: addresses.pairs, ..DonorTraces::default() };
+        Ok(Self { installation, files, address_problems, is_kept: false, traces })
+    }
+
+    /// Drafts the host's own files, which are in `listing`, with an edited cassandra.yaml.
+    pub(crate) fn kept(
+        node: &Node<impl BootstrapHost>,
+        installation: Installation,
+        listing: &ScriptReport,
+    ) -> Result<Self, Failure> {
+        if snitch(&installation.yaml) == MULTI_REGION_SNITCH {
+            HostAddresses::read(node)?.check_snitch(MULTI_REGION_SNITCH)?;
+        }
+        let files = read_files(node, &installation, listing, |name| !name.ends_with(".options"))?;
+        let traces = DonorTraces::default();
+        Ok(Self { installation, files, address_problems: Vec::new(), is_kept: true, traces })
+    }
+
+    /// Gives the copied JVM files the host's JMX name and TLS stores. The host's files, which are
+    /// in `listing`, do not count if they are `of_other_machine`.
+    pub(crate) fn keep_identity(
+        &mut self,
+        node: &Node<impl BootstrapHost>,
+        donor: &Donor,
+        listing: &ScriptReport,
+        of_other_machine: bool,
+    ) -> Result<(), Failure> {
+        let mut own = String::new();
+        if !of_other_machine && self.files.iter().any(|file| has_host_options(&file.text)) {
+            let is_server_file =
+                |name: &str| !name.contains("clients") && !name.ends_with(".properties");
+            // cassandra-env.sh is listed first, and its options count last.
+            for file in read_files(node, &self.installation, listing, is_server_file)?.iter().rev()
+            {
+                own.extend([file.text.as_str(), "\n"]);
+            }
+        }
+        let (mut donor_names, mut own_names): (Vec<_>, Vec<_>) =
+            self.traces.addresses.iter().cloned().unzip();
+        for file in self.files.iter_mut().filter(|file| file.has_jvm_options()) {
+            let mut identity =
+                JvmIdentity { own: &own, addresses: &own_names, donor_names: &mut donor_names };
+            let failed = identity.apply(&mut file.text).into_iter();
+            self.traces.options.extend(failed.map(|option| format!("{option} of {}", file.name)));
+        }
+        donor_names.extend(donor.listing.values("name").map(str::to_owned));
+        donor_names.retain(|name| !NEUTRAL.contains(&name.as_str()));
+        own_names.extend(listing.values("name").map(str::to_owned));
+        self.traces.words = donor_words(&donor_names, &own_names);
+        Ok(())
+    }
+
+    /// Returns the places, but not the values, that still belong to the donor's machine.
+    pub(crate) fn donor_values(&self) -> Result<Vec<String>, Failure> {
+        let (Installation { paths, yaml }, words) = (&self.installation, &self.traces.words);
+        let mut places = self.traces.options.clone();
+        for (key, value) in yaml.one_line_values().map_err(in_file(&paths.yaml))? {
+            let is_checked_elsewhere =
+                key.ends_with("_address") || ["cluster_name", "seed_provider"].contains(&key);
+            if !is_checked_elsewhere && mentions(&value, words) {
+                places.push(format!("{key} of cassandra.yaml"));
+            }
+        }
+        for file in self.files.iter().filter(|file| file.has_jvm_options()) {
+            let lines = file.text.lines().map(without_comment).zip(1..);
+            let found = lines.filter(|(line, _)| mentions(line, words));
+            places.extend(found.map(|(_, number)| format!("line {number} of {}", file.name)));
+        }
+        Ok(places)
+    }
+
+    /// Reads what `--config-script` has made of the written files, as far as the checks need it.
+    pub(crate) fn read_again(&mut self, node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
+        self.installation = Installation::read(node, self.installation.paths.clone())?;
+        for file in &mut self.files {
+            let suffix = format!(" of {}", file.name);
+            let has_option = self.traces.options.iter().any(|place| place.ends_with(&suffix));
+            if has_option || file.has_jvm_options() && mentions(&file.text, &self.traces.words) {
+                let text = read_own(node, &self.installation.conf_file(&file.name))?;
+                self.traces.options.retain(|place| text == file.text || !place.ends_with(&suffix));
+                file.text = text;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the file at this path is replaced.
+    pub(crate) fn rewrites(&self, path: &str) -> bool {
+        !self.is_kept
+            && self.files.iter().any(|file| self.installation.conf_file(&file.name) == path)
     }
 
     pub(crate) fn text_of(&self, name: &str) -> Option<&str> {
@@ -133,12 +252,13 @@ impl ConfigDraft {
         donor: &Donor,
     ) -> Result<(), Failure> {
         let own = &self.installation;
+        // The hosts of a new cluster are their own donors.
+        if donor.facts.key == node.facts().key {
+            return directories::create(node, own, None);
+        }
         let data = donor.installation.data_directories()?;
         let account = probe_peer(node, &donor.facts.key, &["account", &data[0]])?;
-        if let Some(owner) = account.last_value("owner") {
-            storage(node, "creating the directories", &["create", owner], &own.directories()?)?;
-        }
-        Ok(())
+        directories::create(node, own, account.last_value("owner"))
     }
 
     /// Writes the files, and creates the directories that they name.
@@ -148,6 +268,17 @@ impl ConfigDraft {
         donor: &Donor,
     ) -> Result<(), Failure> {
         let own = &self.installation;
+        if self.is_kept {
+            // A member that replaces itself keeps its limits, and gets its flag from the join.
+            if let Some(text) = self.text_of(ENV_FILE).filter(|_| !is_member(node.facts())) {
+                edit_file(node, &own.conf_file(ENV_FILE), &|_| Ok(without_start_limits(text)))?;
+            }
+            self.create_directories(node, donor)?;
+            return edit_yaml(node, &own.paths.yaml, &|yaml| {
+                yaml.clone_from(&own.yaml);
+                Ok(())
+            });
+        }
         for file in &self.files {
             write_file(node, &own.conf_file(&file.name), &file.text, &file.access)?;
         }
@@ -162,6 +293,21 @@ impl ConfigDraft {
         let access = donor.listing.last_value("yaml").unwrap_or_default();
         write_file(node, &own.paths.yaml, own.yaml.text(), access)
     }
+}
+
+/// Reads some of the host's own files.
+fn read_files(
+    node: &Node<impl BootstrapHost>,
+    own: &Installation,
+    listing: &ScriptReport,
+    is_wanted: fn(&str) -> bool,
+) -> Result<Vec<DraftFile>, Failure> {
+    let read = |(access, name): (&str, &str)| {
+        let text = read_own(node, &own.conf_file(name))?;
+        Ok(DraftFile { name: name.into(), access: access.into(), text })
+    };
+    let listed = listing.values("file").filter_map(|line| line.rsplit_once(' '));
+    listed.filter(|(_, name)| is_wanted(name)).map(read).collect()
 }
 
 /// Sets the host's data center and rack in the text of a rack file.

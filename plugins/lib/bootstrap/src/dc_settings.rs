@@ -2,6 +2,7 @@
 use crate::{
     config_edits::{is_true, quote_address, setting},
     installation::in_file,
+    token_settings::{self, BY_FACTOR_KEY, BY_KEYSPACE_KEY},
     tokens::{REPLICAS, TokenLayout, token},
 };
 use quorate_confedit::{Refusal, Yaml};
@@ -17,18 +18,20 @@ pub(crate) const DEFAULT_TOKENS: i64 = 16;
 const MAX_TOKENS: i64 = 1536;
 const MAX_IMBALANCE_PERCENT: usize = 10;
 pub(crate) const TRANSPORT_KEY: &str = "start_native_transport";
-const BY_FACTOR_KEY: &str = "allocate_tokens_for_local_replication_factor";
-const BY_KEYSPACE_KEY: &str = "allocate_tokens_for_keyspace";
 
 /// The values of `--num-tokens` and `--set`.
 pub(crate) struct DcSettings {
     token_count: u64,
+    /// The command has no `--num-tokens`, because a backup's tokens replace these later.
+    pub(crate) is_for_restore: bool,
+    pub(crate) keeps_config: bool,
     values: Vec<(String, String)>,
 }
 
 impl DcSettings {
     pub(crate) fn read(args: &Args) -> Result<Self, Failure> {
-        let count = args.integer("num-tokens")?.unwrap_or(DEFAULT_TOKENS);
+        let given = args.integer("num-tokens")?;
+        let count = given.unwrap_or(DEFAULT_TOKENS);
         if !(1..=MAX_TOKENS).contains(&count) {
             return Err(Failure::usage(format!("--num-tokens must be from 1 to {MAX_TOKENS}")));
         }
@@ -50,7 +53,12 @@ impl DcSettings {
             }
             values.push((key.into(), value.into()));
         }
-        Ok(Self { token_count: count.unsigned_abs(), values })
+        Ok(Self {
+            token_count: count.unsigned_abs(),
+            is_for_restore: given.is_none(),
+            keeps_config: args.flag("keep-config")?,
+            values,
+        })
     }
 
     /// Refuses `--set` for a top-level key.
@@ -86,11 +94,21 @@ impl DcSettings {
         self.check_keys(release)?;
         let (host, refused) = (node.facts(), in_file("cassandra.yaml"));
         let layout = TokenLayout::new(hosts, &host.data_center);
-        set_allocator(yaml, release, layout.rack_count).map_err(&refused)?;
+        if !self.keeps_config {
+            set_allocator(yaml, release, layout.rack_count).map_err(&refused)?;
+        }
         self.set_values(yaml, host).map_err(&refused)?;
         if setting(yaml, "start_rpc").is_some_and(is_true) {
             node.warn("Thrift stays off on this node; `quorate configure` can set start_rpc later");
             yaml.set("start_rpc", "false").map_err(&refused)?;
+        }
+        if self.is_for_restore && self.keeps_config {
+            return Ok(());
+        }
+        yaml.set("num_tokens", &self.token_count.to_string()).map_err(&refused)?;
+        if !self.is_for_restore && !token_settings::chosen(yaml).is_empty() {
+            node.warn("this host takes its own initial_token, so the ring may be uneven");
+            return Ok(());
         }
         let positions = layout.positions(host, self.token_count).ok_or_else(|| {
             Failure::new("refused", format!("{} is not a new host of this job", host.key))
@@ -100,7 +118,7 @@ impl DcSettings {
         let tokens = tokens.ok_or_else(|| {
             Failure::new("configuration", format!("cannot compute tokens for {partitioner}"))
         })?;
-        yaml.set("initial_token", &format!("'{}'", tokens.join(","))).map_err(refused)
+        token_settings::set_for_job(yaml, &tokens).map_err(refused)
     }
 
     fn set_values(&self, yaml: &mut Yaml, host: &NodeFacts) -> Result<(), Refusal> {
@@ -113,7 +131,6 @@ impl DcSettings {
                 yaml.set("broadcast_rpc_address", &quote_address(&address))?;
             }
         }
-        yaml.set("num_tokens", &self.token_count.to_string())?;
         yaml.set(TRANSPORT_KEY, "false")
     }
 }

@@ -15,7 +15,16 @@ pub(crate) const LOOPBACK: &str = "127.0.0.1";
 pub(crate) const MUST_STOP: &str = "Cassandra is running (stop it)";
 pub(crate) const MAX_FILE_BYTES: u64 = 1 << 20;
 
+#[derive(PartialEq, Eq)]
+enum ProcessState {
+    Stopped,
+    Running,
+    /// This account cannot see processes, and nodetool does not show a stopped Cassandra.
+    MayRun,
+}
+
 /// An installation with its cassandra.yaml.
+#[derive(Clone)]
 pub struct Installation {
     /// The installation's paths.
     pub paths: Paths,
@@ -92,8 +101,7 @@ impl Installation {
     /// Returns whether this installation's Cassandra runs. nodetool decides if this account cannot
     /// see processes, and any doubt counts as running.
     pub fn is_running(&self, node: &Node<impl BootstrapHost>) -> Result<bool, Failure> {
-        let answers = || node.wait(Condition::Stopped {}, Some(0)).is_err();
-        Ok(self.paths.has_process(node)?.unwrap_or_else(answers))
+        Ok(self.process_state(node)? != ProcessState::Stopped)
     }
 
     /// Describes why [`Self::is_running`] holds: `if_running`, or the cause of the doubt.
@@ -102,16 +110,22 @@ impl Installation {
         node: &Node<impl BootstrapHost>,
         if_running: &str,
     ) -> Result<Option<String>, Failure> {
-        if let Some(has_process) = self.paths.has_process(node)? {
-            return Ok(has_process.then(|| if_running.into()));
-        }
-        if node.wait(Condition::Stopped {}, Some(0)).is_ok() {
-            return Ok(None);
-        }
-        Ok(Some(match node.host().refresh(&node.facts().key) {
-            Ok(_) => if_running.into(),
-            Err(error) => format!("cannot check that Cassandra is stopped: {}", error.message),
-        }))
+        Ok(match self.process_state(node)? {
+            ProcessState::Stopped => None,
+            ProcessState::Running => Some(if_running.into()),
+            ProcessState::MayRun => Some(match node.host().refresh(&node.facts().key) {
+                Ok(_) => if_running.into(),
+                Err(error) => format!("cannot check that Cassandra is stopped: {}", error.message),
+            }),
+        })
+    }
+
+    fn process_state(&self, node: &Node<impl BootstrapHost>) -> Result<ProcessState, Failure> {
+        Ok(match self.paths.has_process(node)? {
+            Some(true) => ProcessState::Running,
+            None if node.wait(Condition::Stopped {}, Some(0)).is_err() => ProcessState::MayRun,
+            Some(false) | None => ProcessState::Stopped,
+        })
     }
 
     /// Like [`Self::is_running`], but also asks nodetool before it says no: a vendor's build may
@@ -175,6 +189,11 @@ pub(crate) fn refuse_problems(problems: &[String]) -> Result<(), Failure> {
 /// Returns a function that turns a refusal into a failure that names the file.
 pub(crate) fn in_file(path: &str) -> impl Fn(Refusal) -> Failure {
     move |refusal| Failure::new("configuration", format!("{path}: {refusal}"))
+}
+
+/// Reads a file of the run's node. The text may hold passwords.
+pub(crate) fn read_own(node: &Node<impl BootstrapHost>, path: &str) -> Result<String, Failure> {
+    utf8(path, node.host().read(path, MAX_FILE_BYTES)?.bytes)
 }
 
 pub(crate) fn utf8(path: &str, bytes: Vec<u8>) -> Result<String, Failure> {

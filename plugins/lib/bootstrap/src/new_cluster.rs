@@ -8,23 +8,24 @@ use crate::{
     config_files::{ConfigDraft, GOSSIPING_SNITCH},
     dc_settings::{DcSettings, warn_of_uneven_racks},
     donor::Donor,
+    first_start::{self, ConfiguredAddress, short_value},
     installation::{
-        Installation, MAX_FILE_BYTES, MUST_STOP, in_file, old_data_problems, refuse_problems, utf8,
+        Installation, MUST_STOP, in_file, old_data_problems, read_own, refuse_problems,
     },
     preflight::{Preflight, installed_releases, installed_releases_on},
     prepare::{self, find_installation},
-    scripts::{BootstrapHost, probe, storage},
+    restored,
+    scripts::{BootstrapHost, probe},
+    token_settings,
 };
 use quorate_confedit::{Refusal, Yaml};
 use quorate_install::{InstallTarget, Installer};
 use quorate_lifecycle::{Line, Paths, Release};
-use quorate_membership::{endpoint::Endpoint, machines, start_block};
+use quorate_membership::{endpoint::Endpoint, machines};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, Select, Stage};
 use quorate_service::Service;
 
 const AUTHENTICATOR: &str = "PasswordAuthenticator";
-/// The account that the packages create.
-pub(crate) const ACCOUNT: &str = "cassandra";
 /// Nothing is shared but a few probes of the first hosts.
 const MAX_CONCURRENCY: u32 = 8;
 
@@ -66,6 +67,10 @@ pub fn stages(args: &Args, hosts: &Select) -> Result<Vec<Stage>, Failure> {
         let (summary, state) = match stage.name.as_str() {
             "check" => ("Check data, clock, network and versions", "no host has changed"),
             "install" => ("Install Cassandra", "Cassandra may be installed, but was not started"),
+            _ if settings.keeps_config => (
+                "Keep each host's files, and set only seeds, tokens and a closed CQL port",
+                "no node was started; the hosts' old files are FILE.quorate-*",
+            ),
             _ => (
                 "Set the name, addresses, racks, tokens and logins",
                 "no node was started; the hosts' old files are FILE.quorate-*",
@@ -97,12 +102,12 @@ pub fn require_authenticator(node: &Node<impl BootstrapHost>, args: &Args) -> Re
     if args.flag("no-auth")? {
         return Ok(());
     }
-    let Installation { paths, yaml } = find_installation(node, args)?;
-    let class = setting(&yaml, "authenticator").or(setting(&yaml, "authenticator.class_name"));
-    match class.and_then(|it| it.rsplit('.').next()) {
-        Some(AUTHENTICATOR) => Ok(()),
-        _ => refuse_problems(&[format!("{} must have authenticator: {AUTHENTICATOR}", paths.yaml)]),
-    }
+    refuse_problems(authenticator_problem(&find_installation(node, args)?).as_slice())
+}
+
+fn authenticator_problem(own: &Installation) -> Option<String> {
+    (short_value(&own.yaml, "authenticator") != Some(AUTHENTICATOR))
+        .then(|| format!("{} must have authenticator: {AUTHENTICATOR}", own.paths.yaml))
 }
 
 fn wanted_release(args: &Args) -> Result<Option<Release>, Failure> {
@@ -158,12 +163,10 @@ impl<H: BootstrapHost> StockHost<'_, H> {
         let (node, (own, draft)) = (self.node, self.draft()?);
         let mut preflight = Preflight::new(node, self.args, &own, &draft.installation)?;
         preflight.check_unused(true)?;
+        self.check_draft(&draft, &mut preflight)?;
         refuse_problems(&preflight.problems)?;
         node.progress("writing the configuration");
         draft.write(node, &own)?;
-        // This changes only the directories that are still missing, or belong to root.
-        let directories = draft.installation.directories()?;
-        storage(node, "creating the directories", &["create", ACCOUNT], &directories)?;
         if self.installer.config_script.is_some() {
             let (release, paths) = (Release::of(&own.facts)?, draft.installation.paths);
             let target = InstallTarget::for_new_host(&release, &paths.conf_dir);
@@ -171,6 +174,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
             let edited = Installation::read(node, paths)?;
             let mut preflight = Preflight::new(node, self.args, &own, &edited)?;
             preflight.check_provided(&Service::read(self.args)?)?;
+            preflight.problems.extend(token_settings::list_problem(&edited));
             preflight.problems.extend(edited.open_port_problem(false));
             refuse_problems(&preflight.problems)?;
             require_authenticator(node, self.args)?;
@@ -208,16 +212,47 @@ impl<H: BootstrapHost> StockHost<'_, H> {
         let earlier = self.hosts.iter().copied().take_while(|it| it.key != own.facts.key);
         preflight.check_network(&draft, &Vec::from_iter(earlier))?;
         preflight.check_versions()?;
-        let simple_snitch = NodeFacts {
-            data_center: "datacenter1".into(),
-            rack: "rack1".into(),
-            ..own.facts.clone()
-        };
-        preflight.problems.extend(draft.snitch_problem(self.node, &simple_snitch));
+        self.check_draft(&draft, &mut preflight)?;
+        if !draft.is_kept {
+            preflight.check_own_snitch(&draft);
+        }
         if self.installer.config_script.is_none() {
             preflight.check_provided(&Service::read(self.args)?)?;
         }
         refuse_problems(&preflight.problems)
+    }
+
+    /// Checks the settings with which the node will start.
+    fn check_draft(
+        &self,
+        draft: &ConfigDraft,
+        preflight: &mut Preflight<H>,
+    ) -> Result<(), Failure> {
+        let (found, planned) = (preflight.donor, &draft.installation);
+        let bootstraps = !DcSettings::read(self.args)?.is_for_restore;
+        if self.installer.config_script.is_none() {
+            preflight.check_properties(draft, true, bootstraps)?;
+            preflight.problems.extend(token_settings::list_problem(planned));
+        }
+        if !draft.is_kept {
+            return Ok(());
+        }
+        let address = ConfiguredAddress::of(&planned.yaml, &found.facts, &found.listing);
+        preflight.check_kept(draft, &found.installation.yaml, address)?;
+        let (path, problems) = (&planned.paths.yaml, &mut preflight.problems);
+        match (self.args.flag("no-auth")?, authenticator_problem(planned)) {
+            (false, problem) => problems.extend(problem),
+            (true, None) => problems.push(format!("{path} has {AUTHENTICATOR}: drop --no-auth")),
+            (true, Some(_)) => {}
+        }
+        if bootstraps {
+            problems.extend(first_start::bootstrap_problem(planned));
+            if self.first.key == found.facts.key && setting(&planned.yaml, "rpc_address").is_none()
+            {
+                problems.push(format!("{path} must have an rpc_address"));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the cluster's release: `--cassandra-version`, or else the first host's.
@@ -235,22 +270,37 @@ impl<H: BootstrapHost> StockHost<'_, H> {
 
     fn draft(&self) -> Result<(Donor, ConfigDraft), Failure> {
         let (node, host) = (self.node, self.node.facts());
-        let mut installation =
-            find_installation(node, self.args).map_err(|it| match &*it.code {
-                "exit" => Failure::new("not-ready", prepare::not_installed(&it)),
-                _ => it,
-            })?;
-        let (Installation { paths, yaml }, release) = (&mut installation, self.release()?);
+        let installation = find_installation(node, self.args).map_err(|it| match &*it.code {
+            "exit" => Failure::new("not-ready", prepare::not_installed(&it)),
+            _ => it,
+        })?;
+        let (Installation { paths, yaml: found }, release) =
+            (installation.clone(), self.release()?);
         let [address, seed] = [host, self.first].map(|it| Endpoint::parse(&it.address).host);
-        edit_stock_yaml(yaml, &node.context().cluster, &address, !self.args.flag("no-auth")?)
-            .map_err(in_file(&paths.yaml))?;
         let listing = probe(node, &["configuration", &paths.conf_dir, &paths.yaml])?;
+        let is_foreign =
+            ConfiguredAddress::of(&found, host, &listing) == ConfiguredAddress::Foreign;
         let facts = NodeFacts { version: Some(release.to_string()), ..host.clone() };
-        let (own, settings) =
-            (Donor { facts, installation, listing }, DcSettings::read(self.args)?);
-        let read = |path: &str| utf8(path, node.host().read(path, MAX_FILE_BYTES)?.bytes);
-        let edit = |yaml: &mut Yaml| settings.apply(node, self.hosts, &release, yaml);
-        ConfigDraft::new(host, &own, None, &[seed], &read, &edit).map(|draft| (own, draft))
+        let mut own = Donor { facts, installation, listing };
+        let (settings, refused) = (DcSettings::read(self.args)?, in_file(&paths.yaml));
+        if settings.keeps_config {
+            let mut planned = own.installation.clone();
+            restored::remove_blocks(&mut planned.yaml).map_err(&refused)?;
+            planned.yaml.set_seeds(&[seed]).map_err(&refused)?;
+            settings.apply(node, self.hosts, &release, &mut planned.yaml)?;
+            return ConfigDraft::kept(node, planned, &own.listing).map(|draft| (own, draft));
+        }
+        let has_logins = !self.args.flag("no-auth")?;
+        edit_stock_yaml(&mut own.installation.yaml, &node.context().cluster, &address, has_logins)
+            .map_err(&refused)?;
+        let read = |path: &str| read_own(node, path);
+        let edit = |yaml: &mut Yaml| {
+            if !is_foreign {
+                token_settings::keep_chosen(yaml, &found).map_err(&refused)?;
+            }
+            settings.apply(node, self.hosts, &release, yaml)
+        };
+        ConfigDraft::new(node, &own, None, &[seed], &read, &edit).map(|draft| (own, draft))
     }
 }
 
@@ -265,7 +315,7 @@ fn edit_stock_yaml(
         yaml.unset(key)?;
     }
     // The host may have been a node of a deleted cluster.
-    yaml.unset(start_block::KEY)?;
+    restored::remove_blocks(yaml)?;
     yaml.set("cluster_name", &format!("'{}'", cluster.replace('\'', "''")))?;
     yaml.set("listen_address", &quote_address(address))?;
     yaml.set("rpc_address", &quote_address(address))?;

@@ -9,6 +9,7 @@ use crate::{
     new_host::NewHost,
     prepare,
     scripts::BootstrapHost,
+    token_settings,
 };
 use quorate_confedit::{Refusal, Yaml};
 use quorate_lifecycle::Release;
@@ -76,6 +77,6 @@ pub fn open(node: &Node<impl BootstrapHost>, args: &Args) -> Result<(), Failure>
 
 /// A member keeps its tokens in its data. In the file, they could be copied to another host.
 pub(crate) fn remove_temporary_settings(yaml: &mut Yaml) -> Result<(), Refusal> {
-    yaml.unset("initial_token")?;
+    token_settings::remove(yaml)?;
     yaml.set(TRANSPORT_KEY, "true")
 }

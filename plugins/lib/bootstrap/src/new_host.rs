@@ -1,18 +1,26 @@
-//! Checks a host, installs Cassandra, and gives it the configuration of a donor.
+//! Checks a host, installs Cassandra, and gives it the configuration of a donor or keeps its own.
 use crate::{
     config_edits::setting,
     config_files::{ConfigDraft, YamlEdit},
     donor::{Donor, read_text},
-    installation::{Installation, edit_yaml, in_file, refuse_problems},
+    first_start::{self, ConfiguredAddress},
+    identity::keep_stores,
+    installation::{Installation, in_file, refuse_problems},
     preflight::{GossipFacts, Preflight, installed_releases},
-    prepare::{find_installation, not_installed},
-    restored,
-    scripts::{BootstrapHost, probe_peer},
+    prepare::{find_installation, join_order, not_installed},
+    provided_files, restored,
+    scripts::{BootstrapHost, probe},
+    token_settings,
 };
+use quorate_confedit::Yaml;
 use quorate_install::{InstallTarget, Installer};
-use quorate_lifecycle::Release;
-use quorate_membership::{dead::check_removable, nodes, seeds, start_block};
-use quorate_sdk::{Args, Failure, NODETOOL_CALL, Node, NodeFacts, Outcome, PeerFiles};
+use quorate_lifecycle::{Release, ScriptReport};
+use quorate_membership::{
+    dead::check_removable,
+    endpoint::{Endpoint, same},
+    nodes, seeds, start_block,
+};
+use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, PeerFiles};
 use quorate_service::Service;
 
 pub(crate) struct NewHost<'a, H> {
@@ -31,8 +39,17 @@ struct HostSurvey {
     draft: ConfigDraft,
     /// The reason why no installation was found, if none was.
     missing: Option<Failure>,
-    /// The host is the dead node's machine, and still has that node's configuration.
-    keeps_files: bool,
+    own: Option<OwnConfig>,
+}
+
+/// The configuration that a host has before the job changes it.
+struct OwnConfig {
+    installation: Installation,
+    /// The output of `probe.sh configuration`.
+    listing: ScriptReport,
+    address: ConfiguredAddress,
+    /// Somebody has written the files for this host and this cluster.
+    is_configured: bool,
 }
 
 impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
@@ -74,36 +91,156 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
         Ok(gossip)
     }
 
+    /// Returns whether the node's tokens follow from its configuration, and not from the job.
+    fn picks_tokens(&self) -> bool {
+        self.dead.is_none() && self.dc_edit.is_none()
+    }
+
+    fn safe_seeds(&self, yaml: &Yaml) -> Result<Vec<String>, Failure> {
+        seeds::for_new_node(self.node, yaml, self.nodes, self.dead.as_slice())
+    }
+
+    fn keeps_seeds(&self) -> Result<bool, Failure> {
+        // Not every command declares this flag.
+        Args::new(self.node.context().arguments.clone()).flag("keep-seeds")
+    }
+
     fn survey(&self) -> Result<HostSurvey, Failure> {
-        let (own, missing) = match find_installation(self.node, self.args) {
-            Err(failure) if failure.code == "exit" => (None, Some(failure)),
-            found => (Some(found?), None),
+        let installation = match find_installation(self.node, self.args) {
+            Err(failure) if failure.code == "exit" => {
+                let draft = self.draft_copy(None)?;
+                return Ok(HostSurvey { draft, missing: Some(failure), own: None });
+            }
+            found => found?,
         };
-        let model = &self.donor.installation.yaml;
-        let seeds = seeds::for_new_node(self.node, model, self.nodes, self.dead.as_slice())?;
-        let read = |path: &str| read_text(self.node, &self.donor.facts, path);
-        let edit = self.dc_edit.unwrap_or(&|_| Ok(()));
-        let mut draft =
-            ConfigDraft::new(self.node.facts(), &self.donor, own.as_ref(), &seeds, &read, edit)?;
+        let Installation { paths, yaml } = &installation;
+        let listing = probe(self.node, &["configuration", &paths.conf_dir, &paths.yaml])?;
+        let address = ConfiguredAddress::of(yaml, self.node.facts(), &listing);
         // A cluster may have the stock name, but no member has the stock address.
-        let kept = own.filter(|own| {
-            self.is_in_place()
-                && setting(&own.yaml, "cluster_name") == setting(model, "cluster_name")
-                && setting(&own.yaml, "listen_address") != Some("localhost")
-        });
-        let keeps_files = kept.is_some();
-        if let Some(own) = kept {
-            draft.installation = own;
-            draft.address_problems.clear();
+        let is_configured = address == ConfiguredAddress::Own
+            && setting(yaml, "cluster_name")
+                == setting(&self.donor.installation.yaml, "cluster_name");
+        let own = OwnConfig { installation, listing, address, is_configured };
+        let draft = match self.args.flag("keep-config")? || self.is_in_place() && is_configured {
+            true => self.draft_kept(&own)?,
+            false => self.draft_copy(Some(&own))?,
+        };
+        Ok(HostSurvey { draft, missing: None, own: Some(own) })
+    }
+
+    fn draft_copy(&self, own: Option<&OwnConfig>) -> Result<ConfigDraft, Failure> {
+        let (node, model) = (self.node, &self.donor.installation.yaml);
+        let seeds = self.safe_seeds(model)?;
+        let read = |path: &str| read_text(node, &self.donor.facts, path);
+        let is_foreign = own.is_some_and(|own| own.address == ConfiguredAddress::Foreign);
+        let installation = own.map(|own| &own.installation);
+        let edit = |yaml: &mut Yaml| {
+            if let Some(own) = installation.filter(|_| !is_foreign) {
+                let refused = in_file("the copy of cassandra.yaml");
+                keep_stores(yaml, &own.yaml).map_err(&refused)?;
+                if self.dead.is_none() {
+                    token_settings::keep_chosen(yaml, &own.yaml).map_err(refused)?;
+                }
+            }
+            self.dc_edit.map_or(Ok(()), |edit| edit(yaml))
+        };
+        let mut draft = ConfigDraft::new(node, &self.donor, installation, &seeds, &read, &edit)?;
+        if let Some(own) = own {
+            draft.keep_identity(node, &self.donor, &own.listing, is_foreign)?;
         }
-        Ok(HostSurvey { draft, missing, keeps_files })
+        Ok(draft)
+    }
+
+    fn draft_kept(&self, own: &OwnConfig) -> Result<ConfigDraft, Failure> {
+        let mut planned = own.installation.clone();
+        let (yaml, refused) = (&mut planned.yaml, in_file(&own.installation.paths.yaml));
+        restored::remove_blocks(yaml).map_err(&refused)?;
+        // At the same address, the join changes the seeds and restores them.
+        if !self.is_in_place() && !self.keeps_seeds()? {
+            let seeds = self.safe_seeds(yaml)?;
+            yaml.set_seeds(&seeds).map_err(refused)?;
+        }
+        self.dc_edit.map_or(Ok(()), |edit| edit(yaml))?;
+        ConfigDraft::kept(self.node, planned, &own.listing)
+    }
+
+    /// Checks the settings with which the node will start.
+    fn check_draft(
+        &self,
+        survey: &HostSurvey,
+        preflight: &mut Preflight<H>,
+    ) -> Result<(), Failure> {
+        let (draft, Some(own)) = (&survey.draft, &survey.own) else { return Ok(()) };
+        let has_script = self.installer.config_script.is_some();
+        preflight.problems.extend_from_slice(&draft.address_problems);
+        if draft.is_kept {
+            preflight.check_kept(draft, &own.installation.yaml, own.address)?;
+            preflight.check_shared_settings(self.picks_tokens());
+        } else if own.is_configured && !has_script && !own.installation.yaml.has(start_block::KEY) {
+            preflight.check_overwritten(&own.installation, self.picks_tokens())?;
+        }
+        // At the same address, the join itself corrects these settings.
+        if !self.is_in_place() {
+            if draft.is_kept {
+                preflight.problems.extend(self.kept_join_problems(&draft.installation)?);
+            }
+            if !has_script {
+                preflight.check_properties(draft, self.dc_edit.is_some(), self.dead.is_none())?;
+            }
+        }
+        if has_script { Ok(()) } else { self.check_final(draft, preflight) }
+    }
+
+    fn kept_join_problems(&self, own: &Installation) -> Result<Vec<String>, Failure> {
+        let mut problems = Vec::from_iter(first_start::bootstrap_problem(own));
+        if let Some(count) = self.dead_token_count()? {
+            problems.extend(token_settings::count_problem(own, &count));
+        }
+        if self.keeps_seeds()? {
+            problems.extend(first_start::seed_problems(own, &self.safe_seeds(&own.yaml)?)?);
+            let may_be_live = |seed: &str| {
+                let mut live = self.nodes.iter().filter(|member| nodes::is_normal(member));
+                Endpoint::parse(seed).ip().is_none() || live.any(|it| same(seed, &it.address))
+            };
+            if !own.yaml.seeds().map_err(in_file(&own.paths.yaml))?.into_iter().any(may_be_live) {
+                problems.push(format!("no seed in {} is a live member", own.paths.yaml));
+            }
+        }
+        Ok(problems)
+    }
+
+    /// Makes the checks that wait for `--config-script`, if there is one.
+    fn check_final(
+        &self,
+        draft: &ConfigDraft,
+        preflight: &mut Preflight<H>,
+    ) -> Result<(), Failure> {
+        let (node, planned, donor) = (self.node, &draft.installation, &self.donor.facts);
+        preflight.check_identity(draft)?;
+        preflight
+            .problems
+            .extend(token_settings::list_problem(planned).filter(|_| !self.is_in_place()));
+        if self.dead.is_none() {
+            preflight.problems.extend(token_settings::taken_problem(node, donor, planned)?);
+            let source = match draft.is_kept {
+                true => planned.paths.yaml.clone(),
+                false => format!("the cassandra.yaml of {}", donor.key),
+            };
+            let order = join_order(self.nodes, &node.context().new_hosts);
+            if let Some(problem) =
+                token_settings::allocation_problem(node, self.nodes, &order, planned, &source)?
+            {
+                preflight.add_optional("config", &problem);
+            }
+        }
+        Ok(())
     }
 
     /// Starts a preflight with the checks that precede every change of the host.
     fn preflight<'p>(&'p self, survey: &'p HostSurvey) -> Result<Preflight<'p, H>, Failure> {
         let mut preflight =
             Preflight::new(self.node, self.args, &self.donor, &survey.draft.installation)?;
-        preflight.has_own_options = survey.keeps_files;
+        preflight.has_own_options = survey.draft.is_kept;
         preflight.check_unused(survey.missing.is_none())?;
         Ok(preflight)
     }
@@ -119,7 +256,14 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
             preflight.problems.push(not_installed(why));
             return Ok(());
         }
-        preflight.problems.extend_from_slice(&survey.draft.address_problems);
+        self.check_draft(survey, preflight)?;
+        if !survey.draft.is_kept {
+            provided_files::warn_of_other_files(
+                self.node,
+                &self.donor,
+                &survey.draft.installation.paths,
+            )?;
+        }
         preflight.check_versions()?;
         preflight.check_disk(gossip)?;
         if self.installer.config_script.is_none() {
@@ -134,7 +278,9 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
         let mut preflight = self.preflight(&survey)?;
         preflight.check_clock(&self.donor.facts)?;
         preflight.check_network(&survey.draft, &nodes::observers(self.nodes, self.node.facts()))?;
-        preflight.problems.extend(survey.draft.snitch_problem(self.node, &self.donor.facts));
+        if !survey.draft.is_kept && !self.args.flag("keep-config")? {
+            preflight.problems.extend(survey.draft.snitch_problem(self.node, &self.donor.facts));
+        }
         let gossip = self.read_gossip()?;
         if !self.is_in_place() {
             preflight.check_gossip(&gossip);
@@ -177,41 +323,42 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
     pub(crate) fn configure(&self) -> Result<Outcome, Failure> {
         let mut survey = self.survey()?;
         survey.missing.take().map_or(Ok(()), Err)?;
-        refuse_problems(&self.preflight(&survey)?.problems)?;
-        refuse_problems(&survey.draft.address_problems)?;
+        let mut preflight = self.preflight(&survey)?;
+        self.check_draft(&survey, &mut preflight)?;
+        refuse_problems(&preflight.problems)?;
         let tokens = self.choose_token_count(&mut survey.draft.installation)?;
         // The join may have to wait, and a reboot meanwhile must not add a node to the ring.
         let replaced = self.dead.filter(|_| !self.is_in_place());
         if let Some(dead) = replaced {
             survey.draft.add_replace_flag(&self.node.context().job, dead)?;
         }
-        let summary = if survey.keeps_files {
-            survey.draft.create_directories(self.node, &self.donor)?;
-            edit_yaml(self.node, &survey.draft.installation.paths.yaml, &|yaml| {
-                // An abandoned job may have blocked the node. It has no old data now.
-                yaml.unset(start_block::KEY)?;
-                yaml.unset(restored::BLOCK_KEY)?;
-                yaml.set("num_tokens", &tokens)
-            })?;
-            "kept the node's own configuration".into()
-        } else {
-            self.node.progress("writing the configuration");
-            survey.draft.write(self.node, &self.donor)?;
-            format!(
-                "copied the configuration of {}, with num_tokens {tokens}",
-                self.donor.facts.key
-            )
+        self.node.progress("writing the configuration");
+        survey.draft.write(self.node, &self.donor)?;
+        let donor = &self.donor.facts.key;
+        let mut summary = match survey.draft.is_kept {
+            true => "kept the node's own configuration".into(),
+            false => format!("copied the configuration of {donor}, with num_tokens {tokens}"),
         };
+        if self.dead.is_none()
+            && !token_settings::chosen(&survey.draft.installation.yaml).is_empty()
+        {
+            summary += "; the node takes its own initial_token";
+        }
         if self.installer.config_script.is_some() {
             let (release, paths) =
-                (Release::of(&self.donor.facts)?, survey.draft.installation.paths);
+                (Release::of(&self.donor.facts)?, &survey.draft.installation.paths);
             let target = InstallTarget::for_new_host(&release, &paths.conf_dir);
             self.installer.run_config_script(self.node, &target)?;
-            let edited = Installation::read(self.node, paths)?;
+            survey.draft.read_again(self.node)?;
+            let edited = &survey.draft.installation;
             // The script may have brought its own cassandra-env.sh.
             replaced.map_or(Ok(()), |dead| edited.set_replace_flag(self.node, dead))?;
-            let mut preflight = Preflight::new(self.node, self.args, &self.donor, &edited)?;
+            let mut preflight = Preflight::new(self.node, self.args, &self.donor, edited)?;
             preflight.has_own_options = true;
+            self.check_final(&survey.draft, &mut preflight)?;
+            preflight
+                .problems
+                .extend(self.dead.and_then(|_| token_settings::count_problem(edited, &tokens)));
             preflight.check_provided(&Service::read(self.args)?)?;
             preflight.problems.extend(self.dc_edit.and_then(|_| edited.open_port_problem(false)));
             refuse_problems(&preflight.problems)?;
@@ -222,19 +369,16 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
     /// Keeps the donor's `num_tokens`, unless the dead node has another count: its replacement
     /// would join, and then refuse every restart.
     fn choose_token_count(&self, planned: &mut Installation) -> Result<String, Failure> {
-        let copied = setting(&planned.yaml, "num_tokens").unwrap_or("1").to_owned();
-        let Some(id) = self.dead.and_then(|dead| dead.host_id.as_deref()) else {
-            if copied == "1" && self.dc_edit.is_none() && self.installer.config_script.is_none() {
-                self.node
-                    .warn("Cassandra picks this node's only token; --config-script can set one");
-            }
-            return Ok(copied);
-        };
-        let report = probe_peer(self.node, &self.donor.facts.key, &["tokens", id, NODETOOL_CALL])?;
-        let unlisted =
-            || Failure::new("nodetool", format!("nodetool status shows no tokens of {id}"));
-        let count = report.number("count").ok_or_else(unlisted)?.to_string();
-        planned.yaml.set("num_tokens", &count).map_err(in_file(&planned.paths.yaml))?;
-        Ok(count)
+        if let Some(count) = self.dead_token_count()?
+            && count != token_settings::count(&planned.yaml)
+        {
+            planned.yaml.set("num_tokens", &count).map_err(in_file(&planned.paths.yaml))?;
+        }
+        Ok(token_settings::count(&planned.yaml).into())
+    }
+
+    fn dead_token_count(&self) -> Result<Option<String>, Failure> {
+        let Some(dead) = self.dead else { return Ok(None) };
+        token_settings::count_in_ring(self.node, &self.donor.facts, dead)
     }
 }

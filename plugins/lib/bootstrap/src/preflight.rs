@@ -13,15 +13,16 @@ use quorate_sdk::{Args, Failure, Node, NodeFacts};
 use quorate_service::Service;
 
 /// The checks that `--ignore-check` can turn into warnings, because they may be wrong.
-pub(crate) const OPTIONAL_CHECKS: [&str; 5] = ["clock", "disk", "java", "network", "version"];
+pub(crate) const OPTIONAL_CHECKS: [&str; 6] =
+    ["clock", "config", "disk", "java", "network", "version"];
 const MAX_CLOCK_SKEW_MS: u64 = 1000;
 const MAX_PEERS: usize = 3;
 
 pub(crate) struct Preflight<'a, H> {
-    node: &'a Node<H>,
-    donor: &'a Donor,
+    pub(crate) node: &'a Node<H>,
+    pub(crate) donor: &'a Donor,
     /// The installation as it will be configured.
-    planned: &'a Installation,
+    pub(crate) planned: &'a Installation,
     ignored: Vec<String>,
     /// The host has its final JVM options, and will not get the donor's.
     pub(crate) has_own_options: bool,
@@ -39,7 +40,7 @@ impl<'a, H: BootstrapHost> Preflight<'a, H> {
         Ok(Self { node, donor, planned, ignored, has_own_options: false, problems: Vec::new() })
     }
 
-    fn add_optional(&mut self, check: &str, problem: &str) {
+    pub(crate) fn add_optional(&mut self, check: &str, problem: &str) {
         match self.ignored.iter().any(|name| name == check) {
             true => self.node.warn(problem),
             false => self.problems.push(format!("{problem} (to accept: --ignore-check {check})")),

@@ -31,7 +31,8 @@ pub fn arguments() -> Vec<Argument> {
         "fetch-script" => Argument { help: "Script that runs before the install".into(), ..it },
         _ => it,
     }));
-    let ignore = "Only warn if this check fails: clock, disk, java, network or version";
+    all.push(argument("keep-config", ArgumentKind::Flag, "Keep each host's own configuration"));
+    let ignore = "Only warn if this check fails: clock, config, disk, java, network or version";
     let ignore = Argument { repeated: true, ..argument("ignore-check", Text, ignore) };
     all.extend([ignore, Service::argument(), Paths::argument()]);
     all
@@ -86,7 +87,10 @@ pub fn stages(args: &Args, hosts: &Select) -> Result<Vec<Stage>, Failure> {
     );
     let configure = stage(
         "configure",
-        "Copy the configuration of a healthy node",
+        match args.flag("keep-config")? {
+            true => "Keep each host's files, and add only what the join needs",
+            false => "Copy the configuration of a healthy node",
+        },
         "the ring is unchanged, but a configured host joins if its Cassandra starts; to undo, \
          restore its backups FILE.quorate-*",
     );

@@ -86,6 +86,7 @@ configuration) # CONF_DIR YAML
   for name in cassandra-env.sh jvm*.options cassandra-rackdc.properties cassandra-topology.properties; do
     [ ! -f "$name" ] || stat -L -c 'file %a %U:%G %n' "$name" || exit
   done
+  for name in $(uname -n) $(hostname -I 2>/dev/null); do echo "name $name"; done
   ;;
 account) # DATA_DIR
   stat -L -c 'owner %U:%G' "$1/system" 2>/dev/null || stat -L -c 'owner %U:%G' "$1" 2>/dev/null
@@ -101,6 +102,14 @@ options) # CONF_DIR JOB: the names of Cassandra's system properties, without the
       esac
     done
   done
+  ;;
+ring) # TOKEN,... NODETOOL...: the nodes that have one of these tokens.
+  wanted=$1
+  shift
+  ring=$("$@" ring) || exit
+  printf '%s\n' "$ring" | awk -v list="$wanted" '
+    BEGIN { for (i = split(list, tokens, ","); i; i--) wanted[tokens[i]] }
+    NF > 4 && $NF in wanted { print "owner " $1 }'
   ;;
 tokens) # HOST_ID NODETOOL...
   id=$1

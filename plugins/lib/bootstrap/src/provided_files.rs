@@ -1,5 +1,5 @@
-//! Checks the files that a configuration names and that are not copied: TLS stores, JVM agents, and
-//! the password, access, JAAS and TLS files of JMX.
+//! Checks the files that a configuration names and that are not copied: TLS stores, the files of
+//! JMX, JVM agents, and whatever else the JVM's options or cassandra-env.sh read.
 use crate::{
     config_edits::{replace_word, tls_stores},
     donor::Donor,
@@ -10,6 +10,7 @@ use quorate_lifecycle::{Paths, ScriptReport};
 use quorate_sdk::{Failure, Node};
 
 pub(crate) const SCRIPT: &str = include_str!("provided_files.sh");
+const PACKAGE_HOME: &str = "/usr/share/cassandra";
 
 /// The purpose of a file.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -19,6 +20,8 @@ enum FileKind {
     /// The password file of the JVM's own JMX agent, which refuses one that others can read.
     PrivateJmx,
     Agent,
+    /// Another file that an option names, or a script that cassandra-env.sh includes.
+    Other,
     /// A JMX file that the donor has, although its options do not use it.
     UnusedJmx,
 }
@@ -57,9 +60,9 @@ pub(crate) fn check(
     let mut files: Vec<(String, FileKind)> = Vec::new();
     let home = planned.paths.home.as_deref();
     let mut add = |path: &str, kind, is_donors: bool| {
-        let path = match model.paths.home.as_deref().zip(home) {
+        let path = match [model.paths.home.as_deref(), home].map(|it| it.unwrap_or(PACKAGE_HOME)) {
             _ if !path.starts_with('/') => format!("{}/{path}", home.unwrap_or_default()),
-            Some((old, new)) if is_donors => replace_word(path, old, new),
+            [old, new] if is_donors => replace_word(path, old, new),
             _ => path.to_owned(),
         };
         if files.iter().all(|(known, _)| *known != path) {
@@ -69,7 +72,12 @@ pub(crate) fn check(
     tls_stores(&planned.yaml).into_iter().for_each(|path| add(path, FileKind::TlsStore, false));
     needs.values("private").for_each(|path| add(path, FileKind::PrivateJmx, !has_own_options));
     needs.values("jmx").for_each(|path| add(path, FileKind::Jmx, !has_own_options));
-    donor_needs.values("agent").for_each(|path| add(path, FileKind::Agent, true));
+    needs.values("agent").for_each(|path| add(path, FileKind::Agent, !has_own_options));
+    needs.values("used").for_each(|path| add(path, FileKind::Other, !has_own_options));
+    // A donor that runs does not need a file that it lacks.
+    if has_own_options || donor.facts.key == *own_key {
+        needs.values("lost").for_each(|path| add(path, FileKind::Other, false));
+    }
     // Without the options, the donor's files count as used.
     let usual = needs.last_value("options").map_or(FileKind::Jmx, |_| FileKind::UnusedJmx);
     donor_needs.values("usual").for_each(|path| add(path, usual, true));
@@ -82,6 +90,29 @@ pub(crate) fn check(
     let mut words = vec!["check", account.unwrap_or_default()];
     words.extend(files.iter().map(|(path, _)| path.as_str()));
     Ok(judge(node, &files, &run(node, own_key, &words)?))
+}
+
+/// Warns of the donor's other settings and libraries, if the host's differ.
+pub(crate) fn warn_of_other_files(
+    node: &Node<impl BootstrapHost>,
+    donor: &Donor,
+    own: &Paths,
+) -> Result<(), Failure> {
+    let list = |key, paths: &Paths| {
+        run(node, key, &["others", &paths.conf_dir, paths.home.as_deref().unwrap_or_default()])
+    };
+    let wanted = list(&donor.facts.key, &donor.installation.paths)?;
+    let present = list(&node.facts().key, own)?;
+    let other = wanted.values("file").filter(|line| present.values("file").all(|own| own != *line));
+    let names = Vec::from_iter(other.filter_map(|line| Some(line.split_once(' ')?.1)));
+    if !names.is_empty() {
+        node.warn(&format!(
+            "these files of {} are not copied, and differ or are missing on this host: {}",
+            donor.facts.key,
+            names.join(", ")
+        ));
+    }
+    Ok(())
 }
 
 fn judge(
@@ -101,6 +132,7 @@ fn judge(
         };
         let problem = match kind {
             FileKind::TlsStore => format!("the TLS store {path} {fault}"),
+            FileKind::Other => format!("{path} {fault}, but the JVM's options need it"),
             FileKind::Agent => format!("the JVM agent {path} {fault}"),
             FileKind::Jmx | FileKind::PrivateJmx | FileKind::UnusedJmx => {
                 format!("the JMX file {path} {fault} (it is not copied; see --config-script)")
@@ -108,7 +140,9 @@ fn judge(
         };
         match kind {
             FileKind::UnusedJmx => node.warn(&problem),
-            _ if *kind == FileKind::Agent || is("unknown") => problems.likely.push(problem),
+            _ if matches!(kind, FileKind::Agent | FileKind::Other) || is("unknown") => {
+                problems.likely.push(problem)
+            }
             _ => problems.certain.push(problem),
         }
     }

@@ -3,19 +3,53 @@
 export LC_ALL=C
 PATH=$PATH:/usr/sbin:/sbin
 
-# jvm_options CONF_DIR HOME: prints one option on each line, and `end` if the list is complete. The
-# stock cassandra-env.sh names a password file that it does not use, so it is run, as nodetool does.
+# jvm_options CONF_DIR HOME: prints one option on each line, `. FILE` for each included script, and
+# `end` if the list is complete. The stock cassandra-env.sh names a password file that it does not
+# use, so it is run, as nodetool does.
 jvm_options() {
   # shellcheck disable=SC2016 # The inner shell expands these.
   CASSANDRA_CONF=$1 CASSANDRA_HOME=${2:-/usr/share/cassandra} sh -c '
     # The stock file creates the log directory, which would then belong to this login.
     mkdir() { :; }
     JVM_OPTS=$(cat "$CASSANDRA_CONF"/jvm.options "$CASSANDRA_CONF"/jvm*-server.options | grep "^-")
+    PS4="+ "
+    set -x
     for file in "${QUORATE_TEST_PROC:-}/etc/default/cassandra" "$CASSANDRA_CONF/cassandra-env.sh"; do
-      [ ! -f "$file" ] || . "$file" >&2
+      [ ! -f "$file" ] || . "$file" >/dev/null
     done
-    set -f
-    printf "%s\n" $JVM_OPTS end' 2>/dev/null </dev/null
+    set +x -f
+    printf "option %s\n" $JVM_OPTS "-Djava.class.path=${CLASSPATH:-}:${EXTRA_CLASSPATH:-}" end' 2>&1 </dev/null |
+    sed -nE -e 's/^option //p' -e "s/^[+]+ ([.]|source) '?([^']*)'?\$/. \\2/p"
+}
+
+# named_files CONF_DIR HOME: reads the lines of jvm_options. Prints `agent FILE` or `used FILE` for
+# each file that exists, and `lost FILE` for one that does not, although a start needs it.
+named_files() {
+  home=${2:-/usr/share/cassandra}
+  awk -v conf="$1" '
+    /^[.] \// { print "script " substr($0, 3) }
+    /^-D(com[.]sun[.]management|javax[.]net[.]ssl|java[.]security[.]auth)/ { next }
+    /^-Dcassandra[.]metricsReporterConfigFile=[^\/]/ { sub(/=/, "=" conf "/") }
+    /^-(D|javaagent:|agentpath:|agentlib:|Xbootclasspath)/ {
+      gsub(/file:\/+/, "/")
+      count = split($0, parts, /[=:,;]/)
+      for (i = 2; i <= count; i++) if (parts[i] ~ /^\/[^\/]/) {
+        kind = parts[1] !~ /^-(javaagent|agentpath)$/ ? "value" : i == 2 ? "agent" : "argument"
+        print kind " " parts[i]
+      }
+    }' | while read -r kind file; do
+    case $file in
+    *.log | *.pid | */etc/default/cassandra | "$1"/cassandra-env.sh | "$1"/cassandra-rackdc.properties) continue ;;
+    esac
+    if [ -f "$file" ]; then
+      [ "$kind" = agent ] || kind=used
+      printf '%s %s\n' "$kind" "$file"
+    elif [ -d "$home/lib" ] || [ "$file" = "${file#"$home"/}" ]; then
+      case $kind:$file in
+      script:* | agent:* | argument:*.yaml | argument:*.yml | argument:*.properties) printf 'lost %s\n' "$file" ;;
+      esac
+    fi
+  done
 }
 
 # readable ACCOUNT FILE: prints `yes`, `no`, or nothing if this login cannot tell.
@@ -39,7 +73,9 @@ needed) # CONF_DIR HOME [remote]: `remote` says that the service opens JMX to th
     export LOCAL_JMX=no
     echo 'access remote'
   fi
-  jvm_options "$1" "$2" | awk -v jmx=com.sun.management.jmxremote. '
+  options=$(jvm_options "$1" "$2")
+  printf '%s\n' "$options" | named_files "$1" "$2"
+  printf '%s\n' "$options" | awk -v jmx=com.sun.management.jmxremote. '
     function need(kind, name,    path) {
       path = option[name]
       sub(/^=/, "", path)
@@ -70,6 +106,21 @@ needed) # CONF_DIR HOME [remote]: `remote` says that the service opens JMX to th
   for file in "$1"/jmxremote.password "$1"/jmxremote.access; do
     [ ! -e "$file" ] || printf 'usual %s\n' "$file"
   done
+  ;;
+others) # CONF_DIR HOME: the checksums of the settings that are not copied, and the libraries.
+  cd "$1" || exit
+  lib=${2:-/usr/share/cassandra}/lib etc=${QUORATE_TEST_PROC:-}/etc
+  set --
+  for file in *.conf *.config *.properties *.sh *.xml *.yaml *.yml hotspot_compiler triggers/*.jar \
+    "$etc/default/cassandra" "$etc/sysconfig/cassandra"; do
+    case $file in
+    cassandra.yaml | cassandra-env.sh | cassandra-rackdc.properties | cassandra-topology.properties) ;;
+    *) [ ! -f "$file" ] || set -- "$@" "$file" ;;
+    esac
+  done
+  [ $# = 0 ] || cksum -- "$@" 2>/dev/null | sed -E 's/^([0-9]+) [0-9]+ /file \1 /'
+  # Another patch release has other versions of the same libraries.
+  printf '%s\n' "$lib"/*.jar | sed -e '/[*]/d' -e 's|.*/|file 0 lib/|' -e 's/-[0-9].*/-*.jar/' | sort -u
   ;;
 check) # ACCOUNT PATH...
   account=$1

@@ -1,6 +1,10 @@
 //! The values that Cassandra gets from a file: the last of two equal keys counts, aliases are
 //! followed, and `<<` merges maps.
-use crate::tree::{Entry, MERGE, Value};
+use crate::{
+    Refusal,
+    lines::is_control,
+    tree::{DEEPEST, Entry, MERGE, Value},
+};
 
 /// A view of a whole document.
 #[derive(Clone, Copy)]
@@ -44,6 +48,33 @@ impl<'a> Lookup<'a> {
         self.collect(Some(source))
     }
 
+    /// Writes an entry's value in YAML's flow style, with sorted keys.
+    pub(crate) fn one_line(self, entry: &'a Entry) -> Result<String, Refusal> {
+        let endless = || Refusal::at(entry.line, "the values are nested too deeply");
+        self.flow(&entry.value, DEEPEST).ok_or_else(endless)
+    }
+
+    fn flow(self, value: &'a Value, levels: usize) -> Option<String> {
+        let inner = |value: &'a Value| self.flow(value, levels.checked_sub(1)?);
+        Some(match self.resolve(value) {
+            Value::Null => "null".into(),
+            Value::Scalar(text) => double_quoted(text),
+            Value::List(items) => {
+                format!("[{}]", items.iter().map(inner).collect::<Option<Vec<_>>>()?.join(", "))
+            }
+            map @ Value::Map(_) => {
+                let (mut entries, mut pairs) = (self.entries(map), Vec::new());
+                entries.sort_by(|left, right| left.key.cmp(&right.key));
+                entries.dedup_by(|left, right| left.key == right.key);
+                for entry in entries {
+                    pairs.push(format!("{}: {}", double_quoted(&entry.key), inner(&entry.value)?));
+                }
+                format!("{{{}}}", pairs.join(", "))
+            }
+            Value::Marked(..) | Value::Alias(_) => return None,
+        })
+    }
+
     fn collect(self, start: Option<&'a Value>) -> Vec<&'a Entry> {
         let (mut found, mut pending) = (Vec::new(), Vec::from_iter(start));
         // A map may merge itself.
@@ -63,6 +94,15 @@ impl<'a> Lookup<'a> {
         }
         found
     }
+}
+
+fn double_quoted(text: &str) -> String {
+    let escape = |c| match c {
+        '"' | '\\' => format!("\\{c}"),
+        _ if is_control(c) => format!("\\u{:04x}", u32::from(c)),
+        _ => c.to_string(),
+    };
+    format!("\"{}\"", String::from_iter(text.chars().map(escape)))
 }
 
 fn anchored(value: &Value, anchor: usize) -> Option<&Value> {

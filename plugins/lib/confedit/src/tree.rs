@@ -3,7 +3,7 @@ use crate::{Refusal, dialect::Normalized, lines::Lines, lookup::Lookup};
 use saphyr_parser::{Event, Parser, ScalarStyle, Span};
 
 /// Levels of nesting; the bound keeps the recursion within a component's stack.
-const DEEPEST: usize = 32;
+pub(crate) const DEEPEST: usize = 32;
 /// The key that merges other maps into its own.
 pub(crate) const MERGE: &str = "<<";
 /// Characters besides the line feed that end a line for Cassandra.

@@ -84,6 +84,24 @@ impl Yaml {
         items.iter().map(|item| self.single(entry, item).map(Some)).collect()
     }
 
+    /// Returns any value as one line of YAML that [`Self::set`] takes, with its aliases expanded;
+    /// `None` where the key is absent or has no value.
+    ///
+    /// # Errors
+    /// The value contains itself.
+    pub fn one_line(&self, key: &str) -> Result<Option<String>, Refusal> {
+        self.valued(&path(key)?).map(|entry| self.lookup().one_line(entry)).transpose()
+    }
+
+    /// Returns each of the [`Self::keys`] that has a value, with its [`Self::one_line`].
+    ///
+    /// # Errors
+    /// A value contains itself.
+    pub fn one_line_values(&self) -> Result<Vec<(&str, String)>, Refusal> {
+        let entries = self.keys().into_iter().filter_map(|key| self.valued(&[key]));
+        entries.map(|entry| Ok((entry.key.as_str(), self.lookup().one_line(entry)?))).collect()
+    }
+
     /// The addresses in the parameter `seeds` of `seed_provider`.
     ///
     /// # Errors

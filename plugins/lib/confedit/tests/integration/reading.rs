@@ -68,3 +68,10 @@ fn keys_include_merged_ones_once() {
 fn error_behind_a_wrapped_list_names_its_line() {
     assert_eq!(Yaml::parse("a: [x,\ny]\nb: c: d\n").err().unwrap().line, Some(3));
 }
+
+#[test]
+fn one_line_expands_aliases_but_no_cycle() {
+    let yaml = Yaml::parse("a: &a {y: 1, x: 2}\nb: {<<: *a, y: ['\\ #']}\nc: &c [*c]\n").unwrap();
+    assert_eq!(yaml.one_line("b").unwrap().unwrap(), r#"{"x": "2", "y": ["\\ #"]}"#);
+    assert!(yaml.one_line("c").is_err());
+}
