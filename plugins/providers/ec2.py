@@ -60,14 +60,25 @@ def is_terminated(instance: Json) -> bool:
     return instance["State"]["Name"] in ("shutting-down", "terminated")
 
 
-def to_machine(instance: Json) -> Json:
+def address_kinds(instance: Json) -> dict[str, str]:
+    """Returns the kind of each address, the primary ones first."""
+    keys = {"PrivateIpAddress": "private", "PublicIpAddress": "public", "PublicIp": "public", "Ipv6Address": "ipv6"}
+    interfaces = instance.get("NetworkInterfaces", [])
+    holders = [instance]
+    for interface in sorted(interfaces, key=lambda one: one.get("Attachment", {}).get("DeviceIndex", 0)):
+        for holder in (interface, *interface.get("PrivateIpAddresses", []), *interface.get("Ipv6Addresses", [])):
+            holders += [holder, holder.get("Association", {})]
+    return {holder[key]: kind for holder in holders for key, kind in keys.items() if holder.get(key)}
+
+
+def to_machine(instance: Json, settings: Settings) -> Json:
     tags = {tag["Key"]: tag.get("Value", "") for tag in instance.get("Tags", [])}
     return {
         "name": tags.get(NAME_KEY) or instance["InstanceId"],
         "id": instance["InstanceId"],
         "tag": tags.get(TAG_KEY),
         "zone": instance["Placement"]["AvailabilityZone"],
-        "address": instance.get("PrivateIpAddress") or instance.get("Ipv6Address"),
+        **settings.gossip_address.choose(address_kinds(instance)),
         "state": "stopped" if instance["State"]["Name"] == "stopped" else "running",
     }
 
@@ -90,17 +101,21 @@ class Ec2:
     def create(self, tag: str, name: str, zone: str) -> Json:
         first_boot = FirstBoot(self._settings)
         instance_id = self._find_or_launch(tag, name, zone)
-        machine = to_machine(self._wait_until_running(instance_id))
+
+        def read_machine() -> Json:
+            return to_machine(self._wait_until_running(instance_id), self._settings)
+
+        machine = read_machine()
         if machine["zone"] != zone:
             raise ProviderError(f"{name} ({instance_id}) is in the zone {machine['zone']}, not in {zone}")
-        return first_boot.complete(machine, lambda: self._read_console(instance_id))
+        return first_boot.complete(machine, lambda: self._read_console(instance_id), read_machine)
 
     def machines(self, tag: str) -> Iterator[Json]:
-        return (to_machine(one) for one in self._tagged({TAG_KEY: tag}) if not is_terminated(one))
+        return (to_machine(one, self._settings) for one in self._tagged({TAG_KEY: tag}) if not is_terminated(one))
 
     def find(self, machine_id: str) -> Json | None:
         instance = self._describe(machine_id)
-        return to_machine(instance) if instance and instance["State"]["Name"] != "terminated" else None
+        return to_machine(instance, self._settings) if instance and instance["State"]["Name"] != "terminated" else None
 
     def stop(self, machine_id: str) -> None:
         instance = self._describe(machine_id)

@@ -67,15 +67,20 @@ def sdk_errors() -> Iterator[None]:
         raise ProviderError(f"cannot log in to OpenStack: {error}") from None
 
 
-def to_machine(server: Json) -> Json:
-    addresses = [one for network in server["addresses"].values() for one in network]
-    fixed = sorted((one for one in addresses if one["OS-EXT-IPS:type"] == "fixed"), key=lambda one: one["version"])
+def address_kind(address: Json) -> str:
+    if address["OS-EXT-IPS:type"] != "fixed":
+        return "public"
+    return "private" if address["version"] == 4 else "ipv6"
+
+
+def to_machine(server: Json, settings: Settings) -> Json:
+    kinds = {one["addr"]: address_kind(one) for network in server["addresses"].values() for one in network}
     return {
         "name": server["metadata"].get(NAME_KEY) or server["id"],
         "id": server["id"],
         "tag": server["metadata"].get(TAG_KEY),
         "zone": server["OS-EXT-AZ:availability_zone"],
-        "address": fixed[0]["addr"] if fixed else None,
+        **settings.gossip_address.choose(kinds),
         "state": "stopped" if server["status"] in POWERED_OFF else "running",
     }
 
@@ -118,11 +123,11 @@ class Nova:
 
     def machines(self, tag: str) -> Iterator[Json]:
         # Nova cannot filter by metadata.
-        return (to_machine(one) for one in self._list("servers") if one["status"] not in DELETED)
+        return (to_machine(one, self._settings) for one in self._list("servers") if one["status"] not in DELETED)
 
     def find(self, machine_id: str) -> Json | None:
         server = self._show(machine_id)
-        return to_machine(server) if server else None
+        return to_machine(server, self._settings) if server else None
 
     def stop(self, machine_id: str) -> None:
         server = self._show(machine_id)
@@ -148,7 +153,7 @@ class Nova:
         # The filter is a regular expression in the dialect of Nova's database.
         similar = self._list("servers", name=re.sub("[^A-Za-z0-9-]", ".", name))
         for server in sorted(similar, key=lambda one: (one["created"], one["id"])):
-            machine = to_machine(server)
+            machine = to_machine(server, self._settings)
             if (machine["tag"], machine["name"]) != (tag, name):
                 continue
             has_failed_build = server["status"] == "ERROR" and not server["OS-SRV-USG:launched_at"]
@@ -167,7 +172,7 @@ class Nova:
             "metadata": {TAG_KEY: tag, NAME_KEY: name},
             "availability_zone": zone,
             "flavorRef": self._flavor_id(settings.get("flavor")),
-            "networks": [{"uuid": settings.get("network")}],
+            "networks": [{"uuid": network} for network in settings.items("network")],
             "key_name": settings.get("key-name"),
             "security_groups": [{"name": group} for group in settings.items("security-groups")],
             "user_data": base64.b64encode(settings.user_data(MAX_USER_DATA_BYTES)).decode(),
@@ -192,13 +197,15 @@ class Nova:
         machine = self._wait_until_active(server_id)
         if machine["zone"] != zone:
             raise ProviderError(f"{machine['name']} ({server_id}) is in the zone {machine['zone']}, not in {zone}")
-        return first_boot.complete(machine, lambda: self._read_console(server_id))
+        return first_boot.complete(
+            machine, lambda: self._read_console(server_id), lambda: self._wait_until_active(server_id)
+        )
 
     def _wait_until_active(self, server_id: str) -> Json:
         poller = Poller(self._settings, f"{server_id} to start and get an address")
         while server := self._show(server_id):
-            machine = to_machine(server)
-            if server["status"] == "ACTIVE" and machine["address"]:
+            machine = to_machine(server, self._settings)
+            if server["status"] == "ACTIVE" and any(server["addresses"].values()):
                 return machine
             if server["status"] == "ERROR":
                 fault = server.get("fault", {}).get("message", "no reason given")

@@ -6,6 +6,7 @@ docs/how-to/write-a-provider.md describes the protocol.
 from __future__ import annotations
 
 import base64
+import ipaddress
 import json
 import re
 import subprocess
@@ -25,9 +26,9 @@ TRY_AGAIN = 75
 TAG_KEY = "quorate-tag"
 NAME_KEY = "quorate-name"
 
-COMMON_SETTINGS = ("region", "user-data", "host-keys", "wait-for-cloud-init", "timeout-seconds")
+COMMON_SETTINGS = ("region", "gossip-address", "user-data", "host-keys", "wait-for-cloud-init", "timeout-seconds")
 # `list`, `stop` and `delete` need these, and know no data center or zone.
-CLUSTER_WIDE_SETTINGS = ("profile", "cloud", "timeout-seconds")
+CLUSTER_WIDE_SETTINGS = ("profile", "cloud", "gossip-address", "timeout-seconds")
 REQUEST_KEYS = {"create": ("name", "data-center", "zone"), "stop": ("name", "id"), "delete": ("name", "id"), "list": ()}
 
 HOST_KEY = re.compile(r"(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp\d+) ([A-Za-z0-9+/]+=*)")
@@ -40,6 +41,32 @@ class ProviderError(Exception):
     def __init__(self, message: str, exit_code: int = FAILED) -> None:
         super().__init__(message)
         self.exit_code = exit_code
+
+
+class AddressChoice:
+    """The setting `gossip-address`: kinds of addresses and networks, in the order of preference."""
+
+    def __init__(self, entries: list[str]) -> None:
+        self.entries = entries
+        try:
+            networks = (entry for entry in entries if entry not in ("private", "public", "ipv6"))
+            self._networks = {entry: ipaddress.ip_network(entry, strict=False) for entry in networks}
+        except ValueError:
+            raise ProviderError(
+                "invalid setting `gossip-address`: expected private, public, ipv6 or networks such as 10.1.0.0/16, "
+                f"got `{','.join(entries)}`"
+            ) from None
+
+    def choose(self, kinds: dict[str, str]) -> Json:
+        """Returns a machine's `address` and `other-addresses`, given the kind of each of its addresses."""
+        matching = (
+            address
+            for entry in self.entries
+            for address, kind in kinds.items()
+            if entry == kind or ipaddress.ip_address(address) in self._networks.get(entry, ())
+        )
+        chosen = next(matching, None)
+        return {"address": chosen, "other-addresses": [address for address in kinds if address != chosen]}
 
 
 class Settings:
@@ -57,6 +84,7 @@ class Settings:
                 raise ProviderError(f"invalid setting `{name}`: `{key}` applies to the whole cluster")
         self.timeout_seconds = self.number("timeout-seconds") or 900
         self.deadline = time.monotonic() + self.timeout_seconds
+        self.gossip_address = AddressChoice(self.items("gossip-address") or ["private", "ipv6"])
 
     def get(self, key: str) -> str:
         """Returns the value, which is empty if the setting is absent."""
@@ -126,10 +154,19 @@ class FirstBoot:
         if not self._waits and not self._scans:
             raise ProviderError("wait-for-cloud-init=false needs host-keys=scan, because cloud-init prints the keys")
 
-    def complete(self, machine: Json, read_console: Callable[[], str]) -> Json:
-        """Returns the answer to `create` for a running machine."""
+    def complete(
+        self, machine: Json, read_console: Callable[[], str], read_machine: Callable[[], Json] | None = None
+    ) -> Json:
+        """Returns the answer to `create` for a running machine, whose user-data may attach an address."""
         name = machine["name"]
         keys = self._wait_for_cloud_init(name, read_console) if self._waits else []
+        machine = read_machine() if read_machine else machine
+        if not machine["address"]:
+            raise ProviderError(
+                f"{name} ({machine['id']}) has no address for "
+                f"gossip-address={','.join(self._settings.gossip_address.entries)}, "
+                f"only {', '.join(machine.get('other-addresses', []))}; give it one at your cloud, and retry"
+            )
         if self._scans:
             poller = Poller(self._settings, f"the SSH server of {name} at {machine['address']}")
             while not (keys := scan_host_keys(machine["address"])):

@@ -4,7 +4,7 @@ from tests.providers.harness import BOOTED, FINISHED, HOST_KEY, TAG
 
 
 class ProtocolCases:
-    """A mixin for a `ProviderTest` with a `cloud`."""
+    """A mixin for a `ProviderTest` with a `cloud` and `attach_addresses`."""
 
     def test_every_verb_is_idempotent(self) -> None:
         machine = self.call("create")
@@ -17,6 +17,19 @@ class ProtocolCases:
             self.assertEqual(self.call(verb, id=machine["id"]), {})
             self.assertEqual(self.listed("state"), states)
         self.assertEqual(self.call("delete", id="i-0123456789abcdef0"), {})
+
+    def test_setting_chooses_among_all_addresses(self) -> None:
+        self.settings["gossip-address"] = "10.9.0.0/16"
+        self.assert_fails("create", 1, "has no address for gossip-address=10.9.0.0/16, only ")
+        (machine,) = self.call("list")["machines"]
+        self.assertIsNone(machine["address"])
+        public = self.attach_addresses(machine["id"])
+        for value, address in [("10.9.0.0/16", "10.9.0.5"), ("10.8.0.0/16,public", public), ("ipv6", "2001:db8::1")]:
+            self.settings["gossip-address"] = value
+            self.assertEqual(self.call("create")["address"], address)
+        del self.settings["gossip-address"]
+        (others,) = self.listed("other-addresses")
+        self.assertCountEqual(others, ["10.9.0.5", public, "2001:db8::1"])
 
     def test_name_is_free_after_deletion(self) -> None:
         old = self.call("create")["id"]
@@ -79,6 +92,7 @@ class ProtocolCases:
         for key, value, message in [
             ("imgae", "x", "unknown setting `imgae`; the settings are "),
             ("image", "", "missing setting: image;"),
+            ("gossip-address", "eth1", "expected private, public, ipv6 or networks"),
             ("host-keys", "any", "expected console or scan"),
             ("wait-for-cloud-init", "false", "needs host-keys=scan"),
             ("timeout-seconds", "5m", "expected a positive integer"),

@@ -36,6 +36,16 @@ class Ec2Test(ProtocolCases, ProviderTest):
         self.assertEqual(ended.returncode, exit_code, ended.stderr)
         return ended.stdout
 
+    def attach_addresses(self, instance_id: str) -> str:
+        """Adds a second interface with IPv6, and an Elastic IP address, which it returns."""
+        backend = self.cloud.backend
+        subnet = backend.create_subnet(backend.create_vpc("10.9.0.0/16").id, "10.9.0.0/24", availability_zone=self.zone)
+        interface = backend.create_network_interface(subnet, "10.9.0.5", ipv6_addresses=["2001:db8::1"])
+        backend.attach_network_interface(interface.id, instance_id, 1)
+        public = backend.allocate_address("vpc")
+        backend.associate_address(instance=backend.get_instance(instance_id), allocation_id=public.allocation_id)
+        return public.public_ip
+
     def test_kill_and_stale_reads_leave_one_instance(self) -> None:
         self.kill_after_launch(self.cloud)
         (launched,) = self.listed("id")

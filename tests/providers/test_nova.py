@@ -17,6 +17,17 @@ class NovaTest(ProtocolCases, ProviderTest):
         self.addCleanup(self.cloud.close)
         self.settings = {"cloud": "test", "image": "image-1", "flavor": "large", "network": "net-1"}
 
+    def attach_addresses(self, server_id: str) -> str:
+        """Adds a second interface, and returns the floating address."""
+        second = {"addr": "10.9.0.5", "version": 4, "OS-EXT-IPS:type": "fixed"}
+        self.cloud.servers[server_id]["addresses"]["storage"] = [second]
+        return "203.0.113.1"
+
+    def test_server_joins_every_network(self) -> None:
+        self.settings["network"] = "net-1,net-2"
+        self.call("create")
+        self.assertEqual(self.cloud.launches[0]["networks"], [{"uuid": "net-1"}, {"uuid": "net-2"}])
+
     def test_kill_leaves_one_server(self) -> None:
         self.kill_after_launch(self.cloud)
         self.assertEqual(self.listed("address"), [None])

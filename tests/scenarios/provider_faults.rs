@@ -88,6 +88,7 @@ async fn retried_delete_spares_successor_at_same_address() {
     let env = TestEnv::one_rack(V4_1_9, 1).await;
     let provider = TestProvider::start(&env).await;
     provider.own(0, "node");
+    provider.choose_no_address(true);
     let flags = format!("{} {}", provider.flags(), env.access_flags());
     env.expect_cli(&format!("cluster add prod --seed-host @0 {flags}"), 0, "prod").await;
     provider.die_after_next("delete");

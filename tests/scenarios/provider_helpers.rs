@@ -55,6 +55,7 @@ struct CloudState {
     quota: Option<usize>,
     reuses_addresses: bool,
     hides_foreign: bool,
+    chooses_no_address: bool,
 }
 
 impl CloudState {
@@ -185,7 +186,12 @@ impl Cloud {
         let TestMachine { name, id, tag, zone, node, running } = machine;
         let state = if *running { "running" } else { "stopped" };
         let address = self.controls.address(*node);
-        json!({"name": name, "id": id, "tag": tag, "zone": zone, "address": address, "state": state})
+        let mut answer = json!({"name": name, "id": id, "tag": tag, "zone": zone, "state": state});
+        match self.state.borrow().chooses_no_address {
+            true => answer["other-addresses"] = json!([address]),
+            false => answer["address"] = json!(address),
+        }
+        answer
     }
 }
 
@@ -235,6 +241,11 @@ impl TestProvider {
     /// Makes a member or a spare a machine of another cluster.
     pub fn add_foreign(&self, node: usize, name: &str) {
         self.cloud.change(|state| state.add(node, [name, Self::FOREIGN_TAG, &self.racks[node]]));
+    }
+
+    /// Sets whether the nodes' addresses are reported only among the `other-addresses`.
+    pub fn choose_no_address(&self, is_on: bool) {
+        self.cloud.change(|state| state.chooses_no_address = is_on);
     }
 
     /// Stops listing foreign machines. quorate refuses a list that has one.

@@ -61,7 +61,7 @@ impl MachineDirectory {
     ) -> Result<Option<ProvidedMachine>, ProviderError> {
         let all = self.list(now).await?;
         let is_new = |name: &String| self.requests.values().any(|it| it.name == *name);
-        let mut found = all.iter().filter(|it| it.address == Some(address) && !is_new(&it.name));
+        let mut found = ProvidedMachine::all_at(&all, address).filter(|it| !is_new(&it.name));
         match (found.next(), found.next()) {
             (Some(one), Some(other)) => Err(ProviderError {
                 code: "provider",

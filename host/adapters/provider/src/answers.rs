@@ -23,6 +23,7 @@ struct MachineAnswer {
     tag: String,
     zone: String,
     address: Option<String>,
+    other_addresses: Option<Vec<String>>,
     state: PowerState,
     #[serde(default)]
     host_keys: Vec<String>,
@@ -56,15 +57,19 @@ fn check_machine(answer: &MachineAnswer, own_tag: &str) -> Result<ProvidedMachin
     if tag != own_tag {
         return Err(format!("{name} has the tag {tag}, but the cluster's tag is {own_tag}"));
     }
-    let parse_address = |text: &String| {
+    let parse_address = |field: &str, text: &String| {
         let ip = text.parse::<IpAddr>().ok().map(|ip| Address(ip.to_canonical()));
         ip.filter(|it| !it.0.is_unspecified() && !it.0.is_multicast() && !it.is_placeholder())
-            .ok_or_else(|| format!("the `address` of {name} is not the IP address of a machine"))
+            .ok_or_else(|| format!("{field} of {name} is not the IP address of a machine"))
     };
+    let others = answer.other_addresses.iter().flatten();
     Ok(ProvidedMachine {
         name: name.clone(),
         id: id.clone(),
-        address: address.as_ref().map(parse_address).transpose()?,
+        address: address.as_ref().map(|text| parse_address("the `address`", text)).transpose()?,
+        other_addresses: others
+            .map(|text| parse_address("one of the `other-addresses`", text))
+            .collect::<Result<_, _>>()?,
         zone: zone.clone(),
         is_running: *state == PowerState::Running,
         host_keys: Vec::new(),

@@ -103,6 +103,7 @@ fn refuses_answers_that_do_not_fit_the_request() {
         ("address", json!(null), "no `address`"),
         ("address", json!("db1"), "not the IP address"),
         ("address", json!("0.0.0.0"), "not the IP address"),
+        ("other-addresses", json!(["db1"]), "`other-addresses` of m1 is not the IP address"),
         ("host-keys", json!([]), "1 to 16"),
         ("host-keys", json!(["ssh-ed25519 AAAA"]), "TYPE BASE64"),
     ] {
@@ -125,4 +126,19 @@ fn list_refuses_duplicates() {
         second[field] = json!(other);
     }
     assert_eq!(parse(&second).unwrap().len(), 2);
+}
+
+#[test]
+fn machine_is_found_at_any_address() {
+    let second = json!({
+        "name": "m2", "id": "i-2", "tag": "t", "zone": "a", "address": "127.0.0.8",
+        "state": "running", "other-addresses": ["127.0.0.9", "2001:DB8:0::1"],
+    });
+    let text = json!({"machines": [answer(), second]}).to_string();
+    let listed = answers::parse_list(text.as_bytes(), "t").unwrap();
+    let names = |address: &str| -> String {
+        let node = quorate_ring::Address(address.parse().unwrap());
+        ProvidedMachine::all_at(&listed, node).map(|machine| machine.name.as_str()).collect()
+    };
+    assert_eq!(["127.0.0.9", "2001:db8::1", "127.0.0.7"].map(names), ["m1", "m2", ""]);
 }

@@ -171,6 +171,29 @@ mod tests {
     }
 
     #[test]
+    fn script_reports_addresses_behind_nat() {
+        let directory = tempfile::tempdir().unwrap();
+        let (functions, _) = SCRIPT.split_once("command -v curl").unwrap();
+        let test = r#"
+            ip() { echo '2: eth0 inet 10.0.0.4/24'; }
+            conf=. PATH=$PWD:$PATH QUORATE_ADDRESS=
+            printf '#!/bin/sh\necho 203.0.113.4\n' >cloud-init && chmod +x cloud-init
+            for own in 10.0.0.4 10.0.0.5 ''; do
+              printf 'listen_address: %s\nbroadcast_address: 192.0.2.4\n' "$own" >cassandra.yaml
+              addresses | paste -s -d ' ' -
+            done"#;
+        let output = std::process::Command::new("sh")
+            .args(["-c", &[INSTALLATION_FUNCTIONS, functions, test].concat()])
+            .current_dir(directory.path())
+            .output()
+            .unwrap();
+        assert_eq!(
+            String::from_utf8(output.stdout).unwrap(),
+            "10.0.0.4 192.0.2.4 203.0.113.4\n10.0.0.4 203.0.113.4\n10.0.0.4 203.0.113.4\n"
+        );
+    }
+
+    #[test]
     fn script_refuses_plain_http_to_another_machine() {
         let args = ScriptArgs { url: vec!["http://q.example".into()], ca: None };
         assert!(script(args, "").unwrap_err().message.contains("unencrypted"));

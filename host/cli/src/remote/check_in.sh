@@ -5,7 +5,7 @@
 #
 #   QUORATE_JOIN_TOKEN_FILE  the join token, removed after its use [/etc/quorate/join-token]
 #   QUORATE_STATE_DIR        this machine's own key; never copy it [/var/lib/quorate-check-in]
-#   QUORATE_ADDRESS          Cassandra's address [all global addresses]
+#   QUORATE_ADDRESS          Cassandra's gossip address [all global and public addresses]
 #   QUORATE_RACK             the rack [that of cassandra-rackdc.properties]
 #   QUORATE_SSH_DIR          the directory of the public host keys [/etc/ssh]
 #   CASSANDRA_CONF           the directory of cassandra.yaml [the usual places]
@@ -31,14 +31,31 @@ string() {
   printf '%s\n' "$1" | head -n 1 | strings_of_lines
 }
 
-addresses() {
-  if [ -n "${QUORATE_ADDRESS:-}" ]; then
-    printf '%s\n' "$QUORATE_ADDRESS"
-  elif command -v ip >/dev/null; then
+interface_addresses() {
+  if command -v ip >/dev/null; then
     ip -o address show scope global | awk '{ sub(/\/.*/, "", $4); print $4 }'
   else
     hostname -I | tr -s ' ' '\n'
-  fi | grep . | head -n 32
+  fi | grep .
+}
+
+# Prints the machine's addresses behind NAT, which no interface has. cloud-init reads them from its
+# own files: the first key is that of EC2, and the second that of OpenStack.
+translated_addresses() {
+  {
+    # An image may have the configuration of another machine.
+    if interface_addresses | grep -qxF -e "$(setting listen_address)"; then setting broadcast_address; fi
+    cloud-init query ds.meta_data.public_ipv4 || cloud-init query ds.ec2_metadata.public_ipv4
+  } 2>/dev/null | grep -xE '[0-9]{1,3}([.][0-9]{1,3}){3}'
+}
+
+addresses() {
+  if [ -n "${QUORATE_ADDRESS:-}" ]; then
+    printf '%s\n' "$QUORATE_ADDRESS"
+  else
+    interface_addresses | head -n 30
+    translated_addresses
+  fi | awk '!seen[$0]++' | head -n 32
 }
 
 host_keys() {

@@ -39,6 +39,7 @@ fn to_json(ListedMachine { machine, is_in_ring }: &ListedMachine) -> Value {
         "name": machine.name,
         "id": machine.id,
         "address": machine.address.map(|address| address.to_string()),
+        "other_addresses": Vec::from_iter(machine.other_addresses.iter().map(ToString::to_string)),
         "zone": machine.zone,
         "state": state(machine),
         "in_ring": is_in_ring,
@@ -46,7 +47,8 @@ fn to_json(ListedMachine { machine, is_in_ring }: &ListedMachine) -> Value {
 }
 
 fn to_row(ListedMachine { machine, is_in_ring }: &ListedMachine) -> [String; 6] {
-    let address = machine.address.map_or("-".into(), |address| address.to_string());
+    let addresses = Vec::from_iter(machine.addresses().map(|address| address.to_string()));
+    let address = if addresses.is_empty() { "-".into() } else { addresses.join(",") };
     let in_ring = is_in_ring.map_or("unknown", |is_in| if is_in { "yes" } else { "no" });
     [&machine.name, &machine.id, &address, &machine.zone, state(machine), in_ring]
         .map(str::to_owned)

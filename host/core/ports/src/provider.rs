@@ -20,14 +20,33 @@ pub struct ProvidedMachine {
     pub name: String,
     /// The provider's id, which no later machine has.
     pub id: String,
-    /// The address of its node; `None` while it has none.
+    /// The address that the provider has chosen for gossip; `None` while it has none.
     pub address: Option<Address>,
+    /// Its other addresses. A node that quorate did not create may use any of them for gossip.
+    pub other_addresses: Vec<Address>,
     /// Its availability zone.
     pub zone: String,
     /// `false` if it is powered off.
     pub is_running: bool,
     /// Its public SSH host keys, each as `TYPE BASE64`. Only `create` reports them.
     pub host_keys: Vec<String>,
+}
+
+impl ProvidedMachine {
+    /// Returns all its addresses, the chosen one first.
+    pub fn addresses(&self) -> impl Iterator<Item = Address> {
+        self.address.into_iter().chain(self.other_addresses.iter().copied())
+    }
+
+    /// Returns the machines at a node's address. Other addresses count only if no machine has it
+    /// as the chosen one, because separate networks can repeat an address.
+    pub fn all_at(listed: &[Self], node: Address) -> impl Iterator<Item = &Self> {
+        let is_chosen = listed.iter().any(|machine| machine.address == Some(node));
+        listed.iter().filter(move |machine| match is_chosen {
+            true => machine.address == Some(node),
+            false => machine.other_addresses.contains(&node),
+        })
+    }
 }
 
 /// A failed call of a provider.

@@ -41,14 +41,20 @@ impl Session {
             return Err(in_use_error(&format!("the saved cluster {name} has the tag {tag}")));
         }
         let JobDefinition { job, topology, targets, .. } = &view.definition;
-        let nodes = BTreeMap::from_iter(targets.iter().map(|id| (topology.node(*id).address, *id)));
+        let mut nodes = BTreeMap::new();
+        for node in targets {
+            let recorded = view.job.machines().get(node);
+            let found = ProvidedMachine::all_at(&listed, topology.node(*node).address)
+                .filter(|machine| recorded.is_none_or(|it| it.machine.id == machine.id));
+            // A stopped machine may have lost its address to a running one.
+            let best = found.max_by_key(|machine| machine.is_running);
+            nodes.extend(best.map(|machine| (machine.id.clone(), *node)));
+        }
         let claimed = self.new_hosts_of_other_jobs(view).await?;
         let (mut unused, mut kept) = (BTreeMap::new(), Vec::new());
         for machine in listed {
-            let node = machine.address.and_then(|it| nodes.get(&it)).filter(|node| {
-                view.job.machines().get(*node).is_none_or(|it| it.machine.id == machine.id)
-            });
-            match (node, machine.address.and_then(|it| claimed.get(&it))) {
+            let other_job = machine.addresses().find_map(|address| claimed.get(&address));
+            match (nodes.get(&machine.id), other_job) {
                 (_, Some(job)) => kept.push((machine, format!("job {job} has it as a new host"))),
                 (None, None) => kept.push((machine, "it was not a node of the cluster".into())),
                 (Some(node), None) => drop(unused.insert(*node, machine)),

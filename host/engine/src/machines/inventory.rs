@@ -20,7 +20,7 @@ use std::sync::Arc;
 pub struct ListedMachine {
     /// The provider's description.
     pub machine: ProvidedMachine,
-    /// The ring has a node at its address. `None` if the ring or the address is unknown.
+    /// The ring has a node at one of its addresses. `None` if the ring or they are unknown.
     pub is_in_ring: Option<bool>,
 }
 
@@ -121,7 +121,7 @@ async fn inventory(
     machines.sort_by(|one, other| one.name.cmp(&other.name));
     let listed = |machine: ProvidedMachine| {
         let is_in_ring = match &ring {
-            Ok(Some(ring)) => machine.address.map(|address| is_in_ring(ring, address)),
+            Ok(Some(ring)) => machine.addresses().map(|address| is_in_ring(ring, address)).max(),
             Ok(None) => Some(false),
             Err(_) => None,
         };

@@ -55,19 +55,24 @@ impl Session {
                 continue;
             };
             let address = machine.address.unwrap_or(view.job.topology().node(node).address);
+            let addresses = || machine.addresses().chain([address]);
             let is_other =
                 view.job.machines().get(&node).is_some_and(|it| it.machine.id != machine.id);
             let reason = match &ring {
-                Some(ring) if is_in_ring(ring, address) => Some("it is in the ring".into()),
+                Some(ring) if addresses().any(|own| is_in_ring(ring, own)) => {
+                    Some("it is in the ring".into())
+                }
                 // `nodetool status` does not list a node while it replaces another.
-                Some(ring) if ring.gossip_only.contains(&address) => {
+                Some(ring) if addresses().any(|own| ring.gossip_only.contains(&own)) => {
                     Some("gossip still shows it".into())
                 }
                 _ if !view.job.topology().new_hosts.contains(&node) => {
                     Some("it was in the ring, and may hold data".into())
                 }
                 _ if is_other => Some("the job created another machine of this name".into()),
-                _ => claimed.get(&address).map(|other| format!("job {other} has it as a new host")),
+                _ => addresses()
+                    .find_map(|own| claimed.get(&own))
+                    .map(|other| format!("job {other} has it as a new host")),
             };
             match reason {
                 Some(reason) => found.kept.push((machine.clone(), reason)),

@@ -67,7 +67,9 @@ impl Provider for PinningProvider {
         Box::pin(async move {
             let machine = self.trusted()?.create(request).await?;
             if let ProvidedMachine { id, address: Some(address), host_keys, .. } = machine.clone() {
-                self.change_keys(move |files| files.pin(&id, address.0, &host_keys)).await?;
+                let others = Vec::from_iter(machine.other_addresses.iter().map(|other| other.0));
+                self.change_keys(move |files| files.pin(&id, address.0, &others, &host_keys))
+                    .await?;
             }
             Ok(machine)
         })

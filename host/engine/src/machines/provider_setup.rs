@@ -1,9 +1,13 @@
 //! Checks the provider settings of a request, and opens its provider.
-use super::pinning_provider::{PinningProvider, check_program};
+use super::{
+    pinning_provider::{PinningProvider, check_program},
+    ring_membership::check_machines_fit_ring,
+};
 use crate::{Caller, EngineError, Session};
 use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::{CQL_PASSWORD_VARIABLE, Provider};
 use quorate_provider::{ProgramProvider, ProviderLimits};
+use quorate_ring::Topology;
 use quorate_spec::{ClusterSpec, SecretReference, Spec, check_job_id};
 use quorate_store::{Home, PostgresStore};
 use std::sync::Arc;
@@ -30,12 +34,17 @@ pub(crate) fn prepare_provider(home: &Home, spec: &mut Spec) -> Result<(), Engin
 }
 
 /// Lists the machines once, so that a wrong setting or login refuses a job before it exists.
-pub(crate) async fn check_provider(session: &Session, spec: &Spec) -> Result<(), EngineError> {
+pub(crate) async fn check_provider(
+    session: &Session,
+    spec: &Spec,
+    rings: &[&Topology],
+) -> Result<(), EngineError> {
     let Some(provider) = open_provider(session, spec)? else { return Ok(()) };
-    provider.list().await.map(drop).map_err(|error| {
+    let listed = provider.list().await.map_err(|error| {
         EngineError::not_started(error)
             .hint("no job was started; check --provider-setting and the provider's login")
-    })
+    })?;
+    rings.iter().try_for_each(|ring| check_machines_fit_ring(&listed, ring))
 }
 
 /// Makes the logins of `spec` use the host keys that its provider has reported.

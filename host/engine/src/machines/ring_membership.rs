@@ -1,7 +1,12 @@
 //! Compares a provider's machines with a ring.
+use crate::EngineError;
 use quorate_ports::{ProvidedMachine, Provider};
-use quorate_ring::{Address, Topology};
+use quorate_ring::{Address, DataCenter, Node, Topology};
 use quorate_views::counted;
+use std::{
+    collections::BTreeSet,
+    net::{IpAddr, Ipv4Addr},
+};
 
 /// The number of machines that a note of `doctor` names.
 const MAX_NAMED_MACHINES: usize = 10;
@@ -20,7 +25,7 @@ pub(crate) async fn unused_machines_note(
         Ok(machines) => machines,
         Err(error) => return Some(error.message),
     };
-    unused.retain(|it| !it.address.is_some_and(|address| is_in_ring(topology, address)));
+    unused.retain(|it| !it.addresses().any(|address| is_in_ring(topology, address)));
     let describe = |it: &ProvidedMachine| format!("{} ({})", it.name, it.id);
     let names: Vec<String> = unused.iter().take(MAX_NAMED_MACHINES).map(describe).collect();
     (!names.is_empty()).then(|| {
@@ -30,4 +35,110 @@ pub(crate) async fn unused_machines_note(
             names.join(", ")
         )
     })
+}
+
+/// Refuses a job that would not find the nodes' machines, or whose new machines would gossip in
+/// another network than the nodes.
+pub(super) fn check_machines_fit_ring(
+    listed: &[ProvidedMachine],
+    ring: &Topology,
+) -> Result<(), EngineError> {
+    let machine_of = |node: &Node| ProvidedMachine::all_at(listed, node.address).next();
+    let members = ring.ids().map(|id| ring.node(id));
+    let owned = Vec::from_iter(members.filter_map(|node| Some((node, machine_of(node)?))));
+    // A stopped machine may have lost the address of its node.
+    let running = listed.iter().find(|it| it.is_running && it.addresses().next().is_some());
+    if let (Some(machine), Some(node), true) = (running, ring.ids().next(), owned.is_empty()) {
+        return Err(no_match_error(machine, ring.node(node).address));
+    }
+    let new = ring.nodes.iter().filter(|node| node.address.is_placeholder());
+    let centers: BTreeSet<&DataCenter> = new.map(|node| &node.data_center).collect();
+    for center in centers {
+        let mut models = owned.clone();
+        if owned.iter().any(|(node, _)| node.data_center == *center) {
+            models.retain(|(node, _)| node.data_center == *center);
+        }
+        if models.iter().all(|(node, machine)| machine.address != Some(node.address))
+            && let Some((node, machine)) = models.first()
+        {
+            return Err(wrong_choice_error(machine, node.address));
+        }
+    }
+    Ok(())
+}
+
+fn no_match_error(machine: &ProvidedMachine, node: Address) -> EngineError {
+    let addresses = Vec::from_iter(machine.addresses().map(|own| own.to_string())).join(", ");
+    EngineError::not_started("no machine with the cluster's tag has the address of a node")
+        .causes([format!("for example, {} has {addresses}, and a node has {node}", machine.name)])
+        .hint("check --provider-tag, and give that tag to the nodes' machines at your provider")
+        .hint("if they have it, the provider must report the addresses of `nodetool status`")
+        .hint("to delete the machines of a cancelled job: quorate machines delete --job JOB")
+}
+
+fn wrong_choice_error(machine: &ProvidedMachine, node: Address) -> EngineError {
+    let value = match node.0 {
+        IpAddr::V6(_) => "ipv6".to_owned(),
+        IpAddr::V4(ip) if ip.is_private() => {
+            format!("{}/24", ip & Ipv4Addr::new(255, 255, 255, 0))
+        }
+        IpAddr::V4(_) => "public".to_owned(),
+    };
+    let chosen = machine.address.map_or("none".into(), |address| address.to_string());
+    let name = &machine.name;
+    EngineError::not_started("new machines would use the wrong address for gossip")
+        .causes([format!("the node on {name} uses {node}, but the provider chooses {chosen}")])
+        .hint(format!("with ec2 or nova, add --provider-setting gossip-address={value}"))
+        .hint("for a second interface, list its network in each zone, with commas between them")
+        .hint("another provider must report the gossip address as `address`")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_fixtures::ClusterFixture;
+
+    const PRIVATE: Address = Address(IpAddr::V4(Ipv4Addr::new(172, 31, 0, 1)));
+
+    fn machine(address: Address, others: &[Address]) -> ProvidedMachine {
+        ProvidedMachine {
+            name: "m1".into(),
+            id: "i-1".into(),
+            address: Some(address),
+            other_addresses: others.into(),
+            zone: String::new(),
+            is_running: true,
+            host_keys: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn running_machines_must_include_a_node() {
+        let mut ring = ClusterFixture::new("dc1 r1 2").topology();
+        let stray = machine(PRIVATE, &[]);
+        let check = |listed: &[ProvidedMachine]| check_machines_fit_ring(listed, &ring);
+        assert!(check(&[machine(PRIVATE, &[])]).unwrap_err().message.starts_with("no machine"));
+        assert!(check(&[]).is_ok());
+        assert!(check(&[ProvidedMachine { is_running: false, ..stray.clone() }]).is_ok());
+        assert!(check(&[stray.clone(), machine(PRIVATE, &[ring.nodes[1].address])]).is_ok());
+        ring.nodes.clear();
+        assert!(check_machines_fit_ring(&[stray], &ring).is_ok());
+    }
+
+    #[test]
+    fn new_machines_need_the_kind_of_address_that_nodes_use() {
+        for (gossip, center, value) in [
+            ("203.0.113.1", "dc1", "=public"),
+            ("2001:db8::1", "dc2", "=ipv6"),
+            ("10.9.8.7", "dc1", "=10.9.8.0/24"),
+        ] {
+            let mut ring = ClusterFixture::new("dc1 r1 2").topology();
+            let (gossip, rack) = (Address(gossip.parse().unwrap()), ring.nodes[0].rack.clone());
+            ring.nodes[0].address = gossip;
+            ring.add_new_host(Address::placeholder(1), DataCenter::new(center), rack);
+            let error = check_machines_fit_ring(&[machine(PRIVATE, &[gossip])], &ring).unwrap_err();
+            assert!(error.hints[0].ends_with(value), "{error:?}");
+            assert!(check_machines_fit_ring(&[machine(gossip, &[PRIVATE])], &ring).is_ok());
+        }
+    }
 }

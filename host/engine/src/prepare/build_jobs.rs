@@ -75,7 +75,8 @@ pub(crate) async fn prepare_jobs(
     let needs_provider =
         |job: &PreparedJob| job.created.policy.stages.iter().any(|it| it.planned.needs_provider);
     if prepared.iter().any(needs_provider) {
-        check_provider(session, &request.spec).await?;
+        let rings = Vec::from_iter(prepared.iter().map(|job| &job.created.topology));
+        check_provider(session, &request.spec, &rings).await?;
     }
     Ok(prepared)
 }

@@ -100,9 +100,10 @@ impl MachineCalls {
     async fn request_machine(&self, request: &MachineRequest) -> Result<Machine, CallError> {
         self.announce(format!("creating machine {}", request.name)).await?;
         let created = self.directory()?.provider.create(request).await.map_err(provider_error)?;
-        let machine = describe(&created).ok_or_else(|| {
-            call_error("provider", format!("the machine {} has no address", created.name))
-        })?;
+        let machine =
+            created.address.map(|address| describe(&created, address)).ok_or_else(|| {
+                call_error("provider", format!("the machine {} has no address", created.name))
+            })?;
         self.record(self.access.node, MachineEvent::Created(machine.clone())).await;
         Ok(machine)
     }
@@ -139,7 +140,7 @@ impl MachineCalls {
         }
         let (address, now) = (topology.node(node).address, self.access.clock.now());
         let found = self.directory()?.find(address, now).await.map_err(provider_error)?;
-        let machine = found.as_ref().and_then(describe);
+        let machine = found.map(|machine| describe(&machine, address));
         if let Some(machine) = &machine {
             self.record(node, MachineEvent::Found(machine.clone())).await;
         }
@@ -153,7 +154,7 @@ impl MachineCalls {
         self.status(node).await.may_stop.map_err(refusal)?;
         let machine = self.find(node).await?.ok_or_else(|| refusal(NOT_OWNED.into()))?;
         let Some(present) = self.present(&machine).await? else { return Ok(()) };
-        let rows = self.ring_rows(node, present.address).await.map_err(refusal)?;
+        let rows = self.ring_rows(node, &present).await.map_err(refusal)?;
         if rows.iter().any(|row| row.status.liveness != Liveness::Down) {
             return Err(refusal("its node is up".into()));
         }
@@ -180,7 +181,7 @@ impl MachineCalls {
                 if present.is_running && self.access.cluster.own_state(&host).await.is_ok() {
                     return Err(refusal("Cassandra is running there".into()));
                 }
-            } else if !self.ring_rows(node, present.address).await.map_err(refusal)?.is_empty() {
+            } else if !self.ring_rows(node, &present).await.map_err(refusal)?.is_empty() {
                 return Err(refusal("the ring has a node on it".into()));
             }
             self.announce(format!("deleting machine {}", machine.name)).await?;
@@ -201,18 +202,19 @@ impl MachineCalls {
         Ok(all.iter().find(|it| it.id == machine.id).cloned())
     }
 
-    /// Returns the rows that other members have now for a node, or for its machine's address.
+    /// Returns the rows that other members have now for a node, or for its machine's addresses.
     async fn ring_rows(
         &self,
         node: NodeId,
-        address: Option<Address>,
+        machine: &ProvidedMachine,
     ) -> Result<Vec<RingMember>, String> {
         let topology = self.access.locator.topology();
         let unfit = topology.ids().filter(|id| !topology.node(*id).status.is_up_normal());
         let observers = pick_observers(&topology, &unfit.chain([node]).collect(), 0, MAX_OBSERVERS);
         let host_id = &topology.node(node).host_id;
         let is_its = |row: &RingMember| {
-            Some(row.address) == address || host_id.is_some() && row.host_id == *host_id
+            machine.addresses().any(|own| own == row.address)
+                || host_id.is_some() && row.host_id == *host_id
         };
         let (mut rows, mut answers, mut why) = (Vec::new(), 0, "no other node is up".to_owned());
         for observer in &observers {
@@ -237,8 +239,7 @@ fn provider_error(error: ProviderError) -> CallError {
     call_error(error.code, error.message)
 }
 
-/// Returns the contract's description of a machine; `None` if it has no address.
-fn describe(machine: &ProvidedMachine) -> Option<Machine> {
-    let address = machine.address?.to_string();
-    Some(Machine { name: machine.name.clone(), id: machine.id.clone(), address })
+/// Returns the contract's description of the machine whose node has this address.
+fn describe(machine: &ProvidedMachine, address: Address) -> Machine {
+    Machine { name: machine.name.clone(), id: machine.id.clone(), address: address.to_string() }
 }

@@ -4,6 +4,7 @@ use crate::{
     trusted_io::{open_regular, read_trusted, write_atomically},
 };
 use std::{
+    collections::BTreeSet,
     fs::{DirBuilder, File},
     io,
     net::IpAddr,
@@ -42,23 +43,33 @@ impl ProviderFiles {
         self.directory.join("known_hosts")
     }
 
-    /// Returns `true` if the provider has created a machine at this address.
+    /// Returns the ids of the machines that the provider has created with this address.
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn has_machine_at(&self, address: IpAddr) -> Result<bool, CatalogError> {
+    pub fn machines_at(&self, address: IpAddr) -> Result<BTreeSet<String>, CatalogError> {
         let text = read_trusted(&self.known_hosts())?.unwrap_or_default();
-        Ok(text.lines().any(|line| line.starts_with(&format!("{address} "))))
+        let lines = text.lines().filter(|line| line.starts_with(&format!("{address} ")));
+        Ok(lines.filter_map(machine_of).map(str::to_owned).collect())
     }
 
-    /// Makes `keys` the only keys of a machine and of its address.
+    /// Makes `keys` the only keys of a machine and of its `address`. At its `other_addresses` they
+    /// replace no keys, because a machine in another network can have the same.
     ///
     /// # Errors
     /// The file cannot be read or written.
-    pub fn pin(&self, machine: &str, address: IpAddr, keys: &[String]) -> Result<(), CatalogError> {
+    pub fn pin(
+        &self,
+        machine: &str,
+        address: IpAddr,
+        other_addresses: &[IpAddr],
+        keys: &[String],
+    ) -> Result<(), CatalogError> {
         self.replace_lines(machine, |lines| {
             lines.retain(|line| !line.starts_with(&format!("{address} ")));
-            lines.extend(keys.iter().map(|key| format!("{address} {key} {machine}")));
+            for address in [address].iter().chain(other_addresses) {
+                lines.extend(keys.iter().map(|key| format!("{address} {key} {machine}")));
+            }
         })
     }
 
@@ -80,7 +91,7 @@ impl ProviderFiles {
         let lock = File::open(&self.directory).map_err(fault)?;
         lock.lock().map_err(fault)?;
         let old = read_trusted(&self.known_hosts())?.unwrap_or_default();
-        let others = old.lines().filter(|line| line.splitn(4, ' ').nth(3) != Some(machine));
+        let others = old.lines().filter(|line| machine_of(line) != Some(machine));
         let mut lines = others.map(str::to_owned).collect();
         edit(&mut lines);
         let text: String = lines.into_iter().map(|line| line + "\n").collect();
@@ -91,9 +102,26 @@ impl ProviderFiles {
     }
 }
 
+fn machine_of(line: &str) -> Option<&str> {
+    line.splitn(4, ' ').nth(3)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn other_addresses_are_pinned_and_can_be_shared() {
+        let home = tempfile::tempdir().unwrap();
+        let (files, shared) = (ProviderFiles::new(home.path(), "prod-1"), [127, 0, 0, 9].into());
+        for (machine, last) in [("east", 1), ("west", 2)] {
+            files.pin(machine, [127, 0, 0, last].into(), &[shared], &["t A".into()]).unwrap();
+        }
+        assert_eq!(Vec::from_iter(files.machines_at(shared).unwrap()), ["east", "west"]);
+        files.unpin("east").unwrap();
+        let text = std::fs::read_to_string(files.known_hosts()).unwrap();
+        assert_eq!(text, "127.0.0.2 t A west\n127.0.0.9 t A west\n");
+    }
 
     #[test]
     fn reused_address_has_only_the_newest_keys() {
@@ -101,7 +129,7 @@ mod tests {
         let files = ProviderFiles::new(home.path(), "prod-1");
         let text = || std::fs::read_to_string(files.known_hosts()).unwrap();
         for (machine, last, key) in [("old", 1, "t A"), ("other", 11, "t B"), ("new", 1, "t C")] {
-            files.pin(machine, [127, 0, 0, last].into(), &[key.into()]).unwrap();
+            files.pin(machine, [127, 0, 0, last].into(), &[], &[key.into()]).unwrap();
         }
         let expected = "127.0.0.11 t B other\n127.0.0.1 t C new\n";
         assert_eq!(text(), expected);

@@ -34,6 +34,15 @@ fn bits(address: IpAddr) -> u128 {
     }
 }
 
+/// Returns `true` if the addresses have one family, and are both private or both public.
+fn is_same_kind(one: IpAddr, other: IpAddr) -> bool {
+    let is_private = |address: IpAddr| match address {
+        IpAddr::V4(ip) => ip.is_private() || matches!(ip.octets(), [100, 64..=127, ..]),
+        IpAddr::V6(ip) => ip.is_unique_local(),
+    };
+    one.is_ipv4() == other.is_ipv4() && is_private(one) == is_private(other)
+}
+
 /// Returns the reported address that is closest to those of the members. A machine also has the
 /// addresses of bridges and of other networks.
 fn choose_address(cluster: &Cluster, report: &MachineReport) -> Result<String, Refusal> {
@@ -48,8 +57,10 @@ fn choose_address(cluster: &Cluster, report: &MachineReport) -> Result<String, R
             && (!address.is_loopback() || members.iter().any(IpAddr::is_loopback))
     };
     let distance = |own: &IpAddr| {
-        let common = members.iter().map(|it| (bits(*it) ^ bits(*own)).leading_zeros());
-        std::cmp::Reverse(common.max())
+        let common_bits = |member| (bits(member) ^ bits(*own)).leading_zeros();
+        // The public addresses of one cloud have no common prefix.
+        let likeness = |member: &IpAddr| (is_same_kind(*member, *own), common_bits(*member));
+        std::cmp::Reverse(members.iter().map(likeness).max())
     };
     let best = report.addresses.iter().copied().filter(is_usable).min_by_key(distance);
     best.map(|address| address.to_string()).ok_or_else(|| {

@@ -177,3 +177,18 @@ fn removed_cluster_takes_its_tokens_and_machines_along() {
     world.apply([Record::ClusterRemoved { cluster: name(0) }]);
     assert_eq!(world.fleet.check_ins, Default::default());
 }
+
+#[test]
+fn spare_gets_the_kind_of_address_that_members_have() {
+    for (member, expected) in
+        [("54.0.0.1", "203.0.113.9"), ("192.168.0.1", "10.0.0.9"), ("2001:db8::1", "2001:db8::9")]
+    {
+        let mut world = World::new(1);
+        world.set_ring(0, &[1]);
+        world.fleet.clusters.get_mut("c0").unwrap().nodes[0].address = member.into();
+        let addresses = ["10.0.0.9", "203.0.113.9", "2001:db8::9"].map(|it| it.parse().unwrap());
+        let all = MachineReport { addresses: addresses.into(), ..report("a", "10.0.0.9", false) };
+        assert_eq!(world.check_in_with(&credentials("a", 0), all), Ok(New));
+        assert!(world.fleet.machine_at("c0", expected).is_some(), "{member}");
+    }
+}

@@ -12,18 +12,21 @@ pub(super) fn power_state(
     listed: &[ProvidedMachine],
     files: Option<&ProviderFiles>,
 ) -> PowerState {
-    let runs = |address| {
-        listed.iter().filter(|it| it.address == Some(address)).map(|it| it.is_running).max()
-    };
+    let runs = |address| ProvidedMachine::all_at(listed, address).map(|it| it.is_running).max();
+    let state = |is_running| if is_running { PowerState::Running } else { PowerState::Stopped };
     if let Some(is_running) = runs(node) {
-        return if is_running { PowerState::Running } else { PowerState::Stopped };
+        return state(is_running);
     }
     if let Some(other) = members.iter().find(|it| **it != node && runs(**it).is_none()) {
         return PowerState::Unknown(format!("the provider does not list {other}"));
     }
-    match files.map_or(Ok(false), |files| files.has_machine_at(node.0)) {
-        Ok(true) => PowerState::Gone,
-        Ok(false) => PowerState::Unknown("it is not listed, and quorate did not create it".into()),
+    match files.map(|files| files.machines_at(node.0)).transpose() {
+        // A machine loses a public address when it stops, and may start again with another.
+        Ok(Some(created)) if !created.is_empty() => {
+            let present = listed.iter().filter(|machine| created.contains(&machine.id));
+            present.map(|machine| machine.is_running).max().map_or(PowerState::Gone, state)
+        }
+        Ok(_) => PowerState::Unknown("it is not listed, and quorate did not create it".into()),
         Err(error) => PowerState::Unknown(error.to_string()),
     }
 }
@@ -41,6 +44,7 @@ mod tests {
             name: index.to_string(),
             id: index.to_string(),
             address: Some(members[index]),
+            other_addresses: Vec::new(),
             zone: String::new(),
             is_running,
             host_keys: Vec::new(),
@@ -49,8 +53,16 @@ mod tests {
         assert_eq!(state(&[machine(0, false)]), PowerState::Stopped);
         assert_eq!(state(&[machine(0, false), machine(0, true)]), PowerState::Running);
         assert!(matches!(state(&[machine(1, true)]), PowerState::Unknown(_)));
-        files.pin("0", members[0].0, &["ssh-ed25519 AAAA".into()]).unwrap();
+        let elsewhere = |is_running| ProvidedMachine {
+            address: Some(Address([10, 0, 0, 1].into())),
+            ..machine(0, is_running)
+        };
+        let public = ProvidedMachine { other_addresses: vec![members[0]], ..elsewhere(false) };
+        assert_eq!(state(&[public]), PowerState::Stopped);
+        files.pin("0", members[0].0, &[], &["ssh-ed25519 AAAA".into()]).unwrap();
         assert_eq!(state(&[machine(1, true)]), PowerState::Gone);
+        assert_eq!(state(&[elsewhere(true), machine(1, true)]), PowerState::Running);
+        assert_eq!(state(&[elsewhere(false), machine(1, true)]), PowerState::Stopped);
         assert!(matches!(state(&[]), PowerState::Unknown(why) if why.contains("192.0.2.2")));
     }
 }
