@@ -32,6 +32,16 @@ old_tags() {
     END { for (tag in old) if (!(tag in new)) print tag }' | sort
 }
 
+# From 5.0 on, nodetool does not look behind links.
+clear_behind_link() {
+  [ -L "${1%/*/}" ] || [ -L "${1%/}" ] || [ -L "$1snapshots" ] || return 0
+  printf '%s\n' "$left" | while IFS= read -r tag; do
+    case $newline$tags$newline in *"$newline$tag$newline"*) ;; *) continue ;; esac
+    is_kept "$tag" || ! is_plain_tag "$tag" || rm -rf "$1snapshots/$tag" ||
+      fail "cannot remove $1snapshots/$tag, which nodetool does not find behind a link; use --sudo"
+  done
+}
+
 is_kept() (
   set -f
   IFS=', '
@@ -63,6 +73,9 @@ done
 [ "$DRY_RUN" = no ] || exit 0
 
 # nodetool also ends well where it has cleared nothing.
+left=$(old_tags)
+[ -n "$left" ] || exit 0
+each_table clear_behind_link
 left=$(old_tags)
 printf '%s\n' "$tags" | while IFS= read -r tag; do
   case $newline$left$newline in *"$newline$tag$newline"*)

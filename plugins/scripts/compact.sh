@@ -30,7 +30,7 @@ measure() {
   free=$(look free "$1") || exit
   [ -n "$free" ] || fail "cannot read the free space of $1; skip this check with --check-space no"
   # A compaction may remove a file while ls looks.
-  used=$(LC_ALL=C ls -ln "$1" 2>/dev/null | awk '/^-/ { sum += $5 } END { printf "%.0f", sum / 1024 }')
+  used=$(LC_ALL=C ls -Lln "$1" 2>/dev/null | awk '/^-/ { sum += $5 } END { printf "%.0f", sum / 1024 }')
   device=$(device_of "$1") || exit
   printf '%s\n' "$name $used $free $device"
 }

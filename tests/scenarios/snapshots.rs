@@ -79,12 +79,17 @@ async fn bundled_script_clears_only_old_snapshot() {
 async fn keeps_partly_new_or_unsafe_snapshot_names() {
     let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
     let disk = env.sim.disk(0);
+    // The nodetool of 5.0 leaves the snapshots of a linked keyspace.
+    let (keyspace, moved) = (disk.data_directories()[0].join("shop"), env.sim.home(0).join("shop"));
+    std::fs::rename(&keyspace, &moved).unwrap();
+    symlink(moved, keyspace).unwrap();
     for tag in ["mixed", "mixed shop", "old"] {
         disk.take_snapshot(tag, TEN_DAYS);
     }
     let newer = disk.sstables("shop", "orders")[0].with_file_name("snapshots").join("mixed");
     File::open(newer).unwrap().set_modified(SystemTime::now()).unwrap();
     env.run_job("clear-snapshots", &[]).await.code(1).assert_stdout("'mixed shop' is still there");
+    assert_snapshots(&env, &["mixed", "mixed shop"]);
     assert_eq!(cleared(&env), ["old"]);
     env.shutdown().await;
 }

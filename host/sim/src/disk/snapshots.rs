@@ -1,6 +1,6 @@
 //! Snapshots: hard links in `snapshots/TAG` of a table's folders.
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
@@ -57,10 +57,17 @@ impl NodeDisk {
         Ok(())
     }
 
-    /// An empty tag stands for all snapshots, as in Cassandra's `Directories.clearSnapshot`.
-    pub(crate) fn clear_snapshot(&self, table: &DiskTable, tag: &str) -> io::Result<()> {
+    /// An empty tag stands for all snapshots, as in Cassandra's `Directories.clearSnapshot`. The
+    /// `SnapshotLoader` of 5.0 follows no link below a data directory.
+    pub(crate) fn clear_snapshot(
+        &self,
+        table: &DiskTable,
+        tag: &str,
+        follows_links: bool,
+    ) -> io::Result<()> {
         let mut folders = self.snapshot_folders(table);
         folders.retain(|folder| tag.is_empty() || name_of(folder) == tag);
+        folders.retain(|folder| follows_links || !folder.ancestors().take(4).any(Path::is_symlink));
         folders.iter().try_for_each(fs::remove_dir_all)
     }
 

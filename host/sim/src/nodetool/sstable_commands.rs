@@ -119,7 +119,7 @@ fn clear_snapshot(disk: &NodeDisk, version: SimRelease, rest: &[&str]) -> Comman
         return Err(usage_error("Specify snapshot name or --all"));
     }
     for table in keyspace_tables(disk, &options.words)? {
-        disk.clear_snapshot(table, tag)?;
+        disk.clear_snapshot(table, tag, version < SimRelease::V5_0_4)?;
     }
     let whose = if options.words.is_empty() { "all keyspaces" } else { &options.words.join(", ") };
     Ok(format!("Requested clearing snapshot(s) for [{whose}] with snapshot name [{tag}]\n"))

@@ -6,7 +6,7 @@ list=$work/manifest/files.txt
 snapshot_files() {
     for data; do
         for snapshot in "$data"/*/*/snapshots/"$TAG"; do
-            [ ! -d "$snapshot" ] || find "$snapshot" -type f
+            [ ! -d "$snapshot" ] || find "$snapshot" ! -type d
         done
     done | sort
 }
@@ -22,6 +22,10 @@ claim_tag() {
 note_snapshot() {
     snapshot_files "$@" >"$work/snapshot"
     [ -s "$work/snapshot" ] || fail "the snapshot $TAG was not found in $*: check --conf-dir"
+    # Such a snapshot holds only the link, which a restore could not use.
+    link=$(tr '\n' '\0' <"$work/snapshot" | xargs -0 sh -c 'find "$@" -type l' sh | sed -n 1p)
+    [ -z "$link" ] ||
+        fail "${link%/snapshots/*}/${link##*/snapshots/"$TAG"/} is a link: put the file itself in its place"
     missing=$(find_missing <"$work/snapshot")
     [ -z "$missing" ] ||
         fail "the snapshot $TAG is incomplete in the data directories of cassandra.yaml: $missing" \
@@ -30,7 +34,8 @@ note_snapshot() {
 
 # Reads the paths of the snapshot's files, and prints the first thing that they lack. Cassandra
 # writes one manifest.json for each table, into any data directory, and lists every Data.db there.
-# WANTED holds a word KEYSPACE/TABLE for each table that the operator has named.
+# WANTED holds a word KEYSPACE/TABLE for each table that the operator has named. With
+# WHOLE_MANIFEST=false, a manifest may list the files of an index without their directory.
 find_missing() {
     awk -F / '
         {
@@ -42,6 +47,7 @@ find_missing() {
             file = table
             while (at < NF) file = file "/" $(++at)
             present[file] = 1
+            if (ENVIRON["WHOLE_MANIFEST"] == "false") present[table "/" $NF] = 1
             if (file != table "/manifest.json") next
             while ((getline line <$0) > 0) {
                 gsub(/\\/, "", line)
@@ -66,21 +72,31 @@ read_draft() {
     cat "$work/draft.json"
 }
 
-# Links a data directory's part of the snapshot into a tree KEYSPACE/TABLE. Each data directory has
-# a tree of its own, since a link can't leave its file system.
-link_tree() {
-    tree=$1/$aside/data
-    rm -rf "$tree"
-    mkdir "$tree"
+# Links a data directory's part of the snapshot into trees KEYSPACE/TABLE, and adds their places to
+# $work/places. Each volume has a tree of its own, since a link can't leave its file system.
+link_trees() {
+    volumes=$(all_volumes "$1") places=
     for snapshot in "$1"/*/*/snapshots/"$TAG"; do
         [ -d "$snapshot" ] || continue
         table=${snapshot#"$1"/}
         table=${table%/snapshots/*}
-        table=$tree/${table%-*}
+        for place in "$1/$table" "$1/${table%/*}" "$1"; do
+            ! has_line "$volumes" "$place" || break
+        done
+        if ! has_line "$places" "$place"; then
+            places=$places$newline$place
+            printf '%s\n' "$place" >>"$work/places"
+            [ "$place" = "$1" ] || make_aside "$1" "$TAG" "$place"
+            rm -rf "$place/$aside/data"
+        fi
+        table=$place/$aside/data/${table%-*}
         mkdir -p "$table"
         cp -Rl "$snapshot/." "$table"
-        # A table without other files keeps Cassandra's manifest, which shows that it was empty.
-        [ "$(ls -A "$table")" = manifest.json ] || rm -f "$table/manifest.json"
+        # A table without other files gets a manifest, which shows that it was empty. Early releases
+        # of 3.x may write a different one into each data directory.
+        content=$(ls -A "$table")
+        rm -f "$table/manifest.json"
+        [ "$content" != manifest.json ] || echo '{"files":[]}' >"$table/manifest.json"
     done
 }
 
@@ -94,23 +110,23 @@ list_tree() (
 
 # Links that stayed would hold the room even after `nodetool clearsnapshot`.
 remove_trees() {
-    printf '%s\n' "$directories" | while IFS= read -r data; do rm -rf "$data/$aside/data"; done
+    while IFS= read -r place; do rm -rf "$place/$aside/data"; done <"$work/places"
 }
 
 upload_data() {
-    directories=$(printf '%s\n' "$@")
+    : >"$work/places"
     trap remove_trees EXIT
     trap 'exit 1' HUP INT TERM
-    for data; do link_tree "$data"; done
+    for data; do link_trees "$data"; done
     snapshot_files "$@" | cmp -s - "$work/snapshot" ||
         fail "the snapshot $TAG has been cleared or changed since it was taken: make a new backup"
     mkdir -p "$work/manifest"
-    for data; do list_tree "$data"; done >"$list"
+    while IFS= read -r place; do list_tree "$place"; done <"$work/places" >"$list"
     sort -u -o "$list" "$list"
     check_list "$list"
-    for data; do
-        [ ! -s "$data/$aside/names" ] || transfer "$data/$aside/data" data
-    done
+    while IFS= read -r place; do
+        [ ! -s "$place/$aside/names" ] || transfer "$place/$aside/data" data
+    done <"$work/places"
 }
 
 sum_up() { sum_up_list "$list"; }
@@ -125,9 +141,5 @@ is_uploaded() { [ ! -f "$work/uploaded" ] || echo yes; }
 
 remove_snapshot() {
     for data; do rm -rf "$data"/*/*/snapshots/"$TAG"; done
-    clean_up "$@"
-}
-
-clean_up() {
-    for data; do rm -rf "$data/.quorate-$TAG"; done
+    for data; do remove_aside "$data" "$TAG"; done
 }

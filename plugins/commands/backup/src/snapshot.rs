@@ -1,5 +1,5 @@
 //! Takes and clears the snapshot of one node.
-use quorate_lifecycle::{DirectorySettings, Line, Release};
+use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
 use quorate_node_data::{BackupManifest, Origin, Transfer, answer, step};
 use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, Script};
 
@@ -53,7 +53,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
     fn take_and_check(&self, scope: &Transfer, extra: &[&str]) -> Result<(), Failure> {
         if self.node.context().attempt > 1 {
             // An earlier attempt may have left a part of the snapshot.
-            self.clear_snapshot()?;
+            clear_snapshot(self.node, &self.tag, &self.directories)?;
         }
         self.node.progress("taking the snapshot");
         for selection in selections(scope, extra) {
@@ -62,7 +62,10 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
         }
         // A keyspace may have no table, so only named tables must be in the snapshot.
         let wanted = scope.tables.join(" ").replace('.', "/");
-        self.step("note_snapshot").env("WANTED", wanted).check().map(drop)
+        let is_whole = Release::of(self.node.facts())
+            .is_ok_and(|release| release.has_whole_snapshot_manifest());
+        let call = self.step("note_snapshot").env("WHOLE_MANIFEST", is_whole.to_string());
+        call.env("WANTED", wanted).check().map(drop)
     }
 
     /// Runs an upload, which returns its summary, and then `clear`.
@@ -81,14 +84,10 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
         Ok(Outcome::done(format!("backed up as {tag}: {summary}")))
     }
 
-    fn clear_snapshot(&self) -> Result<(), Failure> {
-        answer(self.node.nodetool(["clearsnapshot", "-t", &self.tag])).map(drop)
-    }
-
     pub(crate) fn clear(&self) -> Result<(), Failure> {
         self.node.progress("clearing the snapshot");
-        self.clear_snapshot()?;
-        self.step("clean_up").check().map(drop)
+        answer(self.node.nodetool(["clearsnapshot", "-t", &self.tag]))?;
+        self.step("remove_snapshot").check().map(drop)
     }
 
     /// Like [`Self::clear`], for a snapshot that is known to be in the data directories. Up to 5.0,

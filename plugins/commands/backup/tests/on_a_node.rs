@@ -245,3 +245,25 @@ fn plan_names_the_snapshot_and_missing_nodes() {
     );
     assert!(upload(&["a"]).if_stopped.unwrap().contains("the snapshot backup-JOB"));
 }
+
+/// CASSANDRA-10968: the manifest lists only the index's SSTable, without its directory.
+#[test]
+fn table_with_an_index_is_backed_up_before_3_11_7() {
+    let machine = Machine::default();
+    machine.sh(r#"echo '{"files":["me-7-big-Data.db"]}' >d2/shop/carts-01/manifest.json
+        echo index >d2/shop/carts-01/.by_user/me-7-big-Data.db; echo 3.11.7 >release"#);
+    assert!(stage(&machine, "snapshot").unwrap_err().message.contains("me-7-big-Data.db is"));
+    machine.sh("echo 3.11.6 >release");
+    stage(&machine, "snapshot").unwrap();
+    stage(&machine, "upload").unwrap();
+    let files = format!("cd {PLACE}/data/shop/carts; cat *.db .by_user/me-*");
+    assert_eq!(machine.sh(&files), "one\ntwo\nindex");
+}
+
+#[test]
+fn linked_sstable_component_is_not_left_out_silently() {
+    let machine = Machine::default();
+    machine.sh("ln -s $PWD/info d1/shop/carts-01/nb-1-big-Index.db");
+    let failure = stage(&machine, "snapshot").unwrap_err();
+    assert!(failure.message.contains("carts-01/nb-1-big-Index.db is a link"), "{failure}");
+}

@@ -6,7 +6,11 @@ use quorate_bootstrap::{BootstrapHost, Installation};
 use quorate_lifecycle::{Paths, ScriptReport};
 use quorate_sdk::{Failure, Node, OnLost};
 
-pub(crate) const SCRIPT: &str = include_str!("record.sh");
+pub(crate) const SCRIPT: &str = concat!(
+    "#!/bin/sh\n",
+    include_str!("../../../lib/lifecycle/src/volumes.sh"),
+    include_str!("record.sh")
+);
 
 /// Records the paths, and marks the data.
 pub(crate) fn write(node: &Node<impl BootstrapHost>, own: &Installation) -> Result<(), Failure> {

@@ -1,9 +1,9 @@
-#!/bin/sh
 # Keeps the record of a node that is being deleted: STEP JOB KEY ... Each step may run twice.
 #   write LINE...  stores the lines, and marks the keyspace `system` in each `directory PATH`
 #   verify         prints the record, if this is the machine and the data that were marked
 #   unused         fails if Cassandra has data here again
 #   purge          removes Cassandra's files from the directories that the job has renamed
+# It runs after volumes.sh.
 set -eu
 export LC_ALL=C
 step=$1 job=$2
@@ -31,6 +31,25 @@ each_renamed() {
         attempt=${place##*"quorate-$job-"}
         case ${attempt%/backups} in '' | *[!0-9]*) continue ;; esac
         "$2" "$place"
+    done
+}
+
+# each_place DIR FUNCTION: like each_renamed, and also for the volumes of DIR.
+each_place() {
+    each_renamed "$1" "$2"
+    all_volumes "$1" | while IFS= read -r volume; do
+        each_renamed "$(cd -P "$volume" && pwd)" "$2"
+    done
+}
+
+# The later steps know the data by whether `system` has moved, so it must move as a whole.
+check_volumes() {
+    refuse_broken_links "$1"
+    all_volumes "$1" | while IFS= read -r volume; do
+        case $volume/ in "$1"/system/*)
+            fail "$volume is a link or a mount point: stop the node, and make it a plain directory"
+            ;;
+        esac
     done
 }
 
@@ -105,7 +124,9 @@ purge_place() {
 
 purge() {
     [ -d "$1" ] || fail "$1 is missing: mount its disk, or create it empty"
-    each_renamed "$1" purge_place
+    refuse_broken_links "$1"
+    each_place "$1" purge_place
+    list_volumes "$1" | sed -n 's/^other /kept /p'
 }
 
 print_place() {
@@ -113,13 +134,14 @@ print_place() {
 }
 
 print_places() {
-    each_renamed "$1" print_place
+    each_place "$1" print_place
 }
 
 case $step in
 write)
     (umask 077 && mkdir -p "${record%/*}")
     printf '%s\n' "$@" >"$record"
+    each directory check_volumes
     marks=$(each directory mark)
     printf '%s\n' "$marks" >>"$record"
     sync "$record" "${record%/*}"

@@ -79,3 +79,17 @@ fn purge_removes_paxos_state() {
         rename 'my data.quorate-j-1'; step purge; files");
     assert_eq!(output, UNTOUCHED);
 }
+
+#[test]
+fn purge_removes_renamed_data_behind_a_link() {
+    let output = run("rename 'my data.quorate-j-1'; ln -s ../other/ks link/sales
+        cd other/ks; mkdir -p quorate-j-1/backups/sales; mv t quorate-j-1/backups/sales; cd
+        step verify | tail -n 1; step purge; files");
+    assert_eq!(output, "renamed other/ks/quorate-j-1/backups\n./link\n./my data/sales\n");
+}
+
+#[test]
+fn check_refuses_a_link_in_system() {
+    let output = run(r#"ln -s "$HOME/other/ks/t" link/system; step write "directory $HOME/link""#);
+    assert!(output.starts_with("link/system/t is a link or a mount point"), "{output}");
+}

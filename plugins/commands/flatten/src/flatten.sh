@@ -60,10 +60,7 @@ is_within() (
 
 # Prints a mount point at or below a keyspace. A bind mount may have the data directory's device.
 find_mount() (
-    real=$(realpath "$1") mounts=${QUORATE_TEST_PROC:-/proc}/mounts
-    [ -r "$mounts" ] || return 0
-    # The kernel writes a blank as \040, which printf knows as \0040.
-    points=$(printf '%b' "$(cut -d ' ' -f 2 "$mounts" | sed 's/\\/\\0/g')")
+    real=$(realpath "$1") points=$(mount_points)
     for name in $(keyspaces "$1"); do
         printf '%s\n' "$points" | while IFS= read -r point; do
             case $point/ in "$real/$name"/*) printf '%s\n' "$point" ;; esac

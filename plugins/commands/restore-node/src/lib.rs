@@ -5,7 +5,9 @@ mod counters;
 mod host;
 mod live_schema;
 mod logic;
+mod only_replica;
 mod rejoin;
+mod settings;
 mod stages;
 
 pub use host::RestoreHost;

@@ -4,6 +4,7 @@ use crate::{
     counters,
     host::RestoreHost,
     live_schema::{self, LiveSchema},
+    only_replica::describe_loss,
     rejoin, settings,
     stages::tag,
 };
@@ -13,7 +14,7 @@ use quorate_lifecycle::{DirectorySettings, Paths, StartLimit, StartLimits};
 use quorate_membership::{counters::find_missing_replica, start_block};
 use quorate_node_data::predecessors;
 use quorate_repair::embedded::forget_segments;
-use quorate_sdk::{Args, Backups, Failure, Node, Outcome, STAYS_OUT};
+use quorate_sdk::{Args, Backups, Failure, Node, Outcome, ResultNote, STAYS_OUT};
 use quorate_service::Service;
 
 /// Runs one stage.
@@ -42,7 +43,13 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     let restore = NodeRestore { node, args, own, files, store: &store };
     match node.context().stage.as_str() {
         "check" => {
-            restore.check(&own_source(&store, args)?)?;
+            let source = own_source(&store, args)?;
+            restore.check(&source)?;
+            if let Some(loss) =
+                describe_loss(node.host(), source.manifest.authenticator.as_deref())?
+            {
+                node.warn(&loss);
+            }
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("the backup has this node's host id and tokens"))
         }
@@ -182,6 +189,9 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
             }
             Ok(())
         })?;
+        if let Some(loss) = describe_loss(node.host(), source.manifest.authenticator.as_deref())? {
+            node.note(ResultNote::partial(loss));
+        }
         let is_stopped = is_checked || !own.is_running(node)?;
         if !is_checked && (is_stopped || limits.has(StartLimit::NoJoin)?) {
             self.check_age(&source, &live_schema::read(node, &rejoin::members(node)?))?;

@@ -1,6 +1,6 @@
 //! Checks whether a backup belongs on a node.
 use crate::stages::RestoreOptions;
-use quorate_lifecycle::Release;
+use quorate_lifecycle::{DirectorySettings, Release};
 use quorate_node_data::{BackupManifest, FileList, Origin, is_counter_host_id};
 use quorate_sdk::Failure;
 
@@ -46,6 +46,21 @@ pub(crate) fn check(
         return Ok(());
     };
     Err(Failure::new("manifest", format!("the backup {why}")))
+}
+
+/// Refuses SSTables of another partitioner, at which Cassandra and sstableloader exit.
+pub(crate) fn check_partitioner(
+    manifest: &BackupManifest,
+    settings: &DirectorySettings,
+) -> Result<(), Failure> {
+    let [old, own] = [manifest.partitioner.as_deref(), settings.partitioner()?]
+        .map(|class| class.and_then(|name| name.rsplit('.').next()));
+    match old.zip(own).filter(|(old, own)| old != own) {
+        Some((old, own)) => {
+            Err(Failure::new("format", format!("the backup has {old}, but this ring {own}")))
+        }
+        None => Ok(()),
+    }
 }
 
 /// How the ring around the node differs from that of the backup, if the two are known to differ.

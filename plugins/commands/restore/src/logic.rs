@@ -105,7 +105,7 @@ struct NodeRestore<'a, H> {
     settings: DirectorySettings,
 }
 
-impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         self.step_in(name, &self.directories)
     }
@@ -186,6 +186,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
 
     /// Refuses chosen SSTables that the node can't read. `import` would ignore them and end well.
     fn check_formats(&self, manifest: &BackupManifest, now: &Origin) -> Result<(), Failure> {
+        compatibility::check_partitioner(manifest, &self.settings)?;
         let release = Release::parse(&now.release)?;
         let reader = if release.has_storage_mode() {
             let local = answer(self.step_in("local_files", &self.settings.sstables()?))?;
@@ -253,7 +254,9 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
         if tables.is_empty() {
             return Ok(());
         }
-        with_snapshot(self.node, keyspaces, || answer(self.step("save_live_schemas")))?;
+        with_snapshot(self.node, &self.directories, keyspaces, || {
+            answer(self.step("save_live_schemas"))
+        })?;
         let views = Vec::from_iter(self.schema_report()?.unchosen_views().cloned()).join(" ");
         if !views.is_empty() {
             self.node
@@ -265,7 +268,13 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
     }
 
     fn schema_report(&self) -> Result<SchemaReport, Failure> {
-        SchemaReport::read(self.node.host(), self.step("report_schemas"))
+        let mut report = SchemaReport::read(self.node.host(), self.step("report_schemas"))?;
+        let release =
+            Release::of(self.node.facts()).or_else(|_| Release::of(&self.node.refresh()?))?;
+        if !release.shows_views_in_snapshots() {
+            report.query_views(self.node.host());
+        }
+        Ok(report)
     }
 
     fn download(&self) -> Result<Outcome, Failure> {
@@ -276,7 +285,11 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
 
     fn check_tables(&self) -> Result<Outcome, Failure> {
         let unsaved = self.find_tables()?;
-        check_differences(self.node, &self.schema_report()?.import_differences())?;
+        let report = self.schema_report()?;
+        check_differences(self.node, &report.import_differences())?;
+        if let Some(warning) = report.counter_warning() {
+            self.node.warn(&warning);
+        }
         if unsaved.is_empty() || !self.options.transfer.tables.is_empty() {
             return Ok(Outcome::done("every table exists"));
         }
@@ -292,7 +305,9 @@ impl<H: Host + Nodetool + Replicas + Script + Files> NodeRestore<'_, H> {
     /// restored, one on each line.
     fn find_tables(&self) -> Result<String, Failure> {
         let keyspaces = &self.options.transfer.keyspaces;
-        with_snapshot(self.node, keyspaces, || answer(self.step("inspect_tables")))
+        with_snapshot(self.node, &self.directories, keyspaces, || {
+            answer(self.step("inspect_tables"))
+        })
     }
 
     fn load(&self) -> Result<Outcome, Failure> {

@@ -46,6 +46,16 @@ choose_files() {
     done >"$work/chosen"
     cut -d ' ' -f 3 "$work/chosen" | cut -d / -f 1,2 | sort -u >"$work/tables"
     need_room "$1" "$(kibibytes <"$work/chosen")"
+    # The load copies a table to its volume, when the operator may already have truncated it.
+    for data; do
+        data_volumes "$data" | while IFS= read -r volume; do
+            name=${volume#"$data"/}
+            case $name in */*/*) continue ;; esac
+            size=$(files_of "${name%-*}" | kibibytes)
+            [ "$size" -le 1 ] || echo "$(stat -Lc %d "$volume") $((size / $#)) $volume"
+        done
+    done | awk '{ printf "%.0f %s\n", sum[$1] += $2, substr($0, length($1 $2) + 3) }' |
+        while read -r size volume; do need_room "$volume" "$size"; done
 }
 
 # Reads paths, and prints each version of the SSTable format `big` among them once.
@@ -136,6 +146,18 @@ link_sstables() {
     find "$work/load" -name '*-Data.db' >../offered
 }
 
+# put_file DATA_DIRECTORY FILE NEW_PATH: a table on another file system gets a copy, which has its
+# name only once it is whole.
+put_file() {
+    ! ln "$2" "$3" 2>/dev/null || return 0
+    make_aside "$1" "$RESTORE" "${3%/*}"
+    copy=${3%/*}/.quorate-$RESTORE/backups/copy
+    rm -f "$copy"
+    cp -p "$2" "$copy"
+    sync "$copy"
+    ln "$copy" "$3"
+}
+
 # Before 4.0 Cassandra loads from the table's own directory. The SSTables get numbers far above
 # those that flushes and compactions take meanwhile.
 place_sstables() {
@@ -154,9 +176,9 @@ place_sstables() {
             new=$1/$live/${name%%-*}-$number-big-
             # Data.db comes last: a node that starts removes components which lack it.
             for file in "${sstable%Data.db}"*; do
-                [ "$file" = "$sstable" ] || ln "$file" "$new${file#"${sstable%Data.db}"}"
+                [ "$file" = "$sstable" ] || put_file "$1" "$file" "$new${file#"${sstable%Data.db}"}"
             done
-            ln "$sstable" "${new}Data.db"
+            put_file "$1" "$sstable" "${new}Data.db"
             echo "${new}Data.db"
         done
     done <"$work/live" >"$work/offered"
@@ -169,4 +191,4 @@ confirm_load() {
     done <"$work/offered"
 }
 
-clean_up() { rm -rf "$1/.quorate-$RESTORE"; }
+clean_up() { remove_aside "$1" "$RESTORE"; }

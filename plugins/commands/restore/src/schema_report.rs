@@ -1,23 +1,28 @@
 //! Reads the schemas of the chosen tables from a node, and judges whether their rows can come back.
 //!
-//! Both sides come from the `schema.cql` of a snapshot, so this needs no CQL access.
+//! Both sides come from the `schema.cql` of a snapshot, so this needs no CQL access. Only early
+//! releases of 3.x must be asked for their views.
 use crate::{
     schema_differences::{Difference, Effect, compare},
     table_schema::{SaiIndex, TableSchema},
 };
 use quorate_lifecycle::with_schema_snapshot;
 use quorate_node_data::answer;
-use quorate_sdk::{Call, Failure, Files, Host, Node, Nodetool, ResultNote};
+use quorate_sdk::{
+    Call, Cql, CqlOptions, Failure, Files, Host, Node, Nodetool, ResultNote, Script,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const MAX_REPORT_BYTES: u64 = 16 << 20;
+const VIEWS: &str = "SELECT keyspace_name, view_name, base_table_name FROM system_schema.views";
 
 /// The maximum number of differences that one message names.
 const MAX_NAMED: usize = 3;
 
 /// Runs a step while the keyspaces have the job's snapshot, and returns its output.
-pub(crate) fn with_snapshot<H: Host + Nodetool>(
+pub(crate) fn with_snapshot<H: Host + Nodetool + Script>(
     node: &Node<H>,
+    directories: &[String],
     keyspaces: &[String],
     step: impl FnOnce() -> Result<String, Failure>,
 ) -> Result<String, Failure> {
@@ -25,6 +30,7 @@ pub(crate) fn with_snapshot<H: Host + Nodetool>(
     with_schema_snapshot(
         node,
         &name,
+        directories,
         keyspaces,
         "every keyspace must exist before the restore",
         step,
@@ -38,6 +44,10 @@ pub(crate) struct SchemaReport {
     /// The backup's schemas that differ from the live ones; `None` if one cannot be read.
     saved: BTreeMap<String, Option<TableSchema>>,
     live: BTreeMap<String, TableSchema>,
+    /// The views that CQL has named, each with its base table.
+    queried_views: BTreeMap<String, String>,
+    /// The reason why the views are unknown, if they are.
+    views_error: Option<String>,
 }
 
 impl SchemaReport {
@@ -68,12 +78,26 @@ impl SchemaReport {
         report
     }
 
+    /// Reads the views over CQL, for a release whose snapshots show them as tables.
+    pub(crate) fn query_views(&mut self, host: &impl Cql) {
+        match host.query(VIEWS, &CqlOptions::default()) {
+            Ok(answer) => self.queried_views.extend(answer.rows.iter().filter_map(|row| {
+                let name = |at: usize| {
+                    Some(format!("{}.{}", row.first()?.as_str()?, row.get(at)?.as_str()?))
+                };
+                name(1).zip(name(2))
+            })),
+            Err(error) => self.views_error = Some(error.message),
+        }
+    }
+
     /// Returns each live view with its base table.
     fn views(&self) -> impl Iterator<Item = (&String, String)> {
-        self.live.iter().filter_map(|(name, schema)| {
+        let shown = self.live.iter().filter_map(|(name, schema)| {
             let (keyspace, _) = name.split_once('.')?;
             Some((name, format!("{keyspace}.{}", schema.view.as_ref()?.base_table)))
-        })
+        });
+        shown.chain(self.queried_views.iter().map(|(view, base)| (view, base.clone())))
     }
 
     /// Returns the views of chosen tables that are not chosen themselves.
@@ -102,7 +126,12 @@ impl SchemaReport {
     pub(crate) fn import_differences(&self) -> Vec<(&String, Difference)> {
         let why = "the view is not restored with its table (create it anew after the restore)";
         let views = self.unchosen_views().map(|view| (view, Effect::Incomplete.because(why)));
-        self.differences().into_iter().chain(views).collect()
+        let unknown = self.chosen.first().zip(self.views_error.as_ref()).map(|(table, error)| {
+            let why =
+                format!("this release shows a table's views only over CQL, which fails ({error})");
+            (table, Effect::Unknown.because(why))
+        });
+        self.differences().into_iter().chain(views).chain(unknown).collect()
     }
 
     /// Returns a line of CQL for each chosen table: its `TRUNCATE`, or the reason against it.
@@ -126,7 +155,29 @@ impl SchemaReport {
                 None => format!("TRUNCATE \"{}\";\n", table.replace('.', "\".\"")),
             }
         };
-        self.chosen.iter().filter(|table| !views.contains_key(table)).map(line).collect()
+        let lines = self.chosen.iter().filter(|table| !views.contains_key(table)).map(line);
+        self.counter_warning()
+            .map(|text| format!("-- First {text}.\n"))
+            .into_iter()
+            .chain(lines)
+            .collect()
+    }
+
+    /// Names the chosen tables with counters, if there are any. Of two shards of one node,
+    /// Cassandra keeps the newer one and does not add them (`CounterContext.compare`).
+    pub(crate) fn counter_warning(&self) -> Option<String> {
+        let tables = self.live.iter().filter(|(name, schema)| {
+            let mut types = schema.columns.values().map(|column| column.cql_type.as_str());
+            self.chosen.contains(*name)
+                && types.any(|text| text == "counter" || text.ends_with(",counter>"))
+        });
+        let names = Vec::from_iter(tables.map(|(name, _)| name.as_str())).join(", ");
+        (!names.is_empty()).then(|| {
+            format!(
+                "stop all writes to {names} until the load has ended: a counter that is written \
+                 after a TRUNCATE or DROP loses the backup's value"
+            )
+        })
     }
 
     /// Returns each SAI index, with its keyspace, that makes Cassandra refuse an SSTable which a
@@ -179,6 +230,23 @@ pub(crate) fn check_differences<H: Host>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_sdk::testing::{Reply, Scripted};
+    use serde_json::json;
+
+    #[test]
+    fn views_from_cql_count_like_those_of_a_snapshot() {
+        let statements = |text: &str| {
+            let rows = json!({"columns": [], "warnings": [], "rows": [["k", "v", "t"]]});
+            let call =
+                "cql SELECT keyspace_name, view_name, base_table_name FROM system_schema.views";
+            let host = Scripted::new([(call, Reply::Json(rows))]);
+            let mut report = SchemaReport::parse(text);
+            report.query_views(&host);
+            report.truncate_statements()
+        };
+        assert!(statements("chosen k.t").starts_with("-- Do not truncate k.t. k.v: the view"));
+        assert_eq!(statements("chosen k.t\nchosen k.v"), "TRUNCATE \"k\".\"t\";\n");
+    }
 
     #[test]
     fn sai_blocks_streams_unless_rows_are_written_anew() {

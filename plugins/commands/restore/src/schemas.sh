@@ -31,7 +31,7 @@ print_schema() {
 }
 
 # Writes the names of the chosen tables, both schemas of each that has changed, and the live schemas
-# with a view or a custom index. Prints that report if it is short, and otherwise its path.
+# with a view, a custom index or a counter. Prints that report if it is short, or else its path.
 report_schemas() {
     mkdir -p "$work/schemas"
     {
@@ -45,7 +45,7 @@ report_schemas() {
             print_schema saved "$keyspace.$table" "$saved"
             print_schema live "$keyspace.$table" "$live"
         done <"$work/tables"
-        grep -rlE '^CREATE (MATERIALIZED VIEW|CUSTOM INDEX) ' "$work/schemas" >"$work/special" || [ $? = 1 ]
+        grep -rlE '^CREATE (MATERIALIZED VIEW|CUSTOM INDEX) |[ ,]counter([ ,)>]|$)' "$work/schemas" >"$work/special" || [ $? = 1 ]
         while IFS= read -r live; do
             print_schema live "${live##*/}" "$live"
         done <"$work/special"

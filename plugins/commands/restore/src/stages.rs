@@ -16,7 +16,9 @@ const NODE_STATE_KEYSPACES: [&str; 4] =
     ["system", "system_schema", "system_cluster_metadata", "system_accord"];
 
 const MERGE_WARNING: &str = "The backup is merged with the live data: newer writes and deletions \
-                             win, and deleted rows may come back.";
+                             win, and deleted rows may come back. A counter that is written after \
+                             a TRUNCATE or DROP loses the backup's value, so keep its writers \
+                             stopped until the load has ended.";
 
 /// Returns the manifest of `restore`.
 pub fn manifest() -> Manifest {

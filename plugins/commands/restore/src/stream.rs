@@ -1,6 +1,7 @@
 //! `restore --stream`: the targets divide the parts of a backup among themselves, and stream each
 //! row to the nodes that own its token now.
 use crate::{
+    compatibility::check_partitioner,
     formats::SstableReader,
     schema,
     schema_report::{SchemaReport, check_differences, with_snapshot},
@@ -174,7 +175,12 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         let release = Release::of(self.store.node().facts())?;
         let reader = match release.has_storage_mode() {
             true => {
-                SstableReader::with_storage_mode(release.clone(), self.settings.storage_mode()?, "")
+                let local = answer(self.local_step("local_files", &self.settings.sstables()?))?;
+                SstableReader::with_storage_mode(
+                    release.clone(),
+                    self.settings.storage_mode()?,
+                    &local,
+                )
             }
             false => SstableReader::new(release.clone()),
         };
@@ -183,7 +189,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
                 let why = format!("Cassandra {} is too new for {release}", part.release);
                 return Err(Failure::new("format", format!("the backup's {why}")));
             }
-            self.check_partitioner(part)?;
+            check_partitioner(&self.store.manifest(self.options.tag, part)?, &self.settings)?;
             let call = self.step("choose_sstables", Some(part))?.env("NAMED", names.join(" "));
             let call = call.env("WANTED", &wanted).env("UNWANTED", &unwanted);
             reader.check(&answer(call)?, &part.release, None)?;
@@ -191,17 +197,12 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         Ok(Outcome::done(format!("will load the data of {}", addresses(parts))))
     }
 
-    /// Both loaders exit at such an SSTable, and one of them runs inside Cassandra.
-    fn check_partitioner(&self, part: &Part) -> Result<(), Failure> {
-        let old = self.store.manifest(self.options.tag, part)?.partitioner;
-        let [old, own] = [old.as_deref(), self.settings.partitioner()?]
-            .map(|class| class.and_then(|it| it.rsplit('.').next()));
-        match old.zip(own).filter(|(old, own)| old != own) {
-            Some((old, own)) => {
-                Err(Failure::new("format", format!("the backup has {old}, but this ring {own}")))
-            }
-            None => Ok(()),
-        }
+    /// Runs a step that needs no store.
+    fn local_step(&self, name: &str, directories: &[String]) -> Call<'_> {
+        let script = concat!(include_str!("restore.sh"), include_str!("schemas.sh"));
+        let node = self.store.node();
+        step(node, script, name, directories)
+            .env("RESTORE", format!("restore-{}", node.context().job))
     }
 
     fn check_tables(&self) -> Result<(), Failure> {
@@ -216,12 +217,13 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
             return Ok(Outcome::done("its parts of the backup have no rows of these tables"));
         }
         let (node, directories) = (self.store.node(), self.settings.data()?);
-        let script = concat!(include_str!("restore.sh"), include_str!("schemas.sh"));
-        let name = format!("restore-{}", node.context().job);
-        let call = |function| step(node, script, function, &directories).env("RESTORE", &name);
-        with_snapshot(node, &keyspaces, || answer(call("save_live_schemas")))?;
+        let call = |name| self.local_step(name, &directories);
+        with_snapshot(node, &directories, &keyspaces, || answer(call("save_live_schemas")))?;
         let report = SchemaReport::read(node.host(), call("report_schemas"))?;
         check_differences(node, &report.differences())?;
+        if let Some(warning) = report.counter_warning() {
+            node.warn(&warning);
+        }
         self.check_indexes(&report.indexes_that_block_streams())?;
         Ok(Outcome::done("every table exists"))
     }

@@ -9,8 +9,11 @@ use crate::{
 use quorate_lifecycle::{Line, Release};
 use quorate_sdk::{Failure, Node, OnLost};
 
-const SCRIPT: &str =
-    concat!(include_str!("../../../lib/install/src/strict.sh"), include_str!("data.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("../../../lib/install/src/strict.sh"),
+    include_str!("../../../lib/lifecycle/src/volumes.sh"),
+    include_str!("data.sh")
+);
 
 /// Says which formats of live SSTables a release can't read, if there are any.
 pub(crate) fn describe_unreadable(
@@ -82,6 +85,16 @@ pub(crate) fn directory_identities(
 ) -> Result<Vec<String>, Failure> {
     let lines = script(node, "resolving directories", "identify", record, dirs)?;
     Ok(lines.lines().map(str::to_owned).collect())
+}
+
+/// Describes each data directory, and each link or mount point in one, that is almost full.
+pub(crate) fn describe_full_disks(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<Vec<String>, Failure> {
+    let output = script(node, "checking free disk space", "full", record, &record.layout.data)?;
+    let full = output.lines().filter_map(|line| line.strip_prefix("full "));
+    Ok(full.map(|dir| format!("less than 1 GiB is free in {dir}")).collect())
 }
 
 /// Names the tables that use the compaction strategy that 5.0 has removed, going by the snapshot.

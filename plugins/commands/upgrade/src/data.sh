@@ -14,7 +14,26 @@ make_dir() {
 set_aside() {
   make_dir "$1/snapshots"
   make_dir "$1/snapshots/$aside"
-  find "$1/" -mindepth 1 -maxdepth 1 ! -name snapshots ! -name backups -exec mv -t "$1/snapshots/$aside" {} +
+  move_content "$1" "$1/snapshots/$aside"
+  for index in "$1"/.[!.]*; do
+    [ -L "$index" ] && [ -d "$index" ] || continue
+    make_dir "$1/snapshots/$aside/${index##*/}"
+    move_content "$index" "$1/snapshots/$aside/${index##*/}"
+  done
+}
+
+# Links to directories stay, and so does the lost+found of a mount point.
+move_content() {
+  find "$1/" -mindepth 1 -maxdepth 1 ! -name snapshots ! -name backups ! -name lost+found \
+    ! \( -type l -xtype d \) -exec mv -t "$2" {} +
+}
+
+link_snapshot() {
+  find "$1/snapshots/$tag" -mindepth 1 -maxdepth 1 ! -name manifest.json ! -name schema.cql \
+    ! -name '.*' -exec cp -al -t "$1" {} +
+  for index in "$1/snapshots/$tag"/.[!.]*; do
+    [ ! -d "$index" ] || cp -al "$index/." "$1/${index##*/}/"
+  done
 }
 
 case $verb in
@@ -38,6 +57,13 @@ legacy-auth)
     done
   done | sort -u
   ;;
+full)
+  { printf '%s\n' "$@" && data_volumes "$@"; } | while IFS= read -r dir; do
+    free=$(free_kibibytes "$dir")
+    [ -n "$free" ] || fail "cannot read the free space of $dir from df"
+    [ "$free" -ge 1048576 ] || printf 'full %s\n' "$dir"
+  done
+  ;;
 identify)
   # Two spellings of one directory get the same line.
   for dir; do stat -L -c %d:%i "$dir" 2>/dev/null || readlink -m "$dir"; done
@@ -56,16 +82,18 @@ has-snapshot)
   fail "the snapshot $tag no longer exists"
   ;;
 restore)
+  refuse_broken_links "$@"
   for dir; do
     for table in "$dir"/*/*; do
       [ -d "$table" ] || continue
+      # A link or a mount point may lead to the files of other programs.
+      [ -d "$table/snapshots/$tag" ] || is_table "$table" || continue
       set_aside "$table"
-      [ ! -d "$table/snapshots/$tag" ] ||
-        find "$table/snapshots/$tag" -mindepth 1 -maxdepth 1 ! -name manifest.json ! -name schema.cql \
-          -exec cp -al -t "$table" {} +
+      [ ! -d "$table/snapshots/$tag" ] || link_snapshot "$table"
     done
     sync -f "$dir"
   done
+  data_volumes "$@" | while IFS= read -r volume; do sync -f "$volume"; done
   ;;
 empty)
   for dir; do

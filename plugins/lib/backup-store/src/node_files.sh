@@ -4,26 +4,77 @@
 aside=.quorate-${RESTORE:?}/backups
 work=$2/$aside
 
-# Reads a list, and writes the entries to $work/shares, each with the number of its data directory.
-# Each SSTable goes to the one that has the most room left, and Cassandra's own tables to the first.
+# each_place FUNCTION DATA_DIRECTORY...: calls the function for each data directory and then for
+# each of their volumes, with $number, $place, its $data directory and its download, $files.
+each_place() {
+    action=$1 number=0
+    shift
+    for data; do
+        number=$((number + 1)) place=$data files=$data/$aside/files
+        "$action"
+    done
+    while IFS= read -r place; do
+        for data; do
+            case $place in "$data"/*) break ;; esac
+        done
+        number=$((number + 1)) files=$place/$aside/files
+        "$action" </dev/null
+    done <"$work/volumes"
+}
+
+print_room() { printf '%s %s\n' "$(free_kibibytes "$place")" "$place"; }
+
+check_share() {
+    need_room "$place" "$(awk -v number="$number" '$1 == number { bytes += $3 }
+        END { printf "%.0f", bytes / 1024 }' "$work/shares.new")"
+}
+
+remove_download() { rm -rf "$files" "$files.objects"; }
+
+# Reads a list, and writes the entries to $work/shares, each with the number of its place. Each
+# SSTable goes to the data directory that has the most room left for its table, and Cassandra's own
+# tables go to the first.
 share_out() {
-    free=$(for data; do free_kibibytes "$data"; done | tr '\n' ' ')
-    awk -v free="$free" '
-        BEGIN { count = split(free, room, " ") }
+    each_place print_room "$@" >"$scratch/places"
+    awk -v count=$# '
+        function place_of(path) {
+            while (!(path in numbers) && sub(/\/[^\/]*$/, "", path)) continue
+            return numbers[path]
+        }
+        NR == FNR {
+            room[NR] = $1
+            paths[NR] = substr($0, index($0, " ") + 1)
+            numbers[paths[NR]] = NR
+            next
+        }
         {
             sstable = $3
             sub(/-[^-\/]*$/, "", sstable)
             if (!(sstable in place)) {
-                best = 1
-                if ($3 !~ /^system(_schema)?\//)
-                    for (at = 2; at <= count; at++) if (room[at] + 0 > room[best] + 0) best = at
+                best = place_of(paths[1] "/" $3)
+                for (at = 2; at <= count && $3 !~ /^system(_schema)?\//; at++) {
+                    other = place_of(paths[at] "/" $3)
+                    if (room[other] + 0 > room[best] + 0) best = other
+                }
                 place[sstable] = best
             }
             room[place[sstable]] -= $2 / 1024
             print place[sstable], $0
-        }' >"$work/shares.new"
+        }' "$scratch/places" - >"$work/shares.new"
+    each_place check_share "$@"
     mv "$work/shares.new" "$work/shares"
 }
+
+download_share() {
+    sed -n "s/^$number //p" "$work/shares" >"$scratch/share"
+    [ -s "$scratch/share" ] || return 0
+    [ "$place" = "$data" ] || make_aside "$data" "$RESTORE" "$place"
+    download_files "$scratch/share" "$files"
+    give "$data" -R "$files"
+    chmod -R u+rwX,go-w "$files"
+}
+
+has_same_volumes() { all_volumes "$@" | cmp -s - "$work/volumes"; }
 
 # Reads the record of the source. LEFT_OUT is a pattern of the tables that are not restored.
 download_node() {
@@ -33,22 +84,40 @@ download_node() {
     rm -f "$work/source.json"
     cat >"$work/source.new"
     download_part "$work/part"
+    if ! has_same_volumes "$@"; then
+        rm -f "$work/shares"
+        [ ! -f "$work/volumes" ] || each_place remove_download "$@"
+        all_volumes "$@" >"$work/volumes"
+    fi
     [ -f "$work/shares" ] ||
         awk '$3 !~ /\/(schema\.cql|manifest\.json)$/ && $3 !~ ENVIRON["LEFT_OUT"]' "$work/part/objects.txt" |
         share_out "$@"
-    number=0
-    for data; do
-        number=$((number + 1))
-        sed -n "s/^$number //p" "$work/shares" >"$scratch/share"
-        download_files "$scratch/share" "$data/$aside/files"
-        give "$data" -R "$data/$aside/files"
-        chmod -R u+rwX,go-w "$data/$aside/files"
-    done
+    each_place download_share "$@"
     mv "$work/source.new" "$work/source.json"
+}
+
+has_share() { grep -q "^$number " "$work/shares"; }
+
+check_download() {
+    [ -d "$files" ] || ! has_share ||
+        fail "the download in $place is gone: mount its disk again, or run a new job"
+}
+
+link_share() {
+    has_share || return 0
+    find "$files${place#"$data"}" -mindepth 1 -maxdepth 1 -exec cp -alf -t "$place/" {} +
+    sync -f "$place/"
 }
 
 # Prints whether an earlier attempt has cleared the node, and then the source of a whole download.
 read_state() {
+    if [ -f "$work/source.json" ]; then
+        # An earlier version of quorate has noted no volumes.
+        : >>"$work/volumes"
+        [ -f "$work/placed" ] || each_place check_download "$@"
+        [ -f "$work/cleared" ] || has_same_volumes "$@" ||
+            fail "the links or mount points below $* have changed since the download: run a new job"
+    fi
     if [ -f "$work/cleared" ]; then echo cleared; else echo downloaded; fi
     [ ! -f "$work/source.json" ] || cat "$work/source.json"
 }
@@ -58,19 +127,14 @@ place_files() {
         # The data directories are empty now, so whatever they hold later is this job's.
         : >"$work/cleared"
         sync "$work"
-        for data; do
-            for keyspace in "$data/$aside/files"/*; do
-                [ ! -d "$keyspace" ] || cp -alf "$keyspace" "$data/"
-            done
-            sync -f "$data"
-        done
+        each_place link_share "$@"
         : >"$work/placed"
         sync "$work"
     fi
     # The links would keep the space of compacted SSTables in use.
-    for data; do rm -rf "$data/$aside/files" "$data/$aside/files.objects"; done
+    each_place remove_download "$@"
 }
 
 clean_up() {
-    for data; do rm -rf "$data/.quorate-$RESTORE"; done
+    for data; do remove_aside "$data" "$RESTORE"; done
 }

@@ -1,6 +1,6 @@
 //! Clears the snapshots of backups that will never upload them.
 use crate::Store;
-use quorate_lifecycle::check_tag;
+use quorate_lifecycle::{check_tag, clear_snapshot};
 use quorate_node_data::{answer, step};
 use quorate_sdk::{Backups, Failure, Files, Host, JobState, Node, Nodetool, Script};
 
@@ -95,7 +95,7 @@ impl<'a, H: Host + Script + Files + Nodetool + Backups> OldSnapshots<'a, H> {
                 return Ok(advice);
             }
         }
-        answer(self.node.nodetool(["clearsnapshot", "-t", tag]))?;
+        clear_snapshot(self.node, tag, self.directories)?;
         step(self.node, SCRIPT, "remove_work_directories", self.directories)
             .env("TAG", tag)
             .check()?;

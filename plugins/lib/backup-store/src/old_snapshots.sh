@@ -14,5 +14,5 @@ list_old_snapshots() {
 }
 
 remove_work_directories() {
-    for data; do rm -rf "$data/.quorate-${TAG:?}"; done
+    for data; do remove_aside "$data" "${TAG:?}"; done
 }

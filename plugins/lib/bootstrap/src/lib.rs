@@ -23,6 +23,7 @@ mod host_addresses;
 mod identity;
 mod installation;
 mod join;
+mod member_views;
 pub mod new_cluster;
 pub mod new_dc;
 mod new_host;
@@ -47,6 +48,7 @@ mod watch;
 
 pub use installation::{ENV_FILE, Installation, edit_file, edit_yaml};
 pub use join::{Join, JoinKind, keep_out_on_retry, stays_out};
+pub use member_views::has_unchecked_join;
 pub use prepare::join_order;
 pub use restarts::JoinHistory;
 pub use scripts::BootstrapHost;

@@ -4,7 +4,11 @@ use quorate_membership::MembershipHost;
 use quorate_sdk::{Failure, Host, Node, OnLost, PeerScript, Script, Shell};
 
 pub(crate) const PROBE: &str = include_str!("probe.sh");
-const STORAGE: &str = include_str!("storage.sh");
+pub(crate) const STORAGE: &str = concat!(
+    include_str!("../../lifecycle/src/volumes.sh"),
+    include_str!("account.sh"),
+    include_str!("storage.sh")
+);
 
 /// The permissions that a join needs.
 pub trait BootstrapHost: MembershipHost + Shell {}

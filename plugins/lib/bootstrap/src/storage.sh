@@ -1,4 +1,6 @@
 # Steps on the disk of a host that joins. Each may run twice, and none deletes anything.
+# It runs after volumes.sh and account.sh.
+# shellcheck disable=SC2154 # account.sh sets $account.
 set -eu
 export LC_ALL=C
 
@@ -41,10 +43,96 @@ choose_aside() {
   fi
 }
 
+# each_data FUNCTION ENTRY ASIDE: calls the function with each part of an entry of $dir that can be
+# renamed whole, and with the place for it. The $volumes and the directories above them stay, and
+# the content of a volume gets a place inside it.
+each_data() {
+  if has_line "$volumes" "data $2"; then
+    set -- "$1" "$2" "$2/$tag/backups"
+  elif has_line "$volumes" "other $2"; then
+    return 0
+  else
+    case $volumes in *" $2/"*) ;; *) "$@"; return ;; esac
+  fi
+  for part in "$2"/* "$2"/.[!.]*; do
+    [ -e "$part" ] || [ -L "$part" ] || continue
+    case ${part##*/} in
+    quorate-quarantine*) ;;
+    lost+found | quorate-* | .quorate-*) continue ;;
+    esac
+    # The disk of a keyspace may also hold the files of other programs.
+    if [ "${2%/*}" != "$dir" ] || is_table "$part"; then each_data "$1" "$part" "$3"; fi
+  done
+}
+
+# A directory that cannot be read counts as data.
+note_use() {
+  [ -n "$is_used" ] || is_used=$(find -H "$1" ! -type d 2>&1 | head -n 1)
+}
+
+# move_part PATH ASIDE: the part keeps its path below $dir.
+move_part() {
+  target=$2${1#"$dir"}
+  [ ! -e "$target" ] || fail "$target already exists"
+  if [ ! -d "${target%/*}" ]; then
+    # Cassandra does not start if it cannot list a directory among its data.
+    if [ "$2" = "$real.$tag" ]; then umask 077; else umask 022; fi
+    mkdir -p "${target%/*}"
+  fi
+  mv "$1" "${target%/*}/"
+}
+
+# Prints the directories, their volumes for SSTables, and the directories above those.
+with_volumes() {
+  printf '%s\n' "$@"
+  data_volumes "$@" | sed 'p; s|/[^/]*$||'
+}
+
+# Restored files belong to the login, unless that is root.
+check_restorable() {
+  refuse_broken_links "$@"
+  [ "$(id -u)" != 0 ] || return 0
+  if find_account "$@" && [ "${account%:*}" != 0 ] && [ "${account%:*}" != "$(id -u)" ]; then
+    fail "Cassandra's files belong to the account with the id ${account%:*}: use --sudo"
+  fi
+  with_volumes "$@" | while IFS= read -r dir; do
+    [ -w "$(existing "$dir")" ] || fail "cannot change $dir: use --sudo"
+  done
+}
+
+# create_directories DONOR_ACCOUNT DIR...: Cassandra's account may be unable to create them.
+create_directories() {
+  donor=${1%:*}
+  shift
+  [ "$(id -u)" = 0 ] || return 0
+  if ! find_account "$@" && ! take_account "$donor" && ! guess_account "$@"; then
+    account=0:0
+    [ "$donor" = root ] || echo 'account unknown'
+  fi
+  umask 022
+  if [ -n "${LOG:-}" ] && [ ! -e "${LOG%/*}" ] && [ ! -L "${LOG%/*}" ]; then
+    mkdir -p "${LOG%/*}"
+    chown "$account" "${LOG%/*}"
+  fi
+  with_volumes "$@" | while IFS= read -r dir; do
+    # shellcheck disable=SC2174 # The parents stay open to all.
+    mkdir -p -m 750 "$dir"
+    if [ "${account%:*}" = 0 ] || [ "$(stat -L -c %u "$dir")" != 0 ]; then continue; fi
+    # Only a link that root has made is followed.
+    if [ "$(stat -c %u "$dir")" = 0 ]; then
+      chown "$account" "$dir"
+    elif [ -z "$(find "$dir/" -maxdepth 0 -perm /022)" ]; then
+      fail "the target of the link $dir belongs to root: run \`chown $account '$dir/'\` there"
+    fi
+  done
+}
+
 step=$1
 shift
 case $step in
 inspect) # DIR...
+  refuse_broken_links "$@"
+  volumes=$(list_volumes "$@") tag=''
   for dir; do
     near=$(existing "$dir")
     if [ ! -x "$near" ] || { [ "$near" = "$dir" ] && [ ! -r "$dir" ]; }; then
@@ -53,28 +141,31 @@ inspect) # DIR...
     fi
     [ "$(stat -c %u:%a "$dir/lost+found" 2>/dev/null)" != 0:700 ] || printf 'unlistable %s\n' "$dir/lost+found"
     [ -w "$near" ] || printf 'read-only %s\n' "$dir"
+    is_used=
     for entry in "$dir"/*; do
-      is_data "$entry" "$@" || continue
-      # A directory that cannot be read counts as data.
-      [ -n "$(find -H "$entry" ! -type d 2>&1 | head -n 1)" ] || continue
-      printf 'used %s\n' "$dir"
-      break
+      if is_data "$entry" "$@"; then each_data note_use "$entry" ''; fi
     done
+    [ -z "$is_used" ] || printf 'used %s\n' "$dir"
   done
   ;;
 free) # DIR...: KiB, with each file system counted once.
+  if [ -n "$(data_volumes "$@")" ]; then
+    room_with_volumes "$@" | sed 's/^/free /'
+    exit
+  fi
   for dir; do
     near=$(existing "$dir")
     echo "$(stat -L -c %d "$near") $(df -Pk "$near" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p')"
   done | awk 'NF < 2 { bad = 1 } !seen[$1]++ { sum += $2 } END { if (!bad) printf "free %.0f\n", sum }'
   ;;
-size) # DIR...: KiB of live data. A compaction may remove files meanwhile.
-  du -skcH --exclude=snapshots --exclude=backups "$@" 2>/dev/null | awk 'END { print "size " $1 }'
+size) # DIR...: KiB of live data.
+  live_sizes "$@" | awk '{ sum += $1 } END { if (NR) printf "size %.0f\n", sum }'
   ;;
 move) # TAG DIR...
   tag=$1
   shift
-  umask 077
+  refuse_broken_links "$@"
+  volumes=$(list_volumes "$@")
   # `system` goes first: without it, a node that starts cannot serve the rest as if it were all.
   for first in yes no; do
     for dir; do
@@ -83,29 +174,20 @@ move) # TAG DIR...
       for entry in "$dir"/*; do
         [ $first = no ] || [ "$entry" = "$dir/system" ] || continue
         is_data "$entry" "$@" || continue
-        [ ! -e "$aside/${entry##*/}" ] || fail "$aside/${entry##*/} already exists"
-        if [ ! -d "$aside" ]; then
-          mkdir -p "$aside"
-          # Cassandra does not start if it cannot list a directory among its data.
-          [ "$aside" = "$real.$tag" ] || chmod 755 "${aside%/*}" "$aside"
-        fi
-        mv "$entry" "$aside/"
+        each_data move_part "$entry" "$aside"
       done
       [ $first = yes ] || [ ! -d "$aside" ] || printf 'moved %s\n' "$aside"
     done
   done
-  ;;
-create) # OWNER DIR...: Cassandra's account may be unable to create its directories.
-  owner=$1
-  shift
-  [ "$(id -u)" = 0 ] && id "${owner%:*}" >/dev/null 2>&1 || exit 0
-  umask 022
-  for dir; do
-    # shellcheck disable=SC2174 # The parents stay open to all.
-    mkdir -p -m 750 "$dir"
-    # Only a link that root has made is followed.
-    [ "$(stat -c %u "$dir")$(stat -L -c %u "$dir")" != 00 ] || chown "${owner%:*}:" "$dir"
+  printf '%s\n' "$volumes" | while read -r _ volume; do
+    [ ! -d "$volume/$tag/backups" ] || printf 'moved %s\n' "$volume/$tag/backups"
   done
+  ;;
+create) create_directories "$@" ;;
+restorable) check_restorable "$@" ;;
+prepare-restore) # DIR...
+  check_restorable "$@"
+  create_directories '' "$@"
   ;;
 own) # OWNER FILE
   [ "$(stat -c %U:%G "$2")" = "$1" ] || chown -h "$1" "$2" ||

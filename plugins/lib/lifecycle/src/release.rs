@@ -107,6 +107,26 @@ impl Release {
         self.line >= Line(4, 1)
     }
 
+    /// Whether a snapshot's manifest lists all SSTables with their paths. Older ones list only
+    /// those of a table's last index, without its directory (CASSANDRA-10968).
+    pub fn has_whole_snapshot_manifest(&self) -> bool {
+        self.has_fix_of_3(21, 7)
+    }
+
+    /// Whether a view's `schema.cql` shows a view. Older ones show a table.
+    pub fn shows_views_in_snapshots(&self) -> bool {
+        self.has_fix_of_3(26, 12)
+    }
+
+    /// Whether the release has a fix that came with these patch releases of 3.0 and of 3.11.
+    fn has_fix_of_3(&self, patch_of_3_0: u32, patch_of_3_11: u32) -> bool {
+        match self.line {
+            Line(3, 0) => self.rest.first() >= Some(&patch_of_3_0),
+            Line(3, 11) => self.rest.first() >= Some(&patch_of_3_11),
+            line => line >= Line(4, 0),
+        }
+    }
+
     /// Whether incremental repair marks the same data on every replica (CASSANDRA-9143).
     pub fn has_safe_incremental_repair(&self) -> bool {
         self.line >= Line(4, 0)
@@ -146,6 +166,21 @@ impl fmt::Display for Release {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn snapshot_fixes_depend_on_the_patch_release() {
+        for (texts, expected) in [
+            ("3.0.20 3.10.0 3.11.6", (false, false)),
+            ("3.0.21 3.0.25 3.11.7 3.11.11", (true, false)),
+            ("3.0.26 3.11.12 4.0.0", (true, true)),
+        ] {
+            for release in texts.split(' ').map(|text| Release::parse(text).unwrap()) {
+                let found =
+                    (release.has_whole_snapshot_manifest(), release.shows_views_in_snapshots());
+                assert_eq!(found, expected, "{release}");
+            }
+        }
+    }
 
     fn row<T>(cell: fn(&Release) -> T) -> [T; 4] {
         ["3.11.17", "4.0.17", "4.1.9", "5.0.4"].map(|text| cell(&Release::parse(text).unwrap()))

@@ -35,14 +35,16 @@ pub fn read_keyspaces(
     node.wait(Condition::SchemaAgreed {}, Some(SCHEMA_TIMEOUT_MS))?;
     let tag = format!("schema-{}", node.context().job);
     let mut words = vec![tag.clone(), keyspaces.join(" ")];
-    words.extend(paths.directory_settings(node)?.data()?);
+    let directories = paths.directory_settings(node)?.data()?;
+    words.extend(directories.iter().cloned());
     // If the job dies here, the snapshot would come to hold a second copy of the node.
     let release = Release::of(node.facts()).or_else(|_| Release::of(&node.refresh()?))?;
     let ttl = if release.has_snapshot_ttl() { vec!["--ttl".into(), "1h".into()] } else { vec![] };
-    let report = with_schema_snapshot(node, &tag, &ttl, "cannot take a snapshot", || {
-        let call = node.script(SCRIPT, words).titled("reading the schema");
-        call.on_lost(OnLost::Again).internal().check()?.stdout.text().map(ScriptReport)
-    })?;
+    let report =
+        with_schema_snapshot(node, &tag, &directories, &ttl, "cannot take a snapshot", || {
+            let call = node.script(SCRIPT, words).titled("reading the schema");
+            call.on_lost(OnLost::Again).internal().check()?.stdout.text().map(ScriptReport)
+        })?;
     Ok(report.values("counters").map(str::to_owned).collect())
 }
 
@@ -141,6 +143,7 @@ mod tests {
                 ("nodetool snapshot --skip-flush -t schema-job --ttl 1h", ok()),
                 ("script [] schema-job shop /s/data", reply),
                 clear(),
+                ("script [] schema-job /s/data", ok()),
             ]);
             let node = host.node("DN");
             let paths = Paths::find(&node, &args([])).unwrap();

@@ -12,7 +12,7 @@ fail() {
 # stat. The data directory itself may belong to root, so a table that Cassandra has made decides.
 cassandra_owner() (
     for made in "$1"/system/local-* "$1"/system*/*-* "$1"/*/*-* "$1"; do
-        case $made in "$1"/lost+found/*) continue ;; esac
+        case $made in "$1"/lost+found/* | "$1"/*/quorate-*) continue ;; esac
         [ ! -d "$made" ] || break
     done
     stat -Lc "$2" "$made"
@@ -28,19 +28,25 @@ need_owner() {
 # give DATA_DIRECTORY CHOWN_ARGUMENT...: hands files to Cassandra's account.
 give() (
     owner=$(cassandra_owner "$1" %u:%g)
+    # Root may have copied old data into a directory of Cassandra's account.
+    [ "${owner%:*}" != 0 ] || owner=$(stat -Lc %u:%g "$1")
     shift
     [ "$(id -u)" != 0 ] || chown -h "$owner" "$@"
 )
 
-# make_aside DATA_DIRECTORY NAME: makes .quorate-NAME/backups there. A Cassandra that starts walks
-# all of its data directories, and passes over what is below a directory named `backups`.
+# make_aside DATA_DIRECTORY NAME [VOLUME]: makes .quorate-NAME/backups there. A Cassandra that
+# starts walks all of its data directories, and passes over what is below one named `backups`.
 make_aside() {
     need_owner "$1"
-    (umask 077 && mkdir -p "$1/.quorate-$2/backups")
-    give "$1" "$1/.quorate-$2" "$1/.quorate-$2/backups"
+    (umask 077 && mkdir -p "${3:-$1}/.quorate-$2/backups")
+    give "$1" "${3:-$1}/.quorate-$2" "${3:-$1}/.quorate-$2/backups"
 }
 
-free_kibibytes() { df -Pk "$1" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }
+# remove_aside DATA_DIRECTORY NAME: removes .quorate-NAME from its volumes, and then from itself.
+remove_aside() {
+    rm -rf "$1"/*/*/.[!.]*/".quorate-$2" "$1"/*/*/".quorate-$2" "$1"/*/".quorate-$2"
+    rm -rf "$1/.quorate-$2"
+}
 
 # need_room DIRECTORY KIBIBYTES: asks for a tenth more, since the node goes on writing.
 need_room() (

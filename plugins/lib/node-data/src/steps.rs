@@ -1,6 +1,9 @@
 //! Scripts that work in data directories.
 use quorate_sdk::{Call, Failure, Host, Node, OnLost, Script};
 
+const PRELUDE: &str =
+    concat!(include_str!("prelude.sh"), include_str!("../../lifecycle/src/volumes.sh"));
+
 /// Calls the shell function `name` of a script, with the functions of `prelude.sh` at hand. The
 /// function must be safe to run twice, since a step that is lost runs again.
 pub fn step<'a, H: Host + Script>(
@@ -9,7 +12,7 @@ pub fn step<'a, H: Host + Script>(
     name: &str,
     arguments: &[String],
 ) -> Call<'a> {
-    let text = [include_str!("prelude.sh"), script, "\"$@\"\n"].concat();
+    let text = [PRELUDE, script, "\"$@\"\n"].concat();
     let words = [name].into_iter().chain(arguments.iter().map(String::as_str));
     node.script(text, words).titled(name.replace('_', " ")).on_lost(OnLost::Again)
 }

@@ -64,6 +64,16 @@ impl Machine {
         end.stdout.text().unwrap().trim_end().into()
     }
 
+    /// Moves a directory to `disk/NAME`, and leaves a link. As between file systems, `cp` and `ln`
+    /// then refuse to make a hard link between `disk` and any other place.
+    pub fn move_to_other_disk(&self, path: &str, name: &str) {
+        fs::write(format!("{}/shim", self.root), include_str!("testing_disk.sh")).unwrap();
+        self.sh(&format!(
+            "mkdir -p disk; mv {path} disk/{name}; command -p ln -s \"$PWD/disk/{name}\" {path}
+             tee bin/cp <shim >bin/ln; chmod +x bin/cp bin/ln"
+        ));
+    }
+
     fn file(&self, name: &str) -> Option<String> {
         fs::read_to_string(format!("{}/{name}", self.root)).ok()
     }

@@ -6,13 +6,19 @@ case $1 in
 info) [ -f up ] && cat info ;;
 version) echo "ReleaseVersion: $(cat release)" ;;
 describecluster) printf '\t\td8210030-20a4-3f05-b2ef-ea154a6d8ef6: [192.0.2.1]\n' ;;
-clearsnapshot) rm -rf d?/*/*/snapshots/"$3" ;;
+clearsnapshot)
+    for table in d?/*/*; do
+        # 5.0 does not look behind links.
+        if { [ -L "$table" ] || [ -L "${table%/*}" ]; } && grep -q ^5 release; then continue; fi
+        rm -rf "$table/snapshots/$3"
+    done
+    ;;
 snapshot)
     until [ "$1" = -t ]; do shift; done
     for table in d?/*/*; do
         [ ! -f "$table/dropped" ] || continue
         mkdir -p "$table/snapshots/$2"
-        find "$table" -mindepth 1 -maxdepth 1 ! -name snapshots \
+        find "$table/" -mindepth 1 -maxdepth 1 ! -name snapshots \
             -exec cp -alt "$table/snapshots/$2" {} +
     done
     # One manifest for each table names its Data.db files in all directories.

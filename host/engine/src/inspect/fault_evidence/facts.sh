@@ -20,9 +20,10 @@ machine() {
     find -L "$directory/" -name 'CommitLog-*' 2>/dev/null | grep -q . || echo "fact lacks-directory"
   done
   { data_directories && setting commitlog_directory; } | while IFS= read -r directory; do
-    # The names of the device and of its mount point may hold blanks.
-    df -Pk "$directory" 2>/dev/null |
-      sed -nE '2s/.* ([0-9]+) +[0-9]+ +([0-9]+) +[0-9]+% +\/.*/fact disk \2 \1/p'
+    # A table may be on another disk. The names of a device and its mount point may hold blanks.
+    printf '%s\0' "$directory" "$directory"/*/*-????????????????????????????????/ |
+      xargs -0 df -Pk 2>/dev/null | awk '!seen[$1, $NF]++' |
+      sed -nE 's/.* ([0-9]+) +[0-9]+ +([0-9]+) +[0-9]+% +\/.*/fact disk \2 \1/p'
   done
   awk '$1 == "MemTotal:" { total = $2 } $1 == "MemAvailable:" { print "fact memory", $2, total }' \
     /proc/meminfo 2>/dev/null

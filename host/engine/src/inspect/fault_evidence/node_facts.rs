@@ -185,6 +185,17 @@ mod tests {
     }
 
     #[test]
+    fn reports_the_disk_of_a_linked_table() {
+        let directory = tempfile::tempdir().unwrap();
+        let (root, data) = (directory.path(), directory.path().join("data"));
+        fs::create_dir_all(data.join("shop")).unwrap();
+        std::os::unix::fs::symlink("/dev/shm", data.join(format!("shop/a-{:032}", 1))).unwrap();
+        let output =
+            run(root, "machine", &format!("data_file_directories: [{}]\n", data.display()));
+        assert_eq!(output.matches("fact disk ").count(), 2, "{output}");
+    }
+
+    #[test]
     fn full_disk_is_reported_beside_a_smaller_one() {
         let output = "fact disk 7000 8000\nfact disk 10000 2000000\nfact end";
         assert_eq!(parse_machine(output).unwrap().disk.unwrap().total_kib, 2_000_000);

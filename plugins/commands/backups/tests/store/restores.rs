@@ -69,11 +69,16 @@ fn old_replaced_and_new_nodes_all_name_stream() {
 
 #[test]
 #[ignore = "needs rclone"]
-fn stream_refuses_another_partitioner() {
+fn stream_and_import_refuse_unreadable_sstables() {
     let site = Site::new();
+    site.sh("mkdir -p d1/system/local-0a; echo 'storage_compatibility_mode: NONE' >>cassandra.yaml
+        touch d1/system/local-0a/nb-1-big-Data.db d1/shop/carts-01/oa-3-big-Data.db");
     site.sh("echo 'partitioner: org.apache.cassandra.dht.RandomPartitioner' >>cassandra.yaml");
     site.backup("1", json!({})).unwrap();
+    let failure = site.restore(json!({"tag": "backup-1", "stream": true})).unwrap_err();
+    assert!(failure.message.contains("uses the mode in its cassandra.yaml"), "{failure}");
     site.sh("sed -i s/Random/Murmur3/ cassandra.yaml");
+    assert!(site.restored_rows("backup-1").unwrap_err().message.contains("RandomPartitioner"));
     let failure = site.restore(json!({"tag": "backup-1", "stream": true})).unwrap_err();
     assert!(failure.message.starts_with("the backup has RandomPartitioner"), "{failure}");
 }
@@ -86,7 +91,10 @@ fn new_node_gets_all_but_the_identity_once() {
     let store = StoreOptions::require(&args).unwrap().open(&node, "test");
     let backup = store.find("backup-1").unwrap();
     let source = NodeSource::read(&store, &backup, store.parts(&backup).unwrap().remove(0));
-    site.sh("rm -r d1 d2/*");
+    site.sh("rm -r d1 d2/*; mkdir -p d1/system/paxos-0c d1/shop d2/shop");
+    for (volume, name) in [("d1/system/paxos-0c", "a"), ("d1/shop", "b"), ("d2/shop", "c")] {
+        site.machine.move_to_other_disk(volume, name);
+    }
     let directories = ["d1", "d 2"].map(|name| format!("{}/{name}", site.machine.root));
     let files = NodeFiles::new(&node, directories.into());
     assert!(files.place(|_| Ok(())).unwrap_err().message.starts_with("the download is gone"));
@@ -97,14 +105,20 @@ fn new_node_gets_all_but_the_identity_once() {
         clears.set(clears.get() + 1);
         Ok(())
     };
+    site.sh("mv disk unmounted");
+    assert!(files.place(clear).unwrap_err().message.contains("mount its disk again"));
+    site.sh("mv unmounted disk");
     files.place(clear).unwrap();
+    assert_eq!(site.sh("cat disk/a/*.db; find d1 d2/ -type l | wc -l"), "system/paxos-0c\n3");
     let content =
-        "find d1/ d2/ -name '.quorate-*' -prune -o -name '*Data.db' -exec cat {} + | sort";
+        "find -L d1 d2 -name '.quorate-*' -prune -o -name '*Data.db' -exec cat {} + | sort";
     assert_eq!(site.sh(content), "idx\none\nsystem/paxos-0c\nsystem_auth/roles-0d\ntwo");
     // Cassandra appends to a TOC, so equal ones must be separate files.
-    assert_eq!(site.sh("find d1/ d2/ -type f -links +1"), "");
+    assert_eq!(site.sh("find -L d1 d2 -type f -links +1"), "");
     // A retry must not bring back what the running node has compacted away.
     site.sh("rm d1/system/paxos-0c/*");
     files.place(clear).unwrap();
     assert_eq!((clears.get(), site.sh("ls d1/system/paxos-0c")), (1, String::new()));
+    files.clean_up().unwrap();
+    assert_eq!(site.sh("find -L d1 d2 -name '.quorate-*'"), "");
 }

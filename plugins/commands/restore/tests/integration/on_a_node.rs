@@ -17,6 +17,10 @@ fn backed_up(release: &str) -> Machine {
 fn backed_up_after(release: &str, change: &str) -> Machine {
     let machine = Machine::default();
     machine.sh(change);
+    back_up(machine, release)
+}
+
+fn back_up(machine: Machine, release: &str) -> Machine {
     machine.sh(&format!("echo {release} >release; ln -s store/backup-job/test/token_-5 b"));
     let upload = r#"mkdir -p "store/$REMOTE_DIR"; cp -R "$LOCAL_DIR/." "store/$REMOTE_DIR""#;
     for stage in ["snapshot", "upload"] {
@@ -272,4 +276,21 @@ fn backup_and_restore_say_that_a_node_is_down() {
     let backup = command_backup::run(&machine.node("snapshot"), &args([("upload", json!(":"))]));
     let message = backup.unwrap_err().message;
     assert!(message.starts_with("the node is down") && message.contains("--host"), "{message}");
+}
+
+#[test]
+fn table_on_another_disk_is_backed_up_and_restored() {
+    for (release, volume) in [("5.0.4", "d1/shop"), ("3.11.17", "d1/shop/carts-01")] {
+        let machine = Machine::default();
+        machine.move_to_other_disk(volume, "moved");
+        machine.sh("printf %9999s x >d1/shop/carts-01/nb-1-big-Index.db");
+        let machine = back_up(machine, release);
+        machine.sh("echo 'echo; case $2 in */shop*) echo a 9 9 0 9% / ;; *) echo a 9 9 99 9% / ;; esac' >bin/df
+            chmod +x bin/df");
+        assert_refused(&machine, "check", &format!("{volume} has 0 MiB free"));
+        machine.sh("rm bin/df");
+        restore(&machine, json!({})).unwrap();
+        assert_eq!(machine.sh("cat loaded/shop.carts/*Data.db"), "one\ntwo");
+        assert_eq!(machine.sh(&format!("test -L {volume}; find disk -name '*-job'")), "");
+    }
 }

@@ -66,6 +66,23 @@ fn no_truncate_if_data_may_not_come_back() {
     }
 }
 
+/// The test's node has no CQL, and its release shows a view as a table.
+#[test]
+fn no_truncate_with_unknown_views_before_3_11_12() {
+    let machine = backed_up("echo 3.11.11 >release", ":");
+    assert_eq!(prepare(&machine, 0).unwrap().0, "");
+    machine.sh("echo 3.11.12 >release");
+    assert_eq!(prepare(&machine, 0).unwrap().0, TRUNCATE);
+}
+
+#[test]
+fn statements_ask_to_stop_the_writers_of_counters() {
+    let machine = backed_up(&format!("sed -i 's/v int/v counter/' {SCHEMA}"), ":");
+    assert_eq!(prepare(&machine, 0).unwrap().0, TRUNCATE);
+    let text = machine.sh("cat d1/.quorate-*/backups/truncate.cql");
+    assert!(text.starts_with("-- First stop all writes to shop.carts until"), "{text}");
+}
+
 #[test]
 fn missing_column_is_refused_also_in_a_long_report() {
     let change = format!("sed -i 's/, v int//' {SCHEMA}; printf %40000s '' >>{SCHEMA}");

@@ -188,3 +188,27 @@ fn uncontrollable_service_refuses_before_any_drain() {
     refuses(["check", "canary"], &forward);
     refuses(["check", "back"], &backward);
 }
+
+#[test]
+fn snapshot_rollback_keeps_links_and_foreign_files() {
+    let machine = MockNode::on("3.11.17");
+    machine.write("conf/cassandra-env.sh", "A=1\n");
+    let forward = upgrade_args("4.0.17", "");
+    machine.run("snapshot", &forward).unwrap();
+    machine.sh("mv data/data/shop/t-1 ssd; ln -s $PWD/ssd data/data/shop/t-1; mkdir ssd/lost+found
+        mv ssd/.index index; ln -s ../index ssd/.index
+        mkdir -p nfs/www; echo page >nfs/www/a; ln -s $PWD/nfs data/data");
+    machine.program(
+        "df",
+        "echo; case $2 in */t-1) echo a 9 9 9 1% / ;; *) echo a 9 9 9000000 1% / ;; esac",
+    );
+    let failure = machine.run("check", &forward).unwrap_err();
+    assert!(failure.message.contains("shop/t-1"), "{failure}");
+    machine.program("df", "echo; echo a 9 9 9000000 1% /");
+    machine.run("canary", &forward).unwrap();
+    machine.sh("echo new | tee ssd/nb-2-big-Data.db index/nb-2-big-Data.db");
+    let failure = machine.run("back", &rollback_args("3.11.17", true)).unwrap_err();
+    assert_eq!(failure.code, quorate_sdk::STAYS_OUT, "{failure}");
+    let files = "test -L ssd/.index && ls ssd/lost+found && cat ssd/*.db index/* nfs/www/a";
+    assert_eq!(machine.sh(files), "old, old, page");
+}
