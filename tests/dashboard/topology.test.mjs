@@ -39,6 +39,6 @@ export async function growsFromAFileAndShrinksAfterConsent() {
   assert.deepEqual(await violations(page), []);
   await page.getByRole("dialog").getByRole("button", { name: "Continue" }).click();
   await see(page, "main", STREAMING);
-  await see(page, "#job-notices", "4 stages done");
+  await see(page, "#job-notices", "5 stages done");
   await waitFor("a ring without the spare", async () => !(await isMember("shop", spare)));
 }

@@ -16,6 +16,7 @@ async fn only_seed_leaves_despite_kills() {
     let flags = env.with_addresses("--node @0 --wipe --yes-through leave");
     let job = run_with_kills(&env, "shrink", &split_args(&flags)).await;
     assert_eq!(env.nodetool_counts("decommission"), [1, 0, 0]);
+    assert_eq!(env.nodetool_counts("cleanup"), [0, 1, 1]);
     assert!((1..4).all(|node| env.written_seeds(node) == env.sim.address(1)));
     assert_eq!((env.sim.phase(0), env.sim.is_service_enabled(0)), (ProcessPhase::Down, false));
     let kept = files_containing(env.sim.disk(0).home(), &row);

@@ -1,6 +1,5 @@
 //! The command `grow`: adds nodes to a cluster, one at a time.
 
-mod cleanup;
 mod order;
 mod restarted;
 mod stages;

@@ -1,4 +1,4 @@
-//! Makes a node that was restarted during its join complete, before the cleanup deletes the former
+//! Makes a node whose join was interrupted complete, before the cleanup deletes the former
 //! replicas' copies of the writes that it has missed.
 use quorate_bootstrap::{BootstrapHost, JoinHistory};
 use quorate_repair::embedded::{NodeRepair, SegmentHost};
@@ -12,10 +12,20 @@ pub(crate) fn repair(
     node: &Node<impl BootstrapHost + SegmentHost>,
     history: JoinHistory,
 ) -> Result<(), Failure> {
-    if history == JoinHistory::StreamedAgain {
-        node.warn("Cassandra was restarted during the join, and streamed all ranges again");
-    } else {
-        node.warn("Cassandra may have skipped ranges after a restart during the join");
+    node.warn(match history {
+        JoinHistory::StreamedAgain => {
+            "Cassandra was restarted during the join, and streamed all ranges again"
+        }
+        JoinHistory::MayHaveSkipped => {
+            "Cassandra may have skipped ranges after a restart during the join"
+        }
+        JoinHistory::MayBeDropped => {
+            "gossip was interrupted during the join, and the logs do not show that all members \
+             kept the node; a retry reads them again"
+        }
+        _ => "a member may not have sent all writes to the node during the join",
+    });
+    if history > JoinHistory::KnownLate {
         check_repairable(node)?;
     }
     let incomplete = "the node has joined but may lack writes, so run no cleanup before a retry";
@@ -37,9 +47,10 @@ fn check_repairable(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
     }
     let message = format!(
         "the node has joined, but may lack writes to keyspaces with one replica ({}). Run no \
-         cleanup, because the former replicas have the only copy. Cancel this job, run `quorate \
-         shrink --node {} --wipe`, and add the host again",
+         cleanup, because the former replicas have the only copy. Run `quorate cancel {}`, then \
+         `quorate shrink --node {} --wipe --no-cleanup`, and add the host again",
         own.join(", "),
+        node.context().job,
         node.facts().address
     );
     Err(Failure::new("incomplete", message))
@@ -51,12 +62,16 @@ mod tests {
     use quorate_sdk::testing::{Reply, Scripted};
 
     #[test]
-    fn skipped_ranges_with_one_replica_stop_the_job() -> Result<(), Box<dyn std::error::Error>> {
+    fn missed_writes_with_one_replica_stop_the_job() -> Result<(), Box<dyn std::error::Error>> {
         let keyspaces = r#"[{"name": "system_auth", "replicas": 1}, {"name": "a", "replicas": 1},
                             {"name": "b", "replicas": 3}]"#;
-        let host = Scripted::new([("keyspaces", Reply::Json(keyspaces.parse()?))]);
-        let end = repair(&host.node("UN"), JoinHistory::MayHaveSkipped);
-        assert!(end.is_err_and(|failure| failure.message.contains("(a). Run no cleanup")));
+        for history in
+            [JoinHistory::MayHaveSkipped, JoinHistory::MayBeDropped, JoinHistory::Dropped]
+        {
+            let host = Scripted::new([("keyspaces", Reply::Json(keyspaces.parse()?))]);
+            let end = repair(&host.node("UN"), history);
+            assert!(end.is_err_and(|failure| failure.message.contains("(a). Run no cleanup")));
+        }
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
 //! The manifest, the plan, and each stage's run.
-use crate::{cleanup, order::needs_cleanup, restarted};
+use crate::{order::needs_cleanup, restarted};
 use quorate_bootstrap::{BootstrapHost, Join, JoinHistory, JoinKind, join_order, prepare};
 use quorate_membership::{
-    flags,
+    cleanup, flags,
     machines::{self, Placement},
     nodes, seeds,
 };
@@ -127,6 +127,7 @@ fn join(
         JoinHistory::Uninterrupted => "joined",
         history => restarted::repair(node, history).map(|()| "joined and repaired")?,
     };
+    join.mark_checked()?;
     let order = join_order(nodes, &node.context().new_hosts);
     if order.last().is_some_and(|last| last.key != node.facts().key) {
         node.progress("waiting before the next join");

@@ -4,6 +4,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod check;
+mod receivers;
 mod remove;
 mod stages;
 #[cfg(test)]

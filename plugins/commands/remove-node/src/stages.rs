@@ -1,7 +1,7 @@
 //! The manifest and the plan.
-use crate::{check, remove};
+use crate::{check, receivers, remove};
 use quorate_lifecycle::Paths;
-use quorate_membership::{MembershipHost, disk, flags, nodes, seeds, start_block, text};
+use quorate_membership::{MembershipHost, cleanup, disk, flags, nodes, seeds, start_block, text};
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
@@ -22,6 +22,7 @@ struct RemoveOptions {
 /// Returns the manifest of `remove-node`.
 pub fn manifest() -> Manifest {
     let mut arguments = RemoveOptions::describe();
+    arguments.push(cleanup::departure_flag());
     arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
     arguments.push(flags::accept_fewer_replicas());
     arguments.extend([flags::assume_stopped(), flags::keep_seeds(), flags::stall_after()]);
@@ -31,13 +32,15 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
-        lighter_stages: ["check", "seeds", start_block::STAGE, "repair"].map(Into::into).into(),
+        lighter_stages: ["check", cleanup::STAGE, "seeds", start_block::STAGE, "repair"]
+            .map(Into::into)
+            .into(),
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
         ..quorate_sdk::manifest("remove-node", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
 
-/// Plans the stages `check`, `seeds`, `block-old`, `remove` and `repair`.
+/// Plans the stages `check`, `cleanup`, `seeds`, `block-old`, `remove` and `repair`.
 ///
 /// # Errors
 /// The arguments are invalid, or the node is up.
@@ -61,6 +64,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if_stopped: Some("Nothing was changed.".into()),
         ..Stage::at_once("check", "Check free disk space, and that the node is really dead")
     }];
+    stages.extend(cleanup::departure_stage(&args, all, dead.as_slice())?);
     stages.extend(seeds::removal_stage(&args, all, dead.as_slice())?);
     stages.push(Stage {
         no_way_back: Some(format!(
@@ -106,7 +110,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 }
 
 fn dead_node<'a>(all: &'a [NodeFacts], name: &str) -> Result<&'a NodeFacts, Failure> {
-    let node = nodes::resolve(all, "node", name)?;
+    let node = nodes::resolve(all, "node", name)
+        .map_err(|failure| nodes::if_already_gone(failure, "run `quorate repair`"))?;
     if node.is_up() {
         let message = format!("{} is up: use `quorate shrink` to remove a live node", node.address);
         return Err(Failure::new("refused", message));
@@ -130,6 +135,7 @@ pub fn run<H: MembershipHost + SegmentHost>(
     let all = node.host().topology()?.nodes;
     let dead = nodes::resolve(&all, "node", &options.node)?;
     match stage {
+        cleanup::STAGE => receivers::clean(node, args, &all),
         "seeds" => seeds::run_removal(node, args, &all, &[dead]),
         start_block::STAGE => start_block::block_dead(node, args),
         "remove" => {

@@ -41,7 +41,7 @@ fn coordinator_is_in_the_same_data_center() {
     let stages = plan(json!({"node": "id2"})).unwrap();
     assert!(stages.iter().all(|stage| stage.if_stopped.is_some()));
     let keys = Vec::from_iter(stages.into_iter().map(|it| it.select.keys.unwrap().join(" ")));
-    assert_eq!(keys, ["n3", "n1 n3", "n2", "n3", "n1 n3"]);
+    assert_eq!(keys, ["n3", "n3", "n1 n3", "n2", "n3", "n1 n3"]);
 }
 
 #[test]
@@ -108,4 +108,24 @@ fn plan_warns_of_stale_reads_and_checks_the_pace() {
     let stages = plan(json!({"node": "id2"})).unwrap();
     assert!(stages.iter().any(|stage| stage.summary.contains("QUORUM reads may miss")));
     assert!(plan(json!({"node": "id2", "intensity": "2"})).unwrap_err().contains("--intensity"));
+}
+
+#[test]
+fn cleanup_spares_last_copies_and_streamed_data() {
+    let keyspaces = [("one", 1), ("lost", 2), ("shop", 3)]
+        .map(|(name, replicas)| json!({"name": name, "replicas": replicas}));
+    let host = Scripted::new([
+        ("keyspaces", Reply::Json(json!(keyspaces))),
+        ("nodetool flush", ok()),
+        ("nodetool cleanup -j 2 shop", ok()),
+    ]);
+    let args = args([("accept-loss", json!(["lost"]))]);
+    let clean = |dead| crate::receivers::clean(&host.node("UN"), &args, &ring(&["UN", dead]));
+    assert!(clean("DL").is_err() && clean("DN").is_ok());
+    host.assert_finished();
+}
+
+#[test]
+fn second_job_names_the_missing_repair() {
+    assert!(plan(json!({"node": "192.0.2.9"})).unwrap_err().ends_with("run `quorate repair`"));
 }

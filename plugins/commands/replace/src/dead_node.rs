@@ -127,6 +127,7 @@ fn seed_stages(nodes: &[NodeFacts], host: Option<&NodeFacts>) -> [Stage; 2] {
 
 fn find_dead<'a>(nodes: &'a [NodeFacts], args: &Args) -> Result<&'a NodeFacts, Failure> {
     nodes::resolve(nodes, "node", args.text("node")?.unwrap_or_default())
+        .map_err(|failure| nodes::if_already_gone(failure, "run `quorate repair`"))
 }
 
 /// Returns the new host, or the dead node if it is replaced at its own address.

@@ -2,7 +2,7 @@
 use crate::check;
 use quorate_departure as departure;
 use quorate_lifecycle::Paths;
-use quorate_membership::{MembershipHost, disk, flags, machines, nodes, seeds, text};
+use quorate_membership::{MembershipHost, cleanup, disk, flags, machines, nodes, seeds, text};
 use quorate_sdk::{
     Args, Argument, Arguments, ChangeKind, Cql, CqlChange, Failure, Impact, Machines, Manifest,
     Node, NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Shell, Stage,
@@ -25,15 +25,23 @@ pub fn manifest() -> Manifest {
     arguments.insert(1, departure::wipe_flag());
     arguments
         .insert(2, Argument { conflicts: vec!["wipe".into()], ..machines::delete_machines_flag() });
+    arguments.push(cleanup::departure_flag());
     arguments.extend([flags::allow_rack_change(), flags::keep_seeds(), flags::stall_after()]);
     arguments.extend([Service::argument(), Paths::argument()]);
     let summary = "Decommission live nodes";
     Manifest {
         arguments,
         dc_parallel: true,
-        lighter_stages: [machines::FIND, "check", "seeds", "stop", machines::DELETE]
-            .map(Into::into)
-            .into(),
+        lighter_stages: [
+            machines::FIND,
+            "check",
+            cleanup::STAGE,
+            "seeds",
+            "stop",
+            machines::DELETE,
+        ]
+        .map(Into::into)
+        .into(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing],
         optional_cql: true,
@@ -41,7 +49,7 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// Plans the stages `check`, `seeds`, `leave` and `stop`, between those of `--delete-machines`.
+/// Plans `check`, `cleanup`, `seeds`, `leave` and `stop`, between those of `--delete-machines`.
 ///
 /// # Errors
 /// The arguments are invalid, or a node is down.
@@ -51,8 +59,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     departure::check_arguments(&args)?;
     nodes::require_all_targets(context)?;
     let leavers = leavers(&context.nodes, &options.node)?;
+    let cleanup = cleanup::departure_stage(&args, &context.nodes, &leavers)?;
     let is_checked = |node: &&NodeFacts| match options.disk_margin {
-        0 => nodes::contains(&leavers, node),
+        0 if cleanup.is_none() => nodes::contains(&leavers, node),
         _ => leavers.iter().any(|leaver| leaver.data_center == node.data_center),
     };
     let check = Stage {
@@ -80,6 +89,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let stages = [
         machines::find_stage(&args, &leavers)?,
         Some(check),
+        cleanup,
         seeds::removal_stage(&args, &context.nodes, &leavers)?,
         Some(leave),
         Some(departure::stop_stage(&args, &leavers)?),
@@ -95,6 +105,10 @@ fn leavers<'a>(all: &'a [NodeFacts], names: &[String]) -> Result<Vec<&'a NodeFac
     }
     if all.is_empty() {
         return Ok(Vec::new());
+    }
+    for name in names {
+        nodes::resolve(all, "node", name)
+            .map_err(|failure| nodes::if_already_gone(failure, "stop and disable its service"))?;
     }
     let mut leavers = nodes::resolve_all(all, "node", names)?;
     if let Some(down) = leavers.iter().find(|node| !node.is_up()) {
@@ -132,7 +146,11 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
     put_running_first(&mut leavers);
     match stage {
         "stop" => departure::stop(node, args, &all, &leavers),
+        cleanup::STAGE => departure::clean_receiver(node, &leavers),
         "leave" => {
+            if node.context().attempt > 1 && !args.flag("no-cleanup")? {
+                departure::check_retry(node)?;
+            }
             disk::check_receivers(node, args, &all, node.facts(), options.disk_margin)?;
             departure::leave_with_cql(node, &all, &leavers)
         }
@@ -142,6 +160,11 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
             departure::check_transfers(node)?;
             departure::check_leaver(node, args, &all, &leavers)
         }
-        _ => check::disk(node, args, &leavers, options.disk_margin),
+        _ => {
+            if cleanup::departure_stage(args, &all, &leavers)?.is_some() {
+                departure::check_receiver(node)?;
+            }
+            check::disk(node, args, &leavers, options.disk_margin)
+        }
     }
 }

@@ -96,10 +96,22 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         Vec::from_iter(self.record.values("moved")).join(", ")
     }
 
-    /// Finds out, after [`Self::run`], whether Cassandra was restarted in the middle of the join.
+    /// Finds out, after [`Self::run`], whether the node may have missed writes during the join.
     pub fn history(&self) -> Result<JoinHistory, Failure> {
         let position = self.record.last_value("empty").or(self.record.values("log").next());
-        JoinHistory::read(self.node, &self.own.paths, position.unwrap_or("0:0"))
+        let (node, position) = (self.node, position.unwrap_or("0:0"));
+        let history = JoinHistory::read(node, self.args, self.nodes, &self.own.paths, position)?;
+        if matches!(history, JoinHistory::Dropped | JoinHistory::MayBeDropped) {
+            // A member ignores a dropped node for two ring delays. A repair must come after that.
+            node.progress("waiting until all members know the node again");
+            node.sleep_ms(3 * self.ring_delay_ms()?);
+        }
+        Ok(history)
+    }
+
+    /// Records that the node has all writes, so that the former replicas may delete their copies.
+    pub fn mark_checked(&mut self) -> Result<(), Failure> {
+        self.append(&["checked yes".into()])
     }
 
     /// Turns the failure of a replacement into one that keeps the node out, if it may lack data.
@@ -330,11 +342,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         let resumed = node.nodetool(["bootstrap", "resume"]).internal().finish()?;
         let output = [&resumed.stdout.head[..], &resumed.stderr.head].concat();
         if resumed.succeeded() {
-            node.warn(&format!(
-                "resumed the failed streams; if a source restarted meanwhile, run `quorate repair \
-                 --node {}`",
-                node.facts().address
-            ));
+            node.warn("resumed the failed streams");
             Ok(true)
         } else if String::from_utf8_lossy(&output).contains("is disabled") {
             node.info("this Cassandra does not resume a join (CASSANDRA-17679)");
@@ -357,8 +365,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
             return Ok(state.is_none_or(|state| state.status != "hibernate"));
         }
         node.progress("waiting until gossip forgets the failed join");
-        let ring_delay_ms =
-            self.jvm_options()?.number("ring-delay").unwrap_or(DEFAULT_RING_DELAY_MS);
+        let ring_delay_ms = self.ring_delay_ms()?;
         let (pause_ms, mut waited_ms) = ((ring_delay_ms / 3).max(500), 0);
         while let Some(state) = gossip::state_of(node, peer, &node.facts().address)? {
             match state.status.as_str() {
@@ -467,6 +474,7 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
         let mut lines =
             vec![format!("log {}", log.position()), "streams new".into(), "started yes".into()];
         lines.extend(is_empty.then(|| format!("empty {}", log.position())));
+        lines.extend(matches!(self.kind, JoinKind::Grow).then(|| "checked no".into()));
         if self.would_skip_ranges() && set_reset_option(self.node, &self.own)? {
             lines.push("resets yes".into());
         }
@@ -520,6 +528,10 @@ impl<'a, H: BootstrapHost> Join<'a, H> {
 
     fn jvm_options(&self) -> Result<ScriptReport, Failure> {
         probe(self.node, &["options", &self.own.paths.conf_dir, &self.node.context().job])
+    }
+
+    fn ring_delay_ms(&self) -> Result<u64, Failure> {
+        Ok(self.jvm_options()?.number("ring-delay").unwrap_or(DEFAULT_RING_DELAY_MS))
     }
 
     fn read_log(&self) -> Result<LogEvents, Failure> {

@@ -41,6 +41,16 @@ log_since() {
   }
 }
 
+STAMP='[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9].[0-9][0-9]:[0-9][0-9]:[0-9][0-9]'
+
+# zone_offset FILE: prints the seconds by which a log's times are ahead of UTC. The JVM may have
+# another time zone than this login, so the last line is compared with the time of the file.
+zone_offset() {
+  last=$(tail -n 2000 "$1" | sed -n "s/^[^]]*] \($STAMP\).*/\1/p" | tail -n 1 | tr T ' ')
+  [ -n "$last" ] && last=$(date -u -d "$last" +%s) || return
+  echo $(((last - $(stat -L -c %Y "$1") + 86400 + 450) / 900 * 900 - 86400))
+}
+
 step=$1
 shift
 case $step in
@@ -125,21 +135,48 @@ log) # FILE [POSITION]: the position of the log's end, and the events after the 
   echo "position $now:$(date +%s)"
   [ $# = 2 ] && [ -r "$1" ] || exit 0
   # The exception follows its ERROR line, and may quote a setting.
-  log_since "$1" "$2" | awk '
+  log_since "$1" "$2" | awk -v stamp="$STAMP" '
     follows && NF && !/^(TRACE|DEBUG|INFO|WARN|ERROR)/ { cause = cause ": " $0 }
     { follows = 0 }
     /^ERROR/ && event != "exited" { cause = $0; sub(/^[^]]*\][^-]*-[^ ]* [^-]* - /, "", cause); follows = 1 }
     /Exception encountered during startup|Fatal configuration error/ { event = "exited" }
     /Some data streaming failed|Error during bootstrap/ { event = "stream-failed" }
     /Cassandra version: / { starts++; if (cause != "") earlier = cause }
+    /JOINING: / { joins = 1 }
+    joins && /is now DOWN|has restarted, now UP|due to local pause|skipping status check|Resuming bootstrap/ { gaps++ }
+    /JOINING: Starting to bootstrap/ { streams = match($0, stamp) ? substr($0, RSTART, RLENGTH) : "unknown" }
     /Detected previous bootstrap failure/ { repeated = "resumed" }
     /Resetting bootstrap progress/ && repeated { repeated = "reset" }
     /Cassandra version: |Resuming bootstrap|Starting listening for CQL/ { event = "started"; cause = "" }
     END {
       print "lines " NR; print "event " event; print "cause " cause
       print "starts " starts + 0; print "repeated " repeated; print "earlier-cause " earlier
+      print "gaps " gaps + 0; print "streams " streams
     }' |
     sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' | tr -d '\001-\011\013-\037' | cut -c 1-500
+  ;;
+time) # FILE STAMP: a time of this log, in seconds since 1970.
+  zone=$(zone_offset "$1") && time=$(date -u -d "$(echo "$2" | tr T ' ')" +%s) && echo "seconds $((time - zone))"
+  ;;
+gossip) # FILE ADDRESS START STREAMS: what a member knew of a node that started and streamed at these times.
+  zone=$(zone_offset "$1") || exit 0
+  streams=$(date -u -d "@$(($4 + zone))" '+%Y-%m-%d %H:%M:%S') || exit 0
+  log_since "$1" "0:0:$3" | awk -v stamp="$STAMP" -v host="$2" -v streams="$streams" '
+    !index($0, "/" host ":") && !index($0, "/" host " ") && !index($0, "/[" host "]") { next }
+    /FatClient .* has been silent/ { is_out = 1 }
+    /Race condition marking/ { is_out = 0 }
+    /has restarted, now UP/ { knew = 1 }
+    /is now part of the cluster/ && match($0, stamp) {
+      if (substr($0, RSTART, 10) " " substr($0, RSTART + 11, 8) < streams) knew = 1
+      else if (is_out) dropped = 1
+      else late = 1
+      is_out = 0
+    }
+    END { print "view " (dropped || is_out ? "dropped" : late ? "late" : knew ? "whole" : "") }'
+  ;;
+join) # ADDRESS: whether the last join of this host was checked for missed writes.
+  file=$(stat -c '%Y %n' "$HOME"/.quorate-join/*,"$1" 2>/dev/null | sort -n | tail -n 1)
+  [ -z "$file" ] || grep '^checked ' "${file#* }"
   ;;
 *)
   echo "unknown step $step" >&2

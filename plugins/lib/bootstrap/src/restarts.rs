@@ -4,12 +4,14 @@
 //! earlier one has finished, unless it has [`RESET_OPTION`]. 5.0 refuses to go on by default.
 use crate::{
     installation::{ENV_FILE, Installation, edit_file},
-    scripts::BootstrapHost,
+    join::DEFAULT_RING_DELAY_MS,
+    member_views::{self, JoinTimes},
+    scripts::{BootstrapHost, probe},
     watch::LogEvents,
 };
 use quorate_confedit::env;
 use quorate_lifecycle::Paths;
-use quorate_sdk::{Failure, Node};
+use quorate_sdk::{Args, Failure, Node, NodeFacts};
 
 /// Makes every start stream all ranges. Before 5.0, `nodetool bootstrap resume` still works.
 const RESET_OPTION: &str = "-Dcassandra.reset_bootstrap_progress=true";
@@ -17,8 +19,8 @@ const RESET_OPTION: &str = "-Dcassandra.reset_bootstrap_progress=true";
 /// first waits for two ring delays before it streams.
 const FIRST_GOSSIP_S: u64 = 90;
 
-/// The way in which a node that has joined got its data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The way in which a node that has joined got its data, from the best to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum JoinHistory {
     /// One process streamed all ranges.
@@ -26,31 +28,51 @@ pub enum JoinHistory {
     /// A later process streamed all ranges again. Members may have ignored it at first, as they do
     /// with an address that they have just dropped.
     StreamedAgain,
+    /// A member learned of the join after the streams had begun, as it does after its own restart.
+    KnownLate,
+    /// Gossip was interrupted, and the logs do not show whether a member dropped the node.
+    MayBeDropped,
     /// A later process may have skipped ranges, whose newer writes only the former replicas have.
     MayHaveSkipped,
+    /// A member dropped the node from its gossip, and wrote only to the former replicas meanwhile.
+    Dropped,
 }
 
 impl JoinHistory {
     /// Reads the events since the node was started empty, at this position of its log.
     pub(crate) fn read(
         node: &Node<impl BootstrapHost>,
+        args: &Args,
+        nodes: &[NodeFacts],
         paths: &Paths,
         position: &str,
     ) -> Result<Self, Failure> {
         let log = LogEvents::read(node, paths, Some(position))?;
-        match log.repeated_bootstrap() {
-            Some("reset") => return Ok(Self::StreamedAgain),
-            Some(_) => return Ok(Self::MayHaveSkipped),
-            None if log.starts() > 0 => return Ok(Self::Uninterrupted),
-            None => {}
-        }
-        // The log is elsewhere, or has lost the start. Both times are from the node's clock.
         let started_s = position.split(':').nth(2).and_then(|time| time.parse::<u64>().ok());
-        let generation = node.refresh()?.live.and_then(|live| live.generation);
-        Ok(match started_s.zip(generation) {
-            Some((start, gossip)) if gossip <= start + FIRST_GOSSIP_S => Self::Uninterrupted,
-            _ => Self::MayHaveSkipped,
-        })
+        let ask_members = |streams_s, if_unknown| {
+            let times = JoinTimes { started_s: started_s.unwrap_or(0), streams_s };
+            member_views::read(node, args, nodes, times, if_unknown)
+        };
+        let own = match log.repeated_bootstrap() {
+            Some("reset") => Self::StreamedAgain,
+            Some(_) => return Ok(Self::MayHaveSkipped),
+            None if log.starts() > 0 => Self::Uninterrupted,
+            // The log is elsewhere, or has lost the start. Both times are from the node's clock.
+            None => {
+                let generation = node.refresh()?.live.and_then(|live| live.generation);
+                return Ok(match started_s.zip(generation) {
+                    Some((start, gossip)) if gossip <= start + FIRST_GOSSIP_S => {
+                        ask_members(gossip + DEFAULT_RING_DELAY_MS / 1000, Self::Uninterrupted)
+                    }
+                    _ => Self::MayHaveSkipped,
+                });
+            }
+        };
+        let was_interrupted = log.has_gossip_gap() || own != Self::Uninterrupted;
+        let Some(stamp) = log.streams_stamp().filter(|_| was_interrupted) else { return Ok(own) };
+        let time = probe(node, &["time", paths.log.as_deref().unwrap_or_default(), stamp])?;
+        let unknown = if log.has_gossip_gap() { Self::MayBeDropped } else { own };
+        Ok(own.max(time.number("seconds").map_or(unknown, |seconds| ask_members(seconds, unknown))))
     }
 }
 
@@ -75,8 +97,8 @@ pub(crate) fn set_reset_option(
 mod tests {
     use super::{JoinHistory::*, *};
     use quorate_sdk::{
-        LiveFacts, NodeFacts,
-        testing::{Reply, Scripted, facts, printed},
+        LiveFacts,
+        testing::{Reply, Scripted, args, facts, printed},
     };
 
     #[test]
@@ -97,7 +119,35 @@ mod tests {
             ]);
             let node = host.node("UN");
             let paths = Paths::find_stopped(&node, Some("/c")).unwrap();
-            assert_eq!(JoinHistory::read(&node, &paths, "0:0:1000"), Ok(expected), "{log}");
+            let history = JoinHistory::read(&node, &args([]), &[], &paths, "0:0:1000");
+            assert_eq!(history, Ok(expected), "{log}");
+        }
+    }
+
+    #[test]
+    fn members_are_asked_only_after_an_interruption() {
+        let nodes = quorate_membership::testing::ring(&["UN", "UN", "--"]);
+        for (log, view, expected) in [
+            ("gaps 0", "dropped", Uninterrupted),
+            ("gaps 1", "whole", Uninterrupted),
+            ("gaps 1", "late", KnownLate),
+            ("gaps 1", "", MayBeDropped),
+            ("gaps 1", "dropped", Dropped),
+            ("repeated reset", "whole", StreamedAgain),
+            ("repeated reset", "dropped", Dropped),
+        ] {
+            let (log, view) = (format!("starts 1\nstreams T\n{log}"), format!("view {view}"));
+            let host = Scripted::new([
+                ("script [] paths /c stopped", printed("conf /c\nyaml /c/y\nlog /l")),
+                ("peer-script n1 [] log /l 0:0:1000", printed(&log)),
+                ("peer-script n1 [] time /l T", printed("seconds 1060")),
+                ("peer-script n2 [] paths", printed("conf /c\nyaml /c/y\nlog /m")),
+                ("peer-script n2 [] gossip /m 192.0.2.1 1000 1060", printed(&view)),
+            ]);
+            let node = host.node("UN");
+            let paths = Paths::find_stopped(&node, Some("/c")).unwrap();
+            let history = JoinHistory::read(&node, &args([]), &nodes, &paths, "0:0:1000");
+            assert_eq!(history, Ok(expected), "{log} {view}");
         }
     }
 }

@@ -119,3 +119,44 @@ fn only_jmx_files_in_use_are_needed() {
     }
     assert_eq!(machine.sh("find . -name gc-logs"), "", "a probe changes nothing");
 }
+
+/// Writes a log whose times are two hours ahead of UTC. Line N is from second N of 1970.
+fn write_log(machine: &Machine, messages: &[&str]) {
+    let line = |(text, second)| format!("INFO  [a:1] 1970-01-01 02:00:0{second},000 G - {text}\n");
+    let lines = String::from_iter(messages.iter().zip(0..).map(line));
+    machine.sh(&format!("printf %s '{lines}' >log; touch -d @9 log"));
+}
+
+#[test]
+fn own_log_shows_gaps_and_start_of_streams() {
+    let (machine, down) = (Machine::default(), "InetAddress /192.0.2.2:7000 is now DOWN");
+    let pause = "Not marking nodes down due to local pause of 9ns > 5ns";
+    for (last, gaps) in [("Startup complete", 0), (down, 1), (pause, 1)] {
+        write_log(&machine, &[down, "JOINING: Starting to bootstrap...", last]);
+        let log = probe(&machine, &["log", "log", "0:0"]);
+        assert_eq!(log.number("gaps"), Some(gaps));
+        let time = probe(&machine, &["time", "log", log.last_value("streams").unwrap()]);
+        assert_eq!(time.number("seconds"), Some(1));
+    }
+}
+
+#[test]
+fn member_log_shows_drops_that_overlap_the_streams() {
+    let machine = Machine::default();
+    let known = "Node /192.0.2.1:7000 is now part of the cluster";
+    let silent = "FatClient /192.0.2.1:7000 has been silent for 60000ms, removing from gossip";
+    let other = &*silent.replace(".1:", ".11:");
+    let race = "Race condition marking /192.0.2.1:7000 as a FatClient; ignoring";
+    for (messages, view) in [
+        ([known, silent, known, other], Some("whole")),
+        ([known, other, silent, race], Some("whole")),
+        ([known, silent, other, known], Some("dropped")),
+        ([known, other, other, silent], Some("dropped")),
+        ([known, other, other, known], Some("late")),
+        ([other; 4], None),
+    ] {
+        write_log(&machine, &messages);
+        let report = probe(&machine, &["gossip", "log", "192.0.2.1", "0", "3"]);
+        assert_eq!(report.last_value("view"), view, "{messages:?}");
+    }
+}

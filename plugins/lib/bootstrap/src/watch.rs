@@ -73,6 +73,16 @@ impl LogEvents {
         self.0.last_value("repeated")
     }
 
+    /// Returns whether the node has paused or lost sight of a member since it began to join.
+    pub(crate) fn has_gossip_gap(&self) -> bool {
+        self.0.number("gaps") > Some(0)
+    }
+
+    /// Returns the log's time of the last start of the streams.
+    pub(crate) fn streams_stamp(&self) -> Option<&str> {
+        self.0.last_value("streams")
+    }
+
     /// Creates a failure that quotes the last error of the log.
     pub(crate) fn failure(&self, what: &str) -> Failure {
         let message = match self.0.last_value("cause").or(self.0.last_value("earlier-cause")) {

@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod leave;
+mod receivers;
 mod skip_marker;
 mod stages;
 mod stop;
@@ -16,6 +17,7 @@ mod transfer_tests;
 mod transfers;
 mod wipe;
 
+pub use receivers::{check_receiver, check_retry, clean_receiver};
 pub use stages::{
     check_arguments, check_leaver, check_transfers, leave, leave_closed, leave_with_cql, stop,
     stop_stage, wipe_flag,

@@ -36,7 +36,7 @@ impl Endpoint {
     }
 
     /// Returns the host as Java prints it: an IPv6 address has all eight groups.
-    pub(crate) fn java_host(&self) -> String {
+    pub fn java_host(&self) -> String {
         match self.ip() {
             Some(IpAddr::V6(ip)) => ip.segments().map(|group| format!("{group:x}")).join(":"),
             Some(IpAddr::V4(_)) | None => self.host.clone(),

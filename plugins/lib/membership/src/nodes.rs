@@ -27,6 +27,12 @@ pub fn resolve<'a>(
     })
 }
 
+/// Adds what is left to do if a cancelled job has taken the node of a failed [`resolve`] away.
+pub fn if_already_gone(mut failure: Failure, remaining_work: &str) -> Failure {
+    failure.message += &format!(". If it has left during a cancelled job, {remaining_work}");
+    failure
+}
+
 /// Finds the nodes of a repeated flag, in the order given.
 ///
 /// # Errors

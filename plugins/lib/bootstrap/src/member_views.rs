@@ -1,0 +1,88 @@
+//! Finds out from the members' logs whether they all sent their writes to a joining node.
+//!
+//! A member drops a joining node that is silent for 30 seconds to 5 minutes, depending on the
+//! release (CASSANDRA-15439). It then acknowledges writes without that node, and keeps no hints.
+//! The streams survive this, so the same process can finish the join.
+use crate::{
+    restarts::JoinHistory,
+    scripts::{BootstrapHost, probe_peer},
+};
+use quorate_lifecycle::Paths;
+use quorate_membership::{endpoint::Endpoint, nodes};
+use quorate_sdk::{Args, Failure, Node, NodeFacts};
+
+/// Each member takes two of the run's 10,000 calls.
+const MAX_MEMBERS: usize = 1000;
+
+/// The times of a join, in seconds since 1970.
+#[derive(Clone, Copy)]
+pub(crate) struct JoinTimes {
+    pub(crate) started_s: u64,
+    /// The streams bring all earlier writes.
+    pub(crate) streams_s: u64,
+}
+
+/// Returns the worst that a member's log shows. A log without an answer counts as `if_unknown`.
+pub(crate) fn read(
+    node: &Node<impl BootstrapHost>,
+    args: &Args,
+    all: &[NodeFacts],
+    times: JoinTimes,
+    if_unknown: JoinHistory,
+) -> JoinHistory {
+    let own = node.facts();
+    let mut members =
+        Vec::from_iter(all.iter().filter(|other| nodes::is_member(other) && other.key != own.key));
+    members.sort_by_key(|member| member.data_center != own.data_center);
+    let mut worst = JoinHistory::Uninterrupted;
+    if members.len() > MAX_MEMBERS {
+        node.warn(&format!(
+            "only {MAX_MEMBERS} members are checked for writes that the node missed"
+        ));
+        worst = JoinHistory::KnownLate;
+    }
+    for member in members.into_iter().take(MAX_MEMBERS) {
+        let address = &member.address;
+        let view = read_member(node, args, member, times).unwrap_or_else(|failure| {
+            node.warn(&format!("cannot check that {address} knew of the whole join: {failure}"));
+            if_unknown
+        });
+        if view == JoinHistory::Dropped {
+            node.warn(&format!("{address} dropped the node from its gossip during the join"));
+            return view;
+        }
+        worst = worst.max(view);
+    }
+    worst
+}
+
+fn read_member(
+    node: &Node<impl BootstrapHost>,
+    args: &Args,
+    member: &NodeFacts,
+    times: JoinTimes,
+) -> Result<JoinHistory, Failure> {
+    let log = Paths::find_on_peer(node, &member.key, args)?.log.unwrap_or_default();
+    let host = Endpoint::parse(&node.facts().address).java_host();
+    let (started, streams) = (times.started_s.to_string(), times.streams_s.to_string());
+    let report = probe_peer(node, &member.key, &["gossip", &log, &host, &started, &streams])?;
+    match report.last_value("view") {
+        Some("whole") => Ok(JoinHistory::Uninterrupted),
+        Some("late") => Ok(JoinHistory::KnownLate),
+        Some("dropped") => Ok(JoinHistory::Dropped),
+        _ => Err(Failure::new("log", "its system.log is unreadable, or does not name the node")),
+    }
+}
+
+/// Returns whether `member` joined in a job that has not confirmed its data. The former replicas
+/// may then have the only copy of some writes.
+///
+/// # Errors
+/// The member cannot be reached.
+pub fn has_unchecked_join(
+    node: &Node<impl BootstrapHost>,
+    member: &NodeFacts,
+) -> Result<bool, Failure> {
+    let report = probe_peer(node, &member.key, &["join", &member.address])?;
+    Ok(report.last_value("checked") == Some("no"))
+}

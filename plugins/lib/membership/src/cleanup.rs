@@ -1,0 +1,121 @@
+//! Removes the data that a node has handed over.
+//!
+//! Such data gets no deletes. If its range comes back after the tombstones have expired, so do the
+//! deleted rows. A cleanup therefore also precedes the departure of a node.
+use crate::nodes;
+use quorate_lifecycle::Release;
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, Call, Failure, Host, NODETOOL_CALL, Node, NodeFacts, Nodetool,
+    OnLost, Outcome, Script, Stage, argument,
+};
+
+const SCRIPT: &str = include_str!("../../../scripts/cleanup.sh");
+const COMMON: &str = include_str!("../../../scripts/shared/common.sh");
+const JOBS: &str = "2";
+
+/// The name of [`departure_stage`].
+pub const STAGE: &str = "cleanup";
+
+/// Describes `--no-cleanup` of a command that takes a node out of the ring.
+pub fn departure_flag() -> Argument {
+    let help = "Do not clean up the other nodes first; deleted rows may return";
+    argument("no-cleanup", ArgumentKind::Flag, help)
+}
+
+/// Plans the cleanup of the nodes that may get ranges of `leavers`, a tenth of them at a time.
+/// There is none once the first departure has begun, because it would delete the streamed data.
+///
+/// # Errors
+/// `--no-cleanup` is no flag of the command.
+pub fn departure_stage(
+    args: &Args,
+    all: &[NodeFacts],
+    leavers: &[&NodeFacts],
+) -> Result<Option<Stage>, Failure> {
+    let receivers = Vec::from_iter(all.iter().filter(|node| {
+        let mut earlier = leavers.iter().take_while(|leaver| leaver.key != node.key);
+        nodes::is_normal(node) && earlier.any(|leaver| leaver.data_center == node.data_center)
+    }));
+    let has_begun = leavers.iter().any(|leaver| leaver.state.0.ends_with('L'));
+    Ok((!args.flag("no-cleanup")? && !has_begun).then(|| Stage {
+        max_concurrency: u32::try_from(receivers.len().div_ceil(10).max(1)).ok(),
+        select: nodes::select(receivers),
+        if_stopped: Some("The ring is unchanged.".into()),
+        ..Stage::at_once(STAGE, "Remove data of former ranges, so that no deleted row returns")
+    }))
+}
+
+/// Flushes all tables. A cleanup leaves memtables as they are, and a quiet one can be weeks old.
+///
+/// # Errors
+/// nodetool fails.
+pub fn flush(node: &Node<impl Host + Nodetool>) -> Result<(), Failure> {
+    node.nodetool(["flush"]).on_lost(OnLost::Again).check().map(drop)
+}
+
+/// Cleans up one keyspace, or all, also while a node is down. The caller checks that the ring is
+/// stable.
+///
+/// # Errors
+/// nodetool fails, or gives up on a table.
+pub fn keyspace(node: &Node<impl Host + Nodetool>, name: Option<&str>) -> Result<(), Failure> {
+    finish(node.nodetool(["cleanup", "-j", JOBS].into_iter().chain(name)))
+}
+
+/// Runs a cleanup. The job starts only in a stable ring, but somebody may change the ring
+/// later. Since 4.1.1 Cassandra then refuses to go on (CASSANDRA-16418). Older releases would
+/// delete streamed data, so they get the script of `quorate cleanup`, which watches the ring.
+///
+/// # Errors
+/// The cleanup fails, or the ring changes.
+pub fn run(node: &Node<impl Host + Nodetool + Script>) -> Result<Outcome, Failure> {
+    node.progress("cleaning up");
+    let first_safe = Release::parse("4.1.1")?;
+    if Release::of(node.facts()).is_ok_and(|release| release >= first_safe) {
+        keyspace(node, None)?;
+    } else {
+        let call = node.script(SCRIPT.replace(". ./shared/common.sh", COMMON), [NODETOOL_CALL]);
+        finish(call.titled("cleanup").env("KEYSPACE", "").env("TABLE", "").env("JOBS", JOBS))?;
+    }
+    Ok(Outcome::done("cleaned up"))
+}
+
+fn finish(call: Call<'_>) -> Result<(), Failure> {
+    let output = call.on_lost(OnLost::Again).check()?.stdout;
+    // nodetool exits with 0 although Cassandra has given up on a table.
+    let output = [output.head, output.tail].join(&b'\n');
+    if let Some(line) =
+        String::from_utf8_lossy(&output).lines().find(|line| line.starts_with("Aborted "))
+    {
+        return Err(Failure::new("exit", format!("nodetool cleanup failed: {line}")));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::{Scripted, args, facts, printed};
+
+    #[test]
+    fn receivers_are_cleaned_unless_data_is_moving() {
+        let keys = |first, no_cleanup: bool| {
+            let all = crate::testing::ring(&[first, "UN", "UN", "UN far"]);
+            let args = args([("no-cleanup", no_cleanup.into())]);
+            departure_stage(&args, &all, &[&all[0], &all[1]]).unwrap()?.select.keys
+        };
+        assert_eq!(keys("UN", false).unwrap(), ["n2", "n3"]);
+        assert_eq!([keys("UN", true), keys("UL", false), keys("DL", false)], [None, None, None]);
+    }
+
+    #[test]
+    fn aborted_cleanup_fails_despite_exit_status_0() {
+        let aborted = "Aborted cleaning up for at least one table in keyspace shop\n";
+        for (output, is_done) in [("", true), (aborted, false)] {
+            let host = Scripted::new([("nodetool cleanup -j 2", printed(output))]);
+            let facts = NodeFacts { version: Some("5.0.4".into()), ..facts("UN") };
+            let node = Node::new(host.clone(), facts, host.node("UN").context().clone());
+            assert_eq!(run(&node).is_ok(), is_done);
+        }
+    }
+}
