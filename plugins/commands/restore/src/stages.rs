@@ -16,9 +16,9 @@ const NODE_STATE_KEYSPACES: [&str; 4] =
     ["system", "system_schema", "system_cluster_metadata", "system_accord"];
 
 const MERGE_WARNING: &str = "The backup is merged with the live data: newer writes and deletions \
-                             win, and deleted rows may come back. A counter that is written after \
-                             a TRUNCATE or DROP loses the backup's value, so keep its writers \
-                             stopped until the load has ended.";
+                             win, and deleted rows may come back. If a counter table was \
+                             emptied or is new, stop its writers until the load has ended, or \
+                             counters lose the backup's value.";
 
 /// Returns the manifest of `restore`.
 pub fn manifest() -> Manifest {

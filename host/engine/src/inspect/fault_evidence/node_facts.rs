@@ -189,7 +189,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (root, data) = (directory.path(), directory.path().join("data"));
         fs::create_dir_all(data.join("shop")).unwrap();
-        std::os::unix::fs::symlink("/dev/shm", data.join(format!("shop/a-{:032}", 1))).unwrap();
+        std::os::unix::fs::symlink("/dev", data.join(format!("shop/a-{:032}", 1))).unwrap();
         let output =
             run(root, "machine", &format!("data_file_directories: [{}]\n", data.display()));
         assert_eq!(output.matches("fact disk ").count(), 2, "{output}");

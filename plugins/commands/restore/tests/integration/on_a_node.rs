@@ -285,7 +285,8 @@ fn table_on_another_disk_is_backed_up_and_restored() {
         machine.move_to_other_disk(volume, "moved");
         machine.sh("printf %9999s x >d1/shop/carts-01/nb-1-big-Index.db");
         let machine = back_up(machine, release);
-        machine.sh("echo 'echo; case $2 in */shop*) echo a 9 9 0 9% / ;; *) echo a 9 9 99 9% / ;; esac' >bin/df
+        machine.sh("echo 'echo; case $2 in */shop*) echo a 9 9 0 9% / ;;
+            *) echo a 9 9 99 9% / ;; esac' >bin/df
             chmod +x bin/df");
         assert_refused(&machine, "check", &format!("{volume} has 0 MiB free"));
         machine.sh("rm bin/df");
