@@ -146,6 +146,22 @@ fn tokens_of_an_image_or_a_job_are_dropped() {
 }
 
 #[test]
+fn kept_files_lose_the_settings_of_a_cancelled_job() {
+    let hosts = Hosts::new("", "");
+    hosts.run(AddDc, "configure", &["keep-config", "num-tokens=4"]).unwrap();
+    let files = hosts.configured(Grow, &["keep-config"]);
+    assert_has(&files, &["start_native_transport: true"]);
+    assert!(!files.contains("initial_token"), "{files}");
+}
+
+#[test]
+fn private_address_is_known_without_hostname() {
+    let private = "program hostname false; program ip 'echo 2: eth0 inet 10.0.0.2/24'
+        sed -i s/192.0.2.2/10.0.0.2/ cassandra.yaml";
+    Hosts::new("", private).run(Grow, "check", &["keep-config"]).unwrap();
+}
+
+#[test]
 fn bad_token_settings_fail_the_check() {
     let option = "echo -Dcassandra.initial_token=1 >cassandra-env.sh".to_owned();
     for (donor, own, expected) in [

@@ -186,8 +186,10 @@ pub(crate) fn donor_words(donor_names: &[String], own_names: &[String]) -> Vec<S
         short.map(|(short, _)| short.to_owned()).into_iter().chain([name.host.clone()])
     };
     let own = Vec::from_iter(own_names.iter().flat_map(forms));
-    // A name such as `cassandra` is also an ordinary word.
-    let is_distinct = |word: &String| !own.contains(word) && !word.chars().all(char::is_alphabetic);
+    // A name such as `cassandra`, or the `1` of `1.db.example.com`, is also an ordinary value.
+    let is_ordinary =
+        |word: &str| word.chars().all(char::is_alphabetic) || word.chars().all(char::is_numeric);
+    let is_distinct = |word: &String| !own.contains(word) && !is_ordinary(word);
     donor_names.iter().flat_map(forms).filter(is_distinct).collect()
 }
 
@@ -241,6 +243,7 @@ mod tests {
     fn names_match_only_as_whole_words() {
         let names = ["db1.test", "192.0.2.1", "cassandra", "cassandra-4"].map(String::from);
         assert_eq!(donor_words(&names[..1], &["db1.other".into()]), ["db1.test"]);
+        assert_eq!(donor_words(&["1.db.test".into()], &[]), ["1.db.test"]);
         let names = donor_words(&names, &[]);
         for text in ["/ssl/DB1.jks", "-Dhost=keys_db1", "192.0.2.1.p12"] {
             assert!(mentions(text, &names), "{text}");

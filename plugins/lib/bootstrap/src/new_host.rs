@@ -6,6 +6,7 @@ use crate::{
     first_start::{self, ConfiguredAddress},
     identity::keep_stores,
     installation::{Installation, in_file, refuse_problems},
+    new_dc::remove_temporary_settings,
     preflight::{GossipFacts, Preflight, installed_releases},
     prepare::{find_installation, join_order, not_installed},
     provided_files, restored,
@@ -155,6 +156,10 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
         let mut planned = own.installation.clone();
         let (yaml, refused) = (&mut planned.yaml, in_file(&own.installation.paths.yaml));
         restored::remove_blocks(yaml).map_err(&refused)?;
+        // A cancelled job may have left its tokens and its closed CQL port.
+        if !self.is_in_place() && token_settings::are_from_job(yaml) {
+            remove_temporary_settings(yaml).map_err(&refused)?;
+        }
         // At the same address, the join changes the seeds and restores them.
         if !self.is_in_place() && !self.keeps_seeds()? {
             let seeds = self.safe_seeds(yaml)?;

@@ -96,7 +96,10 @@ configuration) # CONF_DIR YAML
   for name in cassandra-env.sh jvm*.options cassandra-rackdc.properties cassandra-topology.properties; do
     [ ! -f "$name" ] || stat -L -c 'file %a %U:%G %n' "$name" || exit
   done
-  for name in $(uname -n) $(hostname -I 2>/dev/null); do echo "name $name"; done
+  # Minimal systems have no hostname, or one without -I.
+  addresses=$(hostname -I 2>/dev/null) ||
+    addresses=$(ip -o address show scope global 2>/dev/null | awk '$3 ~ /^inet/ { sub(/\/.*/, "", $4); print $4 }')
+  for name in $(uname -n) $addresses; do echo "name $name"; done
   ;;
 account) # DATA_DIR
   stat -L -c 'owner %U:%G' "$1/system" 2>/dev/null || stat -L -c 'owner %U:%G' "$1" 2>/dev/null

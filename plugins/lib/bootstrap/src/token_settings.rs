@@ -23,10 +23,13 @@ pub(crate) fn listed(yaml: &Yaml) -> Vec<&str> {
 
 /// Returns the listed tokens, unless they are those of a job or of a removed node.
 pub(crate) fn chosen(yaml: &Yaml) -> Vec<&str> {
-    let tokens = listed(yaml);
+    if are_from_job(yaml) || yaml.has(start_block::KEY) { Vec::new() } else { listed(yaml) }
+}
+
+/// Returns whether a job has set the listed tokens, and has not opened the node since.
+pub(crate) fn are_from_job(yaml: &Yaml) -> bool {
     let marked = yaml.text().lines().find_map(|line| line.strip_prefix(JOB_MARK));
-    let is_stale = marked == tokens.first().copied() || yaml.has(start_block::KEY);
-    if is_stale { Vec::new() } else { tokens }
+    marked.is_some_and(|token| listed(yaml).first() == Some(&token))
 }
 
 /// Takes the [`chosen`] tokens from the host's `own` file.
