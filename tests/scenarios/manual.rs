@@ -291,7 +291,7 @@ async fn shell() {
 async fn scrub() {
     let mut reader = prod().await;
     // The simulator's system_auth has one replica.
-    reader.replace("--mode replace", "--mode replace --accept-loss system_auth");
+    reader.replace("--mode replace", "--mode replace --accept-loss system_auth --no-gate hints");
     reader.follow("docs/how-to/scrub.md").await;
     assert_eq!(reader.env.nodetool_counts("scrub"), [0, 0, 1]);
     assert_eq!(reader.env.launch_counts(), [0, 0, 3]);

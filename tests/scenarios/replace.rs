@@ -9,7 +9,8 @@ use quorate_sim::{
 };
 
 /// The stock `system_auth` has one replica.
-const SCRUB_FLAGS: &str = "--node @2 --accept-loss system_auth";
+/// With the check of hints, each job would take 12 s longer.
+const SCRUB_FLAGS: &str = "--node @2 --accept-loss system_auth --no-gate hints";
 
 #[tokio::test]
 async fn install_and_replacement_survive_kills() {
@@ -214,7 +215,7 @@ async fn down_replica_closes_the_node_only_with_counters() {
     env.sim.wipe(2);
     // Node 1 misses this change of the schema, and cannot send its version to a new node.
     env.sim.set_keyspace(KeyspaceSpec::simple("system_traces", 2));
-    let flags = format!("{SCRUB_FLAGS} --also-dead @1");
+    let flags = "--node @2 --accept-loss system_auth --also-dead @1";
     env.expect_line(&format!("replace {flags} --yes-through join"), 0, "replaced @2").await;
     assert!(env.sim.serves_clients(2));
 

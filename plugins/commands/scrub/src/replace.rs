@@ -21,6 +21,8 @@ pub(crate) fn stages(context: &PlanContext, name: &str) -> Result<Vec<Stage>, Fa
     let replace = Stage {
         select,
         change: Some(flags::ring_change(ChangeKind::Replace, context)?),
+        // Each hint is a write that a source of the streams may lack. The node's own would be lost.
+        gates: vec!["hints<1".into(), "no-repair".into()],
         risks_data: true,
         without_clients: true,
         all_ranges: true,

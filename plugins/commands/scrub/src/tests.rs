@@ -270,6 +270,13 @@ fn plan_rejects_ambiguous_files() {
 }
 
 #[test]
+fn replacement_waits_for_hints_and_repairs() {
+    let stages = crate::replace::stages(&PlanContext::default(), "n1").unwrap();
+    let replace = stages.iter().find(|stage| stage.name == "replace").unwrap();
+    assert_eq!(replace.gates, ["hints<1", "no-repair"]);
+}
+
+#[test]
 fn vanished_file_prevents_the_stop() {
     let gone = vec![("script [] names /d", exit(1, "no such file"))];
     let host = Scripted::new([found(), state("whole"), status_calls(""), gone].concat());

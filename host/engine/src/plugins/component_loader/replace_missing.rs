@@ -213,22 +213,23 @@ async fn check_plan(
     }
     // The job's policy guards each stage by the impact that the old command declared.
     let mut pairs = created.policy.stages.iter().map(|stage| &stage.planned).zip(needed);
-    let impact = |stage: &Stage| stage.impact.unwrap_or(command.manifest().impact);
-    let needs_more = |(old, new): &(&Stage, &Stage)| {
-        impact(new) > impact(old)
-            || new.claims && !old.claims
-            || new.all_ranges && !old.all_ranges
-            || new.change != old.change
-            || new.needs_stable_ring && !old.needs_stable_ring
-            || old.keeps_serving && !new.keeps_serving
-            || old.read_only && !new.read_only
-    };
-    match pairs.find(needs_more) {
+    match pairs.find(|(old, new)| needs_stricter_checks(old, new, command.manifest().impact)) {
         Some((old, _)) => {
             Err(format!("its stage {} needs stricter safety checks than the job has", old.name))
         }
         None => Ok(()),
     }
+}
+
+/// Returns `true` if the code of the stage `new` is unsafe under the policy of `old`.
+fn needs_stricter_checks(old: &Stage, new: &Stage, default_impact: Impact) -> bool {
+    new.impact.unwrap_or(default_impact) > old.impact.unwrap_or(default_impact)
+        || new.claims && !old.claims
+        || new.all_ranges && !old.all_ranges
+        || new.change != old.change
+        || new.needs_stable_ring && !old.needs_stable_ring
+        || old.keeps_serving && !new.keeps_serving
+        || old.read_only && !new.read_only
 }
 
 /// Returns `true` if a job that was planned without this stage may continue without it: the stage
@@ -288,6 +289,24 @@ mod tests {
         assert_eq!(found, Ok(given(json!({"wait": 2000, "force": false}))));
         let refused = missing_defaults(&known, &given(json!({"removed": true})));
         assert_eq!(refused, Err("it has no argument `removed`".into()));
+    }
+
+    #[test]
+    fn stage_may_need_fewer_checks_but_not_more() {
+        let plain = || Stage::new("join", "");
+        for (lax, strict) in [
+            // The job would list only primary ranges, so a repair would leave the others out.
+            (plain(), Stage { all_ranges: true, ..plain() }),
+            (plain(), Stage { claims: true, ..plain() }),
+            (plain(), Stage { needs_stable_ring: true, ..plain() }),
+            (plain(), Stage { impact: Some(Impact::Down), ..plain() }),
+            (Stage { keeps_serving: true, ..plain() }, plain()),
+            (Stage { read_only: true, ..plain() }, plain()),
+        ] {
+            let pairs = [(&lax, &strict), (&strict, &lax), (&strict, &strict)];
+            let found = pairs.map(|(old, new)| needs_stricter_checks(old, new, Impact::Load));
+            assert_eq!(found, [true, false, false], "{lax:?} {strict:?}");
+        }
     }
 
     #[test]
