@@ -37,6 +37,9 @@ fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String
              --retry-lost`"
         )];
     }
+    if let Some((_, way_out)) = failures.iter().find(|(code, _)| *code == "no-retry") {
+        return vec![way_out.replace(char::is_control, " ")];
+    }
     if let Some(node) = node_lacking_data(view) {
         let key = view.key(node);
         return vec![format!(

@@ -53,7 +53,7 @@ fn check_repairable(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
         node.context().job,
         node.facts().address
     );
-    Err(Failure::new("incomplete", message))
+    Err(Failure::new("no-retry", message))
 }
 
 #[cfg(test)]
@@ -70,7 +70,8 @@ mod tests {
         {
             let host = Scripted::new([("keyspaces", Reply::Json(keyspaces.parse()?))]);
             let end = repair(&host.node("UN"), history);
-            assert!(end.is_err_and(|failure| failure.message.contains("(a). Run no cleanup")));
+            assert!(end.is_err_and(|failure| failure.code == "no-retry"
+                && failure.message.contains("(a). Run no cleanup")));
         }
         Ok(())
     }

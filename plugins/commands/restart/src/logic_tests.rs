@@ -66,8 +66,24 @@ fn drains_stops_starts_and_waits() {
 }
 
 #[test]
+fn down_node_in_a_ring_change_is_left_alone() {
+    let live = serde_json::from_value(json!({"mode": "JOINING"})).unwrap();
+    let streaming = vec![("refresh n1", Reply::Node(NodeFacts { live, ..facts("DN") }))];
+    let replaced = vec![("refresh n1", no_answer()), ("topology", Reply::Node(facts("UJ")))];
+    for (state, calls) in [("DJ", vec![]), ("DL", vec![]), ("DN", streaming), ("DN", replaced)] {
+        let (host, own) = (Scripted::new(calls), NodeFacts { host_id: None, ..facts(state) });
+        let node = Node::new(host.clone(), own, host.node(state).context().clone());
+        assert_eq!(run(&node, &args([])).unwrap_err().code, "refused");
+        host.assert_finished();
+    }
+}
+
+#[test]
 fn down_node_skips_drain_and_tolerates_failed_stop() {
-    let host = checked([
+    let host = Scripted::new([
+        ("refresh n1", no_answer()),
+        ("topology", healthy()),
+        ("wait service-controllable", healthy()),
         ("shell service cassandra stop", exit(1, "not running\n")),
         ("refresh n1", no_answer()),
         ("shell service cassandra start", ok()),
@@ -285,8 +301,13 @@ fn node_is_started_if_a_failed_stop_ended_it() {
 fn denied_stop_shows_its_reason_and_names_sudo() {
     let said = "Failed to stop cassandra.service: Access denied\n\
                 See system logs and 'systemctl status cassandra.service' for details.\n";
-    let host =
-        checked([("shell service cassandra stop", exit(4, said)), ("refresh n1", drained())]);
+    let host = Scripted::new([
+        ("refresh n1", drained()),
+        ("topology", healthy()),
+        ("wait service-controllable", healthy()),
+        ("shell service cassandra stop", exit(4, said)),
+        ("refresh n1", drained()),
+    ]);
     let failure = run(&host.node("DN"), &args([])).unwrap_err();
     assert_eq!(
         failure.message,

@@ -1,12 +1,14 @@
 //! Keeps old copies of a leaving node's ranges from becoming live data again.
 use crate::transfers::TransferTable;
 use quorate_bootstrap::{BootstrapHost, has_unchecked_join};
-use quorate_membership::{MembershipHost, cleanup};
+use quorate_membership::{MembershipHost, cleanup, repair};
 use quorate_sdk::{Failure, Node, NodeFacts, Outcome};
 
 /// The age up to which the data of an aborted decommission counts as younger than any expired
 /// tombstone.
 const MAX_AGE_S: u64 = 3600;
+/// Cassandra's own replicated keyspaces.
+const SYSTEM: [&str; 3] = ["system_auth", "system_distributed", "system_traces"];
 
 /// Refuses the cleanup if the run's node, which stays, may lack writes that it would delete.
 pub fn check_receiver(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
@@ -35,8 +37,25 @@ pub fn clean_receiver(
             return Ok(Outcome::done("kept all data"));
         }
     }
+    let keyspaces = node.host().keyspaces()?;
+    let single = keyspaces.iter().filter(|it| it.replicas == 1).map(|it| it.name.as_str());
+    let kept = Vec::from_iter(single.filter(|name| !SYSTEM.contains(name)));
     cleanup::flush(node)?;
-    cleanup::run(node)
+    if kept.is_empty() {
+        return cleanup::run(node);
+    }
+    // After a join without a bootstrap, this node has the only copy, and nobody has consented yet.
+    node.warn(&format!(
+        "keyspaces with one replica ({}) are not cleaned up, because an old copy may be the only \
+         one. Deleted rows may return there, unless `quorate cleanup` has run since the last join \
+         or aborted decommission",
+        kept.join(", ")
+    ));
+    for keyspace in keyspaces.iter().filter(|keyspace| repair::covers(keyspace)) {
+        node.progress(&format!("cleaning up {}", keyspace.name));
+        cleanup::run_on(node, Some(&keyspace.name))?;
+    }
+    Ok(Outcome::done("cleaned up the keyspaces with several replicas"))
 }
 
 /// Refuses a retry long after a restart has aborted the decommission. The receivers have had no
@@ -57,7 +76,7 @@ pub fn check_retry(node: &Node<impl MembershipHost>) -> Result<(), Failure> {
          the nodes that have not left: it cleans up first",
         node.context().job
     );
-    Err(Failure::new("refused", message))
+    Err(Failure::new("no-retry", message))
 }
 
 #[cfg(test)]
@@ -71,9 +90,10 @@ mod tests {
 
     #[test]
     fn undoing_an_unchecked_join_keeps_old_copies() {
-        for (record, count) in [("checked no", 1), ("checked no\nchecked yes", 3), ("", 3)] {
+        for (record, count) in [("checked no", 1), ("checked no\nchecked yes", 4), ("", 4)] {
             let calls = [
                 ("peer-script n2 [] join 192.0.2.2", printed(record)),
+                ("keyspaces", Reply::Json(r#"[{"name": "a", "replicas": 3}]"#.parse().unwrap())),
                 ("nodetool flush", ok()),
                 ("nodetool cleanup -j 2", ok()),
             ];
@@ -83,6 +103,19 @@ mod tests {
             clean_receiver(&node, &[&all[1]]).unwrap();
             host.assert_finished();
         }
+    }
+
+    #[test]
+    fn keyspace_with_one_replica_keeps_old_copies() {
+        let keyspaces = r#"[{"name": "one", "replicas": 1}, {"name": "shop", "replicas": 3}]"#;
+        let host = Scripted::new([
+            ("keyspaces", Reply::Json(keyspaces.parse().unwrap())),
+            ("nodetool flush", ok()),
+            ("nodetool cleanup -j 2 shop", ok()),
+        ]);
+        clean_receiver(&host.node("UN"), &[]).unwrap();
+        assert!(host.lines()[0].contains("(one) are not cleaned up"));
+        host.assert_finished();
     }
 
     #[test]

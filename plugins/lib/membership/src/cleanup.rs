@@ -70,14 +70,29 @@ pub fn keyspace(node: &Node<impl Host + Nodetool>, name: Option<&str>) -> Result
 /// The cleanup fails, or the ring changes.
 pub fn run(node: &Node<impl Host + Nodetool + Script>) -> Result<Outcome, Failure> {
     node.progress("cleaning up");
+    run_on(node, None).map(|()| Outcome::done("cleaned up"))
+}
+
+/// Like [`run`], for one keyspace or all.
+///
+/// # Errors
+/// Those of [`run`].
+pub fn run_on(
+    node: &Node<impl Host + Nodetool + Script>,
+    name: Option<&str>,
+) -> Result<(), Failure> {
     let first_safe = Release::parse("4.1.1")?;
     if Release::of(node.facts()).is_ok_and(|release| release >= first_safe) {
-        keyspace(node, None)?;
+        keyspace(node, name)
     } else {
         let call = node.script(SCRIPT.replace(". ./shared/common.sh", COMMON), [NODETOOL_CALL]);
-        finish(call.titled("cleanup").env("KEYSPACE", "").env("TABLE", "").env("JOBS", JOBS))?;
+        finish(
+            call.titled("cleanup")
+                .env("KEYSPACE", name.unwrap_or_default())
+                .env("TABLE", "")
+                .env("JOBS", JOBS),
+        )
     }
-    Ok(Outcome::done("cleaned up"))
 }
 
 fn finish(call: Call<'_>) -> Result<(), Failure> {

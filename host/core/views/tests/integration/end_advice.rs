@@ -59,6 +59,13 @@ fn failure_that_no_retry_fixes_advises_only_a_new_job() {
 }
 
 #[test]
+fn failure_with_its_own_way_out_offers_no_retry_or_skip() {
+    let view = failed_with("no-retry", "cancel the job,\nand add the host again");
+    let line = end_line(&view, view.job.end());
+    assert!(line.ends_with("job, and add the host again") && !line.contains("continue"), "{line}");
+}
+
+#[test]
 fn other_refusal_offers_retry_and_new_job() {
     let view = failed_with("refused", "auto repair is enabled");
     let line = end_line(&view, view.job.end());
