@@ -35,7 +35,7 @@ export async function growsFromAFileAndShrinksAfterConsent() {
   await planAndRun(page);
   await see(page, "#job-notices", "The ring is unchanged");
   await page.getByRole("button", { name: "Continue…" }).click();
-  await see(page, ":popover-open", "Stage leave is irreversible");
+  await see(page, ":popover-open", "Stage cleanup is irreversible");
   assert.deepEqual(await violations(page), []);
   await page.getByRole("dialog").getByRole("button", { name: "Continue" }).click();
   await see(page, "main", STREAMING);

@@ -53,6 +53,7 @@ async fn stalled_removal_is_followed_and_never_forced() {
     let words = ["removenode", &env.sim.host_id(3)];
     let mut by_hand = env.command_as(&nodetool, &words).spawn().unwrap();
     env.wait_until(|sim| sim.is_stalled(3)).await;
+    env.expect_line("restart --host @3", 1, "the node is being removed").await;
     let mut job = env.spawn_line(&format!("{REMOVE} --stall-after 1s"));
     job.wait_for_line("stalled at ").await;
     assert_eq!(env.sim.ring_state(3), RingState::Removing(1));
@@ -86,6 +87,7 @@ async fn refuses_full_disk() {
     env.fill_data_disks();
     env.expect_line(REMOVE, 1, "not enough disk space: 1.0 KiB free").await;
     env.expect_line("remove-node --node @3 --disk-margin 0", 4, "@3 can be removed").await;
+    assert_eq!(env.nodetool_counts("cleanup"), [0; 3]);
     assert!(!env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
     assert_eq!(env.nodetool_counts("removenode"), [0; 3]);
     env.shutdown().await;

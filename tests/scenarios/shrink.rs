@@ -36,11 +36,14 @@ async fn refusals_name_keyspace_rack_and_disk() {
     let env = TestEnv::from_spec(spec).await;
     env.run_cli(&["decommission"]).await.code(2).assert_stderr("did you mean `shrink`?");
     let factor = "keyspace shop has replication factor 3 in dc1, but 2 nodes would be left";
-    env.expect_line("shrink --node @2 --node @3", 3, factor).await;
+    env.expect_line("shrink --node @2 --node @3", 3, factor).await.assert_stderr("repair again");
     env.expect_line("shrink --node @1", 3, "keyspace shop has more replicas than racks").await;
-    env.expect_line("shrink --node @3", 4, "if you stop here: The ring is unchanged").await;
+    let asked =
+        env.expect_line("shrink --node @3", 4, "if you stop here: The ring is unchanged").await;
+    asked.assert_stdout("--yes-through cleanup");
+    assert_eq!(env.nodetool_counts("cleanup"), [0; 3]);
     env.fill_data_disks();
-    let continued = env.run_cli(&["continue", "last", "--yes-through", "leave"]).await;
+    let continued = env.run_cli(&["continue", "last", "--yes-through", "cleanup"]).await;
     continued.code(1).assert_stdout("not enough disk space: 1.0 KiB free");
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
 }
@@ -80,13 +83,15 @@ async fn node_killed_while_streaming_has_not_left() {
     let job = env.spawn_line("shrink --node @2 --wipe --yes-through leave");
     env.wait_until(|sim| sim.is_stalled(2)).await;
     env.sim.kill(2);
-    job.finish().await.code(1).assert_stdout("Cassandra stopped before the decommission finished");
+    let failed = job.finish().await.code(1);
+    let job = failed.job_id();
+    failed.assert_stdout("Cassandra stopped before the decommission finished");
     assert!(env.order_rows() == rows && env.sim.is_service_enabled(2));
     env.sim.resume_streams(2);
-    env.sim.start_node(2);
-    env.wait_until(|sim| sim.serves_clients(2)).await;
+    env.wait_until(|sim| [0, 1, 3].map(|node| sim.observed_up(node, 2)) == [Some(false); 3]).await;
+    env.expect_line("restart --host @2", 0, "1 node done").await;
     env.sim.write_rows();
-    let retry = env.run_cli(&["continue", "last", "--retry-failed"]).await.code(0);
+    let retry = env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
     env.shutdown_with_ring(&[0, 1, 3]).await;
     retry.assert_stdout("cleared system.transferred_ranges");
 }

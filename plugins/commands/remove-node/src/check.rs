@@ -1,6 +1,6 @@
 //! The stage `check`. The host checks replication factors and racks.
-use crate::remove;
-use quorate_membership::{MembershipHost, disk, gossip, nodes};
+use crate::{receivers::check_join, remove};
+use quorate_membership::{MembershipHost, cleanup, disk, gossip, nodes};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, Select};
 
 /// Returns the nodes that may receive the dead node's data.
@@ -8,17 +8,13 @@ fn receivers<'a>(all: &'a [NodeFacts], dead: &NodeFacts) -> Vec<&'a NodeFacts> {
     all.iter().filter(|it| nodes::is_normal(it) && it.data_center == dead.data_center).collect()
 }
 
-/// Selects the nodes whose disks are checked, or else the coordinator alone.
-pub(crate) fn select(all: &[NodeFacts], dead: &NodeFacts, disk_margin: u32) -> Select {
+/// Selects the receivers, or else the coordinator alone.
+pub(crate) fn select(all: &[NodeFacts], dead: &NodeFacts) -> Select {
     let receivers = receivers(all, dead);
-    if disk_margin == 0 || receivers.is_empty() {
-        nodes::coordinator(all, dead)
-    } else {
-        nodes::select(receivers)
-    }
+    if receivers.is_empty() { nodes::coordinator(all, dead) } else { nodes::select(receivers) }
 }
 
-/// Checks the node's disk. One node of the stage also checks the dead machine.
+/// Checks the node's join and its disk. One node of the stage also checks the dead machine.
 pub(crate) fn run(
     node: &Node<impl MembershipHost>,
     args: &Args,
@@ -27,9 +23,20 @@ pub(crate) fn run(
     disk_margin: u32,
 ) -> Result<Outcome, Failure> {
     let receivers = receivers(all, dead);
-    let checks_disk = disk_margin > 0 && nodes::contains(&receivers, node.facts());
+    let is_receiver = nodes::contains(&receivers, node.facts());
+    let checks_disk = disk_margin > 0 && is_receiver;
+    let checks_dead = !is_receiver || receivers[0].key == node.facts().key;
+    if is_receiver && cleanup::departure_stage(args, all, &[dead])?.is_some() {
+        check_join(node, node.facts())?;
+        if checks_dead {
+            check_join(node, dead)?;
+        }
+    }
+    if !checks_disk && !checks_dead {
+        return Ok(Outcome::done("found no problem"));
+    }
     let mut findings = Vec::new();
-    let state = if !checks_disk || receivers[0].key == node.facts().key {
+    let state = if checks_dead {
         findings.push(format!("{} can be removed", dead.address));
         remove::check(node, args, all, dead)?
     } else {

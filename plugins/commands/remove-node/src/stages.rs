@@ -40,7 +40,7 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// Plans the stages `check`, `cleanup`, `seeds`, `block-old`, `remove` and `repair`.
+/// Plans the stages `check`, `seeds`, `cleanup`, `block-old`, `remove` and `repair`.
 ///
 /// # Errors
 /// The arguments are invalid, or the node is up.
@@ -59,21 +59,21 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let dead = (!all.is_empty()).then(|| dead_node(all, &options.node)).transpose()?;
     let coordinator = dead.map_or(nodes::select([]), |dead| nodes::coordinator(all, dead));
     let mut stages = vec![Stage {
-        select: dead
-            .map_or(nodes::select([]), |dead| check::select(all, dead, options.disk_margin)),
+        select: dead.map_or(nodes::select([]), |dead| check::select(all, dead)),
         if_stopped: Some("Nothing was changed.".into()),
         ..Stage::at_once("check", "Check free disk space, and that the node is really dead")
     }];
-    stages.extend(cleanup::departure_stage(&args, all, dead.as_slice())?);
     stages.extend(seeds::removal_stage(&args, all, dead.as_slice())?);
-    stages.push(Stage {
+    let block = Stage {
         no_way_back: Some(format!(
             "the removal follows at once. {} must never start with its old data again, and writes \
              that only it has are lost",
             text::addresses(dead.as_slice())
         )),
         ..start_block::stage(dead)
-    });
+    };
+    let cleanup = cleanup::departure_stage(&args, all, dead.as_slice())?;
+    stages.extend(cleanup::with_one_consent(cleanup, block, receivers::KEEP_COPIES));
     stages.push(Stage {
         select: coordinator,
         notes: Vec::from_iter(
@@ -135,7 +135,7 @@ pub fn run<H: MembershipHost + SegmentHost>(
     let all = node.host().topology()?.nodes;
     let dead = nodes::resolve(&all, "node", &options.node)?;
     match stage {
-        cleanup::STAGE => receivers::clean(node, args, &all),
+        cleanup::STAGE => receivers::clean(node, args),
         "seeds" => seeds::run_removal(node, args, &all, &[dead]),
         start_block::STAGE => start_block::block_dead(node, args),
         "remove" => {

@@ -41,7 +41,7 @@ fn coordinator_is_in_the_same_data_center() {
     let stages = plan(json!({"node": "id2"})).unwrap();
     assert!(stages.iter().all(|stage| stage.if_stopped.is_some()));
     let keys = Vec::from_iter(stages.into_iter().map(|it| it.select.keys.unwrap().join(" ")));
-    assert_eq!(keys, ["n3", "n3", "n1 n3", "n2", "n3", "n1 n3"]);
+    assert_eq!(keys, ["n3", "n1 n3", "n3", "n2", "n3", "n1 n3"]);
 }
 
 #[test]
@@ -114,15 +114,45 @@ fn plan_warns_of_stale_reads_and_checks_the_pace() {
 fn cleanup_spares_last_copies_and_streamed_data() {
     let keyspaces = [("one", 1), ("lost", 2), ("shop", 3)]
         .map(|(name, replicas)| json!({"name": name, "replicas": replicas}));
-    let host = Scripted::new([
-        ("keyspaces", Reply::Json(json!(keyspaces))),
-        ("nodetool flush", ok()),
-        ("nodetool cleanup -j 2 shop", ok()),
-    ]);
-    let args = args([("accept-loss", json!(["lost"]))]);
-    let clean = |dead| crate::receivers::clean(&host.node("UN"), &args, &ring(&["UN", dead]));
-    assert!(clean("DL").is_err() && clean("DN").is_ok());
-    host.assert_finished();
+    for (change, count) in [("", 4), ("= 192.0.2.9 is UJ", 3)] {
+        let calls = [
+            ("keyspaces", Reply::Json(json!(keyspaces))),
+            ("nodetool flush", ok()),
+            ("script [] changing {quorate:nodetool}", printed(change)),
+            ("nodetool cleanup -j 2 shop", ok()),
+        ];
+        let host = Scripted::new(calls[..count].to_vec());
+        let args = args([("accept-loss", json!(["lost"]))]);
+        assert_eq!(crate::receivers::clean(&host.node("UN"), &args).is_ok(), change.is_empty());
+        host.assert_finished();
+    }
+}
+
+#[test]
+fn one_consent_precedes_every_deletion() {
+    for (no_cleanup, name) in [(false, "cleanup"), (true, "block-old")] {
+        let mut stages = plan(json!({"node": "id2", "no-cleanup": no_cleanup})).unwrap();
+        assert_eq!(stages[2].name, name);
+        assert!(stages[2].no_way_back.take().unwrap().contains("192.0.2.2 must never start"));
+        assert!(stages.iter().all(|stage| stage.no_way_back.is_none()));
+    }
+}
+
+#[test]
+fn unchecked_join_rules_out_the_cleanup() {
+    let check = |no_cleanup: bool, calls: &[Call]| {
+        let (host, all) = (Scripted::new(calls.to_vec()), ring(&["UN", "DN"]));
+        let args = args([("no-cleanup", no_cleanup.into())]);
+        let end = crate::check::run(&host.node("UN"), &args, &all, &all[1], 0);
+        host.assert_finished();
+        end.map_err(|failure| failure.message)
+    };
+    let (own, dead) = ("peer-script n1 [] join 192.0.2.1", "peer-script n2 [] join 192.0.2.2");
+    let unchecked = || printed("checked no");
+    assert!(check(false, &[(own, unchecked())]).unwrap_err().ends_with("--no-cleanup"));
+    assert!(check(false, &[(own, ok()), (dead, unchecked())]).unwrap_err().contains("192.0.2.2"));
+    check(false, &[(own, ok()), (dead, exit(1, "")), gossip("NORMAL"), stopped()]).unwrap();
+    check(true, &[gossip("NORMAL"), stopped()]).unwrap();
 }
 
 #[test]

@@ -49,7 +49,7 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// Plans `check`, `cleanup`, `seeds`, `leave` and `stop`, between those of `--delete-machines`.
+/// Plans `check`, `seeds`, `cleanup`, `leave` and `stop`, between those of `--delete-machines`.
 ///
 /// # Errors
 /// The arguments are invalid, or a node is down.
@@ -86,16 +86,14 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ),
         ..Stage::new("leave", "Run nodetool decommission, and wait until other nodes show LEFT")
     };
-    let stages = [
-        machines::find_stage(&args, &leavers)?,
-        Some(check),
-        cleanup,
-        seeds::removal_stage(&args, &context.nodes, &leavers)?,
-        Some(leave),
-        Some(departure::stop_stage(&args, &leavers)?),
-        machines::delete_stage(&args, &leavers)?,
-    ];
-    Ok(PlanDocument { stages: stages.into_iter().flatten().collect() })
+    let advice = "run `quorate repair` first";
+    let mut stages = Vec::from_iter(machines::find_stage(&args, &leavers)?);
+    stages.push(check);
+    stages.extend(seeds::removal_stage(&args, &context.nodes, &leavers)?);
+    stages.extend(cleanup::with_one_consent(cleanup, leave, advice));
+    stages.push(departure::stop_stage(&args, &leavers)?);
+    stages.extend(machines::delete_stage(&args, &leavers)?);
+    Ok(PlanDocument { stages })
 }
 
 /// Finds the nodes of `--node`. Returns none if the ring has not been read yet.

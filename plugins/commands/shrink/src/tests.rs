@@ -20,6 +20,22 @@ fn unfinished_decommission_is_planned_first() {
     assert!(plan(&["n5"]).unwrap_err().message.ends_with("`quorate remove-node`"));
 }
 
+/// Consent to `seeds` must not cover the departure, so that stage comes first.
+#[test]
+fn one_consent_precedes_every_deletion() {
+    for (no_cleanup, name) in [(false, "cleanup"), (true, "leave")] {
+        let given = json!({"node": ["n1"], "disk-margin": 100, "no-cleanup": no_cleanup});
+        let arguments = serde_json::from_value(given).unwrap();
+        let mut stages =
+            plan(&PlanContext { arguments, ..plan_context(&["UN"; 2]) }).unwrap().stages;
+        let text = stages[2].no_way_back.take().unwrap();
+        assert_eq!([&stages[1].name, &stages[2].name], ["seeds", name]);
+        assert!(stages.iter().all(|stage| stage.no_way_back.is_none()));
+        assert!(text.ends_with("192.0.2.1 can only join again without any data"), "{text}");
+        assert_eq!(text.contains("run `quorate repair` first"), !no_cleanup);
+    }
+}
+
 #[test]
 fn disk_must_hold_load_of_local_leavers() {
     let nodes = ring(&["UN", "UN", "UN", "UN far"]);

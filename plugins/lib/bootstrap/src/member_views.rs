@@ -9,7 +9,7 @@ use crate::{
 };
 use quorate_lifecycle::Paths;
 use quorate_membership::{endpoint::Endpoint, nodes};
-use quorate_sdk::{Args, Failure, Node, NodeFacts};
+use quorate_sdk::{Args, Failure, Host, Node, NodeFacts, PeerScript};
 
 /// Each member takes two of the run's 10,000 calls.
 const MAX_MEMBERS: usize = 1000;
@@ -80,7 +80,7 @@ fn read_member(
 /// # Errors
 /// The member cannot be reached.
 pub fn has_unchecked_join(
-    node: &Node<impl BootstrapHost>,
+    node: &Node<impl Host + PeerScript>,
     member: &NodeFacts,
 ) -> Result<bool, Failure> {
     let report = probe_peer(node, &member.key, &["join", &member.address])?;

@@ -1,7 +1,7 @@
 //! Keeps old copies of a leaving node's ranges from becoming live data again.
 use crate::transfers::TransferTable;
 use quorate_bootstrap::{BootstrapHost, has_unchecked_join};
-use quorate_membership::{MembershipHost, cleanup, repair};
+use quorate_membership::{MembershipHost, cleanup};
 use quorate_sdk::{Failure, Node, NodeFacts, Outcome};
 
 /// The age up to which the data of an aborted decommission counts as younger than any expired
@@ -41,19 +41,17 @@ pub fn clean_receiver(
     let single = keyspaces.iter().filter(|it| it.replicas == 1).map(|it| it.name.as_str());
     let kept = Vec::from_iter(single.filter(|name| !SYSTEM.contains(name)));
     cleanup::flush(node)?;
-    if kept.is_empty() {
-        return cleanup::run(node);
+    if !kept.is_empty() {
+        node.warn(&format!(
+            "keyspaces with one replica ({}) are not cleaned up, because an old copy may be the \
+             only one. Deleted rows may return there, unless `quorate cleanup` has run since the \
+             last join or aborted decommission",
+            kept.join(", ")
+        ));
     }
-    // After a join without a bootstrap, this node has the only copy, and nobody has consented yet.
-    node.warn(&format!(
-        "keyspaces with one replica ({}) are not cleaned up, because an old copy may be the only \
-         one. Deleted rows may return there, unless `quorate cleanup` has run since the last join \
-         or aborted decommission",
-        kept.join(", ")
-    ));
-    for keyspace in keyspaces.iter().filter(|keyspace| repair::covers(keyspace)) {
-        node.progress(&format!("cleaning up {}", keyspace.name));
-        cleanup::run_on(node, Some(&keyspace.name))?;
+    for name in cleanup::departure_calls(&keyspaces, &[]) {
+        node.progress(&format!("cleaning up {}", name.unwrap_or("all keyspaces")));
+        cleanup::run_on(node, name)?;
     }
     Ok(Outcome::done("cleaned up the keyspaces with several replicas"))
 }

@@ -2,11 +2,11 @@
 //!
 //! Such data gets no deletes. If its range comes back after the tombstones have expired, so do the
 //! deleted rows. A cleanup therefore also precedes the departure of a node.
-use crate::nodes;
+use crate::{nodes, repair};
 use quorate_lifecycle::Release;
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Call, Failure, Host, NODETOOL_CALL, Node, NodeFacts, Nodetool,
-    OnLost, Outcome, Script, Stage, argument,
+    Args, Argument, ArgumentKind, Call, Failure, Host, Keyspace, NODETOOL_CALL, Node, NodeFacts,
+    Nodetool, OnLost, Outcome, Script, Stage, argument,
 };
 
 const SCRIPT: &str = include_str!("../../../scripts/cleanup.sh");
@@ -43,6 +43,31 @@ pub fn departure_stage(
         if_stopped: Some("The ring is unchanged.".into()),
         ..Stage::at_once(STAGE, "Remove data of former ranges, so that no deleted row returns")
     }))
+}
+
+/// Makes a departure ask for consent once: before its cleanup if it has one, and else before
+/// `next`. `advice` is for a cluster whose old copies may still be needed.
+pub fn with_one_consent(cleanup: Option<Stage>, mut next: Stage, advice: &str) -> Vec<Stage> {
+    let Some(cleanup) = cleanup else { return vec![next] };
+    let no_way_back = Some(format!(
+        "the other nodes delete their data of ranges that they no longer own. That data may still \
+         be needed if a replication factor was lowered, or a node joined without a complete \
+         bootstrap, and no repair has run since. In that case, {advice}. The job does not ask \
+         again: {}",
+        next.no_way_back.take().unwrap_or_default()
+    ));
+    vec![Stage { no_way_back, ..cleanup }, next]
+}
+
+/// Returns the keyspace of each cleanup before a departure; `None` stands for all. It leaves out
+/// `spared` and the keyspaces with one replica, in which an old copy may be the only one.
+pub fn departure_calls<'a>(all: &'a [Keyspace], spared: &[String]) -> Vec<Option<&'a str>> {
+    let is_cleaned = |it: &Keyspace| repair::covers(it) && !spared.contains(&it.name);
+    if all.iter().all(|it| is_cleaned(it) || repair::EXPENDABLE.contains(&it.name.as_str())) {
+        return vec![None];
+    }
+    // nodetool takes one keyspace or all.
+    all.iter().filter(|it| is_cleaned(it)).map(|it| Some(it.name.as_str())).collect()
 }
 
 /// Flushes all tables. A cleanup leaves memtables as they are, and a quiet one can be weeks old.
@@ -121,6 +146,16 @@ mod tests {
         };
         assert_eq!(keys("UN", false).unwrap(), ["n2", "n3"]);
         assert_eq!([keys("UN", true), keys("UL", false), keys("DL", false)], [None, None, None]);
+    }
+
+    #[test]
+    fn sole_copy_of_the_roles_is_never_cleaned() {
+        for (replicas, expected) in [(1, Some("shop")), (3, None)] {
+            let all = [("system_auth", replicas), ("system_traces", 1), ("shop", 3)]
+                .map(|(name, replicas)| serde_json::json!({"name": name, "replicas": replicas}))
+                .map(|keyspace| serde_json::from_value(keyspace).unwrap());
+            assert_eq!(departure_calls(&all, &[]), [expected]);
+        }
     }
 
     #[test]

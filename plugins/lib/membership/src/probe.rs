@@ -81,6 +81,14 @@ pub fn locked_directories<H: Host + Script>(
     local(node, "checking the directories", &words)
 }
 
+/// Returns `ADDRESS is STATE` for a node that the run's node sees joining, leaving or moving now.
+///
+/// # Errors
+/// nodetool fails.
+pub fn ring_change<H: Host + Script>(node: &Node<H>) -> Result<Option<String>, Failure> {
+    Ok(local(node, "nodetool status", &["changing", NODETOOL_CALL])?.pop())
+}
+
 /// Returns the status of the removal that `peer` coordinates, or `None` if there is none.
 ///
 /// # Errors
@@ -177,8 +185,14 @@ mod tests {
     }
 
     #[test]
+    fn dead_node_is_no_ring_change() {
+        let changing = |rows| run(&["changing"], &format!("echo 'UN  a\n{rows}'")).unwrap();
+        assert_eq!(["DN  b", "UJ  b\nDL  c"].map(changing), ["", "= b is UJ\n"]);
+    }
+
+    #[test]
     fn unreadable_output_is_not_an_answer() {
-        for step in [&["gossip", "127.0.0.1"][..], &["mode"], &["removal"]] {
+        for step in [&["gossip", "127.0.0.1"][..], &["mode"], &["removal"], &["changing"]] {
             assert_eq!(run(step, "echo hi").unwrap_err(), "unexpected output of nodetool: hi\n");
             assert_eq!(run(step, "echo 'error: no\n at x'; exit 2").unwrap_err(), "error: no\n");
         }

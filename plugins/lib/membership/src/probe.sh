@@ -3,6 +3,7 @@
 #   mode NODETOOL...                 the mode of netstats, or "stopped"; first "process" if
 #                                    a JVM runs without JMX
 #   removal NODETOOL...              the status of removenode
+#   changing NODETOOL...             "ADDRESS is STATE" for one node that joins, leaves or moves
 #   resolve NAME...                  NAME ADDRESS, for each address of a name
 #   free DIRECTORY...                free KiB, once for each file system
 #   data-setting YAML                the lines of data_file_directories, without comments
@@ -78,6 +79,13 @@ mode)
 removal)
     output=$("$@" removenode status 2>&1)
     printf '%s\n' "$output" | sed -n 's/^RemovalStatus: /= /p' | cut -c 1-300 | grep . || fail_with_output
+    ;;
+changing)
+    output=$("$@" status 2>&1) || fail_with_output
+    printf '%s\n' "$output" | awk '
+        /^[UD?][NJLM] / { is_status = 1 }
+        /^[UD?][JLM] / && !found++ { print "= " $2 " is " $1 }
+        END { exit !is_status }' || fail_with_output
     ;;
 resolve)
     command -v getent >/dev/null || {

@@ -9,6 +9,9 @@ use quorate_sdk::{
 /// The result of [`all_keyspaces`] if no keyspace was left out.
 pub const REPAIRED: &str = "repaired";
 
+/// The keyspaces that hold only traces and repair history.
+pub(crate) const EXPENDABLE: [&str; 2] = ["system_traces", "system_distributed"];
+
 /// Fails if a repair runs on the node, since a change of its ranges would break that repair.
 pub fn require_none(node: &Node<impl Host>) -> Result<(), Failure> {
     let waited = node.wait(Condition::NoRepair {}, Some(0)).map(drop);
@@ -25,7 +28,7 @@ pub fn keyspaces(host: &impl Replicas) -> Result<Vec<String>, Failure> {
 
 /// Returns `true` for the keyspaces of [`keyspaces`].
 pub fn covers(keyspace: &Keyspace) -> bool {
-    keyspace.replicas > 1 && !["system_traces", "system_distributed"].contains(&&*keyspace.name)
+    keyspace.replicas > 1 && !EXPENDABLE.contains(&&*keyspace.name)
 }
 
 /// Returns those of `members` that are down and share a range of `query` with the run's node.

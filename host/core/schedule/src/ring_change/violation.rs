@@ -166,7 +166,9 @@ impl ChangeViolation {
                 let nodes = if *nodes_left == 1 { "node" } else { "nodes" };
                 let fix = match is_dead {
                     true => format!("replace the node, or add --accept-fewer-replicas {keyspace}"),
-                    false => "add a node, or lower the factor first".into(),
+                    false => "add a node, or run `quorate repair`, lower the factor, and repair \
+                              again"
+                        .into(),
                 };
                 format!(
                     "keyspace {keyspace} has replication factor {factor}{place}, but {nodes_left} \
