@@ -6,6 +6,7 @@ use super::{
     call_error,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
+    removal_check::require_not_removed,
     run_config::NodeRunConfig,
     stopped_error,
 };
@@ -177,6 +178,7 @@ impl ConditionWaiter {
         let started_at = clock.now();
         if matches!(condition, Condition::ServiceControllable {}) {
             self.check_service().await?;
+            require_not_removed(&self.access).await?;
         }
         while let Err(why) = self.check_condition(condition).await {
             if clock.now().saturating_sub(started_at) >= limit_ms {

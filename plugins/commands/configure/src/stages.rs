@@ -107,6 +107,9 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     let mut change = FileChangeSet::new(node, drafts)?;
     // An earlier attempt may have stopped the node, and have left no marker.
     change.needs_restart |= !is_check && node.context().attempt > 1 && !node.facts().is_up();
+    if change.needs_restart {
+        quorate_service::check_may_start(node)?;
+    }
     match (is_check, change.needs_restart) {
         (true, true) => {
             request.service.check(node)?;

@@ -5,7 +5,7 @@ use quorate_sdk::{
     Args, Call, Condition, Failure, FileFacts, Files, Healthy, Host, Node, NodeFactsExt, Nodetool,
     Outcome, STAYS_OUT, Script, Shell, WriteOptions,
 };
-use quorate_service::{Service, drain};
+use quorate_service::{Service, check_may_start, drain};
 
 const STOPPED_MESSAGE: &str = "Cassandra stays stopped until you run flatten again";
 
@@ -20,7 +20,8 @@ pub fn run<H: Host + Nodetool + Script + Shell + Files>(
     let stage = node.context().stage.as_str();
     // A retry that cannot even inspect the node must not clear the last attempt's verdict.
     let is_retry = stage == "flatten" && node.context().attempt > 1;
-    let flatten = NodeFlatten::read(node, args)
+    let flatten = check_may_start(node)
+        .and_then(|()| NodeFlatten::read(node, args))
         .map_err(|failure| if is_retry { stays_out(failure) } else { failure })?;
     match stage {
         _ if flatten.layout.is_flat() && flatten.recorded_identity.is_empty() => {

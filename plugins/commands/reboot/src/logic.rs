@@ -5,7 +5,7 @@ use quorate_sdk::{
     Args, Argument, ArgumentKind, Failure, Healthy, Host, Impact, Manifest, Node, NodeFactsExt,
     Nodetool, OnLost, Outcome, PlanContext, PlanDocument, Script, Shell, WaitResult, argument,
 };
-use quorate_service::{Service, split};
+use quorate_service::{Service, check_may_start, split};
 
 const DEFAULT_REBOOT_COMMAND: &str = "systemctl reboot";
 /// The first pause between probes of a machine that isn't ready. It doubles up to the maximum.
@@ -82,6 +82,7 @@ pub fn run<H: Host + Nodetool + Shell + Script>(
 ) -> Result<Outcome, Failure> {
     let service = Service::read(args)?;
     let reboot = reboot_command(args)?;
+    check_may_start(node)?;
     let is_up = node.facts().is_up();
     node.progress("checking that the machine can be rebooted");
     let mut before = MachineState::probe(node, &reboot)?;

@@ -83,6 +83,8 @@ fn failed_precheck_leaves_cassandra_running() {
 #[test]
 fn reboots_even_if_cassandra_is_down() {
     let host = Scripted::new([
+        ("refresh n1", unreachable_machine()),
+        ("topology", healthy()),
         ("script [] sudo reboot", machine("b1", true)),
         ("wait service-controllable", healthy()),
         ("shell svc stop", exit(1, "not running")),
@@ -242,6 +244,8 @@ fn manual_mount_is_reported_before_the_stop() {
 #[test]
 fn refused_reboot_leaves_down_node_down() {
     let host = Scripted::new([
+        ("refresh n1", unreachable_machine()),
+        ("topology", healthy()),
         (CHECKS, machine("b1", false)),
         ("wait service-controllable", healthy()),
         ("shell service cassandra stop", ok()),
@@ -256,8 +260,15 @@ fn refused_reboot_leaves_down_node_down() {
 }
 
 #[test]
+fn unfinished_join_is_not_rebooted() {
+    assert_eq!(run(&Scripted::new([]).node("DJ"), &args([])).unwrap_err().code, "refused");
+}
+
+#[test]
 fn down_node_waits_for_fstab_mounts() {
     let host = Scripted::new([
+        ("refresh n1", unreachable_machine()),
+        ("topology", healthy()),
         (CHECKS, machine("b1", false)),
         ("wait service-controllable", healthy()),
         ("shell service cassandra stop", ok()),

@@ -70,12 +70,27 @@ fn down_node_in_a_ring_change_is_left_alone() {
     let live = serde_json::from_value(json!({"mode": "JOINING"})).unwrap();
     let streaming = vec![("refresh n1", Reply::Node(NodeFacts { live, ..facts("DN") }))];
     let replaced = vec![("refresh n1", no_answer()), ("topology", Reply::Node(facts("UJ")))];
-    for (state, calls) in [("DJ", vec![]), ("DL", vec![]), ("DN", streaming), ("DN", replaced)] {
+    let refusal = Reply::Error(CallError::new("refused", "the node is being removed"));
+    let removed = vec![("wait service-controllable", refusal)];
+    for (state, calls) in [("DJ", vec![]), ("DL", removed), ("DN", streaming), ("DN", replaced)] {
         let (host, own) = (Scripted::new(calls), NodeFacts { host_id: None, ..facts(state) });
         let node = Node::new(host.clone(), own, host.node(state).context().clone());
         assert_eq!(run(&node, &args([])).unwrap_err().code, "refused");
         host.assert_finished();
     }
+}
+
+#[test]
+fn node_that_died_in_its_decommission_is_started() {
+    let host = checked([
+        ("wait service-controllable", healthy()),
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", Reply::Node(facts("DL"))),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", healthy()),
+    ]);
+    run(&host.node("DL"), &args([])).unwrap();
+    host.assert_finished();
 }
 
 #[test]

@@ -13,7 +13,7 @@ use quorate_sdk::{
     Args, Arguments, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext,
     PlanDocument, Stage,
 };
-use quorate_service::Service;
+use quorate_service::{Service, check_may_start};
 
 /// Returns the manifest of `scrub`.
 pub fn manifest() -> Manifest {
@@ -107,6 +107,12 @@ pub fn run<H: BootstrapHost + SegmentHost>(
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let options = ScrubOptions::checked(args)?;
+    if matches!(options.mode()?, ScrubMode::Offline | ScrubMode::Delete) {
+        check_may_start(node).map_err(|failure| match node.context().stage.as_str() {
+            "check" => failure,
+            _ => quorate_bootstrap::keep_out_on_retry(node, failure),
+        })?;
+    }
     match (options.mode()?, node.context().stage.as_str()) {
         (ScrubMode::Online, _) => rewrite::online(node, &options),
         (ScrubMode::Offline, "check") => {

@@ -8,8 +8,8 @@ use crate::{
 use quorate_lifecycle::Release;
 use quorate_repair::embedded;
 use quorate_sdk::{
-    Args, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext, PlanDocument, Select,
-    Stage,
+    Args, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext, PlanDocument,
+    STAYS_OUT, Select, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -72,7 +72,13 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// The step that failed, and in which state the node is left.
 pub fn run<H: UpgradeHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let options = &UpgradeOptions::read(args)?;
-    match node.context().stage.as_str() {
+    let stage = node.context().stage.as_str();
+    quorate_service::check_may_start(node).map_err(|failure| match stage {
+        // An earlier attempt may have put the snapshot back.
+        "back" if node.context().attempt > 1 => Failure { code: STAYS_OUT.into(), ..failure },
+        _ => failure,
+    })?;
+    match stage {
         "check" if options.back => rollback::check(node, options),
         "check" => prepare::check(node, options),
         "fetch" => prepare::fetch(node, options),

@@ -2,7 +2,10 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod start_check;
+
 pub use quorate_sdk::words::split;
+pub use start_check::check_may_start;
 
 use quorate_sdk::{
     Args, Argument, Condition, Failure, Finished, Host, Node, NodeFacts, NodeFactsExt, Nodetool,
@@ -64,6 +67,8 @@ impl Service {
         match node.host().wait(&Condition::ServiceControllable {}, None) {
             Ok(_) => Ok(()),
             Err(error) if error.code == REFUSED => Err(error.into()),
+            // A node that must not start may still be stopped: see `check_may_start`.
+            Err(error) if error.code == "refused" => Ok(()),
             Err(error) if error.code == "invalid" => {
                 node.warn("this quorate is too old to check the service before it is stopped");
                 Ok(())

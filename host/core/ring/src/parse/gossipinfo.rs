@@ -31,6 +31,8 @@ pub struct GossipEndpoint {
     pub rpc_address: Option<Address>,
     /// The process has opened its CQL port, and has not begun to shut down.
     pub is_rpc_ready: bool,
+    /// The node has left the ring, or `removenode` is taking it out.
+    pub is_removed: bool,
 }
 
 const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which reports \
@@ -95,6 +97,10 @@ fn states(lines: &mut LineReader<'_>) -> Result<GossipEndpoint, ParseError> {
             "RELEASE_VERSION" => found.release = Some(value.into()),
             "SCHEMA" => found.schema = Some(value.into()),
             "RPC_READY" => found.is_rpc_ready = value == "true",
+            "STATUS" | "STATUS_WITH_PORT" => {
+                let status = value.split(',').next();
+                found.is_removed |= matches!(status, Some("removing" | "removed" | "LEFT"));
+            }
             "HOST_ID" => {
                 found.host_id = Some(address::host_id(value).ok_or_else(|| wrong("a UUID"))?);
             }
@@ -119,6 +125,16 @@ mod tests {
 
     fn one(states: &str) -> String {
         format!("  generation:17\n  heartbeat:3\n{states}  TOKENS:26:<hidden>\n")
+    }
+
+    #[test]
+    fn unfinished_decommission_is_no_removal() {
+        let is_removed = |state: &str| {
+            let text = format!("/10.0.0.1\n{}\n", one(&format!("  {state},5\n")));
+            gossipinfo(&text).unwrap().values().all(|endpoint| endpoint.is_removed)
+        };
+        let states = ["STATUS:1:LEAVING", "STATUS:1:removing", "STATUS_WITH_PORT:1:removing"];
+        assert_eq!(states.map(is_removed), [false, true, true]);
     }
 
     #[test]

@@ -38,6 +38,7 @@ pub(crate) struct MockState {
     pub(crate) owners: Texts,
     /// The login may not control the service.
     pub(crate) is_unprivileged: bool,
+    pub(crate) is_being_replaced: bool,
     error: String,
     now: u64,
 }
@@ -132,7 +133,8 @@ impl Host for MockNode {
     }
 
     fn topology(&self) -> CallResult<Topology> {
-        unreachable!("configure looks at its own node alone")
+        let neighbour = facts(if self.state().is_being_replaced { "UJ" } else { "UN" });
+        Ok(Topology { cluster: "test".into(), nodes: vec![neighbour] })
     }
 
     fn refresh(&self, _: &str) -> CallResult<NodeFacts> {

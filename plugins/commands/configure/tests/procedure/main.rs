@@ -57,6 +57,19 @@ fn plan(arguments: Value) -> Result<Vec<Stage>, Failure> {
 }
 
 #[test]
+fn node_that_is_being_replaced_is_not_started() {
+    let machine = machine();
+    machine.state().running = None;
+    machine.state().is_being_replaced = true;
+    for stage in ["check", "roll"] {
+        assert_contains(
+            &machine.run(stage, &json!({"jvm": ["-Xmx8G"]})),
+            "refused: a joining node",
+        );
+    }
+}
+
+#[test]
 fn check_reports_edits_and_change_applies_once() {
     let (node, args) = (machine(), four_file_change("concurrent_reads=64"));
     assert_eq!(
