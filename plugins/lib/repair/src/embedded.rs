@@ -2,6 +2,7 @@
 //! command needs the permission `report-repairs`.
 mod flags;
 mod primary;
+mod segment_limit;
 mod sizes;
 mod start_time;
 #[cfg(test)]

@@ -6,6 +6,8 @@ use std::cell::Cell;
 
 /// How long a check of the node stays valid. Each starts up to three JVMs.
 const CHECK_TTL_MS: u64 = 300_000;
+/// Later waits are not reported, because a run may log only 10,000 lines.
+const MAX_REPORTED_WAITS: u32 = 1000;
 
 /// The waits between the segments of one run.
 #[derive(Default)]
@@ -13,6 +15,7 @@ pub(crate) struct SoloPacer {
     /// The pause before the next segment. None follows the last one.
     pub(crate) rest_ms: Cell<u64>,
     next_check_ms: Cell<u64>,
+    waits: Cell<u32>,
     /// Pending compactions have outlasted `--max-wait`, and have not been few since.
     has_backlog: Cell<bool>,
 }
@@ -36,7 +39,7 @@ impl SoloPacer {
         if !is_tiny {
             self.await_compactions(node, pace)?;
         }
-        node.progress("waiting for other repairs");
+        self.report(node, "waiting for other repairs");
         let blocked = "another repair is in the way; pause Reaper, or restart the node to end it";
         node.wait(Condition::NoRepair {}, Some(pace.hung_after_ms())).map_err(|error| {
             if error.code == "timed-out" { error.because(blocked) } else { error }
@@ -45,8 +48,14 @@ impl SoloPacer {
         Ok(())
     }
 
+    fn report(&self, node: &Node<impl Host>, wait: &str) {
+        if self.waits.replace(self.waits.get() + 1) < MAX_REPORTED_WAITS {
+            node.progress(wait);
+        }
+    }
+
     fn await_compactions(&self, node: &Node<impl Host>, pace: &RepairPace) -> Result<(), Failure> {
-        node.progress("waiting for pending compactions");
+        self.report(node, "waiting for pending compactions");
         let had_backlog = self.has_backlog.take();
         let few = Condition::PendingCompactions { below: pace.compaction_limit() };
         match node.wait(few, Some(if had_backlog { 0 } else { pace.max_wait_ms() })) {

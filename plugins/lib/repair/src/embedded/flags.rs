@@ -57,7 +57,7 @@ pub(super) fn scope(given: &BTreeMap<String, Value>) -> Result<RepairScope, Fail
 
 fn repair_args(given: &BTreeMap<String, Value>) -> Args {
     let mut all = BTreeMap::new();
-    // Without this flag, nobody could lift the limit.
+    // Without this flag, nobody could lift a refusal. `segment_limit` keeps the number down.
     all.insert("max-segments".to_owned(), u32::MAX.into());
     let fit = given.iter().filter(|(name, _)| !UNFIT_FLAGS.contains(&name.as_str()));
     all.extend(fit.map(|(name, value)| (name.clone(), value.clone())));

@@ -2,6 +2,7 @@
 //! `claims`, and all nodes.
 use super::{
     flags::scope,
+    segment_limit::{self, MAX_SEGMENTS},
     sizes::{DataSizes, SegmentHost},
     start_time,
 };
@@ -14,7 +15,8 @@ use crate::{
     table_facts::{own_stats, peer_stats},
 };
 use quorate_sdk::{
-    Failure, Host, Keyspace, Node, Nodetool, Outcome, PeerScript, Repairs, Replicas, Tunables,
+    Failure, Host, Keyspace, Node, Nodetool, Outcome, PeerScript, Range, Repairs, Replicas,
+    Tunables,
 };
 use std::cell::OnceCell;
 
@@ -40,6 +42,8 @@ pub fn all_primary_ranges(node: &Node<impl SegmentHost>) -> Result<Outcome, Fail
     for keyspace in host.keyspaces()?.iter().filter(|it| quorate_membership::repair::covers(it)) {
         work.push(primary_work(host, keyspace, &scope, &sizes)?);
     }
+    segment_limit::apply(node, &mut work, MAX_SEGMENTS);
+    let work = work.into_iter().map(|(work, _)| work).collect();
     rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {})
 }
 
@@ -55,7 +59,7 @@ pub fn primary_ranges<H: Host + Nodetool + Repairs + Replicas + Tunables>(
 ) -> Result<(), Failure> {
     let (host, scope) = (node.host(), scope(&node.context().arguments)?);
     let repairer = SegmentRepairer::new(node, &scope, host.ring(false)?.id);
-    let mut work = primary_work(host, keyspace, &scope, &DataSizes::default())?;
+    let mut work = part_work(node, keyspace, &scope, &DataSizes::default(), part)?;
     work.query.since_ms = host.now_ms();
     rounds::repair_remaining(repairer, vec![work], part, &|_| {}).map(drop)
 }
@@ -65,9 +69,25 @@ fn primary_work(
     keyspace: &Keyspace,
     scope: &RepairScope,
     sizes: &DataSizes,
+) -> Result<(KeyspaceWork, Vec<Range>), Failure> {
+    let ranges = host.ranges(&keyspace.name)?;
+    let mut work = survey::plain_work(&keyspace.name, &ranges, scope);
+    sizes.divide(&mut work, scope, keyspace.replicas).map(|()| (work, ranges))
+}
+
+/// Returns the work in one of a run's keyspaces, within its share of `--max-segments`.
+fn part_work(
+    node: &Node<impl Host + Replicas>,
+    keyspace: &Keyspace,
+    scope: &RepairScope,
+    sizes: &DataSizes,
+    part: RunPart,
 ) -> Result<KeyspaceWork, Failure> {
-    let mut work = survey::plain_work(&keyspace.name, &host.ranges(&keyspace.name)?, scope);
-    sizes.divide(&mut work, scope, keyspace.replicas).map(|()| work)
+    let mut all = [primary_work(node.host(), keyspace, scope, sizes)?];
+    let limit = f64::from(scope.max_segments) * sizes.share(&keyspace.name, part.count);
+    segment_limit::apply(node, &mut all, limit.max(1.0));
+    let [(work, _)] = all;
+    Ok(work)
 }
 
 /// One run's repairs in a job that changes the replication, one keyspace after the other.
@@ -99,7 +119,7 @@ impl<'a, H: SegmentHost + PeerScript> PrimaryRepair<'a, H> {
         };
         let repairer = SegmentRepairer::new(node, &scope, node.host().ring(false)?.id);
         let sizes = self.sizes.get_or_init(|| DataSizes::read(node, &scope, &measure));
-        let mut work = primary_work(node.host(), keyspace, &scope, sizes)?;
+        let mut work = part_work(node, keyspace, &scope, sizes, part)?;
         work.query.since_ms = match work.is_small || scope.whole {
             true => self.began_ms,
             false => start_time::recall(node, pass, self.began_ms)?,

@@ -7,8 +7,7 @@ use crate::{
 };
 use quorate_sdk::{Failure, Host, Node, Nodetool, Repairs, Replicas, Script, Tunables};
 
-/// By default, segments grow so that a node's data makes no more than these. A run may send 10,000
-/// actions, and may have to repair its node twice.
+/// By default, segments grow so that a node's data makes no more than these.
 const MAX_DEFAULT_SEGMENTS: f64 = 2000.0;
 
 /// A host with the interfaces that measure and repair segments.
@@ -45,6 +44,14 @@ impl DataSizes {
         let counts = |table: &&Table| keyspace.is_none_or(|name| name == table.keyspace);
         let sum = |tables: &Vec<Table>| tables.iter().filter(counts).map(|table| table.bytes).sum();
         self.0.iter().map(sum).max().map(|bytes: u64| bytes as f64)
+    }
+
+    /// Returns a keyspace's share of the segments of `count` keyspaces. Half of those are divided
+    /// by size, and half equally, because even an empty keyspace needs some.
+    pub(super) fn share(&self, keyspace: &str, count: u64) -> f64 {
+        let equal = 1.0 / count.max(1) as f64;
+        let sizes = self.bytes(Some(keyspace)).zip(self.bytes(None).filter(|all| *all > 0.0));
+        sizes.map_or(equal, |(own, all)| (own / all + equal) / 2.0)
     }
 
     /// Sets the division of `work`, which is one in `parts` of what its node holds.

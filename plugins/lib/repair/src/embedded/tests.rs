@@ -3,7 +3,7 @@ use super::{NodeRepair, PrimaryRepair, RunPart, all_primary_ranges, check_plan, 
 use crate::{segments::divide, survey::plain_work, table_facts::Table, test_calls::*};
 use quorate_membership::testing as membership;
 use quorate_sdk::{
-    Node, PlanContext, Range,
+    Node, NodeFacts, PlanContext, Range,
     testing::{BEGIN_OF_2026, Reply, Scripted, exit, facts, ok, printed, rows},
 };
 use serde_json::{Value, json};
@@ -29,6 +29,13 @@ fn solo(waits: Calls, call: &'static str) -> Calls {
     let mut calls = [vec![untuned()], waits, vec![ring(false, "a")], repaired(call)].concat();
     calls.pop();
     calls
+}
+
+/// The start time is kept per gossip generation, so a restarted node finds none.
+fn recalled(reply: Reply) -> Calls {
+    let live = serde_json::from_value(json!({"generation": 42})).unwrap();
+    let own = Reply::Node(NodeFacts { live, ..facts("UN") });
+    vec![("refresh n1", own), ("script [] job,n1 main/p/42 1767225600000", reply)]
 }
 
 fn checks() -> Calls {
@@ -59,7 +66,7 @@ fn small_node_needs_one_call_and_trusts_no_older_repair() {
 
 #[test]
 fn large_node_is_divided_and_resumed() {
-    let start = [surveyed(2 * GIB, one_range()), vec![(RECALL, printed("77\n"))]].concat();
+    let start = [surveyed(2 * GIB, one_range()), recalled(printed("77\n"))].concat();
     let both = [solo(checks(), FIRST), solo(vec![], SECOND)].concat();
     repair_node(&[start.clone(), left(one_range()), both, nothing_left()]);
     let half = left(json!([{"start": "50", "end": "100", "replicas": ["n1", "n2"]}]));
@@ -68,10 +75,31 @@ fn large_node_is_divided_and_resumed() {
 }
 
 #[test]
+fn node_that_may_have_restarted_starts_over() {
+    let start = [surveyed(GIB, one_range()), vec![shown("refresh n1", "UN")]].concat();
+    let host = repair_node(&[start, left(one_range()), solo(checks(), ALL), nothing_left()]);
+    assert_eq!(host.repair_queries()[1].since_ms, BEGIN_OF_2026);
+}
+
+#[test]
+fn keyspaces_of_a_run_share_its_segment_limit() {
+    let start = vec![ring(false, "a"), json_reply("ranges shop", one_range())];
+    let calls = [start, left(one_range()), good(FIRST), good(SECOND), nothing_left()];
+    let shop = serde_json::from_value(json!({"name": "shop", "replicas": 2})).unwrap();
+    let (end, _) = play(&calls, |node| {
+        let mut context = node.context().clone();
+        context.arguments.insert("max-segments".into(), 200.into());
+        let node = Node::new(node.host().clone(), facts("UN"), context);
+        super::primary_ranges(&node, &shop, RunPart { index: 0, count: 100 })
+    });
+    assert_eq!(end, Ok(()));
+}
+
+#[test]
 fn read_only_home_and_compaction_backlog_only_warn() {
     let mut waits = checks();
     waits[0].1 = timeout_reply();
-    let start = [surveyed(GIB, one_range()), vec![(RECALL, exit(1, "read-only"))]].concat();
+    let start = [surveyed(GIB, one_range()), recalled(exit(1, "read-only"))].concat();
     let host = repair_node(&[start, left(one_range()), solo(waits, ALL), nothing_left()]);
     assert_eq!(host.repair_queries()[1].since_ms, BEGIN_OF_2026);
     assert_eq!(host.lines().iter().filter(|line| line.starts_with("warn")).count(), 2);
@@ -115,7 +143,7 @@ fn ranges_of_a_dead_replica_are_repaired_but_not_reported() {
 fn restored_node_is_sized_by_a_peer() {
     let usage = rows(&[], &[vec!["shop".into(), "t".into(), 2048.into()]]);
     let query = "cql SELECT keyspace_name, table_name, mebibytes FROM system_views.disk_usage";
-    let mut start = [surveyed(0, one_range()), vec![(RECALL, printed("77\n"))]].concat();
+    let mut start = [surveyed(0, one_range()), recalled(printed("77\n"))].concat();
     start.insert(4, (query, usage));
     let calls =
         [start, left(one_range()), solo(checks(), FIRST), solo(vec![], SECOND), nothing_left()];

@@ -1,6 +1,7 @@
 //! The repair of every range that the run's node holds. Its stage needs `all_ranges`.
 use super::{
     flags::scope,
+    segment_limit::{self, MAX_SEGMENTS},
     sizes::{DataSizes, SegmentHost},
     start_time,
 };
@@ -20,7 +21,7 @@ const RING_READS: u64 = 15;
 
 /// A repair that gives a node the data that it lacks, also one started with `join_ring=false`.
 ///
-/// A retry keeps the finished segments of the same stage and pass, until
+/// A retry keeps the finished segments of the same stage and pass, until Cassandra restarts or
 /// [`forget_segments`](super::forget_segments).
 pub struct NodeRepair<'a, H> {
     node: &'a Node<H>,
@@ -97,7 +98,7 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
             None => repair::keyspaces(host)?,
         };
         let sizes = DataSizes::read(node, &scope, measure);
-        let (mut all, mut unrepaired) = (Vec::new(), Vec::new());
+        let mut divided = Vec::new();
         for keyspace in keyspaces {
             let query = RepairQuery { keyspace, since_ms: END_OF_TIME_MS, ..Default::default() };
             let held = host.remaining(&query)?.ranges;
@@ -105,20 +106,37 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
             sizes.divide(&mut work, &scope, 1)?;
             // No other run waits for these replicas, or has work to share.
             (work.mixes_replicas, work.is_small) = (true, false);
+            divided.push((work, held));
+        }
+        segment_limit::apply(node, &mut divided, MAX_SEGMENTS);
+        let (mut all, mut unrepaired) = (Vec::new(), Vec::new());
+        for (work, held) in divided {
+            let keyspace = work.query.keyspace.clone();
             if !self.add_work(&mut all, work, &held) {
-                unrepaired.push(query.keyspace);
+                unrepaired.push(keyspace);
             }
         }
         let mut since_ms = host.now_ms();
         if !all.iter().all(|work| work.is_tiny) {
-            let pass = format!("{}/{}", node.context().stage, self.pass);
-            since_ms = start_time::recall(node, &pass, since_ms)?;
+            since_ms = self.recall_start(since_ms)?;
         }
         all.iter_mut().for_each(|work| work.query.since_ms = since_ms);
         let repairer = SegmentRepairer::new(node, &scope, ring);
         let repairer = if self.has_claims { repairer } else { repairer.without_claims() };
         rounds::repair_remaining(repairer, all, RunPart::WHOLE, &|_| {})?;
         Ok(repair::summarize(node, &unrepaired))
+    }
+
+    /// Returns the time from which finished segments count. Those of an earlier process do not: the
+    /// node has missed writes since, and a crash may have lost repaired rows.
+    fn recall_start(&self, now_ms: u64) -> Result<u64, Failure> {
+        let node = self.node;
+        let Some(generation) = node.refresh().ok().and_then(|facts| facts.live?.generation) else {
+            node.warn("cannot tell when Cassandra started, so each attempt repairs all segments");
+            return Ok(now_ms);
+        };
+        let pass = format!("{}/{}/{generation}", node.context().stage, self.pass);
+        start_time::recall(node, &pass, now_ms)
     }
 
     /// Returns the id of a ring in which the node has its tokens. An older ring would give the node
