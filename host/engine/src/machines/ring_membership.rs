@@ -46,10 +46,8 @@ pub(super) fn check_machines_fit_ring(
     let machine_of = |node: &Node| ProvidedMachine::all_at(listed, node.address).next();
     let members = ring.ids().map(|id| ring.node(id));
     let owned = Vec::from_iter(members.filter_map(|node| Some((node, machine_of(node)?))));
-    // A stopped machine may have lost the address of its node.
-    let running = listed.iter().find(|it| it.is_running && it.addresses().next().is_some());
-    if let (Some(machine), Some(node), true) = (running, ring.ids().next(), owned.is_empty()) {
-        return Err(no_match_error(machine, ring.node(node).address));
+    if owned.is_empty() {
+        check_only_leftovers(listed, ring)?;
     }
     let new = ring.nodes.iter().filter(|node| node.address.is_placeholder());
     let centers: BTreeSet<&DataCenter> = new.map(|node| &node.data_center).collect();
@@ -65,6 +63,30 @@ pub(super) fn check_machines_fit_ring(
         }
     }
     Ok(())
+}
+
+/// Refuses machines that match no node, but may be the nodes' own under other addresses. A cluster
+/// that was built by hand has no tagged node, and may have a few machines left from earlier jobs.
+fn check_only_leftovers(listed: &[ProvidedMachine], ring: &Topology) -> Result<(), EngineError> {
+    // A stopped machine may have lost the address of its node.
+    let running = listed.iter().filter(|it| it.is_running && it.addresses().next().is_some());
+    let running = Vec::from_iter(running);
+    let members = Vec::from_iter(ring.ids().map(|id| ring.node(id)));
+    let are_few = running.len() < members.iter().filter(|node| node.status.is_up_normal()).count();
+    let fits_ring = |own: Address| members.iter().any(|node| is_same_kind(own, node.address));
+    let suspect = running.iter().find(|it| !(are_few && it.address.is_some_and(fits_ring)));
+    match suspect.zip(members.first()) {
+        Some((machine, node)) => Err(no_match_error(machine, node.address)),
+        None => Ok(()),
+    }
+}
+
+/// Returns `true` if both addresses are private, public or IPv6.
+fn is_same_kind(one: Address, other: Address) -> bool {
+    match (one.0, other.0) {
+        (IpAddr::V4(one), IpAddr::V4(other)) => one.is_private() == other.is_private(),
+        (one, other) => one.is_ipv6() == other.is_ipv6(),
+    }
 }
 
 fn no_match_error(machine: &ProvidedMachine, node: Address) -> EngineError {
@@ -113,12 +135,17 @@ mod tests {
     }
 
     #[test]
-    fn running_machines_must_include_a_node() {
+    fn running_machines_include_a_node_or_are_leftovers() {
         let mut ring = ClusterFixture::new("dc1 r1 2").topology();
+        for (node, last) in ring.nodes.iter_mut().zip(1..) {
+            node.address = Address(Ipv4Addr::new(203, 0, 113, last).into());
+        }
         let stray = machine(PRIVATE, &[]);
         let check = |listed: &[ProvidedMachine]| check_machines_fit_ring(listed, &ring);
         assert!(check(&[machine(PRIVATE, &[])]).unwrap_err().message.starts_with("no machine"));
         assert!(check(&[]).is_ok());
+        let leftover = || machine(Address(Ipv4Addr::new(203, 0, 113, 9).into()), &[]);
+        assert!(check(&[leftover()]).is_ok() && check(&[leftover(), leftover()]).is_err());
         assert!(check(&[ProvidedMachine { is_running: false, ..stray.clone() }]).is_ok());
         assert!(check(&[stray.clone(), machine(PRIVATE, &[ring.nodes[1].address])]).is_ok());
         ring.nodes.clear();
