@@ -32,6 +32,7 @@ OPERATIONS: dict[str, type[Operation]] = {
     "grow": ring_operations.Grow,
     "shrink": ring_operations.Shrink,
     "replace": ring_operations.Replace,
+    "replace-keep-config": ring_operations.ReplaceWithOwnFiles,
     "replace-in-place": ring_operations.ReplaceInPlace,
     "replace-all": ring_operations.ReplaceAll,
     "remove-node": ring_operations.RemoveNode,

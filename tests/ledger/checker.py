@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import itertools
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from tests.ledger.model import Cells, Mismatch, Outcome
+from tests.ledger.model import Cells, Mismatch, Outcome, Write
 from tests.ledger.placement import Placement
 from tests.ledger.tables import IndexedTable, Table, ViewedTable
 from tests.ledger.workload import Finding, Ledger
@@ -28,7 +29,7 @@ class Promise:
     # Whether all replicas of this partition must have the writes from before the operation.
     repairs: Callable[[Table, int], bool] = lambda table, partition: False
     allows_stale_read: Callable[[Finding], bool] = lambda finding: False
-    accepts_loss: Callable[[Finding], bool] = lambda finding: False
+    accepts_loss: Callable[[Table, Write], bool] = lambda table, write: False
 
 
 @dataclass
@@ -68,14 +69,14 @@ def count_writes(findings: list[Finding]) -> int:
 def compare_replicas(
     table: Table, copies: Mapping[str, Partitions], placement: Placement, promise: Promise, now: float
 ) -> Iterator[Finding]:
-    """Requires each write on a quorum of its replicas, and on all if the operation has promised a repair."""
+    """Requires each write on a quorum of its replicas, and on all if it was at ALL or a repair is promised."""
     for partition in range(len(table.histories)):
         replicas = sorted(placement.replicas(table, partition))
         lacking: dict[int, dict[str, Mismatch]] = collections.defaultdict(dict)
         for address in replicas:
             cells = copies[address].get(partition, {})
             for mismatch in table.compare(partition, cells, now):
-                if mismatch.write is None:
+                if mismatch.write is None or mismatch.write.is_at_all:
                     yield Finding(table, partition, mismatch, f"on {address}", now)
                 elif table.has_whole_values:
                     lacking[mismatch.cell][address] = mismatch
@@ -148,23 +149,31 @@ class Inspection:
         return list(self.check_derived(table))
 
 
+def remains_wrong(finding: Finding) -> bool:
+    """Judges a cell again. An older write, such as one in a backup, may be due in place of one that was given up."""
+    cell, found = finding.mismatch.cell, finding.mismatch.found
+    mismatches = finding.table.compare(finding.partition, {} if found is None else {cell: found}, finding.time)
+    return any(mismatch.cell == cell for mismatch in mismatches)
+
+
 def judge(ledger: Ledger, findings: list[Finding], promise: Promise, now: float) -> Verdict:
     """Sets the exceptions apart. Later checks do not expect a write whose loss was accepted."""
     outcomes = collections.Counter(write.outcome.value for write in ledger.writes() if write.began >= promise.began)
     verdict = Verdict(dict(outcomes), ledger.read_count, sum(table.count_visible(now) for table in ledger.tables))
-    accepted, stale_reads = [], set()
+    accepted, stale_reads, given_up = [], set(), set()
+    for table in ledger.tables:
+        for write in itertools.chain.from_iterable(table.histories):
+            if write.outcome is Outcome.ACKNOWLEDGED and promise.accepts_loss(table, write):
+                write.outcome = Outcome.UNKNOWN
+                given_up.add(write)
     for finding in [*ledger.wrong_reads, *findings]:
-        if finding.mismatch.write and promise.accepts_loss(finding):
+        if finding.mismatch.write in given_up and not remains_wrong(finding):
             accepted.append(finding)
         elif finding.mismatch.write and finding.time < now and promise.allows_stale_read(finding):
             stale_reads.add(finding.time)
         else:
             verdict.violations.append(finding)
     verdict.stale_reads, verdict.accepted_losses = len(stale_reads), count_writes(accepted)
-    for finding in accepted:
-        for write in finding.table.histories[finding.partition]:
-            if write.outcome is Outcome.ACKNOWLEDGED and write.began <= finding.mismatch.write.began:
-                write.outcome = Outcome.UNKNOWN
     return verdict
 
 
@@ -183,3 +192,14 @@ def check(ledger: Ledger, placement: Placement, promise: Promise) -> Verdict:
     for table in ledger.tables:
         table.first_open = 0
     return verdict
+
+
+def check_new_replicas(ledger: Ledger, placement: Placement, addresses: list[str], before: float) -> None:
+    """Requires that these nodes have all writes of their ranges from before this time."""
+    for address in addresses:
+        with native.connect(address, ledger.login) as connection:
+            inspection = Inspection({address: connection}, placement, Promise(before))
+            for table in ledger.tables:
+                copy = inspection.read_replica(table, address, ("",))
+                for finding in compare_table(table, copy, f"on {address}", before):
+                    assert address not in placement.replicas(table, finding.partition), str(finding)

@@ -20,6 +20,7 @@ IS_PAUSED = 4
 COMMAND = re.compile(r"`(quorate [^`]+)`|: +(quorate [^`]+)$")
 READING_VERBS = ("show", "logs", "explain", "watch", "jobs", "topology", "health", "doctor", "backups")
 EVENT = re.compile(r"\S*\d\d:\d\d:\d\d")
+TIMES = re.compile(r"\d\d:\d\d:\d\d|[\d.]+ ?[hms]")
 
 
 def closing_lines(lines: Sequence[str]) -> list[str]:
@@ -54,8 +55,8 @@ class Console(Quorate):
             self.current, news, news_at = run, 0, time.monotonic()
             while run.process.poll() is None:
                 watch(run)
-                # A line that differs from an earlier one only in its numbers is no news.
-                if (count := len({re.sub(r"\d[\d:.hms ]*", "", line) for line in list(run.lines)})) != news:
+                # A line that differs from an earlier one only in its times is no news.
+                if (count := len({TIMES.sub("", line) for line in list(run.lines)})) != news:
                     news, news_at = count, time.monotonic()
                 assert time.monotonic() < news_at + HANG_SECONDS, f"the job hangs: {run.tail()}"
                 time.sleep(0.1)
@@ -65,6 +66,17 @@ class Console(Quorate):
         run = self.run(words)
         assert run.process.returncode == 0, f"quorate ended with {run.process.returncode}: {run.tail()}"
         return run
+
+    def plan(self, words: list[str]) -> str:
+        """Returns the plan of a job as one line."""
+        return " ".join(word for line in self.succeed("plan", *words).lines for word in line.split())
+
+    def finish(self, words: list[str]) -> None:
+        """Runs a command, and gives its consent if it stops for that."""
+        run = self.run(words)
+        if run.process.returncode == IS_PAUSED:
+            run = self.run(self.next_command(run))
+        assert run.process.returncode == 0, f"quorate ended with {run.process.returncode}: {run.tail()}"
 
     def next_command(self, run: Running) -> list[str]:
         """Returns the command that quorate advises after a run that has not finished the job."""

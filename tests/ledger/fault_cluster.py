@@ -13,7 +13,7 @@ from install import Installation
 from node import CQL_SUPERUSER, STORAGE_PORT, Node
 from shape import Shape
 
-from tests.ledger import tables
+from tests.ledger import tables, warm_nodetool
 from tests.support import native
 from tests.support.processes import run
 from tests.support.waits import wait_for
@@ -24,7 +24,11 @@ DISK_SIZE = "4G"
 FIRST_GROUP = 61_000
 FLAGS = (
     "-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4",
-    "-Dcassandra.test.flush_local_schema_changes=false",
+    # A node that serves before gossip has settled would not know of a join, and send it no writes.
+    "-Dcassandra.skip_wait_for_gossip_to_settle=-1",
+    "-Dcassandra.gossip_settle_min_wait_ms=1000",
+    # A fault outlasts the time after which members drop a silent joining node.
+    "-Dcassandra.failed_bootstrap_timeout_ms=10000",
 )
 SETTINGS = {
     # An acknowledged write is on disk, so that SIGKILL loses none.
@@ -38,7 +42,7 @@ SETTINGS = {
     "disk_failure_policy": "stop",
 }
 BALLAST = f"{tables.KEYSPACE}.ballast"
-BALLAST_PARTITIONS, BALLAST_BYTES = 40, 2_000_000
+BALLAST_SIZES = [1_000_000, *[25_000] * 40]
 
 
 class FaultCluster(Cluster):
@@ -46,6 +50,7 @@ class FaultCluster(Cluster):
 
     def __init__(self, installation: Installation, size: int, seed: int, upgrades: tuple[str, ...] = ()) -> None:
         self.dice = random.Random(seed)
+        self.ballast = [random.randbytes(size) for size in BALLAST_SIZES]
         self.tables = tables.all_tables(installation.version, has_logins=True)
         shape = Shape(size, version=installation.version, upgrades=upgrades, leaving_seconds=5, waits_for_peers=False)
         super().__init__(installation, shape._replace(cql_login=True, own_reads=True, views=True), FLAGS)
@@ -61,6 +66,7 @@ class FaultCluster(Cluster):
     def write_node(self, node: Node, bootstrap: bool) -> None:
         node.rack = "rack1"
         super().write_node(node, bootstrap)
+        warm_nodetool.equip(node, self.releases)
         (node.directory / "group").write_text(str(group_of(node)))
         run("mount", "--mkdir", "-t", "tmpfs", "-o", f"size={DISK_SIZE},mode=755", "tmpfs", node.directory / "data")
 
@@ -73,7 +79,7 @@ class FaultCluster(Cluster):
             connection.execute("CREATE ROLE {} WITH SUPERUSER = true AND LOGIN = true AND PASSWORD = '{}'".format(*LOGIN))
             for statement in tables.schema(self.tables, first.data_center):
                 connection.execute(statement)
-            connection.execute(f"CREATE TABLE {BALLAST} (p int PRIMARY KEY, v blob)")
+            connection.execute(f"CREATE TABLE {BALLAST} (p int PRIMARY KEY, v blob) {tables.OPTIONS}")
             # On every node at first, since the others join without streaming.
             everywhere = replication | {first.data_center: len(self.nodes)}
             connection.execute(f"ALTER KEYSPACE system_auth WITH replication = {everywhere}")
@@ -90,10 +96,17 @@ class FaultCluster(Cluster):
                     return not connection.execute(statement, native.ALL)
                 return False
 
-            for key in range(BALLAST_PARTITIONS):
-                value = self.dice.randbytes(self.dice.randrange(1, 2 * BALLAST_BYTES // BALLAST_PARTITIONS)).hex()
-                statement = f"INSERT INTO {BALLAST} (p, v) VALUES ({key}, 0x{value})"
+            for key, value in enumerate(self.ballast):
+                statement = f"INSERT INTO {BALLAST} (p, v) VALUES ({key}, 0x{value.hex()})"
                 wait_for("all nodes to have the schema", lambda statement=statement: insert(statement))
+
+    def check_ballast(self) -> None:
+        """It has most of the streamed bytes, so a fault most likely strikes one of its files."""
+        for node in self.nodes:
+            with native.connect(node.address, LOGIN) as connection:
+                for key, value in enumerate(self.ballast):
+                    rows = connection.raw_rows(f"SELECT v FROM {BALLAST} WHERE p = {key}", native.LOCAL_ONE)
+                    assert rows == [[value]], f"{BALLAST} {key} is missing or wrong through {node}"
 
     def down(self) -> None:
         super().down()

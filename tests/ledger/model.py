@@ -25,6 +25,8 @@ class Write:
     began: float
     ended: float = math.inf
     outcome: Outcome = Outcome.UNKNOWN
+    # Whether the client has waited for all replicas, instead of a quorum.
+    is_at_all: bool = False
 
     def is_due(self, time: float) -> bool:
         """Returns whether a read that begins at this time must see the write."""

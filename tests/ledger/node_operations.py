@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from quorate import Running
+
 from tests.ledger.operation import ACCEPT_LOSS, REPORT_STALLS, Moment, Operation
 from tests.ledger.tables import KEYSPACE, Table
 
@@ -13,6 +15,9 @@ class Restart(Operation):
         self.managed = self.bed.nodes
         return ["restart"]
 
+    def after_cancel(self, words: list[str]) -> list[str]:
+        return words
+
 
 class Upgrade(Restart):
     def prepare(self) -> list[str]:
@@ -20,7 +25,11 @@ class Upgrade(Restart):
         (version,) = self.bed.cluster.shape.upgrades
         script = self.bed.file("install.sh", '#!/bin/sh\nexec install-cassandra "$VERSION"')
         # The nodes run 4.1 on Java 17, which it does not support.
-        return ["upgrade", "--to", version, "--install-script", str(script), "--any-java"]
+        self.words = ["upgrade", "--to", version, "--install-script", str(script), "--any-java"]
+        return self.words
+
+    def on_failure(self, run: Running) -> list[str] | None:
+        return self.words if run.matching("rolled back and healthy: .* start a new job") else None
 
 
 class Repair(Operation):
@@ -29,6 +38,9 @@ class Repair(Operation):
 
     def prepare(self) -> list[str]:
         return ["repair"]
+
+    def after_cancel(self, words: list[str]) -> list[str]:
+        return words
 
 
 class ScrubByDeleting(Operation):

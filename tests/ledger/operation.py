@@ -13,6 +13,7 @@ from node import Node
 from quorate import Running
 
 from tests.ledger.checker import Promise
+from tests.ledger.model import Write
 from tests.ledger.placement import Placement
 from tests.ledger.tables import SINGLE_KEYSPACE, Table
 from tests.ledger.testbed import Testbed
@@ -20,6 +21,7 @@ from tests.ledger.workload import Finding
 
 ACCEPT_LOSS = ("--accept-loss", SINGLE_KEYSPACE)
 REPORT_STALLS = ("--stall-after", "60s")
+LOSS_WARNING = rf"DATA LOSS in these keyspaces: {SINGLE_KEYSPACE}|keyspaces with one replica[^.]* are lost"
 
 
 class Moment(enum.Enum):
@@ -71,9 +73,12 @@ class Operation:
         """Follows the manual when the job reports a stall."""
         raise AssertionError(f"the job stalls, and the manual has no step for that: {self.bed.console.current.tail()}")
 
+    def abort(self) -> None:
+        """Follows the manual's steps for ending the work that goes on in Cassandra without quorate."""
+
     def after_cancel(self, words: list[str]) -> list[str]:
-        """Follows the manual's steps for a cancelled job. Returns the command that begins again."""
-        return words
+        """Returns the command that begins again. Unless the manual knows a way, the job is reopened."""
+        return ["continue", "last", "--reopen"]
 
     def on_failure(self, run: Running) -> list[str] | None:
         """Does what a failure asks for in words. Returns the next command, unless that is the printed one."""
@@ -86,13 +91,15 @@ class Operation:
         """Returns whether the nodes in `emptied` lose their data of this table."""
         return True
 
+    def warns_of_stale_reads(self, plan: str) -> bool:
+        return "QUORUM reads may miss" in plan
+
     def promise(self, before: Placement | None, plan: str, began: float) -> Promise:
         """Returns the promise of the job, which has just ended."""
-        ended, plan = time.time(), " ".join(plan.split())
+        ended = time.time()
         # Each of these nodes has taken writes until its drain.
         stopped = {node.address: max(began, last_drain(node)) for node in self.emptied}
-        warns_of_stale_reads = bool(re.search(r"miss[^.]*quorum|quorum[^.]*miss", plan, re.IGNORECASE))
-        warns_of_loss = bool(re.search(rf"{SINGLE_KEYSPACE}[^.]* los[est]|los[est][^.]*{SINGLE_KEYSPACE}", plan))
+        warns_of_stale_reads, warns_of_loss = self.warns_of_stale_reads(plan), bool(re.search(LOSS_WARNING, plan))
 
         def emptied_replicas(table: Table, partition: int) -> set[str]:
             return stopped.keys() & before.replicas(table, partition) if before and self.affects(table) else set()
@@ -104,10 +111,10 @@ class Operation:
             is_affected = bool(emptied_replicas(finding.table, finding.partition))
             return warns_of_stale_reads and is_affected and began < finding.time < ended
 
-        def accepts_loss(finding: Finding) -> bool:
-            write, owners = finding.mismatch.write, emptied_replicas(finding.table, finding.partition)
-            is_given_up = not write.is_due(self.backup_began) and any(write.began < stopped[node] for node in owners)
-            return warns_of_loss and finding.table.keyspace == SINGLE_KEYSPACE and is_given_up
+        def accepts_loss(table: Table, write: Write) -> bool:
+            if not warns_of_loss or table.keyspace != SINGLE_KEYSPACE or write.is_due(self.backup_began):
+                return False
+            return any(write.began < stopped[node] for node in emptied_replicas(table, write.partition))
 
         return Promise(began, repairs, allows_stale_read, accepts_loss)
 

@@ -10,7 +10,7 @@ from quorate import Running
 
 from tests.ledger.console import NAME
 from tests.ledger.model import roll_back
-from tests.ledger.operation import ACCEPT_LOSS, Moment, Operation
+from tests.ledger.operation import ACCEPT_LOSS, REPORT_STALLS, Moment, Operation
 from tests.ledger.ring_operations import host_flags
 from tests.ledger.tables import GRACE_SECONDS, KEYSPACE, SINGLE_KEYSPACE
 
@@ -53,7 +53,7 @@ class RestoreTables(Restoring):
 
     def on_pause(self, run: Running) -> None:
         logs = self.bed.console.succeed("logs", "last")
-        statements = re.findall(r'TRUNCATE "[^;]+;', "\n".join(logs.lines))
+        statements = sorted(set(re.findall(r'TRUNCATE "[^;]+;', "\n".join(logs.lines))))
         assert statements, f"the job prints no TRUNCATE: {run.tail()}"
         self.erase(statements, (KEYSPACE,))
 
@@ -67,7 +67,7 @@ class RestoreByStreaming(Restoring):
     def prepare(self) -> list[str]:
         backup = self.back_up()
         self.erase([f"DROP KEYSPACE {keyspace}" for keyspace in KEYSPACES])
-        return ["restore", *backup, "--stream", "--yes-through", "load"]
+        return ["restore", *backup, "--stream", "--yes-through", "load", *REPORT_STALLS]
 
 
 class RestoreNode(Restoring):
@@ -83,11 +83,16 @@ class RestoreNode(Restoring):
         self.managed = self.joining = self.emptied = [self.target]
         return ["restore-node", *backup, "--host", self.target.address, "--yes-through", "install"]
 
+    def warns_of_stale_reads(self, plan: str) -> bool:
+        """The plan's warning holds only if members have changed since the backup, and none has."""
+        return False
+
 
 class RestoreNodeTooLate(RestoreNode):
     """The tombstones of rows in the backup have expired. If quorate refuses, the node is replaced instead."""
 
     SHORTER_GRACE_SECONDS = 20
+    replacement_plan = ""
 
     def prepare(self) -> list[str]:
         backup = self.back_up()
@@ -103,7 +108,12 @@ class RestoreNodeTooLate(RestoreNode):
         if not run.matching("--allow-old-backup"):
             return None
         self.backup_began = -math.inf
-        return ["replace", "--node", self.target.address, *ACCEPT_LOSS, "--yes-through", "join"]
+        words = ["replace", "--node", self.target.address, *ACCEPT_LOSS, "--yes-through", "join"]
+        self.replacement_plan = self.bed.console.plan(words)
+        return words
+
+    def warns_of_stale_reads(self, plan: str) -> bool:
+        return Operation.warns_of_stale_reads(self, self.replacement_plan)
 
     def clean_up(self) -> None:
         self.set_grace(GRACE_SECONDS)

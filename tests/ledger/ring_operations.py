@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+import time
+
 from node import Node
 from quorate import Running
 
+from tests.ledger.checker import Promise, check_new_replicas
+from tests.ledger.console import advised_commands
 from tests.ledger.operation import ACCEPT_LOSS, REPORT_STALLS, Moment, Operation
+from tests.ledger.placement import Placement
+
+PAUSE = "Not marking nodes down due to local pause"
 
 
 def host_flags(hosts: list[Node]) -> list[str]:
@@ -21,16 +28,36 @@ class Joining(Operation):
     def on_stall(self) -> None:
         [host for host in self.joining if host.pid()][-1].service("stop")
 
+    def on_failure(self, run: Running) -> list[str] | None:
+        if run.matching("stop Cassandra on this host, then retry"):
+            self.on_stall()
+        return None
+
 
 class Grow(Joining):
     sizes = (3,)
     moments = (Moment.ANNOUNCE, Moment.STREAM, Moment.SESSION_END)
 
     def prepare(self) -> list[str]:
-        return ["grow", *self.add_hosts(1), "--settle", "0s"]
+        self.words = ["grow", *self.add_hosts(1), "--settle", "0s"]
+        return self.words
+
+    def on_failure(self, run: Running) -> list[str] | None:
+        if not (advice := run.matching("add the host again")):
+            return None
+        for words in advised_commands(advice[:1]):
+            self.bed.console.finish(words)
+        return self.words
+
+    def promise(self, before: Placement | None, plan: str, began: float) -> Promise:
+        """Cassandra lets a node finish its join and answer reads, although it was dropped and has missed writes."""
+        promise, ended = super().promise(before, plan, began), time.time()
+        was_dropped = any(node.count_logged(f"FatClient /{self.mover}:") for node in self.bed.nodes)
+        if was_dropped and self.mover.count_logged(PAUSE):
+            promise.allows_stale_read = lambda finding: began < finding.time < ended
+        return promise
 
     def after_cancel(self, words: list[str]) -> list[str]:
-        self.bed.cluster.wait_serving(self.joining)
         self.bed.console.succeed("repair", "--node", self.mover.address)
         self.bed.console.succeed("seeds")
         return ["cleanup"]
@@ -47,9 +74,18 @@ class Shrink(Operation):
     def on_stall(self) -> None:
         self.target.service("restart")
 
+    def has_left(self) -> bool:
+        return bool(self.target.count_logged("Announcing that I have left"))
+
+    def abort(self) -> None:
+        if not self.has_left():
+            self.target.kill()
+            self.target.service("start")
+            self.bed.cluster.wait_up()
+
     def after_cancel(self, words: list[str]) -> list[str]:
-        self.target.service("restart")
-        self.bed.cluster.wait_up()
+        if self.has_left():
+            return super().after_cancel(words)
         self.bed.console.succeed("cleanup", "--stable", "0s")
         return words
 
@@ -62,6 +98,15 @@ class Replace(Joining):
         self.bed.lose(self.target)
         self.emptied = [self.target]
         return ["replace", "--node", self.target.address, *self.add_hosts(1), *ACCEPT_LOSS, "--yes-through", "join"]
+
+
+class ReplaceWithOwnFiles(Replace):
+    """The new host has its configuration already, as from Puppet."""
+
+    def add_hosts(self, count: int) -> list[str]:
+        self.mover = self.bed.cluster.add_spare(self.target)
+        self.managed = self.joining = [self.mover]
+        return [*host_flags(self.joining), "--keep-config", *REPORT_STALLS]
 
 
 class ReplaceInPlace(Replace):
@@ -108,7 +153,7 @@ class MoveDataCenter(Operation):
     repairs_all = True
 
     def prepare(self) -> list[str]:
-        name = f"dc{len(self.bed.cluster.all_nodes)}"
+        self.began, name = time.time(), f"dc{len(self.bed.cluster.all_nodes)}"
         self.joining, self.leaving = [self.bed.new_host(name) for _ in range(3)], list(self.bed.nodes)
         flags = ["--num-tokens", "4", "--clients-are-local", "--quiet-time", "1s", *REPORT_STALLS]
         return ["move-dc", "--from", self.bed.data_center, *host_flags(self.joining), *flags]
@@ -118,6 +163,7 @@ class MoveDataCenter(Operation):
         bed = self.bed
         if bed.data_center != self.joining[0].data_center:
             bed.ledger.stop()
+            check_new_replicas(bed.ledger, bed.placement(), [node.address for node in self.joining], self.began)
             bed.data_center = self.joining[0].data_center
             bed.ledger.use_only_new_partitions()
             bed.ledger.start()

@@ -102,6 +102,13 @@ class Table:
         return sum(len(set(latest_due(history, time).values())) for history in self.histories)
 
 
+class UnanimousTable(Table):
+    """Rows that are written at ALL. They show a single replica that an operation has left without a write."""
+
+    def change(self, partition: int, stamp: int, dice: random.Random) -> Change:
+        return super().change(partition, stamp, dice)._replace(level=native.ALL)
+
+
 class IndexedTable(Table):
     """Rows with a secondary index, and from 5.0 with SAI. An indexed column has the parity of the value."""
 
@@ -168,7 +175,10 @@ class CounterTable(ValueTable):
     growth = 0.05
     has_whole_values = False
 
-    def change(self, partition: int, stamp: int, dice: random.Random) -> Change:
+    def change(self, partition: int, stamp: int, dice: random.Random) -> Change | None:
+        # Each increment with an unknown outcome could hide a lost one.
+        if any(write.outcome is Outcome.UNKNOWN for write in self.histories[partition]):
+            return None
         return Change(f"UPDATE {self.name} SET v = v + 1 WHERE p = {partition}", {0: 1})
 
     def compare(self, partition: int, read: Cells, time: float) -> Iterator[Mismatch]:
@@ -265,6 +275,7 @@ class RoleTable(Table):
 def all_tables(version: str, has_logins: bool) -> list[Table]:
     return [
         Table("rows"),
+        UnanimousTable("at_all"),
         MapTable("maps"),
         CounterTable("counters"),
         TransactionTable("transactions"),

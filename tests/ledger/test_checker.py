@@ -76,6 +76,11 @@ def test_write_must_be_on_a_quorum_of_present_replicas(table):
     assert [finding.where for finding in findings(table, "ad", Promise(1))] == ["on b and c"]
 
 
+def test_write_at_all_must_be_on_all_replicas(table):
+    table.histories[0][0].is_at_all = True
+    assert [finding.where for finding in findings(table, "ab", Promise(1))] == ["on c"]
+
+
 def test_repair_must_bring_earlier_writes_to_all_replicas(table):
     assert [found.where for found in findings(table, "ab", Promise(1, lambda *_: True))] == ["on c after its repair"]
     assert findings(table, "ab", Promise(0, lambda *_: True)) == []
@@ -92,10 +97,17 @@ def test_warning_of_stale_reads_excuses_no_loss(table):
 
 
 def test_accepted_loss_is_counted_once(table):
-    promise = Promise(1, accepts_loss=lambda _: True)
+    promise = Promise(1, accepts_loss=lambda *_: True)
     verdict = judge(Ledger([table], ("", ""), list, 0), findings(table, "", promise), promise, LATER)
     assert (verdict.accepted_losses, verdict.writes_lost) == (1, 0)
     assert findings(table, "", Promise(2)) == []
+
+
+def test_accepted_loss_excuses_no_older_write(table):
+    table.histories[0] = history((1, DONE), (2, DONE))
+    promise = Promise(2, accepts_loss=lambda _, write: write.cells[0] == 2)
+    verdict = judge(Ledger([table], ("", ""), list, 0), findings(table, "", promise), promise, LATER)
+    assert (verdict.accepted_losses, verdict.writes_lost) == (0, 1)
 
 
 def test_tokens_are_those_of_cassandra():

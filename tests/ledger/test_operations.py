@@ -11,7 +11,7 @@ CASES = {
         grow/freeze-mover/stream shrink/restart-peer/stream
         grow/cut/announce remove-node/restart-mover/stream
         grow/fill-mover/stream remove-node/kill-quorate/announce
-        replace/kill-mover/stream replace/restart-peer/repair replace-in-place/restart-mover/repair
+        replace/kill-mover/stream replace-keep-config/restart-peer/repair replace-in-place/restart-mover/repair
         replace-all/kill-quorate/stream replace-all/freeze-peer/stream
         scrub-delete/kill-mover/repair scrub-replace/cut/stream
         restore-node/kill-mover/repair restore-node/kill-quorate/start restore-node-late

@@ -17,7 +17,7 @@ from tests.ledger.operation import Moment, Operation
 from tests.ledger.testbed import Testbed
 
 MAX_PAUSES = 3
-STALL = r"no bytes? .*stream|nothing .*streamed|stalled"
+STALL = "no byte was streamed for over"
 
 
 class LogWatch:
@@ -55,28 +55,35 @@ class Trial:
         before = bed.placement() if operation.loses_data else None
         with bed.ledger.running():
             words = [*operation.prepare(), "--stable", "1s"]
-            plan = "\n".join(bed.console.succeed("plan", *words).lines) if operation.loses_data else ""
+            plan = bed.console.plan(words) if operation.loses_data else ""
             began = time.time()
             self.logs = LogWatch([operation.mover] if operation.mover else bed.cluster.all_nodes)
-            self.finish_job(words)
+            next_steps = self.finish_job(words)
             assert self.has_struck or not self.fault, f"the job has ended without reaching {self.moment}"
             promise = operation.promise(before, plan, began)
             bed.nodes[:] = [node for node in (*bed.nodes, *operation.joining) if node not in operation.leaving]
             bed.cluster.wait_serving(bed.nodes, timeout=30)
             bed.cluster.wait_shown({node.address: "UN" for node in bed.nodes}, bed.nodes, timeout=90)
-        verdict = checker.check(bed.ledger, bed.placement(), promise)
+        placement = bed.placement()
+        verdict = checker.check(bed.ledger, placement, promise)
+        if not verdict.violations:
+            bed.cluster.check_ballast()
+        # Only now, since a repair would hide a node that the job has left without data.
+        for words in [] if verdict.violations else next_steps:
+            bed.console.succeed(*words)
+            verdict.violations += checker.check(bed.ledger, placement, checker.Promise(began)).violations
         operation.clean_up()
         return verdict
 
-    def finish_job(self, first_words: list[str]) -> None:
-        """Runs the job, and then each command that quorate advises, until nothing is left to do."""
+    def finish_job(self, first_words: list[str]) -> list[list[str]]:
+        """Runs the job, and follows quorate's advice until it succeeds. Returns the commands that are to follow."""
         console, words, failures, pauses = self.bed.console, first_words, 0, 0
         while code := (run := console.run(words, self.watch)).process.returncode:
             say(f"exit {code}: {' / '.join(closing_lines(run.lines))}")
             failures, pauses = failures + (code != IS_PAUSED), pauses + (code == IS_PAUSED)
             assert failures <= MAX_FAILURES and pauses <= MAX_PAUSES, f"the advice leads nowhere: {run.tail()}"
             if code < 0 and self.fault == CANCEL:
-                console.succeed("cancel", "last")
+                self.cancel()
                 words = self.operation.after_cancel(first_words)
             elif code == IS_PAUSED:
                 words = console.next_command(run)
@@ -84,8 +91,15 @@ class Trial:
             else:
                 words = self.operation.on_failure(run) or console.next_command(run)
         say(f"exit 0: {' / '.join(closing_lines(run.lines))}")
-        for words in advised_commands(closing_lines(run.lines)):
-            console.succeed(*words)
+        return advised_commands(closing_lines(run.lines))
+
+    def cancel(self) -> None:
+        """Cancels the interrupted job, and lets it end the work that it has begun, well or not."""
+        self.operation.abort()
+        cancelled = self.bed.console.succeed("cancel", "last")
+        for words in advised_commands(cancelled.matching("it has unfinished nodes")):
+            run = self.bed.console.run(words)
+            assert run.process.returncode in (0, 1, IS_PAUSED), f"the command does not run: {run.tail()}"
 
     def watch(self, run: Running) -> None:
         if self.fault and not self.has_struck and (mover := self.logs.find(self.moment)):

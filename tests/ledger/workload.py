@@ -17,6 +17,8 @@ from tests.support.waits import repeating
 
 # A client gives a request up after this time, and then avoids the node for as long.
 PATIENCE_SECONDS = 3
+# Writes a second to each table. More would take the cores from the operation.
+RATE = 1.5
 
 
 class Finding(NamedTuple):
@@ -86,7 +88,7 @@ class Client:
             partition = len(table.histories)
             table.histories.append([])
             change = table.change(partition, stamp, self.dice)
-        write = Write(partition, change.cells, time.time())
+        write = Write(partition, change.cells, time.time(), is_at_all=change.level == native.ALL)
         table.histories[partition].append(write)
         try:
             answer = self.connections[address].raw_rows(change.statement, change.level)
@@ -152,7 +154,7 @@ class Ledger:
         with ThreadPoolExecutor(len(self.tables)) as pool:
             list(pool.map(fill_table, tables or self.tables))
 
-    def start(self, rate: float = 3) -> None:
+    def start(self, rate: float = RATE) -> None:
         """Starts a writer for each table, with about so many writes a second, and two readers."""
 
         def new_client() -> Client:
@@ -167,7 +169,7 @@ class Ledger:
         self.clients.close()
 
     @contextlib.contextmanager
-    def running(self, rate: float = 3) -> Iterator[None]:
+    def running(self, rate: float = RATE) -> Iterator[None]:
         with self.clients:
             self.start(rate)
             yield
