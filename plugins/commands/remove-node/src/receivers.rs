@@ -1,6 +1,6 @@
 //! The stage `cleanup`, on the nodes that may get the dead node's ranges.
 use quorate_bootstrap::has_unchecked_join;
-use quorate_membership::{MembershipHost, cleanup, probe};
+use quorate_membership::{MembershipHost, cleanup, indexes, probe};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, NodeFactsExt, Outcome};
 
 /// The way to keep old copies. No repair can come first, because a replica is dead.
@@ -45,5 +45,6 @@ pub(crate) fn clean(node: &Node<impl MembershipHost>, args: &Args) -> Result<Out
         node.progress(&format!("cleaning up {}", name.unwrap_or("all keyspaces")));
         cleanup::keyspace(node, name)?;
     }
+    indexes::purge_tombstones(node)?;
     Ok(Outcome::done("cleaned up"))
 }

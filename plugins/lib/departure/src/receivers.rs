@@ -1,7 +1,7 @@
 //! Keeps old copies of a leaving node's ranges from becoming live data again.
 use crate::transfers::TransferTable;
 use quorate_bootstrap::{BootstrapHost, has_unchecked_join};
-use quorate_membership::{MembershipHost, cleanup};
+use quorate_membership::{MembershipHost, cleanup, indexes};
 use quorate_sdk::{Failure, Node, NodeFacts, Outcome};
 
 /// The age up to which the data of an aborted decommission counts as younger than any expired
@@ -53,6 +53,7 @@ pub fn clean_receiver(
         node.progress(&format!("cleaning up {}", name.unwrap_or("all keyspaces")));
         cleanup::run_on(node, name)?;
     }
+    indexes::purge_tombstones(node)?;
     Ok(Outcome::done("cleaned up the keyspaces with several replicas"))
 }
 
@@ -88,12 +89,13 @@ mod tests {
 
     #[test]
     fn undoing_an_unchecked_join_keeps_old_copies() {
-        for (record, count) in [("checked no", 1), ("checked no\nchecked yes", 4), ("", 4)] {
+        for (record, count) in [("checked no", 1), ("checked no\nchecked yes", 5), ("", 5)] {
             let calls = [
                 ("peer-script n2 [] join 192.0.2.2", printed(record)),
                 ("keyspaces", Reply::Json(r#"[{"name": "a", "replicas": 3}]"#.parse().unwrap())),
                 ("nodetool flush", ok()),
                 ("nodetool cleanup -j 2", ok()),
+                ("script [] {quorate:nodetool}", ok()),
             ];
             let (host, all) = (Scripted::new(calls[..count].to_vec()), ring(&["UN", "UN"]));
             let own = NodeFacts { version: Some("5.0.4".into()), ..all[0].clone() };
@@ -110,6 +112,7 @@ mod tests {
             ("keyspaces", Reply::Json(keyspaces.parse().unwrap())),
             ("nodetool flush", ok()),
             ("nodetool cleanup -j 2 shop", ok()),
+            ("script [] {quorate:nodetool}", ok()),
         ]);
         clean_receiver(&host.node("UN"), &[]).unwrap();
         assert!(host.lines()[0].contains("(one) are not cleaned up"));

@@ -13,6 +13,7 @@ pub mod disk;
 pub mod endpoint;
 pub mod flags;
 pub mod gossip;
+pub mod indexes;
 pub mod machines;
 pub mod nodes;
 pub mod probe;
