@@ -66,6 +66,9 @@ fn header_text(view: &JobView, running: bool) -> String {
     for step in &result.next_steps {
         let _ = writeln!(text, "next     {step}");
     }
+    if is_interrupted_between_runs(view, running) {
+        let _ = writeln!(text, "next     run `quorate continue {}`", view.definition.job);
+    }
     if let Some(percent) = reported_percent(view) {
         let of = if view.job.stage().is_some() { " of this stage" } else { "" };
         let _ = writeln!(text, "progress {percent} %{of}");
@@ -79,6 +82,12 @@ fn header_text(view: &JobView, running: bool) -> String {
         let _ = writeln!(text, "skipped  {dropped}");
     }
     text
+}
+
+/// Returns `true` if the job was interrupted, and no node's line says how to continue it.
+fn is_interrupted_between_runs(view: &JobView, running: bool) -> bool {
+    let is_open = view.job.end().is_none() && view.job.cancelled().is_none() && !view.handed_over;
+    is_open && !running && view.job.in_phase(NodePhase::Running).next().is_none()
 }
 
 fn nodes_text(view: &JobView, running: bool) -> String {

@@ -151,6 +151,13 @@ fn report_shows_state_of_every_node() {
 }
 
 #[test]
+fn report_says_how_to_continue_between_runs() {
+    let advice = "next     run `quorate continue 2rwq63lq`";
+    assert!(job_report(&view(1), false).contains(advice));
+    assert!(!job_report(&view(1), true).contains(advice));
+}
+
+#[test]
 fn board_fits_terminal_size() {
     let (view, live, _) = situation();
     let large = self::view(60);
