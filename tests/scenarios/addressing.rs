@@ -389,7 +389,7 @@ async fn invalid_arguments_and_files_are_usage_errors() {
     // What Ansible would read with an inventory.
     fs::create_dir(env.home.path().join("group_vars")).unwrap();
     write("group_vars/all.yml", b"ansible_become: true\n");
-    let hosts = write("hosts", b"n1\n");
+    let hosts = write("hosts", format!("{}\n", env.sim.nodes()[0].address).as_bytes());
     let output = run(&["--inventory", &hosts]).await.code(2);
     output.assert_stderr("group_vars/all.yml:1").assert_stderr("pass --sudo");
     // With a saved inventory, the cure is one for the cluster.

@@ -116,6 +116,8 @@ async fn restart_starts_a_node_that_is_down() {
     assert_eq!(
         calls.calls(),
         [
+            "refresh n1",
+            "topology",
             "wait ServiceControllable None",
             r#"shell ["service", "cassandra", "stop"] lost=Again"#,
             "refresh n1",

@@ -36,9 +36,9 @@ const WITHOUT_APPROVAL: &str = "\
     keep-last keep-seeds keep-tags keyspace-name label link list loader major-compaction-flags \
     max-pending-compactions max-segments max-wait mode name new-host new-hosts new-machine \
     new-machines no-auth no-cleanup no-drain no-repair node num-tokens on-host only-dc only-rack \
-    other-host-ids parallelism per-dc purge quick quiet-time reboot-command render replication \
-    roles roll-back-after schema script seed seeds-per-dc segment-size segment-timeout segments \
-    service set settle sha256 skip-corrupted skip-jvm-check skip-twcs soak-time source-dc \
+    other-host-ids parallelism per-dc purge quick quiet-time reboot-command render repair-first \
+    replication roles roll-back-after schema script seed seeds-per-dc segment-size segment-timeout \
+    segments service set settle sha256 skip-corrupted skip-jvm-check skip-twcs soak-time source-dc \
     split-output sstable sstable-jobs sstables stall-after stop-compactions storage-mode store \
     stream table tag tarball tarball-url to tool transfers ttl unset upload validate wait-timeout \
     whole wipe";
