@@ -11,7 +11,8 @@ from tests.providers.harness import HOST_KEY, key_block
 
 
 def keys_on(console: str) -> list[str]:
-    return FirstBoot(Settings({}, ())).complete({"name": "a"}, lambda: console)["host-keys"]
+    machine = {"name": "a", "address": "192.0.2.1"}
+    return FirstBoot(Settings({}, ())).complete(machine, lambda: console)["host-keys"]
 
 
 def generate_key(*options: str) -> str:
