@@ -36,13 +36,15 @@ SETTINGS = {
     "write_request_timeout_in_ms": WRITE_TIMEOUT_SECONDS * 1000,
     # Hints would hide writes that an operation has left behind.
     "hinted_handoff_enabled": False,
-    "stream_throughput_outbound": "128KiB/s",
-    "entire_sstable_stream_throughput_outbound": "128KiB/s",
+    "stream_throughput_outbound": "256KiB/s",
+    "entire_sstable_stream_throughput_outbound": "256KiB/s",
     # As in the stock cassandra.yaml.
     "disk_failure_policy": "stop",
 }
 BALLAST = f"{tables.KEYSPACE}.ballast"
-BALLAST_SIZES = [1_000_000, *[25_000] * 40]
+# The bytes of each row. Sessions take turns at the throttle, with one file or 64 KiB each. So the
+# partition 0 needs more such pieces than another session has files.
+BALLAST_SIZES = {(0, row): 500_000 for row in range(10)} | {(partition, 0): 40_000 for partition in range(1, 41)}
 
 
 class FaultCluster(Cluster):
@@ -50,7 +52,7 @@ class FaultCluster(Cluster):
 
     def __init__(self, installation: Installation, size: int, seed: int, upgrades: tuple[str, ...] = ()) -> None:
         self.dice = random.Random(seed)
-        self.ballast = [random.randbytes(size) for size in BALLAST_SIZES]
+        self.ballast = {key: random.randbytes(size) for key, size in BALLAST_SIZES.items()}
         self.tables = tables.all_tables(installation.version, has_logins=True)
         shape = Shape(size, version=installation.version, upgrades=upgrades, leaving_seconds=5, waits_for_peers=False)
         super().__init__(installation, shape._replace(cql_login=True, own_reads=True, views=True), FLAGS)
@@ -76,10 +78,11 @@ class FaultCluster(Cluster):
         first.wait_logged("Created default superuser role")
         replication = {"class": "NetworkTopologyStrategy", first.data_center: 3}
         with native.connect(first.address, CQL_SUPERUSER, timeout=120) as connection:
-            connection.execute("CREATE ROLE {} WITH SUPERUSER = true AND LOGIN = true AND PASSWORD = '{}'".format(*LOGIN))
+            role, password = LOGIN
+            connection.execute(f"CREATE ROLE {role} WITH SUPERUSER = true AND LOGIN = true AND PASSWORD = '{password}'")
             for statement in tables.schema(self.tables, first.data_center):
                 connection.execute(statement)
-            connection.execute(f"CREATE TABLE {BALLAST} (p int PRIMARY KEY, v blob) {tables.OPTIONS}")
+            connection.execute(f"CREATE TABLE {BALLAST} (p int, c int, v blob, PRIMARY KEY (p, c)) {tables.OPTIONS}")
             # On every node at first, since the others join without streaming.
             everywhere = replication | {first.data_center: len(self.nodes)}
             connection.execute(f"ALTER KEYSPACE system_auth WITH replication = {everywhere}")
@@ -96,16 +99,17 @@ class FaultCluster(Cluster):
                     return not connection.execute(statement, native.ALL)
                 return False
 
-            for key, value in enumerate(self.ballast):
-                statement = f"INSERT INTO {BALLAST} (p, v) VALUES ({key}, 0x{value.hex()})"
+            for key, value in self.ballast.items():
+                statement = f"INSERT INTO {BALLAST} (p, c, v) VALUES ({key[0]}, {key[1]}, 0x{value.hex()})"
                 wait_for("all nodes to have the schema", lambda statement=statement: insert(statement))
 
     def check_ballast(self) -> None:
         """It has most of the streamed bytes, so a fault most likely strikes one of its files."""
         for node in self.nodes:
             with native.connect(node.address, LOGIN) as connection:
-                for key, value in enumerate(self.ballast):
-                    rows = connection.raw_rows(f"SELECT v FROM {BALLAST} WHERE p = {key}", native.LOCAL_ONE)
+                for key, value in self.ballast.items():
+                    query = f"SELECT v FROM {BALLAST} WHERE p = {key[0]} AND c = {key[1]}"
+                    rows = connection.raw_rows(query, native.LOCAL_ONE)
                     assert rows == [[value]], f"{BALLAST} {key} is missing or wrong through {node}"
 
     def down(self) -> None:

@@ -51,7 +51,7 @@ class Operation:
         self.bed = bed
         self.dice = dice
         # The member that the operation is about, if it needs one.
-        self.target = dice.choice(bed.nodes)
+        self.target = dice.choice(self.candidates())
         # The moving node. Without one, it is the node that logs the moment.
         self.mover: Node | None = None
         # The nodes that the job starts itself. The operator starts any other that has died.
@@ -61,6 +61,9 @@ class Operation:
         # The members whose data is lost or given up, and the time before which a backup has it.
         self.emptied: list[Node] = []
         self.backup_began = -math.inf
+
+    def candidates(self) -> list[Node]:
+        return self.bed.nodes
 
     def prepare(self) -> list[str]:
         """Causes what the operation is meant to mend, while the clients run. Returns its command line."""

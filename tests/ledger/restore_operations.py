@@ -27,9 +27,7 @@ class Restoring(Operation):
         bed.console.succeed("backup", *store, "--bandwidth", "off", "--strategy", "all", "--stable", "0s")
         self.backup_ended = time.time()
         (job,) = bed.console.jobs() - earlier
-        bed.ledger.stop()
-        bed.ledger.fill(60)
-        bed.ledger.start()
+        bed.ledger.write_burst()
         return [*store, "--tag", f"backup-{job.name}"]
 
     def erase(self, statements: list[str], keyspaces: tuple[str, ...] = KEYSPACES) -> None:

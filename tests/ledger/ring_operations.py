@@ -9,6 +9,7 @@ from quorate import Running
 
 from tests.ledger.checker import Promise, check_new_replicas
 from tests.ledger.console import advised_commands
+from tests.ledger.fault_cluster import BALLAST
 from tests.ledger.operation import ACCEPT_LOSS, REPORT_STALLS, Moment, Operation
 from tests.ledger.placement import Placement
 
@@ -67,12 +68,23 @@ class Shrink(Operation):
     sizes = (4,)
     moments = (Moment.ANNOUNCE, Moment.STREAM, Moment.SESSION_END)
 
+    def candidates(self) -> list[Node]:
+        """Returns the nodes with the largest partition, whose session ends long after the others."""
+        addresses = self.bed.nodes[0].tell("getendpoints", *BALLAST.split("."), "0").split()
+        return [node for node in self.bed.nodes if node.address in addresses]
+
     def prepare(self) -> list[str]:
         self.mover, self.leaving = self.target, [self.target]
         return ["shrink", "--node", self.target.address, "--yes-through", "leave", *REPORT_STALLS]
 
     def on_stall(self) -> None:
         self.target.service("restart")
+
+    def on_failure(self, run: Running) -> None:
+        """Writes much before the retry, which must stream also the ranges that it has sent already."""
+        if not self.has_left():
+            self.bed.cluster.wait_serving(self.bed.nodes)
+            self.bed.ledger.write_burst()
 
     def has_left(self) -> bool:
         return bool(self.target.count_logged("Announcing that I have left"))

@@ -44,8 +44,8 @@ class Testbed:
         return [node.address for node in self.cluster.all_nodes if node.data_center == self.data_center]
 
     def access_flags(self) -> list[str]:
-        password = self.file("password", LOGIN[1])
-        return ["-F", str(self.cluster.ssh_config), "--cql-username", LOGIN[0], "--cql-password-from", f"file:{password}"]
+        password = f"file:{self.file('password', LOGIN[1])}"
+        return ["-F", str(self.cluster.ssh_config), "--cql-username", LOGIN[0], "--cql-password-from", password]
 
     def file(self, name: str, text: str) -> Path:
         path = self.cluster.directory / name

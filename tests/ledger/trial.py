@@ -116,6 +116,9 @@ class Trial:
         scene = Scene(mover, self.operation.dice.choice(peers) if peers else None, mover in self.operation.managed, run)
         say(f"{time.strftime('%H:%M:%S')} {self.fault} at {self.moment.name} of {mover}; the peer is {scene.peer}")
         self.has_struck = True
+        if self.moment is Moment.SESSION_END:
+            # Cassandra records a finished session only after it has logged it, and logs no more.
+            time.sleep(0.5)
         FAULTS[self.fault](scene)
 
 

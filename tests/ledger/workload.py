@@ -168,6 +168,12 @@ class Ledger:
     def stop(self) -> None:
         self.clients.close()
 
+    def write_burst(self) -> None:
+        """Interrupts the running clients for many writes at full speed."""
+        self.stop()
+        self.fill(60)
+        self.start()
+
     @contextlib.contextmanager
     def running(self, rate: float = RATE) -> Iterator[None]:
         with self.clients:
