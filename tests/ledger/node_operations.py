@@ -26,6 +26,8 @@ class Upgrade(Restart):
         script = self.bed.file("install.sh", '#!/bin/sh\nexec install-cassandra "$VERSION"')
         # The nodes run 4.1 on Java 17, which it does not support.
         self.words = ["upgrade", "--to", version, "--install-script", str(script), "--any-java"]
+        # On a machine with several servers, quorate may not see that this one has died.
+        self.words += ["--roll-back-after", "90s"]
         return self.words
 
     def on_failure(self, run: Running) -> list[str] | None:

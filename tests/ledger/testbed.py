@@ -20,6 +20,12 @@ from tests.ledger.tables import KEYSPACE, IndexedTable, MapTable, Table
 from tests.ledger.workload import Ledger
 from tests.support import native
 from tests.support.paths import QUORATE
+from tests.support.waits import wait_for
+
+
+def schema_version(node: Node) -> str:
+    with native.connect(node.address, LOGIN) as connection:
+        return connection.execute("SELECT JSON schema_version FROM system.local")[0]["schema_version"]
 
 
 class Testbed:
@@ -54,8 +60,10 @@ class Testbed:
         return path
 
     def execute(self, statement: str) -> None:
+        """Returns once the schemas agree. Until then, nodes acknowledge writes to a table that is being dropped."""
         with native.connect(self.nodes[0].address, LOGIN, timeout=120) as connection:
             connection.execute(statement, native.ALL)
+        wait_for("the schemas to agree", lambda: len({schema_version(node) for node in self.nodes}) == 1)
 
     def placement(self) -> Placement:
         return Placement.read(self.nodes[0], self.ledger.tables)
