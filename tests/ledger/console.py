@@ -64,7 +64,7 @@ class Console(Quorate):
 
     def succeed(self, *words: str) -> Running:
         run = self.run(words)
-        assert run.process.returncode == 0, f"quorate ended with {run.process.returncode}: {run.tail()}"
+        run.succeeds(timeout=0)
         return run
 
     def plan(self, words: list[str]) -> str:
@@ -76,7 +76,7 @@ class Console(Quorate):
         run = self.run(words)
         if run.process.returncode == IS_PAUSED:
             run = self.run(self.next_command(run))
-        assert run.process.returncode == 0, f"quorate ended with {run.process.returncode}: {run.tail()}"
+        run.succeeds(timeout=0)
 
     def next_command(self, run: Running) -> list[str]:
         """Returns the command that quorate advises after a run that has not finished the job."""

@@ -155,7 +155,7 @@ free) # DIR...: KiB, with each file system counted once.
   fi
   for dir; do
     near=$(existing "$dir")
-    echo "$(stat -L -c %d "$near") $(df -Pk "$near" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p')"
+    echo "$(stat -L -c %d "$near") $(free_kibibytes "$near")"
   done | awk 'NF < 2 { bad = 1 } !seen[$1]++ { sum += $2 } END { if (!bad) printf "free %.0f\n", sum }'
   ;;
 size) # DIR...: KiB of live data.
