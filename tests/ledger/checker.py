@@ -181,7 +181,7 @@ def check(ledger: Ledger, placement: Placement, promise: Promise) -> Verdict:
     """Checks all writes so far, and the reads since the last check. Every replica must accept clients."""
     with contextlib.ExitStack() as stack:
         addresses = sorted({address for table in ledger.tables for address in placement.nodes(table)})
-        connections = {address: stack.enter_context(native.connect(address, ledger.login)) for address in addresses}
+        connections = {address: stack.enter_context(ledger.connect(address)) for address in addresses}
         inspection = Inspection(connections, placement, promise)
         findings = [finding for table in ledger.tables for finding in inspection.check_table(table)]
         for table in ledger.tables:
@@ -197,7 +197,7 @@ def check(ledger: Ledger, placement: Placement, promise: Promise) -> Verdict:
 def check_new_replicas(ledger: Ledger, placement: Placement, addresses: list[str], before: float) -> None:
     """Requires that these nodes have all writes of their ranges from before this time."""
     for address in addresses:
-        with native.connect(address, ledger.login) as connection:
+        with ledger.connect(address) as connection:
             inspection = Inspection({address: connection}, placement, Promise(before))
             for table in ledger.tables:
                 copy = inspection.read_replica(table, address, ("",))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import random
+import ssl
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -64,7 +65,7 @@ class Client:
         for address in self.dice.sample(addresses, len(addresses)):
             if address not in self.connections and time.time() > self.avoided_until.get(address, 0):
                 try:
-                    connection = native.connect(address, self.ledger.login, self.timeout)
+                    connection = self.ledger.connect(address, self.timeout)
                     self.connections[address] = self.stack.enter_context(connection)
                 except (OSError, native.CqlError) as error:
                     self.avoid(address, error)
@@ -125,12 +126,16 @@ class Ledger:
     def __init__(self, tables: list[Table], login: native.Login, addresses: Callable[[], list[str]], seed: int) -> None:
         self.tables = tables
         self.login = login
+        self.tls: ssl.SSLContext | None = None
         # The nodes that clients may use now.
         self.addresses = addresses
         self.dice = random.Random(seed)
         self.read_count = 0
         self.wrong_reads: list[Finding] = []
         self.clients = contextlib.ExitStack()
+
+    def connect(self, address: str, timeout: float = 30) -> contextlib.AbstractContextManager[native.Connection]:
+        return native.connect(address, self.login, timeout, self.tls)
 
     def writes(self) -> Iterator[Write]:
         return (write for table in self.tables for history in table.histories for write in history)

@@ -5,6 +5,7 @@ import contextlib
 import io
 import json
 import socket
+import ssl
 import struct
 from collections.abc import Iterator
 from typing import Any
@@ -76,10 +77,13 @@ class Connection:
 
 
 @contextlib.contextmanager
-def connect(address: str, login: Login, timeout: float = 30) -> Iterator[Connection]:
+def connect(address: str, login: Login, timeout: float = 30, tls: ssl.SSLContext | None = None) -> Iterator[Connection]:
     """Yields a connection that may send statements, also if the node has asked for no login."""
-    with socket.create_connection((address, PORT), timeout=1) as stream:
+    with contextlib.ExitStack() as stack:
+        stream = stack.enter_context(socket.create_connection((address, PORT), timeout=1))
         stream.settimeout(timeout)
+        if tls:
+            stream = stack.enter_context(tls.wrap_socket(stream, server_hostname=address))
         connection = Connection(stream)
         opcode, _ = connection.exchange(STARTUP, b"\0\1" + sized("CQL_VERSION", 2) + sized("3.0.0", 2))
         if opcode == AUTHENTICATE:
