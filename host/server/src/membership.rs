@@ -131,10 +131,15 @@ impl Membership {
         lock(&self.heartbeat).valid_until.is_some_and(|until| Instant::now() < until)
     }
 
-    /// Returns the fence of a pool; `None` if this server should not work there now. The database
-    /// checks the fence again with each write.
+    /// Returns `true` if this server should work in a pool now.
+    pub(crate) fn leads(&self, pool: &str) -> bool {
+        self.is_alive() && self.fence(pool).is_some()
+    }
+
+    /// Returns the fence of a pool that the journal gives to this process. A job keeps its fence,
+    /// so a late heartbeat must not withhold it. The database checks it with each write.
     pub(crate) fn fence(&self, pool: &str) -> Option<Fence> {
-        let term = lock(&self.terms).get(pool).copied().filter(|_| self.is_alive())?;
+        let term = lock(&self.terms).get(pool).copied()?;
         Some(Fence { pool: pool.into(), instance: self.instance.0, term })
     }
 
@@ -172,6 +177,29 @@ impl Membership {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_sql::Postgres;
+
+    #[test]
+    fn late_heartbeat_pauses_work_but_keeps_the_fence() {
+        let url = "postgres://quorate@127.0.0.1/unused?sslmode=disable".parse().unwrap();
+        let options = SharedOptions {
+            database: Postgres::new(url, None).unwrap(),
+            password_variable: None,
+            name: None,
+            url: None,
+            pools: BTreeSet::new(),
+            leader_timeout: Duration::from_secs(60),
+        };
+        let marker = DatabaseMarker::new("id".into(), "unused", Default::default());
+        let own = Membership::new(options, "a".into(), Instance(1), marker);
+        lock(&own.terms).insert("eu".into(), 7);
+        let state = |pool| (own.leads(pool), own.fence(pool).map(|fence| fence.term));
+        assert_eq!(state("eu"), (false, Some(7)));
+
+        let now = Instant::now();
+        lock(&own.heartbeat).renew(now..now, own.options.leader_timeout, BTreeMap::new());
+        assert_eq!([state("eu"), state("us")], [(true, Some(7)), (false, None)]);
+    }
 
     #[test]
     fn leader_gets_time_to_reconnect_after_an_outage() {

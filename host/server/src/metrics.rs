@@ -158,7 +158,7 @@ impl Samples {
             let (labels, leader) = ([("pool", pool.as_str())], fleet.leader(&pool));
             let others =
                 peers.iter().filter(|it| leader.is_none_or(|leader| leader.server != it.name));
-            self.add("pool_leader", &labels, own.fence(&pool).is_some());
+            self.add("pool_leader", &labels, own.leads(&pool));
             self.add("pool_has_leader", &labels, leader.is_some());
             self.add(
                 "pool_standbys",

@@ -112,8 +112,19 @@ pub(crate) fn task_error(error: &EngineError) -> TaskError {
 
 /// Returns `true` if the jobs' store caused the error.
 pub(crate) fn is_storage_error(error: &EngineError) -> bool {
-    let cause = std::error::Error::source(error).and_then(|it| it.downcast_ref::<StoreError>());
-    matches!(cause, Some(StoreError::Unavailable { .. } | StoreError::Storage { .. }))
+    matches!(store_error(error), Some(StoreError::Unavailable { .. } | StoreError::Storage { .. }))
+}
+
+/// Returns `true` if the store was unavailable, or another server has taken over.
+pub(crate) fn is_outage(error: &EngineError) -> bool {
+    matches!(
+        store_error(error),
+        Some(StoreError::Unavailable { .. } | StoreError::OwnershipLost(_))
+    )
+}
+
+fn store_error(error: &EngineError) -> Option<&StoreError> {
+    std::error::Error::source(error)?.downcast_ref()
 }
 
 impl From<Refusal> for Problem {

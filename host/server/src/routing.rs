@@ -49,7 +49,7 @@ impl State {
 
     /// Checks that this server leads a pool, for a request that reaches its nodes or its jobs.
     pub(crate) fn check_leads(&self, pool: &str) -> Result<(), Problem> {
-        let Some(own) = self.membership.as_ref().filter(|it| it.fence(pool).is_none()) else {
+        let Some(own) = self.membership.as_ref().filter(|it| !it.leads(pool)) else {
             return Ok(());
         };
         self.prefer_leader(pool)?;

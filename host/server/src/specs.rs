@@ -104,7 +104,7 @@ pub(crate) async fn build(
     let manifest = command.manifest();
     check_runs_on_server(manifest)?;
     check_saved_arguments(&cluster.spec, manifest)?;
-    blobs::fetch(state, request).await?;
+    blobs::fetch::<Problem>(state, request).await?;
     check_strategy(&state.session, &spec, manifest).await?;
     for argument in &manifest.arguments {
         let texts = match spec.arguments.get_mut(&argument.name) {

@@ -153,7 +153,7 @@ impl State {
     /// Returns `true` if this server runs the cluster's tasks and probes. Takes no lock on the
     /// fleet.
     pub(crate) fn leads(&self, cluster: &Cluster) -> bool {
-        self.membership.as_ref().is_none_or(|it| it.fence(&cluster.pool()).is_some())
+        self.membership.as_ref().is_none_or(|it| it.leads(&cluster.pool()))
     }
 
     /// Returns the last failure of the journal, unless it works again.

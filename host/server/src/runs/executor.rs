@@ -10,7 +10,7 @@ use super::{
 use crate::{
     blobs,
     clients::{PlanCheck, ServerClient},
-    problem::{Problem, is_storage_error, task_error},
+    problem::{Problem, is_outage, is_storage_error, task_error},
     specs,
     state::{Lifecycle, State},
     watchers::LiveEvent,
@@ -78,8 +78,9 @@ fn refused(error: &EngineError) -> RunOutcome {
 
 /// Returns the outcome of a try whose job has no new end. `run` is the job's unfinished run.
 fn outcome_without_end(error: &EngineError, run: Option<u32>, stop: StopRequest) -> RunOutcome {
-    // Without a run, the heartbeat has expired for a moment just as the job began.
-    match run.is_some() || stop == StopRequest::Detach {
+    // A late heartbeat or an outage of the store says nothing about the task, so later tasks must
+    // not pass it.
+    match run.is_some() || stop == StopRequest::Detach || is_outage(error) {
         true => RunOutcome::Interrupted(task_error(error), run),
         false => refused(error),
     }
@@ -152,7 +153,7 @@ impl Attempt {
         let client = ServerClient::new(state, &task.by, &cluster)
             .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
         state.session.fetch_host_keys(&cluster.spec).await?;
-        blobs::fetch(state, &task.request).await?;
+        blobs::fetch::<EngineError>(state, &task.request).await?;
         let (shared, id) = (state.clone(), task.id.clone());
         let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {
             shared.log(&format!("task {id}: {line}"));
@@ -260,11 +261,21 @@ impl Attempt {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_ports::StoreError;
 
     #[test]
     fn job_that_is_detached_before_its_first_run_is_tried_again() {
         let outcome = |stop| outcome_without_end(&EngineError::lost("no end"), None, stop);
         assert!(matches!(outcome(StopRequest::Detach), RunOutcome::Interrupted(_, None)));
         assert!(matches!(outcome(StopRequest::Continue), RunOutcome::Refused(..)));
+    }
+
+    #[test]
+    fn task_keeps_its_turn_if_the_store_fails_before_its_first_run() {
+        let outage = StoreError::Unavailable { path: "state".into(), message: "no answer".into() };
+        for error in [outage, StoreError::OwnershipLost(JobId("a".into()))] {
+            let outcome = outcome_without_end(&error.into(), None, StopRequest::Continue);
+            assert!(matches!(outcome, RunOutcome::Interrupted(_, None)), "{outcome:?}");
+        }
     }
 }
