@@ -34,8 +34,8 @@ ACTIONS = [
         "offset-off-by-one",
         "a byte of the output comes twice where reading is taken up again",
         REMOTE + "stream.sh",
-        "skip=$((at / block))",
-        "skip=$(((at - (at > 0)) / block))",
+        "skip=$(($2 - 1))",
+        "skip=$(($2 - 1 - ($2 > 1)))",
         by="actions/lib/output_resumes_at_any_offset",
     ),
     Mutation(

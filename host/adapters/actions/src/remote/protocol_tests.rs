@@ -442,6 +442,22 @@ fn output_resumes_at_any_offset() {
     }
 }
 
+/// Each write becomes an SSH packet.
+#[test]
+fn output_is_never_copied_byte_by_byte() {
+    // BusyBox's dd is its own.
+    for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
+        let action = sh("seq 1 1500");
+        node.deliver(&action, OutputOffsets::default()).finish();
+        node.wrap("dd", r#"echo "$*" >>"$HOME/copies""#);
+        for from in [0, 7] {
+            node.attach(&action, OutputOffsets { out: from, err: 0 }).finish();
+        }
+        let copies = fs::read_to_string(node.path("copies")).unwrap();
+        assert!(copies.lines().all(|words| words.ends_with("count=1")), "{copies}");
+    }
+}
+
 fn processes() -> Vec<String> {
     fs::read_dir("/proc")
         .unwrap()

@@ -5,29 +5,26 @@
 # sending begins anew. It shows where the file is shorter than what was sent, or its first line is
 # another.
 exec 4>&1
+# Copies $3 bytes from offset $2 of file $1 in one read and one write. Where the offset is no
+# multiple of the length, a first dd moves the position that both share. It needs a subshell.
+copy() {
+  export LC_ALL=C
+  [ $(($2 % $3)) -ne 0 ] || exec dd if="$1" bs="$3" skip=$(($2 / $3)) count=1
+  exec <"$1"
+  dd bs=1 skip=$(($2 - 1)) count=1 >/dev/null 2>&1
+  exec dd bs="$3" count=1
+}
 # Frames of file $1 from offset $2 to $3: `NAME OFFSET LENGTH`, the bytes, an end of line, the mark.
-# Whole blocks in one dd where offset and length allow it: exact, and nothing before the offset is
-# read. Where there are fewer bytes, the file was emptied meanwhile: `emptied NAME` behind them
-# takes the frame back.
+# Where there are fewer bytes, the file was emptied meanwhile: `emptied NAME` behind them takes the
+# frame back.
 send() {
   at=$2
   while [ "$at" -lt "$3" ]; do
-    length=$(($3 - at))
-    block=4096
-    if [ $((at % block)) -eq 0 ] && [ "$length" -ge "$block" ]; then
-      count=$((length / block))
-      [ "$count" -le 64 ] || count=64
-      length=$((count * block))
-    else
-      upto=$((block - at % block))
-      [ "$length" -le "$upto" ] || length=$upto
-      block=1 count=$length
-      # Most outputs are short and sent at once: one write, not one for each byte.
-      [ "$at" -ne 0 ] || block=$length count=1
-    fi
+    length=$((262144 - at % 262144))
+    [ $((at + length)) -le "$3" ] || length=$(($3 - at))
     say "$1 $at $length"
-    case $(LC_ALL=C dd if="$dir/$1" bs="$block" skip=$((at / block)) count="$count" 2>&1 >&4) in
-    *"$count+0 records in"*) ;;
+    case $(exec 2>&1 >&4; copy "$dir/$1" "$at" "$length") in
+    *"1+0 records in"*) ;;
     *" records in"*)
       printf '\n'
       return 1
