@@ -29,6 +29,8 @@ FLAGS = (
     "-Dcassandra.gossip_settle_min_wait_ms=1000",
     # A fault outlasts the time after which members drop a silent joining node.
     "-Dcassandra.failed_bootstrap_timeout_ms=10000",
+    # Otherwise a thread wakes every 2 ms to read the clock.
+    "-Dcassandra.approximate_time_precision_ms=50",
 )
 SETTINGS = {
     # An acknowledged write is on disk, so that SIGKILL loses none.

@@ -25,13 +25,12 @@ class Upgrade(Restart):
         (version,) = self.bed.cluster.shape.upgrades
         script = self.bed.file("install.sh", '#!/bin/sh\nexec install-cassandra "$VERSION"')
         # The nodes run 4.1 on Java 17, which it does not support.
-        self.words = ["upgrade", "--to", version, "--install-script", str(script), "--any-java"]
+        words = ["upgrade", "--to", version, "--install-script", str(script), "--any-java"]
         # On a machine with several servers, quorate may not see that this one has died.
-        self.words += ["--roll-back-after", "90s"]
-        return self.words
+        return [*words, "--roll-back-after", "90s"]
 
-    def on_failure(self, run: Running) -> list[str] | None:
-        return self.words if run.matching("rolled back and healthy: .* start a new job") else None
+    def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
+        return words if run.matching("rolled back and healthy: .* start a new job") else None
 
 
 class Repair(Operation):

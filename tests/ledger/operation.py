@@ -83,8 +83,8 @@ class Operation:
         """Returns the command that begins again. Unless the manual knows a way, the job is reopened."""
         return ["continue", "last", "--reopen"]
 
-    def on_failure(self, run: Running) -> list[str] | None:
-        """Does what a failure asks for in words. Returns the next command, unless that is the printed one."""
+    def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
+        """Does what a failure of the job `words` asks for. Returns the next command, unless that is the printed one."""
         return None
 
     def clean_up(self) -> None:

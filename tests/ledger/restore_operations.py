@@ -102,7 +102,7 @@ class RestoreNodeTooLate(RestoreNode):
     def set_grace(self, seconds: int) -> None:
         self.bed.execute(f"ALTER TABLE {KEYSPACE}.short_grace WITH gc_grace_seconds = {seconds}")
 
-    def on_failure(self, run: Running) -> list[str] | None:
+    def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
         if not run.matching("--allow-old-backup"):
             return None
         self.backup_began = -math.inf

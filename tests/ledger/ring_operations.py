@@ -29,7 +29,7 @@ class Joining(Operation):
     def on_stall(self) -> None:
         [host for host in self.joining if host.pid()][-1].service("stop")
 
-    def on_failure(self, run: Running) -> list[str] | None:
+    def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
         if run.matching("stop Cassandra on this host, then retry"):
             self.on_stall()
         return None
@@ -40,15 +40,14 @@ class Grow(Joining):
     moments = (Moment.ANNOUNCE, Moment.STREAM, Moment.SESSION_END)
 
     def prepare(self) -> list[str]:
-        self.words = ["grow", *self.add_hosts(1), "--settle", "0s"]
-        return self.words
+        return ["grow", *self.add_hosts(1), "--settle", "0s"]
 
-    def on_failure(self, run: Running) -> list[str] | None:
+    def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
         if not (advice := run.matching("add the host again")):
             return None
-        for words in advised_commands(advice[:1]):
-            self.bed.console.finish(words)
-        return self.words
+        for command in advised_commands(advice[:1]):
+            self.bed.console.finish(command)
+        return words
 
     def promise(self, before: Placement | None, plan: str, began: float) -> Promise:
         """Cassandra lets a node finish its join and answer reads, although it was dropped and has missed writes."""
@@ -80,7 +79,7 @@ class Shrink(Operation):
     def on_stall(self) -> None:
         self.target.service("restart")
 
-    def on_failure(self, run: Running) -> None:
+    def on_failure(self, run: Running, words: list[str]) -> None:
         """Writes much before the retry, which must stream also the ranges that it has sent already."""
         if not self.has_left():
             self.bed.cluster.wait_serving(self.bed.nodes)

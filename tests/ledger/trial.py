@@ -89,7 +89,7 @@ class Trial:
                 words = console.next_command(run)
                 self.operation.on_pause(run)
             else:
-                words = self.operation.on_failure(run) or console.next_command(run)
+                words = self.operation.on_failure(run, first_words) or console.next_command(run)
         say(f"exit 0: {' / '.join(closing_lines(run.lines))}")
         return advised_commands(closing_lines(run.lines))
 

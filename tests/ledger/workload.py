@@ -19,7 +19,7 @@ from tests.support.waits import repeating
 # A client gives a request up after this time, and then avoids the node for as long.
 PATIENCE_SECONDS = 3
 # Writes a second to each table. More would take the cores from the operation.
-RATE = 1.5
+RATE = 0.75
 
 
 class Finding(NamedTuple):
