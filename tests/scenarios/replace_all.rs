@@ -9,7 +9,7 @@ use quorate_sim::{
 };
 
 /// The stock `system_auth` has one replica.
-const ALL: &str = "replace --all --accept-loss system_auth";
+const ALL: &str = "replace --all --no-repair-first --accept-loss system_auth";
 
 async fn three_racks(spares: usize) -> TestEnv {
     let env = TestEnv::from_spec(SimSpec { spares, ..TestEnv::installed_spec(V5_0_4) }).await;
@@ -27,11 +27,12 @@ async fn replaces_one_rack_after_consent() {
     let env = three_racks(1).await;
     let provider = TestProvider::owning_members(&env).await;
     let (place, tokens) = (env.sim.location(0), env.sim.tokens(0));
-    let line = format!("{} --only-rack {} --repair-first", with_machines(&provider), place.1);
-    env.expect_line(&line, 4, "--yes-through repair-1").await;
+    let line = format!("{} --only-rack {}", with_machines(&provider), place.1);
+    let line = line.replace(" --no-repair-first", "");
+    env.expect_line(&line, 4, "--yes-through machine-1").await;
     assert_eq!(provider.changing_verbs(), "");
     env.sim.pending_hints(0, 1, 1);
-    let mut job = env.spawn_cli("continue last --yes-through repair-1");
+    let mut job = env.spawn_cli("continue last --yes-through machine-1");
     job.wait_for_line("hint file to deliver").await;
     assert!(env.sim.serves_clients(0) && env.sim.unrepaired("shop").is_empty());
     env.sim.pending_hints(0, 1, 0);

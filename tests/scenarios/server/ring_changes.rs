@@ -85,7 +85,7 @@ async fn stopped_node_is_replaced_although_window_closes() {
     let env = &server.env;
     // This keeps the job in its stage `stop-1`.
     (0..2).for_each(|observer| env.sim.misreport(observer, 2, Some(true)));
-    let line = "replace -c prod --all --except @0 --except @1 --new-host @3 \
+    let line = "replace -c prod --all --no-repair-first --except @0 --except @1 --new-host @3 \
                 --accept-loss system_auth --yes-through join-1 --output json";
     let mut client = server.spawn(&env.with_addresses(line));
     client.wait_for_line("still-up").await;

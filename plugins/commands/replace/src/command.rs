@@ -17,6 +17,8 @@ pub fn manifest() -> Manifest {
         ..argument
     };
     let except = argument("except", Text, "With --all: keep this node (address or host id)");
+    let unrepaired =
+        argument("no-repair-first", Flag, "With --all: stop nodes unrepaired; may lose writes");
     let mut arguments = vec![
         argument("node", Text, "The dead node: its address or host id"),
         excluding(
@@ -26,10 +28,7 @@ pub fn manifest() -> Manifest {
         excluding(&["node"], argument("only-dc", Text, "With --all: only this data center")),
         excluding(&["node"], argument("only-rack", Text, "With --all: only this rack")),
         excluding(&["node"], Argument { repeated: true, ..except }),
-        excluding(
-            &["node"],
-            argument("repair-first", Flag, "With --all: repair each node before its stop"),
-        ),
+        excluding(&["node"], Argument { needs_approval: true, ..unrepaired }),
         excluding(
             &["new-hosts", "new-host"],
             argument("new-machine", Flag, "Get each new host from the provider"),

@@ -21,7 +21,7 @@ const SCRIPTS: [&str; 8] = [
 /// The arguments that override a check against lost or outdated data, or against an outage.
 const WITH_APPROVAL: &str = "\
     accept-data-loss accept-fewer-replicas accept-loss allow-clients allow-last allow-old-backup \
-    allow-rack-change also-dead assume-stopped from-snapshot ignore-check other-ring";
+    allow-rack-change also-dead assume-stopped from-snapshot ignore-check no-repair-first other-ring";
 
 /// The arguments that one operator may give alone.
 const WITHOUT_APPROVAL: &str = "\
@@ -36,7 +36,7 @@ const WITHOUT_APPROVAL: &str = "\
     keep-last keep-seeds keep-tags keyspace-name label link list loader major-compaction-flags \
     max-pending-compactions max-segments max-wait mode name new-host new-hosts new-machine \
     new-machines no-auth no-cleanup no-drain no-repair node num-tokens on-host only-dc only-rack \
-    other-host-ids parallelism per-dc purge quick quiet-time reboot-command render repair-first \
+    other-host-ids parallelism per-dc purge quick quiet-time reboot-command render \
     replication roles roll-back-after schema script seed seeds-per-dc segment-size segment-timeout \
     segments service set settle sha256 skip-corrupted skip-jvm-check skip-twcs soak-time source-dc \
     split-output sstable sstable-jobs sstables stall-after stop-compactions storage-mode store \

@@ -17,7 +17,8 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
     let old = pairs::old_nodes(&context.nodes, &context.new_hosts, args)?;
     let new = pairs::new_nodes(&context.nodes, &context.new_hosts);
     let (racks, has_machines) = (pairs::one_per_rack(&old).len(), args.flag("new-machine")?);
-    let per_node = 3 + usize::from(has_machines) + usize::from(args.flag("repair-first")?);
+    let repairs_first = !args.flag("no-repair-first")?;
+    let per_node = 3 + usize::from(has_machines) + usize::from(repairs_first);
     check_old_nodes(&old, racks, per_node)?;
     if has_machines && new.is_empty() && !old.is_empty() {
         return Ok(machines::request_successors(&old));
@@ -49,9 +50,13 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
         true => "Each old machine is deleted",
         false => "A replaced node must never start with its old data again",
     };
+    let risk = match repairs_first {
+        true => "",
+        false => ". With --no-repair-first, writes that only an old node has are lost",
+    };
     stages[first_numbered].no_way_back = Some(format!(
         "the job stops and replaces one node after the other ({count} in all), and does not ask \
-         again. {fate}"
+         again. {fate}{risk}"
     ));
     Ok(PlanDocument { stages })
 }
@@ -83,14 +88,6 @@ fn replacement_stages(
 ) -> Result<Vec<Stage>, Failure> {
     let (old, new) = pair.map(|pair| (pair.old, pair.new)).unzip();
     let address = old.map_or("the old node", |old| &old.address);
-    let repair = Stage {
-        select: nodes::select(old),
-        refresh: true,
-        claims: true,
-        all_ranges: true,
-        if_stopped: Some(format!("{address} still serves")),
-        ..Stage::at_once("repair", &format!("Repair all ranges of {address}"))
-    };
     let machine = Stage {
         name: "machine".into(),
         summary: format!("Create the machine that replaces {address}"),
@@ -109,6 +106,15 @@ fn replacement_stages(
         )),
         ..Stage::at_once("prepare", &format!("Check, install and configure the host for {address}"))
     };
+    // This comes last before the stop, because it does not cover later writes.
+    let repair = Stage {
+        select: nodes::select(old),
+        refresh: true,
+        claims: true,
+        all_ranges: true,
+        if_stopped: prepare.if_stopped.clone(),
+        ..Stage::at_once("repair", &format!("Repair all ranges of {address}"))
+    };
     let stop = Stage {
         select: nodes::select(old),
         impact: Some(Impact::Down),
@@ -123,9 +129,10 @@ fn replacement_stages(
         )),
         ..Stage::new("stop", &format!("Drain, stop and disable {address}"))
     };
-    let mut stages = Vec::from_iter(args.flag("repair-first")?.then_some(repair));
-    stages.extend(args.flag("new-machine")?.then_some(machine));
-    stages.extend([prepare, stop, join::stage(context, args, new, old)?]);
+    let mut stages = Vec::from_iter(args.flag("new-machine")?.then_some(machine));
+    stages.push(prepare);
+    stages.extend((!args.flag("no-repair-first")?).then_some(repair));
+    stages.extend([stop, join::stage(context, args, new, old)?]);
     Ok(stages)
 }
 

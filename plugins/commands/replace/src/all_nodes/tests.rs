@@ -18,7 +18,7 @@ fn plan(rows: &[&str], mut arguments: Value) -> Result<Vec<Stage>, String> {
 #[test]
 fn racks_take_turns_after_one_consent() {
     let rows = ["UN x a", "UN x a", "UN x a", "UN x b", "-- x b", "-- x a", "-- x a", "-- x a"];
-    let stages = plan(&rows, json!({"new-hosts": "listed"})).unwrap();
+    let stages = plan(&rows, json!({"new-hosts": "listed", "no-repair-first": true})).unwrap();
     let row = |it: &Stage| format!("{} {}", it.name, it.select.keys.as_ref().unwrap().concat());
     assert_eq!(
         Vec::from_iter(stages[1..].iter().map(row)).join(", "),
@@ -28,6 +28,7 @@ fn racks_take_turns_after_one_consent() {
     );
     let asking = stages.iter().filter(|stage| stage.no_way_back.is_some());
     assert_eq!(Vec::from_iter(asking.map(|stage| &stage.name)), ["prepare-1"]);
+    assert!(stages[2].no_way_back.as_ref().unwrap().ends_with("only an old node has are lost"));
     assert!(stages.iter().all(|stage| stage.if_stopped.is_some()));
 }
 
@@ -40,8 +41,8 @@ fn refuses_hosts_in_other_racks() {
 #[test]
 fn largest_plan_fits_the_stage_limit() {
     let flags = json!({"new-machine": true, "delete-machines": true});
-    assert_eq!(plan(&[["UN"; 248], ["--"; 248]].concat(), flags.clone()).unwrap().len(), 997);
-    assert!(plan(&["UN"; 249], flags).unwrap_err().contains("--only-dc, --only-rack"));
+    assert_eq!(plan(&[["UN"; 199], ["--"; 199]].concat(), flags.clone()).unwrap().len(), 1000);
+    assert!(plan(&["UN"; 200], flags).unwrap_err().contains("--only-dc, --only-rack"));
 }
 
 #[test]
@@ -78,9 +79,9 @@ fn pairs_and_seeds_survive_ring_changes() {
 
 #[test]
 fn old_node_hands_its_writes_over_before_it_stops() {
-    let flags = json!({"new-hosts": "listed", "except": ["id2"], "repair-first": true});
+    let flags = json!({"new-hosts": "listed", "except": ["id2"]});
     let stages = plan(&["UN", "UN", "--"], flags).unwrap();
-    let [.., repair, _, stop, join, _] = &stages[..] else { panic!("{stages:?}") };
+    let [.., repair, stop, join, _] = &stages[..] else { panic!("{stages:?}") };
     assert_eq!((repair.name.as_str(), &repair.select), ("repair-1", &stop.select));
     assert!(repair.claims && repair.all_ranges && join.all_ranges);
     assert_eq!(stop.gates, ["hints<1", "no-repair"]);
