@@ -21,12 +21,12 @@ pub(crate) fn repair(
         }
         JoinHistory::MayBeDropped => {
             "gossip was interrupted during the join, and the logs do not show that all members \
-             kept the node; a retry reads them again"
+             kept the node"
         }
         _ => "a member may not have sent all writes to the node during the join",
     });
     if history > JoinHistory::KnownLate {
-        check_repairable(node)?;
+        check_repairable(node, history)?;
     }
     let incomplete = "the node has joined but may lack writes, so run no cleanup before a retry";
     let repaired = NodeRepair::new(node, "joined").all_keyspaces();
@@ -34,7 +34,7 @@ pub(crate) fn repair(
 }
 
 /// Refuses keyspaces with one replica. Their former replica takes no part in a repair.
-fn check_repairable(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
+fn check_repairable(node: &Node<impl BootstrapHost>, history: JoinHistory) -> Result<(), Failure> {
     let keyspaces = node.host().keyspaces()?;
     let single = keyspaces.iter().filter(|keyspace| keyspace.replicas == 1);
     let (system, own): (Vec<_>, Vec<_>) =
@@ -45,15 +45,26 @@ fn check_repairable(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
     if own.is_empty() {
         return Ok(());
     }
+    let job = &node.context().job;
+    // A member that could not be asked may yet show that nothing is missing.
+    let (code, first_step) = match history {
+        JoinHistory::MayBeDropped => (
+            "log",
+            format!(
+                "If a member or its system.log was out of reach, correct that and run `quorate \
+                 continue {job} --retry-failed`. Otherwise run"
+            ),
+        ),
+        _ => ("no-retry", "Run".into()),
+    };
     let message = format!(
         "the node has joined, but may lack writes to keyspaces with one replica ({}). Run no \
-         cleanup, because the former replicas have the only copy. Run `quorate cancel {}`, then \
-         `quorate shrink --node {} --wipe --no-cleanup`, and add the host again",
+         cleanup, because the former replicas have the only copy. {first_step} `quorate cancel \
+         {job}`, then `quorate shrink --node {} --wipe --no-cleanup`, and add the host again",
         own.join(", "),
-        node.context().job,
         node.facts().address
     );
-    Err(Failure::new("no-retry", message))
+    Err(Failure::new(code, message))
 }
 
 #[cfg(test)]
@@ -70,7 +81,9 @@ mod tests {
         {
             let host = Scripted::new([("keyspaces", Reply::Json(keyspaces.parse()?))]);
             let end = repair(&host.node("UN"), history);
-            assert!(end.is_err_and(|failure| failure.code == "no-retry"
+            let may_retry = history == JoinHistory::MayBeDropped;
+            assert!(end.is_err_and(|failure| (failure.code != "no-retry") == may_retry
+                && failure.message.contains("--retry-failed") == may_retry
                 && failure.message.contains("(a). Run no cleanup")));
         }
         Ok(())

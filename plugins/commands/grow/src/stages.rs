@@ -63,8 +63,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         change: Some(flags::ring_change(ChangeKind::Join, context)?),
         all_ranges: true,
         if_stopped: Some(
-            "a finished join is undone only by `quorate shrink`. To keep it, continue this job, \
-             which checks that the node is complete before the cleanup. A join in progress \
+            "a finished join is undone only by `quorate shrink`. Run no cleanup unless this job \
+             has found the node complete, which it checks after the join. A join in progress \
              continues until you stop Cassandra on that host. The remaining hosts are configured, \
              and join if their Cassandra starts"
                 .into(),
