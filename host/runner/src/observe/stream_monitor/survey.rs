@@ -63,6 +63,9 @@ pub(super) struct StreamSurvey {
     peers_asked_at: u64,
     started_at: u64,
     next_report_at: u64,
+    output_bytes: Option<u64>,
+    /// The run has printed something since the last poll.
+    has_new_output: bool,
 }
 
 fn sends_bulk_load(plan: &StreamPlan) -> bool {
@@ -102,6 +105,8 @@ impl StreamSurvey {
             peers_asked_at: now,
             started_at: now,
             next_report_at: now,
+            output_bytes: None,
+            has_new_output: false,
         }
     }
 
@@ -119,6 +124,19 @@ impl StreamSurvey {
         if !self.needs_peers() {
             self.working.retain(|node| *node == self.node);
             self.silent.retain(|node, _| *node == self.node);
+        }
+    }
+
+    pub(super) fn add_output_bytes(&mut self, bytes: Option<u64>) {
+        self.has_new_output = std::mem::replace(&mut self.output_bytes, bytes) != bytes;
+    }
+
+    /// Returns `true` if time without any session counts towards a stall. No mode shows a rebuild
+    /// or a loader, so only the run's output tells other work, such as a download, from a hang.
+    fn awaits_session(&self) -> bool {
+        match self.flow {
+            Flow::Bootstrap | Flow::Decommission | Flow::Removal => false,
+            Flow::Rebuild | Flow::ExternalLoad | Flow::InternalLoad => !self.has_new_output,
         }
     }
 
@@ -222,7 +240,8 @@ impl StreamSurvey {
             || !self.silent.is_empty()
             || self.progress.unfinished().next().is_some();
         let has_asked_all = !self.needs_peers() || self.peers.has_asked_all();
-        let update = self.progress.update(now, is_active, has_asked_all);
+        let may_stall = is_active || self.awaits_session();
+        let update = self.progress.update(now, may_stall, has_asked_all);
         self.peers.finish_poll(matches!(update, Some(StreamUpdate::Advanced(..))));
         let (node, mut records) = (self.node, Vec::new());
         let mut state = if is_active { StreamState::Active } else { StreamState::Idle };
@@ -231,13 +250,19 @@ impl StreamSurvey {
                 records.extend(self.progress_record(now, text, count));
             }
             Some(StreamUpdate::Stalled(text)) => {
-                let advice = self.stall_advice(&text);
+                let advice = match is_active {
+                    true => self.stall_advice(&text),
+                    false => format!(
+                        "{text}, and no node lists a stream of this run. Check the loader or \
+                         nodetool on this node, and Cassandra's log. The job keeps waiting"
+                    ),
+                };
                 records.push(log(Some(node), LogLevel::Warn, advice.clone()));
                 records.push(Record::Progress { node, text, count: None });
                 (state, self.next_report_at) = (StreamState::Stalled(advice), now);
             }
             None if matches!(self.state, StreamState::Stalled(_)) => {
-                if is_active {
+                if may_stall {
                     return records;
                 }
                 let text = "the streams have ended".into();
@@ -277,7 +302,10 @@ impl StreamSurvey {
 
     fn stall_advice(&self, stall: &str) -> String {
         let ends = self.progress.unfinished().filter_map(|it| it.sender.zip(it.receiver));
-        let waiting = clause("data is left", ends.map(|(from, to)| format!("from {from} to {to}")));
+        let waiting = clause(
+            "streaming has not finished",
+            ends.map(|(from, to)| format!("from {from} to {to}")),
+        );
         let silent = self.silent.iter().filter(|(_, kind)| **kind != ClusterErrorKind::Starting);
         let silent = silent.map(|(node, _)| self.address(*node).to_string());
         let silent = clause("nodetool gets no answer on", silent);

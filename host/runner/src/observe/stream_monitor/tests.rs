@@ -15,6 +15,8 @@ const LONG: u64 = DEFAULT_STALL_MS / POLL_MS + 5;
 struct Run {
     survey: StreamSurvey,
     polls: u64,
+    /// The run prints something between any two polls.
+    prints: bool,
     /// The number of peers that the last poll asked.
     asked: usize,
     progress: String,
@@ -51,7 +53,14 @@ impl Run {
         let peers = PeerRotation::new(neighbours(&topology, NodeId(0)), MAX_POLLED_PEERS);
         let survey =
             StreamSurvey::new(topology.into(), NodeId(0), flow, peers, 0, DEFAULT_STALL_MS);
-        Self { survey, polls: 0, asked: 0, progress: String::new(), states: Vec::new() }
+        Self {
+            survey,
+            polls: 0,
+            prints: true,
+            asked: 0,
+            progress: String::new(),
+            states: Vec::new(),
+        }
     }
 
     /// Polls `count` times. `answer` gets the node and the number of the poll.
@@ -67,6 +76,7 @@ impl Run {
             for peer in peers {
                 self.survey.add_peer_answer(peer, &answer(peer.0, self.polls));
             }
+            self.survey.add_output_bytes(self.prints.then_some(self.polls));
             for record in self.survey.finish_poll(self.polls * POLL_MS) {
                 if let Record::Progress { text, .. } = record {
                     self.progress = text;
@@ -140,7 +150,7 @@ fn node_that_lists_its_streams_is_asked_alone() {
     ] {
         let mut run = Run::new(flow, 4);
         run.poll(LONG, |_, _| listing(operation, &sessions));
-        run.assert_one_stall(&format!("data is left from 10.0.0.{text}"));
+        run.assert_one_stall(&format!("streaming has not finished from 10.0.0.{text}"));
         assert_eq!(run.asked, 0);
     }
 }
@@ -162,5 +172,22 @@ fn loader_stalls_while_another_advances() {
         let load = StreamOperation::BulkLoad;
         run.poll(LONG, |_, poll| listing(load, &[from(1, poll), from(loader, 9)]));
         run.assert_one_stall("to 10.0.0.2 and 1 more");
+    }
+}
+
+#[test]
+fn silent_run_without_a_session_stalls_once() {
+    for flow in [Flow::Rebuild, Flow::ExternalLoad, Flow::InternalLoad] {
+        let mut run = Run::new(flow, 100);
+        run.poll(LONG, |_, _| idle());
+        run.prints = false;
+        run.poll(LONG / 2, |_, _| idle());
+        assert_eq!(run.states, []);
+        run.poll(2 * LONG, |_, _| idle());
+        let [StreamState::Stalled(text)] = &run.states[..] else { panic!("{:?}", run.states) };
+        assert!(text.contains("no node lists a stream"), "{text}");
+        run.prints = true;
+        run.poll(1, |_, _| idle());
+        assert_eq!(run.states.last(), Some(&StreamState::Idle));
     }
 }
