@@ -12,14 +12,7 @@
 
 . ./shared/common.sh
 . ./shared/data.sh
-
-# Prints the kernel's number of the device that holds a directory. The names that df shows don't
-# tell devices apart: one disk may have several, and different file systems may have the same.
-device_of() {
-  source=$(df -P "$1" | awk 'NR == 2 { print $1 }')
-  # Subvolumes of one disk have numbers of their own, but share the disk's free space.
-  if [ -b "$source" ]; then stat -L -c %t:%T "$source"; else stat -L -c %d "$1"; fi
-}
+. ./../lib/lifecycle/src/volumes.sh
 
 # Prints a table's name, the kibibytes of its live files, those that are free, and its device.
 measure() {
@@ -27,7 +20,7 @@ measure() {
   name=${path##*/} parent=${path%/*}
   name=${name%-*}
   [ "${parent##*/}" = "$KEYSPACE" ] && [ "$name" = "${TABLE:-$name}" ] || return 0
-  free=$(look free "$1") || exit
+  free=$(free_kibibytes "$1")
   [ -n "$free" ] || fail "cannot read the free space of $1; skip this check with --check-space no"
   # A compaction may remove a file while ls looks.
   used=$(LC_ALL=C ls -Lln "$1" 2>/dev/null | awk '/^-/ { sum += $5 } END { printf "%.0f", sum / 1024 }')

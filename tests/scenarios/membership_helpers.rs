@@ -92,7 +92,8 @@ impl TestEnv {
 
     /// Makes `df` show 1 KiB of free space for the data directories of all nodes.
     pub fn fill_data_disks(&self) {
-        let df = "case $* in */data*) echo 'disk 9 8 1 90% /' ;; *) exec /bin/df \"$@\" ;; esac";
+        let df =
+            "case $* in */data*) echo; echo 'disk 9 8 1 90% /' ;; *) exec /bin/df \"$@\" ;; esac";
         self.install_program("df", df);
     }
 

@@ -1,5 +1,5 @@
 # Looks at a node and changes nothing: `paths [CONF_DIR [stopped]]`, `working-directory CONF_DIR`,
-# `position DIR CANDIDATE...`, `process`, `running CONF_DIR`, `free DIR`, `last-error LOG`.
+# `position DIR CANDIDATE...`, `process`, `running CONF_DIR`, `last-error LOG`.
 # It runs after daemon.sh.
 fail() {
   printf '%s\n' "$*" >&2
@@ -114,11 +114,6 @@ running)
   elif [ -z "$is_hidden" ] && sees_all_processes; then
     echo no
   fi
-  ;;
-free)
-  told=$(LC_ALL=C df -Pk "$2") || exit
-  # The names of the device and of its mount point may hold blanks.
-  printf '%s\n' "$told" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'
   ;;
 last-error) last_start "$2" | sed -n 's/^error //p' | cut -c 1-2000 ;;
 *) fail "unknown step $1" ;;

@@ -8,6 +8,9 @@ use quorate_sdk::{
 };
 
 const LOOK: &str = concat!(include_str!("daemon.sh"), include_str!("look.sh"));
+/// The script `free DIR`, which prints KiB.
+const FREE: &str =
+    concat!(include_str!("volumes.sh"), r#"ls -d "$2" >/dev/null && free_kibibytes "$2""#);
 /// Nine times the cassandra.yaml that 5.0 ships.
 const LONGEST_YAML: u64 = 1 << 20;
 /// The exit status of `look.sh paths` if every running Cassandra uses another configuration.
@@ -221,7 +224,8 @@ fn look_for_paths<H: Host + Script>(
 /// # Errors
 /// The directory isn't there, or `df` tells no number.
 pub fn free_bytes<H: Host + Script>(node: &Node<H>, dir: &str) -> Result<u64, Failure> {
-    match look(node, "checking free disk space", ["free", dir])?.trim().parse::<u64>() {
+    let call = node.script(FREE, ["free", dir]).titled("checking free disk space");
+    match call.on_lost(OnLost::Again).internal().check()?.stdout.text()?.trim().parse::<u64>() {
         Ok(kibibytes) => Ok(kibibytes.saturating_mul(1024)),
         Err(_) => Err(Failure::new("disk", format!("cannot read the free space of {dir} from df"))),
     }
@@ -285,6 +289,15 @@ mod tests {
         // A drained node is down, and still answers.
         let host = Scripted::new([unused(), ("refresh n1", Reply::Node(facts("DN")))]);
         assert_eq!(Paths::find(&host.node("DN"), &args([])).unwrap_err().code, "paths");
+    }
+
+    #[test]
+    fn free_disk_is_a_number_or_an_error() {
+        let run = |dir| {
+            std::process::Command::new("sh").args(["-c", FREE, "sh", "free", dir]).output().unwrap()
+        };
+        assert!(String::from_utf8_lossy(&run(".").stdout).trim().parse::<u64>().unwrap() > 0);
+        assert!(!run("./none").status.success());
     }
 
     #[test]

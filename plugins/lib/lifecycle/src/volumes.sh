@@ -12,6 +12,14 @@ mount_points() {
 
 free_kibibytes() { LC_ALL=C df -Pk "$1" | sed -nE '2s/.* ([0-9]+) +[0-9]+% +\/.*/\1/p'; }
 
+# Prints the kernel's number of the device that holds a directory. The names that df shows don't
+# tell devices apart: one disk may have several, and different file systems may have the same.
+device_of() {
+  source=$(df -P "$1" | awk 'NR == 2 { print $1 }')
+  # Subvolumes of one disk have numbers of their own, but share the disk's free space.
+  if [ -b "$source" ]; then stat -L -c %t:%T "$source"; else stat -L -c %d "$1"; fi
+}
+
 # has_line TEXT LINE
 has_line() {
   case $newline$1$newline in *"$newline$2$newline"*) ;; *) return 1 ;; esac

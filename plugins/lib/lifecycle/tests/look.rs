@@ -84,13 +84,6 @@ fn the_last_error_is_told_without_a_password() {
 }
 
 #[test]
-fn free_disk_is_a_number_or_an_error() {
-    let machine = Machine::new();
-    assert!(machine.look(&["free", "@"]).unwrap().trim().parse::<u64>().unwrap() > 0);
-    assert!(machine.look(&["free", "@/none"]).is_err());
-}
-
-#[test]
 fn a_process_is_missed_only_by_an_account_that_sees_all() {
     let machine = Machine::new();
     machine.write("proc/9/cmdline", "sh\0");

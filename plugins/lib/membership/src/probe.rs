@@ -206,5 +206,6 @@ mod tests {
         assert_eq!(run(&["locked", ".", "./absent/below"], "").unwrap(), "");
         assert!(run(&["resolve", "localhost"], "").unwrap().contains("= localhost 127.0.0.1\n"));
         assert_eq!(run(&["free", ".", "5.0.4"], "").unwrap().lines().count(), 1);
+        assert!(run(&["free", ".", "absent"], "").unwrap_err().contains("absent"));
     }
 }

@@ -102,8 +102,9 @@ free)
         room_with_volumes "$@" | sed 's/^/= /'
         exit
     fi
-    output=$(LC_ALL=C df -Pk "$@") || exit
-    printf '%s\n' "$output" | awk '!seen[$1]++' | sed -nE 's/.* ([0-9]+) +[0-9]+% +\/.*/= \1/p'
+    for directory; do
+        echo "$(device_of "$directory") $(free_kibibytes "$directory")"
+    done | awk 'NF < 2 { exit 1 } !seen[$1]++ { print "= " $2 }'
     ;;
 data-setting)
     awk '
