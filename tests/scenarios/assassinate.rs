@@ -46,6 +46,7 @@ async fn dead_member_needs_consent_and_a_repair() {
     env.sim.survive_assassinations(3, 1);
     env.expect_line(&forced, 0, "assassinated @3; now run `quorate repair`").await;
     assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
+    assert_eq!(env.nodetool_counts("cleanup"), [1; 3]);
     assert!(!env.sim.missing_rows().is_empty());
     env.run_job("repair", &["--keyspace-name", "shop", "--whole"]).await.code(0);
     env.shutdown_with_ring(&[0, 1, 2]).await;

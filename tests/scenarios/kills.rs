@@ -54,7 +54,7 @@ const KILL_POINTS: &[(&str, &str)] = &[
     ("shrink", "check seeds:reloadseeds cleanup leave:decommission stop:stop"),
     ("remove-node", "check seeds:reloadseeds cleanup block-old remove:removenode repair:repair"),
     ("assassinate", "check assassinate:assassinate survey retry:assassinate verify"),
-    ("assassinate --accept-data-loss", "check block-old assassinate:assassinate verify"),
+    ("assassinate --accept-data-loss", "check cleanup block-old assassinate:assassinate verify"),
     ("status", "main"),
     ("flush", "main:flush"),
     ("compact", "main:compact"),

@@ -1,8 +1,10 @@
 //! Decides whether an endpoint may be assassinated.
+use quorate_departure::dead_cleanup::check_join;
 use quorate_membership::{
-    MembershipHost,
+    MembershipHost, cleanup,
     dead::check_removable,
     gossip::{self, GossipState},
+    nodes,
     text::utc,
 };
 use quorate_sdk::{Args, Failure, Host, Node, NodeFacts, Outcome};
@@ -37,7 +39,25 @@ pub(crate) fn run(
         return Err(Failure::new("refused", message));
     }
     require_dead(node, args, address, member, &state)?;
+    if let Some(dead) = member {
+        check_joins(node, args, &node.host().topology()?.nodes, dead)?;
+    }
     Ok(Outcome::done(format!("{address} is dead; its gossip status is {:?}", state.status)))
+}
+
+/// Refuses the job's cleanup, if it has one, after an unfinished join in the data center.
+pub(crate) fn check_joins(
+    node: &Node<impl MembershipHost>,
+    args: &Args,
+    all: &[NodeFacts],
+    dead: &NodeFacts,
+) -> Result<(), Failure> {
+    if cleanup::departure_stage(args, all, &[dead])?.is_none() {
+        return Ok(());
+    }
+    let local = all.iter().filter(|member| member.data_center == dead.data_center);
+    let receivers = local.filter(|member| nodes::is_normal(member));
+    receivers.chain([dead]).try_for_each(|member| check_join(node, member))
 }
 
 /// Refuses an endpoint that runs or is being replaced. A ghost is not a target of the job, so only

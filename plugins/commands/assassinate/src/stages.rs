@@ -1,9 +1,10 @@
 //! The manifest and the plan. The endpoint is a dead member, or a *ghost*: an entry in gossip
 //! that is not in the ring, and that perhaps only some nodes have.
 use crate::{check, steps};
+use quorate_departure::dead_cleanup;
 use quorate_lifecycle::Paths;
 use quorate_membership::{
-    MembershipHost, dead::check_also_dead, endpoint::Endpoint, flags, nodes, start_block,
+    MembershipHost, cleanup, dead::check_also_dead, endpoint::Endpoint, flags, nodes, start_block,
 };
 use quorate_sdk::{
     Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
@@ -24,6 +25,7 @@ struct AssassinateOptions {
 /// Returns the manifest of `assassinate`.
 pub fn manifest() -> Manifest {
     let mut arguments = AssassinateOptions::describe();
+    arguments.push(cleanup::departure_flag());
     arguments.extend([flags::also_dead(), flags::accept_loss(), flags::allow_rack_change()]);
     arguments.push(flags::accept_fewer_replicas());
     arguments.extend([flags::assume_stopped(), Paths::argument()]);
@@ -31,14 +33,16 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
-        lighter_stages: ["check", start_block::STAGE, "survey", "verify"].map(Into::into).into(),
+        lighter_stages: ["check", cleanup::STAGE, start_block::STAGE, "survey", "verify"]
+            .map(Into::into)
+            .into(),
         permissions: vec![Permission::ChangeRing],
         ..quorate_sdk::manifest("assassinate", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
 }
 
-/// Plans the stages `check`, `assassinate` and `verify`. A member also has `block-old`, and a
-/// ghost `survey` and `retry`.
+/// Plans the stages `check`, `assassinate` and `verify`. A member also has `cleanup` and
+/// `block-old`, and a ghost `survey` and `retry`.
 ///
 /// # Errors
 /// The arguments are invalid, the endpoint is up, or its data would be lost without consent.
@@ -94,6 +98,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     stages.extend(member.map(|dead| start_block::stage(Some(dead))));
     stages.push(acting("assassinate", "Run nodetool assassinate", actor));
     stages[1].no_way_back = Some(format!("{} is forced out: {no_way_back}", options.node));
+    if let Some(dead) = member {
+        let (cleanup, block) = (cleanup::departure_stage(&args, all, &[dead])?, stages.remove(1));
+        stages.splice(1..1, cleanup::with_one_consent(cleanup, block, dead_cleanup::KEEP_COPIES));
+    }
     match member {
         Some(_) => stages.push(Stage {
             notes: vec![ResultNote::next_step("run `quorate repair` now, then `quorate seeds`")],
@@ -159,6 +167,7 @@ pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fa
     match stage {
         "assassinate" | "retry" => steps::assassinate(node, args, &address, member),
         start_block::STAGE => start_block::block_dead(node, args),
+        cleanup::STAGE => dead_cleanup::clean(node, args),
         "survey" => steps::survey(node, &address),
         "verify" => steps::verify(node, &address),
         _ => check::run(node, args, &address, member),

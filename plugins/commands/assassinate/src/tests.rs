@@ -1,5 +1,5 @@
 //! The command against a scripted host.
-use quorate_membership::testing::plan_context;
+use quorate_membership::testing::{plan_context, ring};
 use quorate_sdk::{
     Outcome, PlanContext,
     testing::{BEGIN_OF_2026, Reply, Scripted, args, exit, ok, printed},
@@ -33,7 +33,7 @@ fn member_needs_its_host_id_as_consent() {
         ("n2", Some("id1"), "add --accept-data-loss id2"),
         ("db9'", None, "that `nodetool gossipinfo` shows"),
         ("192.0.2.9", Some("id2"), "leave out --accept-data-loss"),
-        ("n2", Some("id2"), "check block-old assassinate verify"),
+        ("n2", Some("id2"), "check cleanup block-old assassinate verify"),
         ("192.0.2.9", None, "check assassinate survey retry verify"),
     ] {
         let arguments = json!({"node": node, "accept-data-loss": consent});
@@ -91,6 +91,23 @@ fn member_plan_has_exceptions_and_asks_for_a_repair() {
     let given = json!({"node": "n2", "accept-data-loss": "id2", "accept-fewer-replicas": ["shop"]});
     let arguments = serde_json::from_value(given).unwrap();
     let plan = crate::plan(&PlanContext { arguments, ..plan_context(&["UN", "DN"]) }).unwrap();
-    assert_eq!(plan.stages[2].accept_fewer_replicas, ["shop"]);
-    assert!(plan.stages[3].notes[0].text().contains("quorate repair"));
+    let asking = plan.stages.iter().filter(|stage| stage.no_way_back.is_some());
+    assert_eq!(Vec::from_iter(asking.map(|stage| &stage.name)), ["cleanup"]);
+    assert_eq!(plan.stages[3].accept_fewer_replicas, ["shop"]);
+    assert!(plan.stages[4].notes[0].text().contains("quorate repair"));
+}
+
+#[test]
+fn unchecked_join_refuses_only_the_cleanup() {
+    let all = ring(&["UN", "UN far", "DN"]);
+    let check = |no_cleanup: bool| {
+        let host = Scripted::new([
+            ("peer-script n1 [] join 192.0.2.1", ok()),
+            ("peer-script n3 [] join 192.0.2.3", printed("checked no")),
+        ]);
+        let args = args([("no-cleanup", no_cleanup.into())]);
+        crate::check::check_joins(&host.node("UN"), &args, &all, &all[2])
+    };
+    assert!(check(false).unwrap_err().message.ends_with("--no-cleanup"));
+    assert_eq!(check(true), Ok(()));
 }

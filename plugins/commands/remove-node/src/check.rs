@@ -1,5 +1,6 @@
 //! The stage `check`. The host checks replication factors and racks.
-use crate::{receivers::check_join, remove};
+use crate::remove;
+use quorate_departure::dead_cleanup::check_join;
 use quorate_membership::{MembershipHost, cleanup, disk, gossip, nodes};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, Select};
 

@@ -4,7 +4,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod check;
-mod receivers;
 mod remove;
 mod stages;
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! The manifest and the plan.
-use crate::{check, receivers, remove};
+use crate::{check, remove};
+use quorate_departure::dead_cleanup;
 use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, cleanup, disk, flags, nodes, seeds, start_block, text};
 use quorate_repair::embedded::{self, SegmentHost};
@@ -73,7 +74,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ..start_block::stage(dead)
     };
     let cleanup = cleanup::departure_stage(&args, all, dead.as_slice())?;
-    stages.extend(cleanup::with_one_consent(cleanup, block, receivers::KEEP_COPIES));
+    stages.extend(cleanup::with_one_consent(cleanup, block, dead_cleanup::KEEP_COPIES));
     stages.push(Stage {
         select: coordinator,
         notes: Vec::from_iter(
@@ -135,7 +136,7 @@ pub fn run<H: MembershipHost + SegmentHost>(
     let all = node.host().topology()?.nodes;
     let dead = nodes::resolve(&all, "node", &options.node)?;
     match stage {
-        cleanup::STAGE => receivers::clean(node, args),
+        cleanup::STAGE => dead_cleanup::clean(node, args),
         "seeds" => seeds::run_removal(node, args, &all, &[dead]),
         start_block::STAGE => start_block::block_dead(node, args),
         "remove" => {

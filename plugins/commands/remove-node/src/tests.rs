@@ -124,7 +124,10 @@ fn cleanup_spares_last_copies_and_streamed_data() {
         ];
         let host = Scripted::new(calls[..count].to_vec());
         let args = args([("accept-loss", json!(["lost"]))]);
-        assert_eq!(crate::receivers::clean(&host.node("UN"), &args).is_ok(), change.is_empty());
+        assert_eq!(
+            quorate_departure::dead_cleanup::clean(&host.node("UN"), &args).is_ok(),
+            change.is_empty()
+        );
         host.assert_finished();
     }
 }

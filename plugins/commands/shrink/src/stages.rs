@@ -150,7 +150,8 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
                 departure::check_retry(node)?;
             }
             disk::check_receivers(node, args, &all, node.facts(), options.disk_margin)?;
-            departure::leave_with_cql(node, &all, &leavers)
+            let left = departure::leave_with_cql(node, &all, &leavers)?;
+            departure::check_announcement(node, args).map(|()| left)
         }
         "seeds" => seeds::run_removal(node, args, &all, &leavers),
         _ if nodes::contains(&leavers, node.facts()) => {

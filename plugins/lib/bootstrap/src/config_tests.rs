@@ -31,6 +31,7 @@ impl Hosts {
     fn node(&self, stage: &str, flags: &[&str]) -> (Node<&Self>, Args) {
         let mut context = Scripted::default().node_in(stage, "--").context().clone();
         context.new_hosts = vec!["n2".into()];
+        context.new_hosts.extend((self.nodes[2].state.0 == "--").then(|| "n3".into()));
         for flag in flags {
             let (name, value) = match flag.split_once('=') {
                 None => (*flag, true.into()),
@@ -174,6 +175,16 @@ fn bad_token_settings_fail_the_check() {
         let hosts = Hosts::new(donor, &format!("{STOCK}; {own}"));
         let of_option = if own.contains("-D") { "move it to cassandra.yaml" } else { expected };
         hosts.assert_refused(Grow, &[], &[expected, of_option]);
+    }
+}
+
+/// `n3` has the same files as `n2`.
+#[test]
+fn new_hosts_cannot_share_a_token() {
+    let mut hosts = Hosts::new(ONE_TOKEN, &format!("{STOCK}; {}", append("initial_token: 7")));
+    hosts.nodes[2].state.0 = "--".into();
+    for command in [Grow, AddDc] {
+        hosts.assert_refused(command, &["num-tokens=1"], &["a token of the new host 192.0.2.3"]);
     }
 }
 

@@ -48,7 +48,7 @@ mod watch;
 
 pub use installation::{ENV_FILE, Installation, edit_file, edit_yaml};
 pub use join::{Join, JoinKind, keep_out_on_retry, stays_out};
-pub use member_views::has_unchecked_join;
+pub use member_views::{has_unchecked_join, was_leave_announced};
 pub use prepare::join_order;
 pub use restarts::JoinHistory;
 pub use scripts::BootstrapHost;

@@ -1,4 +1,4 @@
-//! Finds out from the members' logs whether they all sent their writes to a joining node.
+//! Finds out from logs whether all members sent their writes to the new replicas of a range.
 //!
 //! A member drops a joining node that is silent for 30 seconds to 5 minutes, depending on the
 //! release (CASSANDRA-15439). It then acknowledges writes without that node, and keeps no hints.
@@ -85,4 +85,20 @@ pub fn has_unchecked_join(
 ) -> Result<bool, Failure> {
     let report = probe_peer(node, &member.key, &["join", &member.address])?;
     Ok(report.last_value("checked") == Some("no"))
+}
+
+/// Returns whether the run's node, which has left, was in touch with all members from its
+/// announcement until its streams began. The members themselves do not log `LEAVING`.
+///
+/// # Errors
+/// The node's log does not show the decommission.
+pub fn was_leave_announced(
+    node: &Node<impl Host + PeerScript>,
+    args: &Args,
+) -> Result<bool, Failure> {
+    let key = &node.facts().key;
+    let log = Paths::find_on_peer(node, key, args)?.log.unwrap_or_default();
+    let report = probe_peer(node, key, &["departure", &log])?;
+    let unknown = || Failure::new("log", "system.log is unreadable, or lacks the decommission");
+    report.last_value("view").map(|view| view == "whole").ok_or_else(unknown)
 }

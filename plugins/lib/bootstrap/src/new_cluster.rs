@@ -174,7 +174,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
             let edited = Installation::read(node, paths)?;
             let mut preflight = Preflight::new(node, self.args, &own, &edited)?;
             preflight.check_provided(&Service::read(self.args)?)?;
-            preflight.problems.extend(token_settings::list_problem(&edited));
+            preflight.problems.extend(self.token_problem(&edited)?);
             preflight.problems.extend(edited.open_port_problem(false));
             refuse_problems(&preflight.problems)?;
             require_authenticator(node, self.args)?;
@@ -232,7 +232,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
         let bootstraps = !DcSettings::read(self.args)?.is_for_restore;
         if self.installer.config_script.is_none() {
             preflight.check_properties(draft, true, bootstraps)?;
-            preflight.problems.extend(token_settings::list_problem(planned));
+            preflight.problems.extend(self.token_problem(planned)?);
         }
         if !draft.is_kept {
             return Ok(());
@@ -301,6 +301,13 @@ impl<H: BootstrapHost> StockHost<'_, H> {
             settings.apply(node, self.hosts, &release, yaml)
         };
         ConfigDraft::new(node, &own, None, &[seed], &read, &edit).map(|draft| (own, draft))
+    }
+
+    fn token_problem(&self, planned: &Installation) -> Result<Option<String>, Failure> {
+        let directory = crate::prepare::conf_dir(self.args)?;
+        let shared =
+            || token_settings::shared_problem(self.node, self.hosts, directory.as_deref(), planned);
+        Ok(token_settings::list_problem(planned).or_else(shared))
     }
 }
 

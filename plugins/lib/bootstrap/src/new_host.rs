@@ -8,7 +8,7 @@ use crate::{
     installation::{Installation, in_file, refuse_problems},
     new_dc::remove_temporary_settings,
     preflight::{GossipFacts, Preflight, installed_releases},
-    prepare::{find_installation, join_order, not_installed},
+    prepare::{conf_dir, find_installation, join_order, not_installed},
     provided_files, restored,
     scripts::{BootstrapHost, probe},
     token_settings,
@@ -232,6 +232,10 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
                 false => format!("the cassandra.yaml of {}", donor.key),
             };
             let order = join_order(self.nodes, &node.context().new_hosts);
+            let directory = conf_dir(self.args)?;
+            let shared =
+                token_settings::shared_problem(node, &order, directory.as_deref(), planned);
+            preflight.problems.extend(shared);
             if let Some(problem) =
                 token_settings::allocation_problem(node, self.nodes, &order, planned, &source)?
             {

@@ -110,9 +110,13 @@ pub fn find_installation(
 }
 
 pub(crate) fn find_paths(node: &Node<impl BootstrapHost>, args: &Args) -> Result<Paths, Failure> {
+    Paths::find_stopped(node, conf_dir(args)?.as_deref())
+}
+
+/// Returns the configuration directory of new hosts, or `None` if it has to be detected.
+pub(crate) fn conf_dir(args: &Args) -> Result<Option<String>, Failure> {
     let unpacked = Installer::read(args)?.tarball_link().map(|link| format!("{link}/conf"));
-    let conf_dir = args.text("conf-dir")?.or(unpacked.as_deref());
-    Paths::find_stopped(node, conf_dir)
+    Ok(args.text("conf-dir")?.map(str::to_owned).or(unpacked))
 }
 
 /// Describes a host on which [`find_installation`] has found nothing.

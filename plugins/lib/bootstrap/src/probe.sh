@@ -177,6 +177,24 @@ gossip) # FILE ADDRESS START STREAMS: what a member knew of a node that started 
     }
     END { print "view " (dropped || is_out ? "dropped" : late ? "late" : knew ? "whole" : "") }'
   ;;
+departure) # FILE: whether gossip was whole from each announcement of LEAVING until the streams.
+  # A silent member is marked as down only later, so the first minute of the streams counts too.
+  gap='is now (DOWN|UP)|due to local pause|skipping status check'
+  log_since "$1" 0:0:0 | grep -aE "Cassandra version: |LEAVING: |I have left the ring|$gap" |
+    awk -v stamp="$STAMP" -v gap="$gap" '
+    match($0, stamp) { split(substr($0, RSTART + 11, 8), t, ":"); now = t[1] * 3600 + t[2] * 60 + t[3] }
+    /Cassandra version: / { view = phase = "" }
+    /LEAVING: sleeping/ { phase = "announcing"; if (view == "") view = "whole" }
+    /LEAVING: replaying/ && phase != "" { phase = "streaming"; began = now }
+    /I have left the ring/ || phase == "streaming" && (now - began + 86410) % 86400 > 70 { phase = "" }
+    phase != "" && $0 ~ gap { view = "interrupted" }
+    END { print "view " view }'
+  ;;
+initial_token) # YAML TOKEN,...: the number of these tokens that the file lists.
+  [ -r "$1" ] || exit
+  echo "shared $(sed -n 's/#.*//; s/^initial_token *://p' "$1" | tr -cs '0-9A-Za-z-' '\n' |
+    grep -cxF -e "$(echo "$2" | tr , '\n')")"
+  ;;
 join) # ADDRESS: whether the last join of this host was checked for missed writes.
   file=$(stat -c '%Y %n' "$HOME"/.quorate-join/*,"$1" 2>/dev/null | sort -n | tail -n 1)
   [ -z "$file" ] || grep '^checked ' "${file#* }"

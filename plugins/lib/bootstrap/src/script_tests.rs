@@ -160,3 +160,30 @@ fn member_log_shows_drops_that_overlap_the_streams() {
         assert_eq!(report.last_value("view"), view, "{messages:?}");
     }
 }
+
+#[test]
+fn leaver_log_shows_gaps_around_the_announcement() {
+    let machine = Machine::default();
+    let announce = "23:59:00,000 - LEAVING: sleeping 30000 ms for batch processing";
+    let stream = "23:59:30,000 - LEAVING: replaying batch log and streaming data to other nodes";
+    let down = "00:00:10,000 - InetAddress /192.0.2.2:7000 is now DOWN";
+    let (later, start) = (&*down.replace("00:10", "05:00"), "00:01:00,000 - Cassandra version: 5");
+    for (lines, view) in [
+        ([down, announce, stream, later], Some("whole")),
+        ([announce, down, stream, announce], Some("interrupted")),
+        ([start, announce, stream, down], Some("interrupted")),
+        ([announce, down, start, announce], Some("whole")),
+        ([down; 4], None),
+    ] {
+        machine.sh(&format!("printf 'INFO  [a] 2026-01-01 %s\\n' '{}' >log", lines.join("' '")));
+        assert_eq!(probe(&machine, &["departure", "log"]).last_value("view"), view, "{lines:?}");
+    }
+}
+
+#[test]
+fn only_whole_listed_tokens_are_shared() {
+    let machine = Machine::default();
+    machine.sh(r#"printf '# initial_token: 1\ninitial_token: "-5, 77" # 2\n' >yaml"#);
+    let shared = |list| probe(&machine, &["initial_token", "yaml", list]).number("shared");
+    assert_eq!(["1,2,5,7", "-5,77"].map(shared), [Some(0), Some(2)]);
+}

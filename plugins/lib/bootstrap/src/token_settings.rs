@@ -5,6 +5,7 @@ use crate::{
     scripts::{BootstrapHost, probe_peer},
 };
 use quorate_confedit::{Refusal, Yaml};
+use quorate_lifecycle::Paths;
 use quorate_membership::{nodes, start_block};
 use quorate_sdk::{Failure, NODETOOL_CALL, Node, NodeFacts};
 use std::collections::BTreeSet;
@@ -12,6 +13,8 @@ use std::collections::BTreeSet;
 pub(crate) const BY_FACTOR_KEY: &str = "allocate_tokens_for_local_replication_factor";
 pub(crate) const BY_KEYSPACE_KEY: &str = "allocate_tokens_for_keyspace";
 const KEY: &str = "initial_token";
+/// The most new hosts with which one compares its tokens. Each pair takes two calls.
+const MAX_COMPARED: usize = 30;
 /// The comment by which a retry or a later job tells a job's tokens from the operator's.
 const JOB_MARK: &str = "# quorate has set the tokens that begin with ";
 
@@ -119,6 +122,30 @@ pub(crate) fn taken_problem(
     let path = &planned.paths.yaml;
     let describe = |owner| format!("{KEY} in {path} has a token of {owner} (correct or remove it)");
     Ok(report.last_value("owner").map(describe))
+}
+
+/// Describes a chosen token that another of the new `hosts` lists too.
+pub(crate) fn shared_problem(
+    node: &Node<impl BootstrapHost>,
+    hosts: &[&NodeFacts],
+    conf_dir: Option<&str>,
+    planned: &Installation,
+) -> Option<String> {
+    let tokens = chosen(&planned.yaml).join(",");
+    if tokens.is_empty() {
+        return None;
+    }
+    let others =
+        hosts.iter().filter(|host| host.key != node.facts().key && !nodes::is_member(host));
+    let other = others.take(MAX_COMPARED).find(|host| {
+        // A host that has no file yet makes this comparison itself once it has one.
+        Paths::find_stopped_on_peer(node, &host.key, conf_dir)
+            .and_then(|paths| probe_peer(node, &host.key, &[KEY, &paths.yaml, &tokens]))
+            .inspect_err(|why| node.info(&format!("cannot read the tokens of {}: {why}", host.key)))
+            .is_ok_and(|report| report.number("shared") > Some(0))
+    })?;
+    let (path, address) = (&planned.paths.yaml, &other.address);
+    Some(format!("{KEY} in {path} has a token of the new host {address} (correct one of them)"))
 }
 
 /// Says why Cassandra would fail to pick the tokens of the run's node, or would pick a bad one.

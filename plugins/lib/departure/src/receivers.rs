@@ -8,7 +8,7 @@ use quorate_sdk::{Failure, Node, NodeFacts, Outcome};
 /// tombstone.
 const MAX_AGE_S: u64 = 3600;
 /// Cassandra's own replicated keyspaces.
-const SYSTEM: [&str; 3] = ["system_auth", "system_distributed", "system_traces"];
+pub(crate) const SYSTEM: [&str; 3] = ["system_auth", "system_distributed", "system_traces"];
 
 /// Refuses the cleanup if the run's node, which stays, may lack writes that it would delete.
 pub fn check_receiver(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {

@@ -1,16 +1,13 @@
-//! The stage `cleanup`, on the nodes that may get the dead node's ranges.
+//! The stage `cleanup`, on the nodes that may get a dead node's ranges.
 use quorate_bootstrap::has_unchecked_join;
 use quorate_membership::{MembershipHost, cleanup, indexes, probe};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, NodeFactsExt, Outcome};
 
 /// The way to keep old copies. No repair can come first, because a replica is dead.
-pub(crate) const KEEP_COPIES: &str = "cancel this job, and start it again with --no-cleanup";
+pub const KEEP_COPIES: &str = "cancel this job, and start it again with --no-cleanup";
 
 /// Refuses the cleanup if `member` may lack writes that only the former replicas have.
-pub(crate) fn check_join(
-    node: &Node<impl MembershipHost>,
-    member: &NodeFacts,
-) -> Result<(), Failure> {
+pub fn check_join(node: &Node<impl MembershipHost>, member: &NodeFacts) -> Result<(), Failure> {
     let address = &member.address;
     match has_unchecked_join(node, member) {
         Ok(true) => Err(Failure::new(
@@ -31,7 +28,7 @@ pub(crate) fn check_join(
 
 /// Cleans up the keyspaces that have a live replica of every range. In the others, an old copy may
 /// be the only one.
-pub(crate) fn clean(node: &Node<impl MembershipHost>, args: &Args) -> Result<Outcome, Failure> {
+pub fn clean(node: &Node<impl MembershipHost>, args: &Args) -> Result<Outcome, Failure> {
     let (lost, keyspaces) = (args.texts("accept-loss")?, node.host().keyspaces()?);
     cleanup::flush(node)?;
     // The job's topology dates from the start of the stage, which may be hours ago.
