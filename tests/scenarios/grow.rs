@@ -239,6 +239,7 @@ async fn skipped_member_holds_the_cleanup() {
     env.expect_cli("skip last @3", 0, "").await;
     let continued = env.run_cli(&["continue", "last"]).await;
     assert_ne!(continued.assert_stdout("before its join was checked").code, 0);
+    env.expect_line("cleanup --host @0", 3, "has not checked the join of @3").await;
     assert_eq!(env.nodetool_counts("cleanup"), [0; 3]);
     env.shutdown().await;
 }
@@ -268,7 +269,11 @@ async fn join_copies_the_donor_and_can_be_undone() {
     assert_eq!(disk.yaml().metadata().unwrap().permissions().mode() & 0o777, 0o640);
     assert!(!disk.conf().join("cassandra-topology.properties").exists());
 
+    // The cleanup of `shrink` removes the very rows that then come back.
+    env.sim.add_index("shop", "orders", "by_name");
+    assert!(!env.sim.surplus_rows().is_empty());
     env.expect_line("shrink --node @3 --yes-through leave", 0, "@3 has left the ring").await;
+    assert_eq!(env.sim.nodes_with_unindexed_rows("shop"), [0_usize; 0]);
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("seeds, on 3 nodes");
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }

@@ -34,6 +34,8 @@ pub(crate) struct UserTable {
     pub(crate) columns: Vec<(String, UserType)>,
     pub(crate) comment: String,
     pub(crate) has_counters: bool,
+    /// The name of a secondary index that has a table of its own, unlike SAI.
+    pub(crate) index: Option<String>,
     /// `None` stands for Cassandra's default.
     pub(crate) gc_grace_seconds: Option<u32>,
     /// The time of its `CREATE TABLE` since 1970; zero if it has always existed.
@@ -66,6 +68,13 @@ impl Schema {
             changes: 0,
             admin_statements: Vec::new(),
         }
+    }
+
+    /// Returns a keyspace's secondary indexes as nodetool names them: `TABLE.INDEX`.
+    pub(crate) fn indexes(&self, keyspace: &str) -> Vec<String> {
+        let own = self.tables.iter().filter(|(name, _)| name.0 == keyspace);
+        own.filter_map(|(name, table)| Some(format!("{}.{}", name.1, table.index.as_ref()?)))
+            .collect()
     }
 
     pub(crate) fn keyspace(&self, name: &str) -> Option<PlacedKeyspace> {

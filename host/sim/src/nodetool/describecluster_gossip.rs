@@ -176,6 +176,10 @@ impl CallContext<'_> {
                     facts.bytes
                 );
             }
+            for name in schema.indexes(keyspace) {
+                total += 1;
+                let _ = writeln!(out, "\t\tTable (index): {name}\n\t\tSSTable count: 0\n");
+            }
             out.push_str("----------------\n");
         }
         format!("Total number of tables: {total}\n----------------\n{out}")

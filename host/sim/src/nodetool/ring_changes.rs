@@ -43,6 +43,12 @@ pub(super) async fn run(
         ("getseeds", _) => Ok(call.seed_list("Current list of seed node IPs")),
         ("reloadseeds", _) => Ok(call.reload_seeds()),
         ("cleanup", _) => call.cleanup(rest),
+        ("compact", [keyspace, name])
+            if world.schema().indexes(keyspace).iter().any(|index| index == name) =>
+        {
+            world.with_cluster(|cluster, _| cluster.ledger().compact_index(node, keyspace));
+            Ok(String::new())
+        }
         ("flush", ["system", table]) if *table == transfers => {
             world.with_cluster(|cluster, _| cluster.node_mut(node).ring.finished.flush_transfers());
             Ok(String::new())

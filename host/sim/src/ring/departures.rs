@@ -46,6 +46,9 @@ impl ClusterState {
             self.set_ring_state(at, node, RingState::Leaving);
         }
         self.nodes[node].ring.failed = false;
+        let (delay_ms, why) =
+            (self.timings.ring_delay.as_millis(), "batch processing and pending range setup");
+        self.log(node, "INFO", format!("LEAVING: sleeping {delay_ms} ms for {why}"));
         self.schedule(at + self.timings.ring_delay, node, ChangeStep::StartStreams);
         Ok(())
     }

@@ -17,6 +17,9 @@ struct Row {
     keyspace: usize,
     token: i64,
     holders: BTreeSet<usize>,
+    /// The nodes whose cleanup has deleted the row's entry in a secondary index. The tombstone has
+    /// the row's timestamp, so it also hides the entry of a copy that arrives later.
+    index_tombstones: BTreeSet<usize>,
     /// No replica has missed the write.
     reached_all: bool,
 }
@@ -33,7 +36,13 @@ impl Row {
         range.replicas.iter().find(|node| is_live(**node))?;
         let mut all = range.replicas.iter().chain(&range.pending).copied();
         let holders = all.clone().filter(|node| is_live(*node)).collect();
-        Some(Self { keyspace, token, holders, reached_all: all.all(is_live) })
+        Some(Self {
+            keyspace,
+            token,
+            holders,
+            index_tombstones: BTreeSet::new(),
+            reached_all: all.all(is_live),
+        })
     }
 }
 
@@ -160,6 +169,7 @@ impl RowLedger {
     pub(crate) fn wipe(&mut self, node: usize) {
         for row in &mut self.rows {
             row.holders.remove(&node);
+            row.index_tombstones.remove(&node);
         }
     }
 
@@ -168,10 +178,27 @@ impl RowLedger {
         for row in &mut self.rows {
             let (name, ranges) = &self.placement[row.keyspace];
             let owns = range_of(ranges, row.token).is_some_and(|it| it.replicas.contains(&node));
-            if !owns && keyspace.is_none_or(|keyspace| keyspace == name) {
-                row.holders.remove(&node);
+            if !owns
+                && keyspace.is_none_or(|keyspace| keyspace == name)
+                && row.holders.remove(&node)
+            {
+                row.index_tombstones.insert(node);
             }
         }
+    }
+
+    /// Drops the tombstones of a keyspace's index. An entry that they already hide stays lost.
+    pub(crate) fn compact_index(&mut self, node: usize, keyspace: &str) {
+        for row in &mut self.rows {
+            if self.placement[row.keyspace].0 == keyspace && !row.holders.contains(&node) {
+                row.index_tombstones.remove(&node);
+            }
+        }
+    }
+
+    pub(super) fn nodes_with_unindexed_rows(&self, keyspace: &str) -> BTreeSet<usize> {
+        let rows = self.rows.iter().filter(|row| self.placement[row.keyspace].0 == keyspace);
+        rows.flat_map(|row| &row.holders & &row.index_tombstones).collect()
     }
 
     pub(crate) fn repair(&mut self, repair: &RepairRecord) {

@@ -44,6 +44,13 @@ impl ClusterState {
             let why = startup_error("IllegalStateException", REPEATED_STREAMS);
             return self.abort_start(at, node, why);
         }
+        if state == RingState::Leaving {
+            self.log(
+                node,
+                "INFO",
+                "LEAVING: replaying batch log and streaming data to other nodes",
+            );
+        }
         let is_source =
             |peer: usize| if state == RingState::Leaving { peer == node } else { live[peer] };
         let mut transfers = self.ledger().plan(|range| targets(node, state, range), is_source);

@@ -188,6 +188,20 @@ impl Sim {
         })
     }
 
+    /// Gives a table a secondary index, which stands for all rows of the keyspace.
+    pub fn add_index(&self, keyspace: &str, table: &str, name: &str) {
+        let key = (keyspace.into(), table.into());
+        self.world.schema().tables.entry(key).or_default().index = Some(name.into());
+    }
+
+    /// Returns the nodes that hold rows which the index of [`Self::add_index`] does not find.
+    #[must_use]
+    pub fn nodes_with_unindexed_rows(&self, keyspace: &str) -> Vec<usize> {
+        self.world.with_cluster(|cluster, _| {
+            Vec::from_iter(cluster.ledger().nodes_with_unindexed_rows(keyspace))
+        })
+    }
+
     fn report_rows(
         &self,
         findings: impl Fn(&[usize], &BTreeSet<usize>) -> Vec<String>,

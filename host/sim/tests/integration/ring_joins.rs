@@ -53,6 +53,16 @@ async fn join_streams_rows_and_cleanup_drops_them() {
     sim.kill(4);
     start(&sim, 4).await;
     assert_eq!((sim.surplus_rows(), sim.ring().len(), sim.host_id(4)), (vec![], 5, host_id));
+
+    // The rows come back, and node 0 compacts its index too late.
+    sim.add_index("shop", "orders", "by_name");
+    expect(&sim, 0, "nodetool tablestats", 0, "\t\tTable (index): orders.by_name\n").await;
+    for node in 1..4 {
+        expect(&sim, node, "nodetool compact shop orders.by_name", 0, "").await;
+    }
+    expect(&sim, 4, "nodetool decommission", 0, "").await;
+    expect(&sim, 0, "nodetool compact shop orders.by_name", 0, "").await;
+    assert_eq!(sim.nodes_with_unindexed_rows("shop"), [0]);
     assert_unharmed(&sim);
 }
 
