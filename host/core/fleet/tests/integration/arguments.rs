@@ -21,7 +21,8 @@ const SCRIPTS: [&str; 8] = [
 /// The arguments that override a check against lost or outdated data, or against an outage.
 const WITH_APPROVAL: &str = "\
     accept-data-loss accept-fewer-replicas accept-loss allow-clients allow-last allow-old-backup \
-    allow-rack-change also-dead assume-stopped from-snapshot ignore-check no-repair-first other-ring";
+    allow-rack-change also-dead assume-stopped from-snapshot ignore-check no-repair-first \
+    other-ring";
 
 /// The arguments that one operator may give alone.
 const WITHOUT_APPROVAL: &str = "\
