@@ -6,7 +6,7 @@ use super::{
     call_error,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
-    removal_check::require_not_removed,
+    peer_gossip,
     run_config::NodeRunConfig,
     stopped_error,
 };
@@ -26,6 +26,9 @@ use quorate_ring::{NodeId, NodeStatus, canonical_release};
 use quorate_schedule::{GaugeExcess, ServiceIssue};
 use std::sync::Arc;
 use tokio::sync::{Mutex, oneshot};
+
+/// The value of the condition `state` that asks gossip whether the node keeps its tokens.
+const NOT_REMOVED: &str = "not-removed";
 
 fn error_text(error: ClusterError) -> String {
     error.waiting_text()
@@ -178,7 +181,6 @@ impl ConditionWaiter {
         let started_at = clock.now();
         if matches!(condition, Condition::ServiceControllable {}) {
             self.check_service().await?;
-            require_not_removed(&self.access).await?;
         }
         while let Err(why) = self.check_condition(condition).await {
             if clock.now().saturating_sub(started_at) >= limit_ms {
@@ -189,7 +191,7 @@ impl ConditionWaiter {
         let mut node = self.access.locator.facts()[self.access.node.index()].clone();
         match condition {
             Condition::Version { is } => node.version = Some(canonical_release(is)),
-            Condition::State { is } => node.state = NodeState(is.clone()),
+            Condition::State { is } if is != NOT_REMOVED => node.state = NodeState(is.clone()),
             _ => {}
         }
         Ok(WaitResult { waited_ms: clock.now().saturating_sub(started_at), node })
@@ -211,6 +213,13 @@ impl ConditionWaiter {
         };
         match condition {
             Condition::Healthy {} => Err("only a status poll can tell if a node is healthy".into()),
+            Condition::State { is } if is == NOT_REMOVED => {
+                match peer_gossip::read(&self.access, self.access.node).await {
+                    Ok(Some(state)) if !state.is_removed => Ok(()),
+                    Ok(_) => Err("the node is being removed".into()),
+                    Err(why) => Err(format!("cannot read the gossip of another node: {why}")),
+                }
+            }
             Condition::State { is } => {
                 let status = self.observed_status().await?.ok_or("it isn't in the ring")?;
                 require_equal("state", &status.to_string(), is)
@@ -299,13 +308,29 @@ impl ConditionWaiter {
         observed_status(&self.access.locator, self.access.node).await
     }
 
+    /// Returns the facts of a starting node if gossip shows that it replaces itself. Early releases
+    /// of 5.0 answer no nodetool until their bootstrap has ended (CASSANDRA-19902).
+    async fn silent_replacement_facts(&self, node: NodeId) -> Option<NodeFacts> {
+        let state = peer_gossip::read(&self.access, node).await.ok()??;
+        let mode = Some("JOINING".into());
+        state.is_hibernating.then(|| NodeFacts {
+            state: NodeState("DN".into()),
+            live: Some(Box::new(LiveFacts { generation: None, serving: None, mode, boot: None })),
+            ..self.access.locator.facts()[node.index()].clone()
+        })
+    }
+
     pub(super) async fn read_facts(&self, node: NodeId) -> Result<NodeFacts, CallError> {
         let to_call_error = |error| call_error("nodetool", error_text(error));
         let target = &self.access.locator.locate(node).await.map_err(to_call_error)?;
         let (cluster, topology) = (&*self.access.cluster, &*self.access.locator.topology());
-        let (version, members) =
-            tokio::try_join!(cluster.version(target), cluster.ring_members(target))
-                .map_err(to_call_error)?;
+        let answers = tokio::try_join!(cluster.version(target), cluster.ring_members(target));
+        if answers.as_ref().is_err_and(|error| error.kind == ClusterErrorKind::Starting)
+            && let Some(facts) = self.silent_replacement_facts(node).await
+        {
+            return Ok(facts);
+        }
+        let (version, members) = answers.map_err(to_call_error)?;
         let status = statuses_by_node(topology, &members).remove(&node).ok_or_else(|| {
             call_error(
                 "nodetool",

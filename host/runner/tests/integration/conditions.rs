@@ -1,6 +1,6 @@
 //! Wait conditions other than health, fresh node facts, and primary ranges.
 
-use crate::fake::{RunnerEnv, command};
+use crate::fake::{FakeCluster, RunnerEnv, command};
 use quorate_fixtures::{ClusterFixture, created_record};
 use quorate_ports::{CallError, Outcome};
 use quorate_runner::PrimaryRanges;
@@ -48,6 +48,38 @@ async fn wait_succeeds_or_reports_failing_condition() {
     });
     let env = RunnerEnv::new(3, Policy { impact: Impact::None, ..Policy::default() }, waits);
     assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn gossip_shows_removal_and_silent_replacement() {
+    for (gossip, is_member, mode) in [
+        (Some("LEAVING"), true, None),
+        (Some("removing"), false, None),
+        (None, false, None),
+        (Some("hibernate"), true, Some("JOINING")),
+    ] {
+        let asks = command(move |input, calls| {
+            Box::pin(async move {
+                if input.node.address == "10.0.0.1" {
+                    let condition = json!({"condition": "state", "is": "not-removed"});
+                    let answer = calls.wait(from_value(condition).unwrap(), Some(0)).await;
+                    assert_eq!(answer.is_ok(), is_member, "{gossip:?}");
+                    let facts = calls.refresh(input.node.key).await.ok();
+                    assert_eq!(facts.and_then(|facts| facts.live?.mode).as_deref(), mode);
+                }
+                Outcome::Done(String::new())
+            })
+        });
+        let silence = |cluster: &mut FakeCluster| {
+            cluster.first_node_gossip = gossip;
+            *cluster.fails.lock().unwrap() = Some(Box::new(|node, _| {
+                (node == 1).then_some("Server is not initialized yet, cannot run nodetool.")
+            }));
+        };
+        let policy = Policy { impact: Impact::None, ..Policy::default() };
+        let env = RunnerEnv::with(3, policy, asks, silence, usize::MAX);
+        assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
+    }
 }
 
 #[test]

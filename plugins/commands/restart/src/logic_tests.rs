@@ -70,8 +70,8 @@ fn down_node_in_a_ring_change_is_left_alone() {
     let live = serde_json::from_value(json!({"mode": "JOINING"})).unwrap();
     let streaming = vec![("refresh n1", Reply::Node(NodeFacts { live, ..facts("DN") }))];
     let replaced = vec![("refresh n1", no_answer()), ("topology", Reply::Node(facts("UJ")))];
-    let refusal = Reply::Error(CallError::new("refused", "the node is being removed"));
-    let removed = vec![("wait service-controllable", refusal)];
+    let refusal = Reply::Error(CallError::timed_out(0));
+    let removed = vec![("wait state not-removed", refusal)];
     for (state, calls) in [("DJ", vec![]), ("DL", removed), ("DN", streaming), ("DN", replaced)] {
         let (host, own) = (Scripted::new(calls), NodeFacts { host_id: None, ..facts(state) });
         let node = Node::new(host.clone(), own, host.node(state).context().clone());
@@ -82,7 +82,8 @@ fn down_node_in_a_ring_change_is_left_alone() {
 
 #[test]
 fn node_that_died_in_its_decommission_is_started() {
-    let host = checked([
+    let host = Scripted::new([
+        ("wait state not-removed", healthy()),
         ("wait service-controllable", healthy()),
         ("shell service cassandra stop", ok()),
         ("wait stopped", Reply::Node(facts("DL"))),

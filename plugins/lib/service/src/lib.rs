@@ -67,8 +67,6 @@ impl Service {
         match node.host().wait(&Condition::ServiceControllable {}, None) {
             Ok(_) => Ok(()),
             Err(error) if error.code == REFUSED => Err(error.into()),
-            // A node that must not start may still be stopped: see `check_may_start`.
-            Err(error) if error.code == "refused" => Ok(()),
             Err(error) if error.code == "invalid" => {
                 node.warn("this quorate is too old to check the service before it is stopped");
                 Ok(())

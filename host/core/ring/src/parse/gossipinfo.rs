@@ -33,6 +33,8 @@ pub struct GossipEndpoint {
     pub is_rpc_ready: bool,
     /// The node has left the ring, or `removenode` is taking it out.
     pub is_removed: bool,
+    /// The node replaces itself at its address, or was started with `join_ring=false`.
+    pub is_hibernating: bool,
 }
 
 const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which reports \
@@ -100,6 +102,7 @@ fn states(lines: &mut LineReader<'_>) -> Result<GossipEndpoint, ParseError> {
             "STATUS" | "STATUS_WITH_PORT" => {
                 let status = value.split(',').next();
                 found.is_removed |= matches!(status, Some("removing" | "removed" | "LEFT"));
+                found.is_hibernating |= status == Some("hibernate");
             }
             "HOST_ID" => {
                 found.host_id = Some(address::host_id(value).ok_or_else(|| wrong("a UUID"))?);
@@ -125,6 +128,14 @@ mod tests {
 
     fn one(states: &str) -> String {
         format!("  generation:17\n  heartbeat:3\n{states}  TOKENS:26:<hidden>\n")
+    }
+
+    #[test]
+    fn only_hibernate_marks_a_node_as_hibernating() {
+        for (state, expected) in [("hibernate", true), ("shutdown", false)] {
+            let text = format!("/10.0.0.1\n{}\n", one(&format!("  STATUS:1:{state},true\n")));
+            assert_eq!(gossipinfo(&text).unwrap().pop_first().unwrap().1.is_hibernating, expected);
+        }
     }
 
     #[test]

@@ -68,6 +68,8 @@ pub struct FakeCluster {
     pub starting: Mutex<BTreeSet<u8>>,
     /// Hosts that no longer exist. Connecting fails after twice SSH's connect timeout.
     pub dead_hosts: Mutex<BTreeSet<String>>,
+    /// The gossip status that the other nodes show for node 1, if they list it.
+    pub first_node_gossip: Option<&'static str>,
     /// Individual nodetool commands that fail.
     pub fails: Mutex<Option<FailureFn>>,
     pub trace: Arc<Trace>,

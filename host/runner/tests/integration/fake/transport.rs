@@ -78,10 +78,16 @@ impl Transport for FakeCluster {
                     self.starting.lock().unwrap().remove(&n);
                     String::new()
                 }
-                "gossipinfo" => format!(
-                    "/10.0.0.{n}\n  generation:1\n  heartbeat:1\n  RPC_READY:1:true\n  \
-                     TOKENS:1:<hidden>\n\n"
-                ),
+                "gossipinfo" => {
+                    let (node, state) = match self.first_node_gossip.filter(|_| n != 1) {
+                        Some(status) => (1, format!("STATUS:1:{status},true")),
+                        None => (n, "RPC_READY:1:true".into()),
+                    };
+                    format!(
+                        "/10.0.0.{node}\n  generation:1\n  heartbeat:1\n  {state}\n  \
+                         TOKENS:1:<hidden>\n\n"
+                    )
+                }
                 "disablebinary" => String::new(),
                 other => panic!("nodetool {other}"),
             };
