@@ -90,6 +90,11 @@ impl RunOutputs {
         self.with_retries("the output files", ["read", "are read"], || output.lengths()).await
     }
 
+    /// Returns the bytes in the outputs; `None` if they are not open, or cannot be read now.
+    pub(crate) fn total_bytes(&self) -> Option<u64> {
+        Some(self.opened.get()?.lengths().ok()?.iter().sum())
+    }
+
     /// Removes the output of an action that is reattached, and will deliver it again.
     pub(crate) async fn truncate(&self, output: &dyn NodeOutput, lengths: [u64; 2]) {
         self.with_retries("the output files", ["written", "are written"], || {

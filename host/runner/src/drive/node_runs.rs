@@ -141,6 +141,7 @@ impl Driver {
             &self.deps.cluster,
             &self.locator,
             &self.journal,
+            &outputs,
         );
         let handle = self.runs.spawn(async move {
             let calls = Arc::new(calls);

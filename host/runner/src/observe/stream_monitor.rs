@@ -6,6 +6,7 @@ mod survey;
 mod tests;
 
 use crate::{
+    action_io::output_storage::RunOutputs,
     clock_wait::{next_query_at, sleep_until_ms},
     journal_writer::RunnerJournal,
     locate::locator::NodeLocator,
@@ -33,6 +34,7 @@ pub(crate) struct StreamMonitor {
     cluster: Arc<dyn Cluster>,
     locator: Arc<NodeLocator>,
     journal: RunnerJournal,
+    outputs: Arc<RunOutputs>,
 }
 
 /// Plans the survey of the run on `node`. Returns `None` if the stage streams nothing.
@@ -68,6 +70,7 @@ impl StreamMonitor {
         cluster: &Arc<dyn Cluster>,
         locator: &Arc<NodeLocator>,
         journal: &RunnerJournal,
+        outputs: &Arc<RunOutputs>,
     ) -> Option<Box<Self>> {
         Some(Box::new(Self {
             survey: plan_survey(job, node, journal.clock.now())?,
@@ -75,6 +78,7 @@ impl StreamMonitor {
             cluster: cluster.clone(),
             locator: locator.clone(),
             journal: journal.clone(),
+            outputs: outputs.clone(),
         }))
     }
 
@@ -97,6 +101,7 @@ impl StreamMonitor {
             for (peer, answer) in queries.join_all().await {
                 self.survey.add_peer_answer(peer, &answer);
             }
+            self.survey.add_output_bytes(self.outputs.total_bytes());
             for record in self.survey.finish_poll(clock.now()) {
                 self.journal.write_later(record);
             }

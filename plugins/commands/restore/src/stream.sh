@@ -64,6 +64,16 @@ load_directory() {
     fi
 }
 
+# Prints a line every 30 seconds while this script runs. The host reports a run that neither streams
+# nor prints as stalled.
+report_download() {
+    seconds=0
+    while sleep 1 >/dev/null && kill -0 $$; do
+        seconds=$((seconds + 1))
+        [ $((seconds % 30)) != 0 ] || echo "still downloading $1"
+    done
+}
+
 # Downloads and streams one table after the other, so the disk needs room for only one.
 stream_part() {
     open_store
@@ -74,7 +84,12 @@ stream_part() {
     for table in $(tables_of "$work/$PART.txt"); do
         ! grep -qxF "$PART $table" "$work/streamed" || continue
         grep -F " $table/" "$work/$PART.txt" >"$scratch/table"
+        report_download "$table" 2>/dev/null &
+        reporter=$!
         download_files "$scratch/table" "$work/$PART"
+        kill -9 "$reporter"
+        wait "$reporter" 2>/dev/null || :
+        echo "streaming $table"
         give "$data" -R "$work/$PART"
         chmod -R u+rwX,go-w "$work/$PART"
         if ! load_directory "$work/$PART/$table" "$@"; then
