@@ -290,6 +290,12 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
         if let Some(warning) = report.counter_warning() {
             self.node.warn(&warning);
         }
+        if self.node.context().target_index == 0 {
+            let backup_ms = self.manifest()?.origin.time_ms;
+            if let Some(warning) = report.age_warning(backup_ms, self.node.host().now_ms()) {
+                self.node.warn(&warning);
+            }
+        }
         if unsaved.is_empty() || !self.options.transfer.tables.is_empty() {
             return Ok(Outcome::done("every table exists"));
         }

@@ -7,6 +7,7 @@ use crate::{
     table_schema::{SaiIndex, TableSchema},
 };
 use quorate_lifecycle::with_schema_snapshot;
+use quorate_membership::text::utc;
 use quorate_node_data::answer;
 use quorate_sdk::{
     Call, Cql, CqlOptions, Failure, Files, Host, Node, Nodetool, ResultNote, Script,
@@ -16,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_REPORT_BYTES: u64 = 16 << 20;
 const VIEWS: &str = "SELECT keyspace_name, view_name, base_table_name FROM system_schema.views";
 
-/// The maximum number of differences that one message names.
+/// The maximum number of differences or tables that one message names.
 const MAX_NAMED: usize = 3;
 
 /// Runs a step while the keyspaces have the job's snapshot, and returns its output.
@@ -44,6 +45,8 @@ pub(crate) struct SchemaReport {
     /// The backup's schemas that differ from the live ones; `None` if one cannot be read.
     saved: BTreeMap<String, Option<TableSchema>>,
     live: BTreeMap<String, TableSchema>,
+    /// The `gc_grace_seconds` of the chosen tables, both in the backup and now.
+    graces: Vec<(String, u64)>,
     /// The views that CQL has named, each with its base table.
     queried_views: BTreeMap<String, String>,
     /// The reason why the views are unknown, if they are.
@@ -71,6 +74,11 @@ impl SchemaReport {
                 Some(("chosen", name)) => report.chosen.extend([name.to_owned()]),
                 Some(("saved", name)) => report.saved.extend([(name.to_owned(), schema)]),
                 Some(("live", name)) => report.live.extend(schema.map(|it| (name.to_owned(), it))),
+                Some(("grace", rest)) => report
+                    .graces
+                    .extend(rest.split_once(' ').and_then(|(name, seconds)| {
+                        Some((name.to_owned(), seconds.parse().ok()?))
+                    })),
                 // A login script may print lines of its own.
                 _ => {}
             }
@@ -180,6 +188,20 @@ impl SchemaReport {
         })
     }
 
+    /// Names the tables that may have purged tombstones since the backup, if there are any. This is
+    /// no refusal: getting deleted rows back is a common reason for a restore.
+    pub(crate) fn age_warning(&self, backup_ms: u64, now_ms: u64) -> Option<String> {
+        let age_s = now_ms.saturating_sub(backup_ms) / 1000;
+        let expired = self.graces.iter().filter(|(_, seconds)| age_s >= *seconds);
+        let names = BTreeSet::from_iter(expired.map(|(name, _)| name.clone()));
+        let names = short_list(Vec::from_iter(names))?;
+        Some(format!(
+            "the backup is from {}, which is longer ago than gc_grace_seconds of {names}: rows \
+             that were deleted since then can come back, and a repair spreads them to all replicas",
+            utc(backup_ms)
+        ))
+    }
+
     /// Returns each SAI index, with its keyspace, that makes Cassandra refuse an SSTable which a
     /// loader sends whole. With a view or CDC, Cassandra writes each row anew instead.
     pub(crate) fn indexes_that_block_streams(&self) -> Vec<(String, SaiIndex)> {
@@ -197,6 +219,15 @@ impl SchemaReport {
     }
 }
 
+/// Joins the first few texts. Returns `None` if there are none.
+fn short_list(mut texts: Vec<String>) -> Option<String> {
+    if texts.len() > MAX_NAMED {
+        let more = texts.split_off(MAX_NAMED).len();
+        texts.push(format!("and {more} more"));
+    }
+    (!texts.is_empty()).then(|| texts.join(", "))
+}
+
 /// Refuses differences with which the load would fail, and reports the others.
 pub(crate) fn check_differences<H: Host>(
     node: &Node<H>,
@@ -204,13 +235,7 @@ pub(crate) fn check_differences<H: Host>(
 ) -> Result<(), Failure> {
     let describe = |effect: Effect| {
         let found = differences.iter().filter(|(_, difference)| difference.effect == effect);
-        let mut texts =
-            Vec::from_iter(found.map(|(name, found)| format!("{name}: {}", found.text)));
-        if texts.len() > MAX_NAMED {
-            let more = texts.split_off(MAX_NAMED).len();
-            texts.push(format!("and {more} more"));
-        }
-        (!texts.is_empty()).then(|| texts.join(", "))
+        short_list(Vec::from_iter(found.map(|(name, found)| format!("{name}: {}", found.text))))
     };
     if let Some(text) = describe(Effect::Unloadable) {
         let advice = "Do not truncate. Give each table the schema of its schema.cql in the backup \
@@ -246,6 +271,14 @@ mod tests {
         };
         assert!(statements("chosen k.t").starts_with("-- Do not truncate k.t. k.v: the view"));
         assert_eq!(statements("chosen k.t\nchosen k.v"), "TRUNCATE \"k\".\"t\";\n");
+    }
+
+    #[test]
+    fn shorter_grace_of_backup_and_live_table_decides() {
+        let report = SchemaReport::parse("grace k.a 900\ngrace k.a 90\ngrace k.b 900");
+        assert_eq!(report.age_warning(1000, 90_000), None);
+        assert!(report.age_warning(1000, 91_000).unwrap().contains("seconds of k.a: rows"));
+        assert!(report.age_warning(0, 900_000).unwrap().contains("seconds of k.a, k.b: rows"));
     }
 
     #[test]

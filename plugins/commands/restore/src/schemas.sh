@@ -30,8 +30,23 @@ print_schema() {
     [ ! -f "$3" ] || awk '{ print "|" $0 }' "$3"
 }
 
+# Prints `grace KEYSPACE.TABLE SECONDS` for the saved and the live schema of each chosen table.
+print_graces() {
+    WORK=$work awk -F / '
+        function print_grace(file) {
+            while ((getline line <file) > 0)
+                if (sub(/^[ \t]+AND gc_grace_seconds = /, "", line)) printf "grace %s.%s %d\n", $1, $2, line
+            close(file)
+        }
+        {
+            print_grace(ENVIRON["WORK"] "/data/" $0 "/schema.cql")
+            print_grace(ENVIRON["WORK"] "/schemas/" $1 "." $2)
+        }' "$work/tables"
+}
+
 # Writes the names of the chosen tables, both schemas of each that has changed, and the live schemas
-# with a view, a custom index or a counter. Prints that report if it is short, or else its path.
+# with a view, a custom index or a counter. Each gc_grace_seconds of a chosen table gets a line.
+# Prints that report if it is short, or else its path.
 report_schemas() {
     mkdir -p "$work/schemas"
     {
@@ -45,6 +60,7 @@ report_schemas() {
             print_schema saved "$keyspace.$table" "$saved"
             print_schema live "$keyspace.$table" "$live"
         done <"$work/tables"
+        print_graces
         grep -rlE '^CREATE (MATERIALIZED VIEW|CUSTOM INDEX) |[ ,]counter([ ,)>]|$)' "$work/schemas" >"$work/special" || [ $? = 1 ]
         while IFS= read -r live; do
             print_schema live "${live##*/}" "$live"

@@ -90,7 +90,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         }
         match context.stage.as_str() {
             "check" => self.check(&parts),
-            "tables" => self.check_tables().and_then(|()| self.check_schemas(&parts[0])),
+            "tables" => self.check_tables().and_then(|()| self.check_schemas(&backup, &parts[0])),
             _ => self.load(&parts),
         }
     }
@@ -209,7 +209,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         self.step("check_tables", None)?.check().map(drop)
     }
 
-    fn check_schemas(&self, part: &Part) -> Result<Outcome, Failure> {
+    fn check_schemas(&self, backup: &Backup, part: &Part) -> Result<Outcome, Failure> {
         let output = answer(self.step("download_schemas", Some(part))?)?;
         let keyspaces = output.lines().filter_map(|line| line.strip_prefix("keyspace "));
         let keyspaces = Vec::from_iter(keyspaces.map(String::from));
@@ -221,7 +221,8 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         with_snapshot(node, &directories, &keyspaces, || answer(call("save_live_schemas")))?;
         let report = SchemaReport::read(node.host(), call("report_schemas"))?;
         check_differences(node, &report.differences())?;
-        if let Some(warning) = report.counter_warning() {
+        let age_warning = report.age_warning(backup.start.started_ms, node.host().now_ms());
+        for warning in report.counter_warning().into_iter().chain(age_warning) {
             node.warn(&warning);
         }
         self.check_indexes(&report.indexes_that_block_streams())?;

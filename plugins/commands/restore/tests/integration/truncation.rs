@@ -101,3 +101,12 @@ fn no_truncate_after_a_skip_or_in_another_ring() {
     let statements = plan(&context()).unwrap().stages.remove(3);
     assert_eq!((statements.once, statements.select.done_of.as_deref()), (false, Some("check")));
 }
+
+#[test]
+fn report_has_the_saved_and_the_live_grace() {
+    let set = format!(r"sed -i 's/;/ WITH cdc = false\n    AND gc_grace_seconds = 900;/' {SCHEMA}");
+    let machine = backed_up(&set, &format!("sed -i s/900/0/ {SCHEMA}"));
+    assert_eq!(prepare(&machine, 0).unwrap().0, TRUNCATE);
+    let lines = machine.sh("grep ^grace d1/.quorate-*/backups/report");
+    assert_eq!(lines, "grace shop.carts 900\ngrace shop.carts 0");
+}
