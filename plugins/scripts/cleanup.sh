@@ -4,6 +4,7 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
+# C* needs-stable-ring: true
 # C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
 # C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}

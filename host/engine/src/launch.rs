@@ -14,7 +14,7 @@ use crate::{
         run_locked_jobs::{JobExecutor, LockedJob},
     },
     machines::open_provider,
-    preflight::PreflightContext,
+    preflight::{PreflightContext, unchecked_joins},
     prepare::build_jobs::{PreparedJob, prepare_jobs, prepare_jobs_from},
     prepare::cluster_changes::check_confirmation,
     prepare::launch_request::{LaunchRequest, id_taken_error},
@@ -138,6 +138,7 @@ async fn run_preflight(
         preempted => preempted?,
     };
     prepared.warnings.extend(warnings?);
+    prepared.warnings.extend(unchecked_joins::check(session, created, topology).await?);
     Ok(())
 }
 

@@ -4,6 +4,7 @@ mod gc_grace_refusal;
 pub(crate) mod lease_check;
 mod measure_downtime;
 pub(crate) mod open_file_limit;
+pub(crate) mod unchecked_joins;
 
 use crate::{
     Caller, EngineError,

@@ -6,7 +6,9 @@
 mod logic;
 
 use quorate_script_header::Room;
-use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, Script};
+use quorate_sdk::{
+    Args, Failure, Host, Manifest, Node, Outcome, PlanContext, PlanDocument, Script,
+};
 
 /// The space into which a copy's script is written.
 static ROOM: Room = Room::EMPTY;
@@ -27,6 +29,14 @@ pub fn manifest() -> Manifest {
     logic::manifest(name, text)
 }
 
+/// Plans the script's one pass over the targets.
+///
+/// # Errors
+/// None; the contract asks for a result.
+pub fn plan(_: &PlanContext) -> Result<PlanDocument, Failure> {
+    Ok(logic::plan(script().1))
+}
+
 /// Runs the script on a node.
 ///
 /// # Errors
@@ -36,4 +46,4 @@ pub fn run<H: Host + Script>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     logic::run(node, args, name, text)
 }
 
-quorate_sdk::export_command!(manifest: manifest, run: run);
+quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

@@ -1,6 +1,6 @@
 //! Builds the manifest of a script command and runs the script.
-use quorate_script_header::Head;
-use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, Script};
+use quorate_script_header::{Head, needs_stable_ring};
+use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, PlanDocument, Script, Stage};
 
 /// Returns the manifest from a script's header.
 ///
@@ -11,6 +11,12 @@ pub(crate) fn manifest(name: &str, text: &[u8]) -> Manifest {
         Ok(head) => head.manifest,
         Err(problem) => panic!("invalid script: {problem}"),
     }
+}
+
+/// Plans no stage, unless the header asks for a check that only a stage can have.
+pub(crate) fn plan(text: &[u8]) -> PlanDocument {
+    let stage = || Stage { needs_stable_ring: true, ..Stage::new("main", "") };
+    PlanDocument { stages: Vec::from_iter(needs_stable_ring(text).then(stage)) }
 }
 
 /// Runs a script on one node, with its arguments in its environment.
@@ -86,6 +92,15 @@ echo "$DAYS"
         let host = Scripted::new([("script [] {quorate:nodetool}", ok())]);
         run(&host.node("UN"), &args([]), "flush", text).unwrap();
         assert!(Head::parse("flush", b"# C* impact: some\n").is_err());
+    }
+
+    #[test]
+    fn cleanup_asks_for_a_stable_ring() {
+        let cleanup = include_bytes!("../../scripts/cleanup.sh");
+        assert_eq!(manifest("cleanup", cleanup).impact, quorate_sdk::Impact::Load);
+        assert!(plan(cleanup).stages[0].needs_stable_ring);
+        assert!(plan(TEXT).stages.is_empty());
+        assert!(Head::parse("x", b"# C* needs-stable-ring: ture\n").is_err());
     }
 
     #[test]

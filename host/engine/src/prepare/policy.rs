@@ -211,6 +211,7 @@ pub(crate) fn with_stages(
     enter_heaviest_stage(&mut policy);
     if is_single_pass(stages) {
         policy.stages.clear();
+        policy.needs_stable_ring &= policy.observes();
     }
     Ok(policy)
 }

@@ -1,6 +1,8 @@
 //! Prepares a job that changes the ring: places its new hosts, and refuses it if the rule for
 //! topology changes does not hold.
-use crate::{EngineError, hosts::new_host_list::NewHost};
+use crate::{
+    EngineError, hosts::new_host_list::NewHost, prepare::stage_validation::is_single_pass,
+};
 use quorate_contract::{ChangeKind, Stage};
 use quorate_ring::{DataCenter, Liveness, Node, NodeId, NodeStatus, Rack, Topology};
 use quorate_schedule::Policy;
@@ -8,12 +10,13 @@ use quorate_spec::Spec;
 use std::collections::BTreeSet;
 
 /// Refuses the flags that would weaken a stage which changes the ring or needs a stable one.
+/// A job without stages, such as that of a script, accepts `--impact`.
 pub(crate) fn check_flags(spec: &Spec, stages: &[Stage]) -> Result<(), EngineError> {
     let changes = stages.iter().any(|stage| stage.change.is_some());
     let needs_polls = changes
         || stages.iter().any(|stage| stage.needs_stable_ring || stage.cluster_change.is_some());
     let flags = [
-        ("--impact", needs_polls && spec.impact.is_some()),
+        ("--impact", needs_polls && !is_single_pass(stages) && spec.impact.is_some()),
         ("--ignore-down-nodes", changes && spec.order.ignore_down_nodes),
         ("--allow-topology-change", changes && spec.guarantee.allow_topology_change),
     ];

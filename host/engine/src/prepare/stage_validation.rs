@@ -45,7 +45,9 @@ pub(crate) fn validate_plan(manifest: &Manifest, plan: PlanDocument) -> Result<V
 
 /// Returns `true` if the plan is one pass over all targets, which a job runs without stages.
 pub(crate) fn is_single_pass(stages: &[Stage]) -> bool {
-    matches!(stages, [only] if *only == Stage { impact: only.impact, ..Stage::new(&only.name, "") })
+    let [only] = stages else { return false };
+    let (impact, needs_stable_ring) = (only.impact, only.needs_stable_ring);
+    *only == Stage { impact, needs_stable_ring, ..Stage::new(&only.name, "") }
 }
 
 /// Returns `true` if the manifest lists the stage as lighter, by its name or without a final `-N`.

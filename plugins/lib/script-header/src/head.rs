@@ -19,6 +19,7 @@ pub const KEYS: &[&str] = &[
     "strategy",
     "impact",
     "nodetool",
+    "needs-stable-ring",
     "description",
     "argument",
 ];
@@ -79,6 +80,7 @@ impl Head {
                 "strategy" => manifest.strategy = Some(strategy(&property)?),
                 "impact" => stated = Some(impact(&property)?),
                 "nodetool" => nodetool = truth(&property)?.then_some(NODETOOL_CALL),
+                "needs-stable-ring" => truth(&property).map(drop)?,
                 "description" => manifest.summary = one_line(&property.value),
                 "argument" => arguments.push(argument::parse(property.line, &property.value)?),
                 other => {
@@ -97,6 +99,12 @@ impl Head {
         manifest.arguments = arguments.into_iter().map(|argument| argument.shown).collect();
         Ok(Self { manifest, variables, nodetool })
     }
+}
+
+/// Returns `true` if a script's header has `needs-stable-ring: true`.
+pub fn needs_stable_ring(text: &[u8]) -> bool {
+    let lines = properties(text).filter(|property| property.key == "needs-stable-ring");
+    lines.last().is_some_and(|property| matches!(truth(&property), Ok(true)))
 }
 
 /// Refuses what no interpreter would read as it is meant.

@@ -21,7 +21,7 @@ mod lines;
 mod room;
 mod variable;
 
-pub use head::{Head, KEYS};
+pub use head::{Head, KEYS, needs_stable_ring};
 pub use lines::{Problem, directive_lines};
 pub use room::{Room, TEXT_BYTES, script_of, wrap};
 pub use variable::Variable;

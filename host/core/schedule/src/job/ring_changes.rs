@@ -10,6 +10,10 @@ use quorate_ring::NodeId;
 /// How long a Cassandra that was just started may need until the ring lists it as joining.
 pub(super) const INVISIBLE_JOIN_MS: u64 = 120_000;
 
+fn takes_ranges(change: &StageChange) -> bool {
+    change.kind == ChangeKind::Join && !change.whole_data_center
+}
+
 impl Job {
     /// Returns the members of the ring, and the nodes that the job brings into it or takes out.
     /// They are sorted by data center, rack and address.
@@ -174,14 +178,30 @@ impl Job {
         let ended = self.state.stages.iter().take_while(|run| run.ended_at.is_some());
         self.policy.stages.iter().zip(ended).find_map(|(stage, run)| {
             let change = stage.change.as_ref()?;
-            let takes_ranges = change.kind == ChangeKind::Join && !change.whole_data_center;
             change.order.iter().copied().find(|host| {
-                takes_ranges
+                takes_ranges(change)
                     && self.is_dropped(*host)
                     && !self.topology.gone.contains(host)
                     && run.nodes.get(host) != Some(&NodePhase::Done)
             })
         })
+    }
+
+    /// Returns the hosts that take ranges from members in the stages that have begun. The flag is
+    /// `true` if the host's run has succeeded, so that the former replicas' copies may go.
+    pub fn joins(&self) -> Vec<(NodeId, bool)> {
+        let mut joins = Vec::new();
+        for (stage, run) in self.policy.stages.iter().zip(&self.state.stages) {
+            let change = stage.change.iter().filter(|change| takes_ranges(change));
+            for host in change.flat_map(|change| &change.order) {
+                let phase = match run.ended_at {
+                    Some(_) => run.nodes.get(host).copied(),
+                    None => self.phase(*host),
+                };
+                joins.push((*host, phase == Some(NodePhase::Done)));
+            }
+        }
+        joins
     }
 
     /// Stops the job before it creates or prepares a host for a node that it will no longer stop.

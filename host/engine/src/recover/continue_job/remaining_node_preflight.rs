@@ -3,6 +3,7 @@ use super::ContinueRequest;
 use crate::{
     EngineError, Session,
     access::{open_adapters::ClusterAccess, stored_spec::stored_login},
+    preflight::unchecked_joins,
     preflight::{PreflightChecks, PreflightContext, allows_long_down, hides_restarts},
     recover::pending_records::PendingRecords,
 };
@@ -120,6 +121,10 @@ pub(super) async fn run_preflight(
             recovery.interrupted.iter().filter(|(id, run)| is_old(run) && !unproved.contains(id));
         let old = old.map(|(id, _)| *id).collect();
         messages = context.check_downtime(&view.definition, &old, allow_long_down).await?;
+    }
+    match unchecked_joins::check(session, &view.definition, topology).await {
+        Err(error) => messages.push(block_new_starts(recovery, error)?),
+        Ok(warnings) => messages.extend(warnings),
     }
     match context.check_nodes(&view.definition, nodes, checks).await {
         Err(error) => messages.push(block_new_starts(recovery, error)?),

@@ -307,6 +307,12 @@ fn cleanup_ends_if_its_last_node_leaves() {
 }
 
 #[test]
+fn join_in_progress_is_listed_as_unchecked() {
+    assert_eq!(started(ring(), change("join", &[5], None)).job.joins(), [(NodeId(5), false)]);
+    assert_eq!(started(ring(), change("leave", &[4], None)).job.joins(), []);
+}
+
+#[test]
 fn long_join_is_polled_every_30_seconds() {
     let mut world = started(ring(), change("join", &[5], None));
     world.now += 60 * MINUTE;

@@ -1,0 +1,99 @@
+//! Keeps work such as a cleanup from following a join that another job has not finished.
+//!
+//! The ring shows such a node as normal, but it may lack writes that only the former replicas have.
+use crate::{EngineError, Session};
+use quorate_contract::ChangeKind;
+use quorate_journal::{JobDefinition, Record};
+use quorate_ports::JobId;
+use quorate_ring::{Address, Topology};
+use quorate_schedule::{Impact, Policy};
+use std::collections::BTreeMap;
+
+/// The job that last added a node, and has not checked it.
+struct UncheckedJoin {
+    job: JobId,
+    /// The job was cancelled or exported, so its journal will not show the rest.
+    is_given_up: bool,
+}
+
+/// Checks the other jobs of the cluster. Returns warnings.
+///
+/// # Errors
+/// A job that can continue has not checked a member's join, or the journals cannot be read.
+pub(crate) async fn check(
+    session: &Session,
+    created: &JobDefinition,
+    topology: &Topology,
+) -> Result<Vec<String>, EngineError> {
+    let mut warnings = Vec::new();
+    if !relies_on_joins(&created.policy) {
+        return Ok(warnings);
+    }
+    for (address, join) in find_joins(session, &created.job, topology).await? {
+        if topology.by_address(address).is_none_or(|id| topology.gone.contains(&id)) {
+            continue;
+        }
+        let job = &join.job;
+        let risk = format!(
+            "job {job} has not checked the join of {address}, so the former replicas may have the \
+             only copy of some writes"
+        );
+        if !join.is_given_up {
+            return Err(EngineError::not_started(risk)
+                .hint(format!("to finish that job: quorate continue {job} --retry-failed"))
+                .hint(format!(
+                    "if it cannot finish, run `quorate cancel {job}`, and then repair the node. If \
+                     a keyspace has one replica, remove the node without a cleanup instead"
+                )));
+        }
+        warnings.push(format!("{risk}, unless that node has been repaired since"));
+    }
+    Ok(warnings)
+}
+
+/// A stage that takes its node down is left out, because it may be what brings a dead node back.
+fn relies_on_joins(policy: &Policy) -> bool {
+    let mut stages = policy.stages.iter();
+    policy.stages.is_empty() && policy.needs_stable_ring
+        || stages.any(|stage| stage.planned.needs_stable_ring && stage.impact == Impact::Load)
+}
+
+async fn find_joins(
+    session: &Session,
+    own: &JobId,
+    topology: &Topology,
+) -> Result<BTreeMap<Address, UncheckedJoin>, EngineError> {
+    let (mut joins, cluster) = (BTreeMap::new(), topology.cluster.to_string());
+    let statuses = session.job_statuses(&session.store.jobs().await?).await?;
+    for status in statuses.into_iter().flatten() {
+        let job = &status.summary.job;
+        // A later job may have added the same host again.
+        let may_matter = !status.is_done() || !joins.is_empty();
+        if !may_matter || status.summary.cluster != cluster || !adds_nodes(session, job).await? {
+            continue;
+        }
+        let (view, _) = session.instructed_view(job).await?;
+        if !view.job.topology().is_same_cluster(topology) {
+            continue;
+        }
+        let is_given_up = view.job.cancelled().is_some() || view.handed_over;
+        for (host, is_checked) in view.job.joins() {
+            let address = view.job.topology().node(host).address;
+            if is_checked || job == own {
+                joins.remove(&address);
+            } else if !status.is_done() {
+                joins.insert(address, UncheckedJoin { job: job.clone(), is_given_up });
+            }
+        }
+    }
+    Ok(joins)
+}
+
+/// Reads only the job's first record, because the journal of a repair is long.
+async fn adds_nodes(session: &Session, job: &JobId) -> Result<bool, EngineError> {
+    let first = session.store.read_from(job, 0, 1).await?;
+    let Some(Record::Created(created)) = first.first().map(|entry| &entry.record) else {
+        return Ok(false);
+    };
+    Ok(created.policy.changes().any(|change| change.kind == ChangeKind::Join))
+}
