@@ -20,7 +20,7 @@ from tests.support.waits import wait_for
 
 LOGIN = ("ledger", "Vb7nQ4xTe2")
 WRITE_TIMEOUT_SECONDS = 4
-DISK_SIZE = "4G"
+DISKS, DISK_SIZE = ("data", "commitlog"), "4G"
 FIRST_GROUP = 61_000
 FLAGS = (
     "-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4",
@@ -72,7 +72,8 @@ class FaultCluster(Cluster):
         super().write_node(node, bootstrap)
         warm_nodetool.equip(node, self.releases)
         (node.directory / "group").write_text(str(group_of(node)))
-        run("mount", "--mkdir", "-t", "tmpfs", "-o", f"size={DISK_SIZE},mode=755", "tmpfs", node.directory / "data")
+        for disk in DISKS:
+            run("mount", "--mkdir", "-t", "tmpfs", "-o", f"size={DISK_SIZE},mode=755", "tmpfs", node.directory / disk)
 
     def make_roles(self) -> None:
         """Also creates the schema, which is quickest while the first node is alone."""
@@ -117,7 +118,7 @@ class FaultCluster(Cluster):
     def down(self) -> None:
         super().down()
         for node in self.all_nodes:
-            run("umount", "--lazy", node.directory / "data")
+            run("umount", "--lazy", *(node.directory / disk for disk in DISKS))
 
 
 def group_of(node: Node) -> int:
