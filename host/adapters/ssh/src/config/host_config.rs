@@ -228,6 +228,8 @@ impl ConfigResolver<'_> {
                 .map_err(|message| line.fault(message))?,
             None => original.to_owned(),
         };
+        // OpenSSH leaves an IPv6 address as it is: its zone is the name of an interface.
+        let host_name = if host_name.contains(':') { host_name } else { host_name.to_lowercase() };
         if values.needs_final_pass {
             let host = host_name.to_lowercase();
             for file in self.files {
@@ -257,7 +259,7 @@ impl ConfigResolver<'_> {
             (Some(user), _) | (None, Some(user)) => user.to_owned(),
             (None, None) => self.options.local_user.clone(),
         };
-        let key_alias = values.text("hostkeyalias").map(str::to_owned);
+        let key_alias = values.text("hostkeyalias").map(str::to_lowercase);
         let tokens = ConfigTokens {
             host: &host_name,
             original,
@@ -265,7 +267,7 @@ impl ConfigResolver<'_> {
             user: &user,
             local_user: &self.options.local_user,
             home: &self.options.home,
-            key_alias: key_alias.as_deref().unwrap_or(&host_name),
+            key_alias: key_alias.as_deref().unwrap_or(original),
         };
         let ssh = self.options.ssh_directory();
         let mut ignored = values.obsolete_notices();
@@ -396,7 +398,7 @@ fn unquoted(text: &str) -> String {
 /// The files that lines name, each once: a `Match final` has all lines read twice.
 fn paths(lines: &[&ConfigLine], tokens: &ConfigTokens<'_>) -> Result<Vec<PathBuf>, TransportFault> {
     let mut paths = Vec::new();
-    for line in lines.iter().filter(|line| line.arguments[0] != "none") {
+    for line in lines.iter().filter(|line| !line.arguments[0].eq_ignore_ascii_case("none")) {
         let path = tokens.expand_path(&line.arguments[0]).map_err(|message| line.fault(message))?;
         if !paths.contains(&path) {
             paths.push(path);

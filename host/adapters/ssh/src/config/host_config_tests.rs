@@ -528,3 +528,12 @@ fn isolated_options_use_only_their_directory() {
     assert!(matches!(config.agent, AgentSetting::None));
     assert!(config.ignored[0].contains("ignoring IdentityAgent"), "{:?}", config.ignored);
 }
+
+#[test]
+fn paths_are_those_that_openssh_uses() {
+    let files = |text: &str| resolve(text, "N1").unwrap().user_known_hosts;
+    let expected = ["/real", "/N1", "/home/ann/x"].map(PathBuf::from);
+    assert_eq!(files("HostName Real\nUserKnownHostsFile /%h /%k ~//x"), expected);
+    assert_eq!(files("HostKeyAlias Abc\nUserKnownHostsFile /%k"), [PathBuf::from("/abc")]);
+    assert!(files("UserKnownHostsFile NONE").is_empty());
+}

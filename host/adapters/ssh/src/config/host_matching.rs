@@ -49,7 +49,7 @@ pub(super) fn collect_directives<'a>(
                 let patterns = line.arguments.iter().map(String::as_str);
                 applies = active && list_matches_with_case(patterns, context.host);
             }
-            "match" => applies = active && matches(line, context, values)?,
+            "match" => applies = matches(line, context, active, values)?,
             "include" => {
                 for included in &line.included {
                     collect_directives(included, context, applies, values)?;

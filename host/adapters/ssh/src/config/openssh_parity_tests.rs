@@ -42,6 +42,7 @@ fn fixture_dir() -> tempfile::TempDir {
     let directory = tempfile::tempdir().unwrap();
     let nodes = b"# Zug\xe4nge f\xfcr K\xf6ln\nHost 192.0.2.*\n  HostName 127.0.0.1\n  Port 9\n  StrictHostKeyChecking yes\n";
     fs::write(directory.path().join("nodes.conf"), nodes).unwrap();
+    fs::write(directory.path().join("final"), "Match final all\nUser bob\n").unwrap();
     directory
 }
 
@@ -73,6 +74,8 @@ fn reads_config_as_openssh_does() {
         b"MACs -none-such\nKexAlgorithms curve25519-sha256\nPort 7\n",
         b"#\0\nPort 7\n",
         b"Port 7",
+        b"HostName Real\n",
+        b"HostName real\nHost other\nInclude @DIR@/final\nHost real\nPort 7\n",
         b"\r\n\t \nPort 7\r\n",
         // Refused by both.
         b"\xef\xbb\xbfPort 7\n",

@@ -19,7 +19,7 @@ pub(crate) struct ConfigTokens<'a> {
     pub(crate) local_user: &'a str,
     /// `%d`, and `~`.
     pub(crate) home: &'a Path,
-    /// `%k`: the name under which the host's keys are known.
+    /// `%k`: the `HostKeyAlias`, or else the name as given.
     pub(crate) key_alias: &'a str,
 }
 
@@ -33,7 +33,7 @@ impl ConfigTokens<'_> {
         let value = self.expand_tokens(&value)?;
         Ok(match value.strip_prefix('~') {
             Some("") => self.home.to_owned(),
-            Some(rest) if rest.starts_with('/') => self.home.join(&rest[1..]),
+            Some(rest) if rest.starts_with('/') => self.home.join(rest.trim_start_matches('/')),
             Some(_) => {
                 return Err(format!("{value}: ~USER is not supported; write the full path"));
             }
@@ -113,6 +113,7 @@ pub(crate) fn expand_host_name(value: &str, original: &str) -> Result<String, St
     Ok(expanded)
 }
 
+/// Escapes each `%` in the value of a variable, because OpenSSH expands no tokens there.
 fn expand_variables(value: &str) -> Result<String, String> {
     let mut expanded = String::with_capacity(value.len());
     let mut rest = value;
@@ -122,7 +123,7 @@ fn expand_variables(value: &str) -> Result<String, String> {
         let content =
             env::var(name).map_err(|_| format!("{value}: the variable {name} is not set"))?;
         expanded.push_str(before);
-        expanded.push_str(&content);
+        expanded.push_str(&content.replace('%', "%%"));
         rest = after;
     }
     expanded.push_str(rest);

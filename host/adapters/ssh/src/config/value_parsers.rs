@@ -51,7 +51,7 @@ impl EffectiveDirectives<'_> {
         tokens: &ConfigTokens<'_>,
     ) -> Result<Option<Vec<PathBuf>>, TransportFault> {
         let Some(line) = self.first.get(keyword) else { return Ok(None) };
-        let paths = line.arguments.iter().filter(|argument| *argument != "none");
+        let paths = line.arguments.iter().filter(|argument| !argument.eq_ignore_ascii_case("none"));
         paths
             .map(|argument| tokens.expand_path(argument).map_err(|message| line.fault(message)))
             .collect::<Result<_, _>>()

@@ -85,13 +85,15 @@ impl MatchExecCache {
 }
 
 /// Whether a `Match` line applies. An unsupported criterion is an error only if all others hold.
+/// In a file that is not `active` nothing applies, but `final` still requests the second pass.
 pub(super) fn matches(
     line: &ConfigLine,
     context: &MatchContext<'_>,
+    active: bool,
     values: &mut EffectiveDirectives<'_>,
 ) -> Result<bool, TransportFault> {
     let mut unsupported = None;
-    let mut all_hold = true;
+    let mut all_hold = active;
     let mut arguments = line.arguments.iter();
     while let Some(criterion) = arguments.next() {
         let (negated, name) =
