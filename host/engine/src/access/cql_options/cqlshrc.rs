@@ -35,7 +35,7 @@ impl Cqlshrc {
         let ini = Ini::read(path, CQLSHRC)?;
         let mut read = Self { warnings: ini.near_misses(), ..Self::default() };
         read.read_connection(&ini, flags)?;
-        if flags.user.is_none() || flags.password_file.is_none() {
+        if flags.user.is_none() || needs_password(flags) {
             read.read_login(&ini, path, flags)?;
         }
         Ok(read)
@@ -90,17 +90,26 @@ impl Cqlshrc {
             Ok(file) => (file, None),
             Err(error) => (None, Some(error)),
         };
-        let mut sources = vec![
-            SectionLogin::read(ini, PLAIN_TEXT, false)?,
-            SectionLogin::read(ini, AUTHENTICATION, false)?,
-        ];
+        let mut sources = vec![SectionLogin::read(ini, AUTHENTICATION, false)?];
         if let Some(file) = &credentials {
             self.warnings.extend(file.near_misses());
-            for (section, _) in CREDENTIALS {
+            sources.push(SectionLogin::read(file, PLAIN_TEXT, false)?);
+        }
+        sources.push(SectionLogin::read(ini, PROVIDER, true)?);
+        // cqlsh ignores these sections, so they must not override one that it uses.
+        sources.push(SectionLogin::read(ini, PLAIN_TEXT, false)?);
+        if let Some(file) = &credentials {
+            for (section, _) in CREDENTIALS.iter().filter(|(name, _)| *name != PLAIN_TEXT) {
                 sources.push(SectionLogin::read(file, section, false)?);
             }
         }
-        sources.push(SectionLogin::read(ini, PROVIDER, true)?);
+        let class = ini.raw(PROVIDER, "classname")?;
+        if class.is_some_and(|class| !class.eq_ignore_ascii_case(PLAIN_TEXT))
+            && let Some(line) = ini.section_line(PROVIDER)
+        {
+            let what = "classname is ignored; quorate logs in only with a role and its password";
+            self.warnings.push(ini.warning_at(line, what));
+        }
 
         self.settings.user = sources.iter().find_map(|source| source.user.clone());
         let user = flags.user.as_ref().or(self.settings.user.as_ref());
@@ -109,14 +118,12 @@ impl Cqlshrc {
             source.user.as_ref().or(self.settings.user.as_ref()).is_none_or(|its| Some(its) == user)
         };
         let found = sources.into_iter().find(|source| source.password.is_some() && is_ours(source));
-        if let Some(source) = found.filter(|_| flags.password_file.is_none()) {
+        if let Some(source) = found.filter(|_| needs_password(flags)) {
             source.file.check_private()?;
             self.password = source.password;
         }
         match unusable {
-            Some(error)
-                if user.is_none() || self.password.is_none() && flags.password_file.is_none() =>
-            {
+            Some(error) if user.is_none() || self.password.is_none() && needs_password(flags) => {
                 Err(error)
             }
             Some(error) => {
@@ -145,6 +152,11 @@ impl<'a> SectionLogin<'a> {
         };
         Ok(Self { file, user, password: password.map(|it| Secret::new(it.as_str())) })
     }
+}
+
+/// Returns `true` if no flag gives the password.
+fn needs_password(flags: &CqlSettings) -> bool {
+    flags.password_file.is_none() && flags.password_from.is_none()
 }
 
 fn parse_bool(value: &str) -> Option<bool> {
@@ -238,6 +250,29 @@ mod tests {
             login("[authentication]\nusername = anna\npassword = own\n", credentials),
             "anna own"
         );
+    }
+
+    #[test]
+    fn sections_that_cqlsh_ignores_come_last() {
+        let section = |name, user| format!("[{name}]\nusername = {user}\npassword = p\n");
+        let stray = section("PlainTextAuthProvider", "old");
+        assert_eq!(login(&stray, ""), "old p");
+        assert_eq!(login(&format!("{stray}{}", section(AUTHENTICATION, "new")), ""), "new p");
+        assert_eq!(login(&section(PROVIDER, "new"), &section("plain_text_auth", "old")), "new p");
+    }
+
+    #[test]
+    fn password_from_a_flag_needs_no_private_file() {
+        let password_from = Some("env:PASSWORD".parse().unwrap());
+        let flags = CqlSettings { password_from, ..CqlSettings::default() };
+        let readable = b"[authentication]\nusername = a\npassword = b\n";
+        assert!(read_with(readable, "", 0o644, &flags).unwrap().password.is_none());
+    }
+
+    #[test]
+    fn other_auth_provider_gets_a_warning() {
+        let read = read("[auth_provider]\nclassname = SaslAuthProvider\n", "", 0o600).unwrap();
+        assert!(read.warnings[0].contains(":1: classname is ignored"), "{:?}", read.warnings);
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub(super) fn parse_ini(text: &str) -> Result<Inventory, String> {
     // The groups that have a section, and each reference to a group with its line.
     let mut own = BTreeSet::from([ALL_GROUP.to_owned(), UNGROUPED.to_owned()]);
     let mut named = Vec::new();
-    for (number, line) in (1..).zip(text.lines()) {
+    for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r'))) {
         let line = line.trim();
         if line.is_empty() || line.starts_with(['#', ';']) {
             continue;

@@ -197,3 +197,9 @@ fn parse_errors_name_their_line() {
         assert!(message.contains(error), "{text:?}: {message}");
     }
 }
+
+#[test]
+fn carriage_return_alone_ends_a_line() {
+    let read = |text: &str| hosts(text, "f", None, LoginFlags::default()).unwrap();
+    assert_eq!(read(&INI.replace('\n', "\r")), read(INI));
+}

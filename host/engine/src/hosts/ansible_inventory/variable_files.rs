@@ -1,8 +1,10 @@
 //! Reads the connection variables in `group_vars` and `host_vars` beside an inventory. The files
 //! are those that Ansible's plugin `host_group_vars` would read.
 use super::{
-    connection_variables::is_recognized, misspelled_variables, variables::Variables,
-    yaml_format::parse_variable_file,
+    connection_variables::is_recognized,
+    misspelled_variables,
+    variables::Variables,
+    yaml_format::{explain_no_break_spaces, parse_variable_file},
 };
 use crate::{Caller, EngineError};
 use std::{
@@ -62,6 +64,7 @@ impl VariableFiles {
             // Ansible accepts more, such as duplicate keys, and nothing in this file is needed.
             Err(_) if !words.any(is_recognized) => return Ok(()),
             Err(error) => {
+                let error = explain_no_break_spaces(&text, error);
                 let what = format!("--inventory: {file}:{}: {}", error.line, error.message);
                 return Err(EngineError::usage(what).hint(error.hint));
             }

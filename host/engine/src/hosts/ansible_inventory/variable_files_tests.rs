@@ -109,3 +109,10 @@ fn loop_of_links_is_refused() {
     let error = warnings(&silent_caller(), &directory.path().join("hosts")).unwrap_err();
     assert!(error.message.ends_with("too many nested directories"), "{error}");
 }
+
+#[test]
+fn no_break_space_in_a_variable_file_is_named() {
+    let file = ("group_vars/ring.yml", "ansible_user:\u{a0}ops\nansible_port: 22\n");
+    let error = hosts_with(&[file]).unwrap_err();
+    assert!(format!("{error:?}").contains("no-break spaces"), "{error}");
+}

@@ -26,16 +26,19 @@ pub(super) fn begins_yaml(line: &str) -> bool {
 
 /// Parses the groups, hosts and variables of a YAML inventory.
 pub(super) fn parse_yaml(text: &str) -> Result<Inventory, YamlError> {
-    read_groups(text).map_err(|error| {
-        // Text copied from a web page has them, and an editor shows them as spaces.
-        let mut nearby = text.lines().skip(error.line.saturating_sub(2)).take(3);
-        match nearby.any(|line| {
-            line.contains(":\u{a0}") || line.trim_start_matches(' ').starts_with('\u{a0}')
-        }) {
-            true => error.hint("replace the no-break spaces (U+00A0) near this line with spaces"),
-            false => error,
-        }
-    })
+    read_groups(text).map_err(|error| explain_no_break_spaces(text, error))
+}
+
+/// Adds a hint if the error is near no-break spaces. Text copied from a web page has them, and an
+/// editor shows them as spaces.
+pub(super) fn explain_no_break_spaces(text: &str, error: YamlError) -> YamlError {
+    let mut nearby = text.lines().skip(error.line.saturating_sub(2)).take(3);
+    match nearby
+        .any(|line| line.contains(":\u{a0}") || line.trim_start_matches(' ').starts_with('\u{a0}'))
+    {
+        true => error.hint("replace the no-break spaces (U+00A0) near this line with spaces"),
+        false => error,
+    }
 }
 
 fn read_groups(text: &str) -> Result<Inventory, YamlError> {
