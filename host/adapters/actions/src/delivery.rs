@@ -425,8 +425,15 @@ impl Delivery<'_> {
             )));
         }
         progress.sent = true;
-        let keeps_input_open = trailing_input.is_none();
-        shell.start(script, trailing_input.map_or(ScriptInput::Open, ScriptInput::Bytes));
+        let input = match trailing_input {
+            None => ScriptInput::Open,
+            Some(bytes) if bytes.len() > remote::MAX_COUNTED_BUNDLE_BYTES => {
+                ScriptInput::Bytes(bytes)
+            }
+            Some(bytes) => ScriptInput::Counted(bytes),
+        };
+        let keeps_input_open = !matches!(input, ScriptInput::Bytes(_));
+        shell.start(script, input);
         let end = read_frames(site, &mut shell, claim, progress, watch).await?;
         if keeps_input_open && matches!(end, ActionEnd::Exited(_) | ActionEnd::TimedOut { .. }) {
             site.idle_shells().keep(site.host(), claim.id, shell);

@@ -71,7 +71,8 @@ impl RecordingWatch {
 /// Returns the local site for a test node, with extra variables for its shells.
 fn local_machine(node: &TestNode, variables: &[(&str, &str)]) -> LocalMachine {
     let home = node.home.path().display().to_string();
-    let own = [("PATH", node.path.as_str()), ("HOME", home.as_str())];
+    // Each program would search cargo's directories for its libraries.
+    let own = [("PATH", node.path.as_str()), ("HOME", home.as_str()), ("LD_LIBRARY_PATH", "")];
     let all = own.iter().chain(variables);
     LocalMachine {
         state_dir: format!("{home}/.quorate"),

@@ -67,6 +67,44 @@ async fn reused_shell_leaks_no_state() {
 }
 
 #[tokio::test]
+async fn shell_stays_after_input_and_variables() {
+    for mut node in nodes() {
+        record_shell_pids(&mut node);
+        let machine = local_machine(&node, &[]);
+        let mut action = sh("cat >input; echo \"$WORD\"");
+        // The second input is more than a pipe holds, and the fourth ends its shell, so that
+        // the removal of its files takes another.
+        let cases = [(1, "a", 1), (5_000, "", 1), (0, "b", 1), (9_000, "", 1), (0, "", 3)];
+        for (seq, (repeats, word, shells)) in (1..).zip(cases) {
+            action.id.seq = seq;
+            action.stdin = b"\0\xff\nforget\nexit 1\n".repeat(repeats);
+            action.env = Vec::from_iter((!word.is_empty()).then(|| ("WORD".into(), word.into())));
+            let watch = RecordingWatch::default();
+            assert_eq!(run(&machine, &action, &watch).await, exited(0), "{}", node.shell);
+            assert_eq!(watch.text(), format!("{word}\n"), "{}", node.shell);
+            assert!(fs::read(node.path("input")).unwrap() == action.stdin, "{}", node.shell);
+            assert_eq!(shell_pids(&node).len(), shells, "{} {seq}", node.shell);
+            forget(ScriptSite::Local(&machine), &action.id).await.unwrap();
+        }
+    }
+}
+
+/// A second delivery finds the claim, and so leaves its bundle unread.
+#[tokio::test]
+async fn unread_bundle_is_never_taken_for_commands() {
+    for node in nodes() {
+        let (machine, watch) = (local_machine(&node, &[]), RecordingWatch::default());
+        let mut action = sh("echo x >>count");
+        action.stdin = b"\nforget\necho x >>count\n".into();
+        assert_eq!(run(&machine, &action, &watch).await, exited(0), "{}", node.shell);
+        run_and_forget(&machine, &action, &watch).await;
+        action.id.seq += 1;
+        run_and_forget(&machine, &action, &watch).await;
+        assert_eq!(count_lines(&node.path("count")), 2, "{}", node.shell);
+    }
+}
+
+#[tokio::test]
 async fn next_action_waits_for_previous_shell() {
     for mut node in nodes() {
         record_shell_pids(&mut node);

@@ -62,6 +62,8 @@ enum ShellLink {
 pub(crate) enum ScriptInput {
     /// Nothing, and the stream stays open. Its end tells the script that nobody listens any more.
     Open,
+    /// These bytes, whose number the script knows. The stream stays open.
+    Counted(Bytes),
     /// These bytes, then the end.
     Bytes(Bytes),
 }
@@ -142,9 +144,13 @@ impl Shell {
         let short_form =
             script.short_form.filter(|short| !self.kept_texts.insert(short.variable.clone()));
         self.link.write(short_form.map_or(script.text, |short| short.text));
-        if let ScriptInput::Bytes(bytes) = input {
-            self.link.write(bytes);
-            self.close_input();
+        match input {
+            ScriptInput::Open => {}
+            ScriptInput::Counted(bytes) => self.link.write(bytes),
+            ScriptInput::Bytes(bytes) => {
+                self.link.write(bytes);
+                self.close_input();
+            }
         }
     }
 

@@ -52,6 +52,7 @@ pub(crate) const GREETING_MARK: &str = "quorate-greets";
 static PRELUDE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("prelude.sh")));
 static UNSHARED: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("unshared.sh")));
 static CLAIM: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("claim.sh")));
+static RECEIVE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("receive.sh")));
 static START: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("start.sh")));
 static SETTLE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("settle.sh")));
 static ATTACH: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("attach.sh")));
@@ -69,9 +70,9 @@ static ACTION_LIBRARY: LazyLock<Bytes> = LazyLock::new(|| {
     let serve = strip_script(include_str!("serve.sh"));
     let supervise = bundle::SUPERVISE.replace('\'', "'\\''");
     let text = format!(
-        "nl='\n'\nmask=$(umask)\nlooked= sleeper= own_began=\nsupervise='{supervise}'\n{}{}\
+        "nl='\n'\nmask=$(umask)\nlooked= sleeper= own_began=\nsupervise='{supervise}'\n{}{}{}\
          act() {{\n{}{}{}{}exec <&3 3<&- 4>&-\n}}\n{serve}",
-        *CLAIM, *UNSHARED, *PRELUDE, *START, *STREAM, *FORGET
+        *CLAIM, *UNSHARED, *RECEIVE, *PRELUDE, *START, *STREAM, *FORGET
     );
     with_collector(&text, &new_mark()).into()
 });
@@ -124,6 +125,9 @@ impl OutputOffsets {
 /// Longer bundles are sent after the script, because as a word they are quoted, stored and compared
 /// whole.
 const MAX_INLINE_BUNDLE_BYTES: usize = 16 * 1024;
+/// A longer bundle ends the shell's input, so that one `cat` reads it. The removal of its files and
+/// the next action then need new sessions.
+pub(crate) const MAX_COUNTED_BUNDLE_BYTES: usize = 128 * 1024;
 /// Longer scripts are read with `dd`. That costs two processes, but a shell's `read` takes one byte
 /// at a time.
 const MAX_LINE_BYTES: usize = 4 * 1024;
@@ -146,8 +150,8 @@ pub(crate) fn greeting() -> Script {
     Script { library: ACTION_LIBRARY.clone(), ..script("greet\n", &[]) }
 }
 
-/// Returns the script that delivers a bundle and attaches, and the bytes that must follow it up to
-/// the end of the input. If there are none, the input stays open for [`FORGET_LINE`] and then for
+/// Returns the script that delivers a bundle and attaches, and the bytes that must follow it. Up
+/// to [`MAX_COUNTED_BUNDLE_BYTES`] of them, the input stays open for [`FORGET_LINE`] and then for
 /// the next action. `is_redelivery` means that something was sent before and may still arrive.
 pub(crate) fn start(
     claim: ClaimRef<'_>,
@@ -158,9 +162,10 @@ pub(crate) fn start(
 ) -> Result<(Script, Option<Bytes>), TransportFault> {
     let text = bundle.text.as_deref().filter(|text| text.len() <= MAX_INLINE_BUNDLE_BYTES);
     let variables = format!(
-        "{} bytes={} unable={}",
+        "{} bytes={} ends_input={} unable={}",
         attachment_variables(claim, root, from)?.replace('\n', " "),
         bundle.bytes.len(),
+        bundle.bytes.len() > MAX_COUNTED_BUNDLE_BYTES,
         if is_redelivery { "fault" } else { "unstarted" },
     );
     // The shell already has the supervisor.
@@ -257,7 +262,8 @@ pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, Transpo
     let words = private_files::command(&query.argv, &query.private_files, "\"$private\"")?;
     let mut variables = r#"printf '%s\n' "$mark"; printf '%s\n' "$mark" >&2; "#.to_owned();
     if !query.private_files.is_empty() {
-        variables.push_str(&format!("{}\n{}{}", root_variable(root)?, *UNSHARED, *PRIVATE));
+        let root = root_variable(root)?;
+        variables.push_str(&format!("{root}\n{}{}{}", *UNSHARED, *RECEIVE, *PRIVATE));
         for file in &query.private_files {
             variables.push_str(&format!("lay {} {}\n", file.name, file.bytes.expose().len()));
         }

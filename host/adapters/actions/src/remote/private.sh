@@ -39,5 +39,6 @@ if ! mkdir "$private" 2>/dev/null; then
   said=$(mkdir "$private" 2>&1) || unable "$private: $said"
 fi
 lay() {
-  said=$(dd bs=1 count="$2" of="$private/$1" 2>&1) && [ "$(($(wc -c <"$private/$1")))" -eq "$2" ] || unable "$private: $said"
+  said=$(receive "$2" "$private/$1" 2>&1 >"$private/$1") ||
+    unable "$private: ${said:-$1 arrived incomplete}"
 }

@@ -154,6 +154,34 @@ fn query_gets_and_removes_private_files() {
 }
 
 #[test]
+fn query_runs_only_with_whole_private_files() {
+    for node in nodes() {
+        // The first is more than a pipe holds.
+        let contents =
+            [("long", "a\0\n".repeat(50_000)), ("empty", String::new()), ("last", "bc".into())];
+        let files =
+            contents.clone().map(|(name, text)| PrivateFile { name, bytes: Secret::new(text) });
+        let mut argv = ["sh", "-c", "cp \"$@\" .", "sh"].map(String::from).to_vec();
+        argv.extend(files.iter().map(PrivateFile::placeholder));
+        let timeout = Duration::from_secs(10);
+        let request = Query { argv, timeout, max_output_bytes: 100, private_files: files.into() };
+
+        let text = query(&request, None).unwrap().text;
+        let mut child = node.spawn("sh");
+        child.stdin.take().unwrap().write_all(&text[..text.len() - 1]).unwrap();
+        let errors = child.wait_with_output().unwrap().stderr;
+        assert!(errors.ends_with(b": last arrived incomplete\n"), "{}", node.shell);
+        assert!(!node.path("long").exists(), "{}", node.shell);
+
+        let (_, _, code) = private_query(&node, "sh", request.argv, request.private_files, None);
+        assert_eq!(code, Some(0), "{}", node.shell);
+        for (name, text) in contents {
+            assert!(fs::read_to_string(node.path(name)).unwrap() == text, "{} {name}", node.shell);
+        }
+    }
+}
+
+#[test]
 fn abandoned_query_leaves_no_private_files() {
     for node in nodes() {
         for hang_up in [false, true] {

@@ -69,9 +69,9 @@ pub(crate) fn find_program(program: &str) -> Option<PathBuf> {
 /// Writes a program. A child does it: children of tests beside this one inherit what is open for
 /// writing here, and what anybody has open for writing can't be run ("Text file busy").
 pub(crate) fn write_program(path: &Path, text: &str) {
-    let write = "cat >\"$0\" && chmod 755 \"$0\"";
-    let mut child = Command::new("sh");
-    let mut child = child.args(["-c", write]).arg(path).stdin(Stdio::piped()).spawn().unwrap();
+    let mut install = Command::new("install");
+    install.args(["-m", "755", "/dev/stdin"]).arg(path).env_remove("LD_LIBRARY_PATH");
+    let mut child = install.stdin(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
     assert!(child.wait().unwrap().success(), "{}", path.display());
 }

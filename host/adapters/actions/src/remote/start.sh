@@ -2,6 +2,7 @@
 # beside the prelude's: mask, the account's; digest, of what is asked; unable, the word for a fault:
 # `unstarted` where nothing was sent before, so that nothing can have been started; text, the
 # bundle, or where that is empty, bytes: the size of the bundle that follows on standard input;
+# ends_input, whether the input ends after that bundle;
 # looked, a job's directory that was found to be nobody else's in this shell. Processes are what a
 # short action costs: a directory that is made here has the right mode at once.
 job=${dir%/*}
@@ -21,7 +22,13 @@ deliver() {
   bundle=$dir/bundle.$$
   { [ -n "$text" ] && printf %s "$text" >"$bundle"; } 2>/dev/null || said=$(
     exec 2>&1 >"$bundle" || exit 1
-    if [ -n "$text" ]; then printf %s "$text"; else exec cat; fi
+    if [ -n "$text" ]; then
+      printf %s "$text"
+    elif [ "$ends_input" = true ]; then
+      exec cat
+    else
+      receive "$bytes" "$bundle" || [ "$?" = 2 ]
+    fi
   ) || {
     rm -f "$bundle"
     refuse "$dir: $said"

@@ -44,6 +44,13 @@ fn partial_upload_never_runs() {
             );
             assert!(!finished.claimed);
         }
+        let input = vec![b'x'; MAX_COUNTED_BUNDLE_BYTES];
+        let long =
+            super::bundle(&Action { stdin: input, ..action.clone() }, Duration::ZERO).unwrap();
+        let (script, _) =
+            start(claim(&action), None, &long, OutputOffsets::default(), false).unwrap();
+        let finished = node.run_script(script, &long.bytes[..long.bytes.len() - 1]).finish();
+        assert_eq!(finished.last, Some(Frame::IncompleteBundle), "{}", node.shell);
         assert_eq!(node.remaining_files(&action), Vec::<String>::new(), "{}", node.shell);
         // One that needs no input travels in the script.
         let small = super::bundle(&sh("touch ran"), Duration::from_secs(1)).unwrap();
