@@ -1,7 +1,7 @@
 //! Opens the SQLite database: its schema, migrations, file permissions and error classification.
 use crate::home::{open_private, storage_error};
 use quorate_ports::StoreError;
-use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
+use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior, config::DbConfig};
 use std::{
     fs::{self, File, Permissions},
     io,
@@ -110,6 +110,8 @@ pub(crate) fn connect(path: &Path, busy_timeout: Duration) -> Result<Connection,
     }
     // What was appended must survive a power cut: WAL alone doesn't flush at every commit.
     connection.pragma_update(None, "synchronous", "FULL").map_err(to_error)?;
+    // Otherwise SQLite compiles a statement again for each new value of its parameters.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true).map_err(to_error)?;
     connection.busy_timeout(busy_timeout).map_err(to_error)?;
     Ok(connection)
 }

@@ -32,7 +32,7 @@ pub(crate) fn read_from(
     limit: usize,
 ) -> Result<Vec<JournalEntry>, CallError> {
     let from_seq = i64::try_from(from_seq).unwrap_or(i64::MAX);
-    let mut query = connection.prepare(
+    let mut query = connection.prepare_cached(
         "SELECT seq, body FROM record WHERE job = ?1 AND seq >= ?2 ORDER BY seq LIMIT ?3",
     )?;
     let mut rows =

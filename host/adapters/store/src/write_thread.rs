@@ -5,7 +5,7 @@ use crate::{
     waiters::{Topic, Waiters},
 };
 use quorate_ports::{JobId, StoreError};
-use rusqlite::{Connection, Transaction, TransactionBehavior, config::DbConfig};
+use rusqlite::{Connection, Transaction, TransactionBehavior};
 use std::{
     path::{Path, PathBuf},
     sync::{
@@ -51,9 +51,6 @@ impl WriteThread {
         poll_interval: Duration,
     ) -> Result<Self, StoreError> {
         let connection = connect(path, WRITE_BUSY_TIMEOUT)?;
-        // Otherwise SQLite compiles a cached statement again for each new value of its parameters.
-        let stable_plans = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true);
-        stable_plans.map_err(|error| sqlite_error(path, &error))?;
         let (requests, receiver) = mpsc::channel();
         let own_path = path.to_owned();
         let thread = std::thread::Builder::new()
