@@ -5,6 +5,7 @@ use quorate_fixtures::shared_cache;
 use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimRelease, SimSpec, Timings};
 use std::{
     fs,
+    io::BufRead,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::{Output, Stdio},
@@ -311,12 +312,23 @@ pub fn files_containing(directory: &Path, text: &str) -> Vec<PathBuf> {
             found.extend(files_containing(&path, text));
         } else if kind.is_ok_and(|kind| kind.is_file()) && !is_machine_code {
             let bytes = fs::read(&path).unwrap_or_default();
-            if bytes.windows(text.len()).any(|window| window == text.as_bytes()) {
+            if contains(&bytes, text.as_bytes()) {
                 found.push(path);
             }
         }
     }
     found
+}
+
+/// Searches with `skip_until`, which is fast also in an unoptimised build.
+fn contains(mut bytes: &[u8], part: &[u8]) -> bool {
+    let whole = bytes;
+    while BufRead::skip_until(&mut bytes, part[0]).unwrap() > 0 {
+        if whole[whole.len() - bytes.len() - 1..].starts_with(part) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Builds a command with only the environment of an operator who has this home directory.

@@ -2,6 +2,7 @@
 //! root folder in their environment or work inside it. A process that left both behind is no longer
 //! recognisable.
 use std::fs;
+use std::io::BufRead;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::Duration;
@@ -40,7 +41,9 @@ fn find_marked(variable: &str, value: &Path, place: &Path) -> Vec<u32> {
         .filter(|pid| {
             let folder = Path::new("/proc").join(pid.to_string());
             let marked = fs::read(folder.join("environ")).is_ok_and(|environment| {
-                environment.split(|byte| *byte == 0).any(|variable| variable == marker)
+                BufRead::split(&environment[..], 0)
+                    .map_while(Result::ok)
+                    .any(|variable| variable == marker)
             });
             marked || fs::read_link(folder.join("cwd")).is_ok_and(|cwd| cwd.starts_with(place))
         })

@@ -64,6 +64,8 @@ fn config(host_key: &PrivateKey, with_password: bool) -> Arc<Config> {
     config.keys = vec![host_key.clone()];
     config.inactivity_timeout = None;
     config.nodelay = true;
+    // Like OpenSSH before 9.9. In an unoptimised build, ML-KEM takes most of the time of a login.
+    config.preferred.kex.to_mut().retain(|name| *name != russh::kex::MLKEM768X25519_SHA256);
     Arc::new(config)
 }
 

@@ -24,6 +24,8 @@ where
     config.auth_rejection_time = Duration::ZERO;
     config.keys = vec![PrivateKey::new(pair, "").unwrap()];
     config.max_auth_attempts = usize::MAX;
+    // These tests cover ML-KEM, which the simulator and older releases of OpenSSH do not offer.
+    assert_eq!(config.preferred.kex[0], russh::kex::MLKEM768X25519_SHA256);
     let config = Arc::new(config);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
