@@ -241,7 +241,7 @@ async fn replace_all_survives_kills() {
     provider.reuse_addresses();
     let mut jobs = KilledJobs::new(&env, &provider);
     let all = "replace -c prod --all --no-repair-first --new-machine --delete-machines";
-    jobs.run(&format!("{all} --yes-through join-1"), 0).await;
+    jobs.run(&format!("{all} --no-gate hints --yes-through join-1"), 0).await;
     assert_eq!((provider.nodes(), provider.deleted()), (vec![0, 1, 3, 4], vec![0, 1, 2]));
     assert!(provider.machines().iter().all(|machine| machine.running));
     assert_eq!(count_events(&env, SimEvent::Launched), 3);

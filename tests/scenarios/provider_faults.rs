@@ -75,7 +75,7 @@ async fn provider_that_keeps_dying_fails_the_job() {
     let env = TestEnv::bare(V4_1_9, 2).await;
     let provider = TestProvider::start(&env).await;
     (0..TRIES).for_each(|_| provider.die_after_next("create"));
-    env.expect_cli(&create_line(&env, &provider, 1), 1, "signal").await;
+    env.expect_cli(&(create_line(&env, &provider, 1) + " --no-auth"), 1, "signal").await;
     env.expect_cli("continue last --retry-failed", 0, "prod").await;
     assert_eq!((provider.nodes(), provider.deleted()), (vec![0], vec![]));
     env.shutdown_with_ring(&[0]).await;

@@ -32,7 +32,9 @@ async fn shrink_deletes_only_the_machine_that_grow_made() {
     let flags = format!("--keep-seeds {}", provider.flags());
     env.expect_line(&format!("grow --new-machines 1 --no-cleanup {flags}"), 0, "at @3").await;
     assert_eq!(provider.machines()[0].zone, env.sim.location(0).1);
-    let shrink = format!("shrink --delete-machines --disk-margin 0 --yes-through leave {flags}");
+    let shrink = format!(
+        "shrink --delete-machines --no-cleanup --disk-margin 0 --yes-through leave {flags}"
+    );
     env.expect_line(&format!("{shrink} --node @2"), 1, "has no machine at @2").await;
     env.expect_line(&format!("{shrink} --node @3"), 0, "deleted the machine").await;
     assert_eq!(provider.deleted(), [3]);
@@ -64,7 +66,7 @@ async fn replace_accepts_destroyed_but_not_foreign_machine() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     let provider = TestProvider::start(&env).await;
     env.kill_node(2).await;
-    let line = format!("{} --yes-through join", replace_line(&provider));
+    let line = format!("{} --keep-seeds --yes-through join", replace_line(&provider));
     env.expect_line(&line, 1, "has no machine at @2").await;
     env.sim.power_off(2).await;
     env.expect_line(&line, 0, "there was no old machine to delete").await;

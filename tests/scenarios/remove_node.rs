@@ -75,7 +75,8 @@ async fn two_dead_nodes_are_removed_in_turn() {
     let first = format!("{REMOVE} --also-dead @4 --no-repair");
     env.expect_line(&first, 0, "removed @3; now run `quorate repair`").await;
     assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
-    env.expect_line("remove-node --node @4 --yes-through remove", 0, "removed @4").await;
+    let second = "remove-node --node @4 --keep-seeds --yes-through remove";
+    env.expect_line(second, 0, "removed @4").await;
     assert_eq!((env.sim.ring(), env.sim.missing_rows()), (vec![0, 1, 2], vec![]));
     env.shutdown().await;
 }

@@ -67,8 +67,11 @@ async fn overdue_table_fails_unless_it_is_exempt() {
     let env = prod().await;
     cql(&env, "CREATE TABLE shop.cache (id int PRIMARY KEY) WITH gc_grace_seconds = 0").await;
     cql(&env, "CREATE TABLE shop.queue (id int PRIMARY KEY) WITH gc_grace_seconds = 1").await;
-    let becomes_overdue =
-        async { while table(&status(&env).await, "queue")["state"] != "overdue" {} };
+    let becomes_overdue = async {
+        while table(&status(&env).await, "queue")["state"] != "overdue" {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+    };
     tokio::time::timeout(Duration::from_secs(60), becomes_overdue).await.unwrap();
     let output = run(&env, "repairs status -c prod").await.code(1);
     output.assert_stdout("problem: 1 table past gc_grace").assert_stdout("gc_grace_seconds is 0");

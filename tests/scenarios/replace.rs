@@ -63,7 +63,7 @@ async fn failed_stream_and_repair_are_retried() {
     env.sim.fail_streams(3);
     let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
     env.sim.break_nodetool(3, Some(fault)).unwrap();
-    let line = "replace --node @2 --new-host @3 --max-wait 0s --yes-through join";
+    let line = "replace --node @2 --new-host @3 --keep-seeds --max-wait 0s --yes-through join";
     let failed = env.expect_line(line, 1, "streaming failed").await.assert_stdout("num_tokens 2");
     let refused = env.retry_failed(&failed).await.code(1).assert_stdout("does not resume a join");
     refused.assert_stdout("stop Cassandra on this host");
@@ -161,7 +161,8 @@ async fn orphaned_repair_holds_other_jobs() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
     env.kill_node(2).await;
     env.sim.hold("repair");
-    let mut replacement = env.spawn_line("replace --node @2 --new-host @3 --yes-through join");
+    let line = "replace --node @2 --new-host @3 --keep-seeds --yes-through join";
+    let mut replacement = env.spawn_line(line);
     replacement.wait_for_line("repairing").await;
     env.wait_until(|sim| sim.held_calls() > 0).await;
     replacement.child.kill().await.unwrap();

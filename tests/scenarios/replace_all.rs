@@ -8,8 +8,8 @@ use quorate_sim::{
     SimSpec,
 };
 
-/// The stock `system_auth` has one replica.
-const ALL: &str = "replace --all --no-repair-first --accept-loss system_auth";
+/// The stock `system_auth` has one replica. The check of hints would poll for 12 s per node.
+const ALL: &str = "replace --all --no-repair-first --no-gate hints --accept-loss system_auth";
 
 async fn three_racks(spares: usize) -> TestEnv {
     let env = TestEnv::from_spec(SimSpec { spares, ..TestEnv::installed_spec(V5_0_4) }).await;
@@ -28,7 +28,7 @@ async fn replaces_one_rack_after_consent() {
     let provider = TestProvider::owning_members(&env).await;
     let (place, tokens) = (env.sim.location(0), env.sim.tokens(0));
     let line = format!("{} --only-rack {}", with_machines(&provider), place.1);
-    let line = line.replace(" --no-repair-first", "");
+    let line = line.replace(" --no-repair-first --no-gate hints", "");
     env.expect_line(&line, 4, "--yes-through machine-1").await;
     assert_eq!(provider.changing_verbs(), "");
     env.sim.pending_hints(0, 1, 1);
@@ -116,7 +116,8 @@ async fn failed_stages_are_retried() {
     let provider = TestProvider::owning_members(&env).await;
     let rack = env.sim.location(2).1;
     provider.set_quota(Some(3));
-    let line = format!("{} --only-rack {rack} --yes-through join-1", with_machines(&provider));
+    let all = with_machines(&provider);
+    let line = format!("{all} --only-rack {rack} --keep-seeds --yes-through join-1");
     env.expect_line(&line, 1, "@2 still serves").await;
     provider.set_quota(None);
     let fault = NodetoolFault::Refuses { command: "drain".into(), code: 2, stderr: "no".into() };

@@ -54,7 +54,8 @@ async fn system_distributed_does_not_block_two_nodes() {
     let mut spec = TestEnv::one_rack_spec(V4_1_9, 3);
     *spec.keyspaces.last_mut().unwrap() = KeyspaceSpec::network_topology("shop", &[("dc1", 2)]);
     let env = TestEnv::from_spec(spec).await;
-    env.expect_line("shrink --node @2 --yes-through leave", 0, "left the ring, confirmed by").await;
+    let line = "shrink --node @2 --keep-seeds --no-cleanup --yes-through leave";
+    env.expect_line(line, 0, "left the ring, confirmed by").await;
     assert!(env.sim.calls_of(2, "decommission")[0].contains(&"--force".into()));
     env.shutdown_with_ring(&[0, 1]).await;
 }
@@ -64,7 +65,8 @@ async fn system_distributed_does_not_block_two_nodes() {
 async fn failed_decommission_is_named_and_resumed() {
     let env = TestEnv::one_rack(V5_0_4, 4).await;
     env.sim.fail_streams(3);
-    let failed = env.expect_line(SHRINK, 1, "did not finish (mode DECOMMISSION_FAILED)").await;
+    let line = format!("{SHRINK} --keep-seeds");
+    let failed = env.expect_line(&line, 1, "did not finish (mode DECOMMISSION_FAILED)").await;
     failed.assert_stdout("To undo it while the node is UL, restart its Cassandra");
     assert!(env.sim.serves_clients(3));
     env.run_cli(&["continue", "last", "--retry-failed"]).await.code(0);
@@ -109,7 +111,7 @@ async fn decommission_aborted_by_hand_needs_cql() {
     env.sim.start_node(3);
     env.wait_until(|sim| sim.serves_clients(3) && sim.observed_up(0, 3) == Some(true)).await;
     env.sim.write_rows();
-    let line = format!("{SHRINK} --keep-seeds --disk-margin 0 --via nodetool");
+    let line = format!("{SHRINK} --keep-seeds --no-cleanup --disk-margin 0 --via nodetool");
     let refused = env.spawn_line(&line).finish().await;
     assert_eq!([env.sim.missing_rows(), env.sim.lost_rows()].concat(), [""; 0]);
     refused.code(1).assert_stdout("Run `TRUNCATE system.transferred_ranges` in cqlsh");
@@ -129,7 +131,9 @@ async fn hanging_decommission_shows_progress_and_stall() {
     let notified = env.home.path().join("notified");
     let script = format!("! grep -q 'is blocked: stalled at ' || touch '{}'", notified.display());
     let notify = write_script(&env.home.path().join("notify"), &script);
-    let line = format!("{SHRINK} --stall-after 1s --output json --notify {notify}");
+    let line = format!(
+        "{SHRINK} --keep-seeds --no-cleanup --stall-after 1s --output json --notify {notify}"
+    );
     let mut job = env.spawn_line(&line);
     job.wait_for_line_with_all(&["streamed ", "iB of "]).await;
     job.wait_for_line_with_all(&["stalled at ", "no byte was streamed for over 1"]).await;
