@@ -170,6 +170,10 @@ pub struct Policy {
     /// The present stage starts no node while the ring changes.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub needs_stable_ring: bool,
+    /// The job has no stages, and its command declares a stable ring and the impact `load`.
+    /// `--impact` does not change this.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub needs_checked_joins: bool,
     /// Nodes may have closed CQL ports in the present stage.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub without_clients: bool,
@@ -202,6 +206,7 @@ impl Default for Policy {
             yes_through: None,
             change: None,
             needs_stable_ring: false,
+            needs_checked_joins: false,
             without_clients: false,
         }
     }

@@ -1,7 +1,7 @@
 //! Keeps work such as a cleanup from following a join that another job has not finished.
 //!
 //! The ring shows such a node as normal, but it may lack writes that only the former replicas have.
-use crate::{EngineError, Session};
+use crate::{EngineError, EngineErrorCode, Session};
 use quorate_contract::ChangeKind;
 use quorate_journal::{JobDefinition, Record};
 use quorate_ports::JobId;
@@ -29,7 +29,8 @@ pub(crate) async fn check(
     if !relies_on_joins(&created.policy) {
         return Ok(warnings);
     }
-    for (address, join) in find_joins(session, &created.job, topology).await? {
+    let joins = find_joins(session, &created.job, topology, &mut warnings).await?;
+    for (address, join) in joins {
         if topology.by_address(address).is_none_or(|id| topology.gone.contains(&id)) {
             continue;
         }
@@ -54,7 +55,7 @@ pub(crate) async fn check(
 /// A stage that takes its node down is left out, because it may be what brings a dead node back.
 fn relies_on_joins(policy: &Policy) -> bool {
     let mut stages = policy.stages.iter();
-    policy.stages.is_empty() && policy.needs_stable_ring
+    policy.needs_checked_joins
         || stages.any(|stage| stage.planned.needs_stable_ring && stage.impact == Impact::Load)
 }
 
@@ -62,11 +63,19 @@ async fn find_joins(
     session: &Session,
     own: &JobId,
     topology: &Topology,
+    warnings: &mut Vec<String>,
 ) -> Result<BTreeMap<Address, UncheckedJoin>, EngineError> {
     let (mut joins, cluster) = (BTreeMap::new(), topology.cluster.to_string());
-    let statuses = session.job_statuses(&session.store.jobs().await?).await?;
-    for status in statuses.into_iter().flatten() {
-        let job = &status.summary.job;
+    let jobs = session.store.jobs().await?;
+    let statuses = session.job_statuses(&jobs).await?;
+    for (job, status) in jobs.iter().zip(statuses) {
+        let status = match status {
+            Ok(status) => status,
+            Err(error) => {
+                warnings.extend(unreadable_warning(job, &error));
+                continue;
+            }
+        };
         // A later job may have added the same host again.
         let may_matter = !status.is_done() || !joins.is_empty();
         if !may_matter || status.summary.cluster != cluster || !adds_nodes(session, job).await? {
@@ -89,6 +98,13 @@ async fn find_joins(
     Ok(joins)
 }
 
+/// Returns `None` for a job that was removed meanwhile.
+fn unreadable_warning(job: &JobId, error: &EngineError) -> Option<String> {
+    (error.code != EngineErrorCode::NoSuchJob).then(|| {
+        format!("cannot check whether job {job} has an unfinished join: {}", error.message)
+    })
+}
+
 /// Reads only the job's first record, because the journal of a repair is long.
 async fn adds_nodes(session: &Session, job: &JobId) -> Result<bool, EngineError> {
     let first = session.store.read_from(job, 0, 1).await?;
@@ -96,4 +112,24 @@ async fn adds_nodes(session: &Session, job: &JobId) -> Result<bool, EngineError>
         return Ok(false);
     };
     Ok(created.policy.changes().any(|change| change.kind == ChangeKind::Join))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_ports::StoreError;
+
+    #[test]
+    fn stable_ring_alone_does_not_rely_on_joins() {
+        assert!(!relies_on_joins(&Policy { needs_stable_ring: true, ..Policy::default() }));
+        assert!(relies_on_joins(&Policy { needs_checked_joins: true, ..Policy::default() }));
+    }
+
+    #[test]
+    fn unreadable_job_gets_a_warning_unless_removed() {
+        let job = JobId("a".into());
+        let warning = unreadable_warning(&job, &EngineError::not_started("damaged")).unwrap();
+        assert!(warning.contains("job a") && warning.ends_with("damaged"), "{warning}");
+        assert_eq!(unreadable_warning(&job, &StoreError::NoSuchJob("a".into()).into()), None);
+    }
 }

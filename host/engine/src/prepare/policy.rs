@@ -211,6 +211,7 @@ pub(crate) fn with_stages(
     enter_heaviest_stage(&mut policy);
     if is_single_pass(stages) {
         policy.stages.clear();
+        policy.needs_checked_joins = policy.needs_stable_ring && max_impact == Impact::Load;
         policy.needs_stable_ring &= policy.observes();
     }
     Ok(policy)
@@ -332,6 +333,21 @@ mod tests {
         let policy = policy(json!([{"name": "a", "gates": ["new-process"]}, {"name": "b"}]));
         assert_eq!(policy.stages[0].gates, [Gate::NewProcess].into());
         assert_eq!(policy.stages[1].gates, [].into());
+    }
+
+    #[test]
+    fn only_declared_load_needs_checked_joins() {
+        let stages = [Stage { needs_stable_ring: true, ..Stage::new("main", "") }];
+        for declared in ["load", "down"] {
+            let manifest = json!({"name": "a", "version": "1", "summary": "s", "impact": declared});
+            let manifest: Manifest = from_value(manifest).unwrap();
+            for flag in [None, Some(Impact::None), Some(Impact::Load), Some(Impact::Down)] {
+                let mut spec = Spec::new("a", Targets::default());
+                spec.impact = flag.map(to_schedule_impact);
+                let policy = with_stages(Policy::default(), &spec, &manifest, &stages).unwrap();
+                assert_eq!(policy.needs_checked_joins, declared == "load", "{flag:?}");
+            }
+        }
     }
 
     fn transfer_stage_flags(read_only: bool, change: impl Fn(&mut Spec)) -> [bool; 3] {

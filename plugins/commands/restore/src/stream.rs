@@ -274,3 +274,18 @@ fn addresses(parts: &[Part]) -> String {
         _ => format!("{} nodes", parts.len()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_node_data::testing::Machine;
+
+    #[test]
+    fn download_is_reported_only_on_progress() {
+        let script = include_str!("stream.sh");
+        let one_write_in_two_minutes = "work=. PART=p; mkdir p.objects
+            sleep() { [ $seconds != 40 ] || echo a >p.objects/a; [ $seconds != 120 ]; }
+            report_download shop/t";
+        let output = Machine::default().sh(&format!("{script}{one_write_in_two_minutes}"));
+        assert_eq!(output.trim(), "still downloading shop/t");
+    }
+}

@@ -64,13 +64,21 @@ load_directory() {
     fi
 }
 
-# Prints a line every 30 seconds while this script runs. The host reports a run that neither streams
-# nor prints as stalled.
+# rclone reserves a file's space and fills it in any order, so sizes alone do not show progress.
+download_state() { find "$work/$PART.objects" -type f -size +0 -exec stat -c '%s %Y' {} + | cksum; }
+
+# Prints a line after each 30 seconds in which bytes arrived. The host reports a run that neither
+# streams nor prints as stalled.
 report_download() {
     seconds=0
+    before=$(download_state) || :
     while sleep 1 >/dev/null && kill -0 $$; do
         seconds=$((seconds + 1))
-        [ $((seconds % 30)) != 0 ] || echo "still downloading $1"
+        [ $((seconds % 30)) != 0 ] || {
+            current=$(download_state) || :
+            [ "$current" = "$before" ] || echo "still downloading $1"
+            before=$current
+        }
     done
 }
 

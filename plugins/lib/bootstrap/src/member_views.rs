@@ -14,6 +14,9 @@ use quorate_sdk::{Args, Failure, Host, Node, NodeFacts, PeerScript};
 /// Each member takes two of the run's 10,000 calls.
 const MAX_MEMBERS: usize = 1000;
 
+/// Logs from this long before the job are read too, for a slow clock or an earlier job's attempt.
+const LOG_MARGIN_S: u64 = 24 * 3600;
+
 /// The times of a join, in seconds since 1970.
 #[derive(Clone, Copy)]
 pub(crate) struct JoinTimes {
@@ -98,7 +101,8 @@ pub fn was_leave_announced(
 ) -> Result<bool, Failure> {
     let key = &node.facts().key;
     let log = Paths::find_on_peer(node, key, args)?.log.unwrap_or_default();
-    let report = probe_peer(node, key, &["departure", &log])?;
+    let since_s = (node.context().created_ms / 1000).saturating_sub(LOG_MARGIN_S);
+    let report = probe_peer(node, key, &["departure", &log, &since_s.to_string()])?;
     let unknown = || Failure::new("log", "system.log is unreadable, or lacks the decommission");
     report.last_value("view").map(|view| view == "whole").ok_or_else(unknown)
 }

@@ -177,11 +177,18 @@ gossip) # FILE ADDRESS START STREAMS: what a member knew of a node that started 
     }
     END { print "view " (dropped || is_out ? "dropped" : late ? "late" : knew ? "whole" : "") }'
   ;;
-departure) # FILE: whether gossip was whole from each announcement of LEAVING until the streams.
+departure) # FILE SINCE: whether gossip was whole from each LEAVING until the streams.
   # A silent member is marked as down only later, so the first minute of the streams counts too.
   gap='is now (DOWN|UP)|due to local pause|skipping status check'
-  log_since "$1" 0:0:0 | grep -aE "Cassandra version: |LEAVING: |I have left the ring|$gap" |
-    awk -v stamp="$STAMP" -v gap="$gap" '
+  # Cassandra also marks a node as down that has left the ring.
+  joins='is now part of the cluster|has restarted, now UP'
+  log_since "$1" "0:0:$2" |
+    grep -aE "Cassandra version: |LEAVING: |I have left the ring|Removing tokens |$joins|$gap" |
+    awk -v stamp="$STAMP" -v gap="$gap" -v joins="$joins" '
+    { address = $0; sub(/.*\//, "", address); sub(/ .*/, "", address) }
+    /Removing tokens .* for / { left[address] = 1 }
+    $0 ~ joins { delete left[address] }
+    /is now (DOWN|UP)/ && (address in left) { next }
     match($0, stamp) { split(substr($0, RSTART + 11, 8), t, ":"); now = t[1] * 3600 + t[2] * 60 + t[3] }
     /Cassandra version: / { view = phase = "" }
     /LEAVING: sleeping/ { phase = "announcing"; if (view == "") view = "whole" }

@@ -168,7 +168,14 @@ fn leaver_log_shows_gaps_around_the_announcement() {
     let stream = "23:59:30,000 - LEAVING: replaying batch log and streaming data to other nodes";
     let down = "00:00:10,000 - InetAddress /192.0.2.2:7000 is now DOWN";
     let (later, start) = (&*down.replace("00:10", "05:00"), "00:01:00,000 - Cassandra version: 5");
+    let left = "23:58:00,000 - Removing tokens [-1, 2] for two/192.0.2.2:7000";
+    let other_left = &*left.replace(".2:", ".22:");
+    let back = "23:58:30,000 - Node /192.0.2.2:7000 is now part of the cluster";
+    machine.sh(&format!("echo '{announce}' >log.1; touch -d @5 log.1"));
     for (lines, view) in [
+        ([left, announce, stream, down], Some("whole")),
+        ([other_left, announce, stream, down], Some("interrupted")),
+        ([left, back, announce, down], Some("interrupted")),
         ([down, announce, stream, later], Some("whole")),
         ([announce, down, stream, announce], Some("interrupted")),
         ([start, announce, stream, down], Some("interrupted")),
@@ -176,7 +183,11 @@ fn leaver_log_shows_gaps_around_the_announcement() {
         ([down; 4], None),
     ] {
         machine.sh(&format!("printf 'INFO  [a] 2026-01-01 %s\\n' '{}' >log", lines.join("' '")));
-        assert_eq!(probe(&machine, &["departure", "log"]).last_value("view"), view, "{lines:?}");
+        assert_eq!(
+            probe(&machine, &["departure", "log", "9"]).last_value("view"),
+            view,
+            "{lines:?}"
+        );
     }
 }
 

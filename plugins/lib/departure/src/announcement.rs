@@ -68,7 +68,7 @@ mod tests {
             let keyspaces = serde_json::json!([{"name": "shop", "replicas": replicas}]);
             let host = Scripted::new([
                 ("peer-script n1 [] paths", printed("conf /c\nyaml /c/y\nlog /l")),
-                ("peer-script n1 [] departure /l", printed(&format!("view {view}"))),
+                ("peer-script n1 [] departure /l 0", printed(&format!("view {view}"))),
                 ("keyspaces", Reply::Json(keyspaces)),
             ]);
             let args = args([("delete-machines", deletes.into())]);

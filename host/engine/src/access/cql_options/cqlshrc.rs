@@ -69,6 +69,7 @@ impl Cqlshrc {
     }
 
     /// Reads the login in cqlsh's order: `[authentication]`, `credentials`, `[auth_provider]`.
+    /// Sections that cqlsh ignores count too, and `[PlainTextAuthProvider]` comes first.
     fn read_login(
         &mut self,
         ini: &Ini,
@@ -90,19 +91,19 @@ impl Cqlshrc {
             Ok(file) => (file, None),
             Err(error) => (None, Some(error)),
         };
-        let mut sources = vec![SectionLogin::read(ini, AUTHENTICATION, false)?];
+        let mut sources = vec![
+            SectionLogin { is_read_by_cqlsh: false, ..SectionLogin::read(ini, PLAIN_TEXT, false)? },
+            SectionLogin::read(ini, AUTHENTICATION, false)?,
+        ];
         if let Some(file) = &credentials {
             self.warnings.extend(file.near_misses());
-            sources.push(SectionLogin::read(file, PLAIN_TEXT, false)?);
-        }
-        sources.push(SectionLogin::read(ini, PROVIDER, true)?);
-        // cqlsh ignores these sections, so they must not override one that it uses.
-        sources.push(SectionLogin::read(ini, PLAIN_TEXT, false)?);
-        if let Some(file) = &credentials {
-            for (section, _) in CREDENTIALS.iter().filter(|(name, _)| *name != PLAIN_TEXT) {
-                sources.push(SectionLogin::read(file, section, false)?);
+            for (section, _) in CREDENTIALS {
+                let login = SectionLogin::read(file, section, false)?;
+                sources.push(SectionLogin { is_read_by_cqlsh: *section == PLAIN_TEXT, ..login });
             }
         }
+        sources.push(SectionLogin::read(ini, PROVIDER, true)?);
+        self.warnings.extend(cqlsh_difference(&sources, flags));
         let class = ini.raw(PROVIDER, "classname")?;
         if class.is_some_and(|class| !class.eq_ignore_ascii_case(PLAIN_TEXT))
             && let Some(line) = ini.section_line(PROVIDER)
@@ -113,11 +114,8 @@ impl Cqlshrc {
 
         self.settings.user = sources.iter().find_map(|source| source.user.clone());
         let user = flags.user.as_ref().or(self.settings.user.as_ref());
-        // Unlike cqlsh, never send one role's password for another role.
-        let is_ours = |source: &SectionLogin<'_>| {
-            source.user.as_ref().or(self.settings.user.as_ref()).is_none_or(|its| Some(its) == user)
-        };
-        let found = sources.into_iter().find(|source| source.password.is_some() && is_ours(source));
+        let default_user = self.settings.user.as_ref();
+        let found = sources.into_iter().find(|source| source.has_password_of(user, default_user));
         if let Some(source) = found.filter(|_| needs_password(flags)) {
             source.file.check_private()?;
             self.password = source.password;
@@ -135,8 +133,32 @@ impl Cqlshrc {
     }
 }
 
+/// Returns a warning if a section that cqlsh ignores overrides the login that cqlsh would use.
+fn cqlsh_difference(sources: &[SectionLogin<'_>], flags: &CqlSettings) -> Option<String> {
+    let of_cqlsh = || sources.iter().filter(|it| it.is_read_by_cqlsh);
+    let named = sources.iter().find(|it| it.user.is_some());
+    let default_user = named.and_then(|it| it.user.as_ref());
+    let user = flags.user.as_ref().or(default_user);
+    let cqlsh_user = flags.user.as_ref().or(of_cqlsh().find_map(|it| it.user.as_ref()));
+    let (source, what) = if cqlsh_user.is_some() && cqlsh_user != user {
+        (named?, "role")
+    } else {
+        let ours = sources.iter().find(|it| it.has_password_of(user, default_user))?;
+        let theirs = of_cqlsh().find_map(|it| it.password.as_ref())?;
+        let is_same = ours.password.as_ref()?.expose() == theirs.expose();
+        if is_same || ours.is_read_by_cqlsh || !needs_password(flags) {
+            return None;
+        }
+        (ours, "password")
+    };
+    let what = format!("quorate uses this section's {what}, but cqlsh would use another one");
+    Some(source.file.warning_at(source.line?, &what))
+}
+
 /// The login that one section gives.
 struct SectionLogin<'a> {
+    line: Option<usize>,
+    is_read_by_cqlsh: bool,
     file: &'a Ini,
     user: Option<String>,
     password: Option<Secret>,
@@ -150,7 +172,14 @@ impl<'a> SectionLogin<'a> {
             true => file.get(section, "password")?,
             false => file.raw(section, "password")?,
         };
-        Ok(Self { file, user, password: password.map(|it| Secret::new(it.as_str())) })
+        let password = password.map(|it| Secret::new(it.as_str()));
+        Ok(Self { line: file.section_line(section), is_read_by_cqlsh: true, file, user, password })
+    }
+
+    /// Unlike cqlsh, quorate never sends one role's password for another role.
+    fn has_password_of(&self, user: Option<&String>, default_user: Option<&String>) -> bool {
+        self.password.is_some()
+            && self.user.as_ref().or(default_user).is_none_or(|its| Some(its) == user)
     }
 }
 
@@ -253,12 +282,22 @@ mod tests {
     }
 
     #[test]
-    fn sections_that_cqlsh_ignores_come_last() {
+    fn section_that_cqlsh_ignores_wins_with_a_warning() {
         let section = |name, user| format!("[{name}]\nusername = {user}\npassword = p\n");
         let stray = section("PlainTextAuthProvider", "old");
         assert_eq!(login(&stray, ""), "old p");
-        assert_eq!(login(&format!("{stray}{}", section(AUTHENTICATION, "new")), ""), "new p");
-        assert_eq!(login(&section(PROVIDER, "new"), &section("plain_text_auth", "old")), "new p");
+        assert!(read(&stray, "", 0o600).unwrap().warnings.is_empty());
+        for (text, credentials, what) in [
+            (format!("{stray}{}", section(AUTHENTICATION, "new")), String::new(), "role"),
+            (section(PROVIDER, "new"), section("plain_text_auth", "old"), "role"),
+            (format!("{stray}[authentication]\npassword = q\n"), String::new(), "password"),
+        ] {
+            assert_eq!(login(&text, &credentials), "old p");
+            let warnings = read(&text, &credentials, 0o600).unwrap().warnings;
+            let end =
+                format!(":1: quorate uses this section's {what}, but cqlsh would use another one");
+            assert!(matches!(&warnings[..], [one] if one.ends_with(&end)), "{warnings:?}");
+        }
     }
 
     #[test]
