@@ -85,19 +85,31 @@ impl NodetoolCall {
         argv
     }
 
-    /// Returns the command that the operator can type to repeat a call, without the login.
+    /// Returns the command that the operator can type to repeat a call. Unless the node has the
+    /// password, nodetool asks for it, which it does only on a terminal.
     pub(crate) fn manual_command(&self, host: &str, args: &[&str]) -> String {
-        let mut argv = self.connection_argv(host);
+        let (mut argv, mut ssh) = (self.connection_argv(host), "ssh");
+        if let Some(JmxUser { name, password }) = &self.user {
+            argv.extend(["-u".to_owned(), name.clone()]);
+            match password {
+                JmxPassword::OnNode(path) => argv.extend(["-pwf".to_owned(), path.clone()]),
+                JmxPassword::Given(_) => ssh = "ssh -t",
+            }
+        }
         argv.extend(args.iter().map(|arg| (*arg).to_owned()));
-        self.shell_line(host, &argv)
+        self.line_through(ssh, host, &argv)
     }
 
     /// Formats a command line for the operator to type: locally, or through `ssh`.
     pub(crate) fn shell_line(&self, host: &str, argv: &[String]) -> String {
+        self.line_through("ssh", host, argv)
+    }
+
+    fn line_through(&self, ssh: &str, host: &str, argv: &[String]) -> String {
         let line = argv.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
         match self.runs_locally {
             true => line,
-            false => format!("ssh {host} {}", quoted(&line)),
+            false => format!("{ssh} {host} {}", quoted(&line)),
         }
     }
 
@@ -158,6 +170,20 @@ mod tests {
             (argv.join(" ").as_str(), private.len()),
             ("nodetool -u ops -pwf /etc/pw info", 0)
         );
+    }
+
+    #[test]
+    fn manual_command_has_the_login() {
+        let given = || JmxPassword::Given(Secret::new("hunter2"));
+        for (password, runs_locally, expected) in [
+            (given(), false, "ssh -t n1 'nodetool -u ops info'"),
+            (given(), true, "nodetool -h n1 -u ops info"),
+            (JmxPassword::OnNode("/pw".into()), false, "ssh n1 'nodetool -u ops -pwf /pw info'"),
+        ] {
+            let user = Some(JmxUser { name: "ops".into(), password });
+            let call = NodetoolCall { user, runs_locally, ..NodetoolCall::default() };
+            assert_eq!(call.manual_command("n1", &["info"]), expected);
+        }
     }
 
     #[test]
