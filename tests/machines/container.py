@@ -62,6 +62,8 @@ class Container:
         self.image = image
         self.directory = directory
         self.root = directory / "root"
+        # Directories of the tests that the container mounts, by their path inside.
+        self.mounts: dict[str, Path] = {}
         self.boots = 0
         self.nspawn: subprocess.Popen[bytes] | None = None
         self.switched_off = False
@@ -101,6 +103,7 @@ class Container:
         words = ["sh", "-ec", enter, "sh", "systemd-nspawn", "--boot", "--quiet", "--register=no", "--keep-unit"]
         words += ["--console=read-only", "--link-journal=no", "--resolv-conf=off", "--timezone=off"]
         words += [f"--machine={self.name}", f"--directory={self.root}", f"--network-namespace-path={self.namespace}"]
+        words += [f"--bind={source}:{inside}" for inside, source in self.mounts.items()]
         code = REBOOT
         while code == REBOOT:
             with open(self.directory / "console.log", "a") as log, self.power_switch:

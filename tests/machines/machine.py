@@ -10,7 +10,7 @@ import threading
 from pathlib import Path
 
 from install import HERE as CASSANDRA_TESTS
-from node import CQL_PORT, Node, listeners, process_has, yaml_lines
+from node import CQL_PORT, JMX_LOGIN, Node, listeners, process_has, yaml_lines
 
 from tests.machines import FILES
 from tests.machines.container import Container
@@ -19,6 +19,8 @@ from tests.machines.releases import Release, append, edit, remove_settings, unkn
 
 LOGIN = "ops"
 DATA = "/var/lib/cassandra"
+# The stock cassandra-env.sh names it.
+JMX_PASSWORD_FILE = "/etc/cassandra/jmxremote.password"
 SERVER_CLASS = "org.apache.cassandra.service.CassandraDaemon"
 
 # Three servers and their tools share two cores.
@@ -107,14 +109,17 @@ class Machine(Node):
         """)
         self.container.write("/usr/local/bin/nodetool", '#!/bin/sh\nexec /opt/cassandra/bin/nodetool "$@"\n', 0o755)
 
+    def set_settings(self, settings: dict[str, object]) -> None:
+        remove_settings(self.yaml, list(settings))
+        append(self.yaml, "\n".join(["", *yaml_lines(settings), ""]))
+
     def configure(self, release: Release, seed: str) -> None:
         """Edits the stock configuration. The node gets two data directories."""
         settings = Node(Path(DATA), self.address, self.data_center, self.rack).settings([seed], tokens=2)
         settings["data_file_directories"].append(f"{DATA}/data2")
         # Otherwise another replica could answer for a node that lacks rows.
         settings["dynamic_snitch"] = False
-        remove_settings(self.yaml, list(settings))
-        append(self.yaml, "\n".join(["", *yaml_lines(settings), ""]))
+        self.set_settings(settings)
         jars = self.conf.parent / "lib" if self.setup is Setup.TARBALL else self.container.path("/usr/share/cassandra")
         remove_settings(self.yaml, unknown_settings(self.yaml.read_text(), jars / release.jar_name))
         edit(self.conf / "cassandra-rackdc.properties", "^rack=.*", f"rack={self.rack}")
@@ -148,8 +153,11 @@ class Machine(Node):
     def service(self, verb: str) -> None:
         self.container.shell(f"systemctl {verb} cassandra")
 
+    def jmx_words(self) -> list[str]:
+        return ["-u", JMX_LOGIN[0], "-pwf", JMX_PASSWORD_FILE] if self.jmx_login else []
+
     def nodetool(self, *args: str, timeout: float = 120) -> subprocess.CompletedProcess[str]:
-        return self.container.run("nodetool", *args, timeout=timeout)
+        return self.container.run("nodetool", *self.jmx_words(), *args, timeout=timeout)
 
     def version(self) -> str:
         return re.search(r"ReleaseVersion: (\S+)", self.tell("version"))[1]

@@ -40,8 +40,7 @@ class Machines(Cluster):
 
     def __enter__(self) -> Self:
         self.directory.mkdir(parents=True)
-        self.cql_access.write_text("{}")
-        make_key(self.directory / "login", "quorate test")
+        self.create_credentials()
         with contextlib.ExitStack() as stack:
             for node in self.nodes:
                 stack.enter_context(node.container)
@@ -50,6 +49,14 @@ class Machines(Cluster):
             self.start()
             self.stack = stack.pop_all()
         return self
+
+    def create_credentials(self) -> None:
+        self.cql_access.write_text("{}")
+        make_key(self.directory / "login", "quorate test")
+
+    def access_flags(self) -> list[str]:
+        """Returns the flags with which quorate reaches the cluster."""
+        return ["-F", str(self.ssh_config), "--seed-host", self.nodes[0].address]
 
     def create_machine(self, rack: str, setup: Setup) -> Machine:
         n = len(self.machines) + 1

@@ -19,9 +19,12 @@ from tests.machines.container import own_cgroups, remove_cgroup
 from tests.machines.machines import Machines
 from tests.machines.suites import SUITES
 from tests.machines.testbed import Suite, Test, Testbed
+from tests.support.native import CqlError
 from tests.support.paths import QUORATE, ROOT
 
-TEST_FAILURES = (AssertionError, NodeFault, OSError, LookupError, TypeError, ValueError, subprocess.SubprocessError)
+TEST_FAILURES = (
+    AssertionError, CqlError, NodeFault, OSError, LookupError, TypeError, ValueError, subprocess.SubprocessError
+)
 
 
 def arguments() -> argparse.Namespace:
@@ -83,7 +86,7 @@ def run_suite(suite: Suite, cluster: Machines, args: argparse.Namespace) -> list
             if args.hold:
                 print(f"holding; enter with nsenter --all --target PID, then use {cluster.ssh_config}", flush=True)
                 signal.pause()
-    except (AssertionError, NodeFault) as fault:
+    except (AssertionError, CqlError, NodeFault) as fault:
         print(f"{suite.name}: {fault}", flush=True)
     finally:
         for test in suite.tests[len(results) :]:
@@ -116,7 +119,8 @@ def run_inside(args: argparse.Namespace, suites: list[Suite], supplied: supplies
     with network.served(supplied.repository) as url:
         for suite in suites:
             directory = args.inside.with_name(f"{args.inside.name}-{suite.name}")
-            verdicts = run_suite(suite, Machines(supplied, url, directory, suite.release, suite.setups), args)
+            cluster = suite.cluster_type(supplied, url, directory, suite.release, suite.setups)
+            verdicts = run_suite(suite, cluster, args)
             results += [(suite, test, ok) for test, ok in zip(suite.tests, verdicts, strict=False)]
     passed = sum(ok for _, _, ok in results) + check_table(results, args.write_table)
     failed = sum(len(suite.tests) for suite in suites) + 1 - passed

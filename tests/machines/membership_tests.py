@@ -58,7 +58,8 @@ def cut_power(bed: Testbed, dead: Machine) -> None:
 
 
 def check_ownership(node: Machine) -> None:
-    foreign = node.container.shell(f"find {DATA} ! -user cassandra ! -name '*quorate-*'")
+    """The top directory of a new disk may stay root's: no setting names it."""
+    foreign = node.container.shell(f"find {DATA} -mindepth 1 ! -user cassandra ! -name '*quorate-*'")
     assert not foreign, f"Cassandra does not own these files on {node}: {foreign}"
 
 

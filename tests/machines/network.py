@@ -49,6 +49,21 @@ def connected(name: str, address: str) -> Iterator[Path]:
         ip("neighbour", "flush", "dev", "cluster")
 
 
+@contextlib.contextmanager
+def link_cut(one: str, other: str) -> Iterator[None]:
+    """Drops the packets between the two machines with these names. All others still reach both."""
+
+    def isolate(state: str) -> None:
+        for name in (one, other):
+            ip("link", "set", name, "type", "bridge_slave", "isolated", state)
+
+    isolate("on")
+    try:
+        yield
+    finally:
+        isolate("off")
+
+
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *_: object) -> None:
         pass

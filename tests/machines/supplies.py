@@ -12,7 +12,7 @@ from install import digest, fetch_jmxterm, locked, make_venv, program, run
 from tests.machines import FILES, packages
 from tests.machines.releases import Release, build_tree
 
-SYSTEM_PACKAGES = "systemd,systemd-sysv,dbus,libpam-systemd,openssh-server,sudo,procps,curl,adduser"
+SYSTEM_PACKAGES = "systemd,systemd-sysv,dbus,libpam-systemd,openssh-server,sudo,procps,curl,adduser,rclone"
 
 
 @dataclasses.dataclass(frozen=True)

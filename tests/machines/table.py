@@ -13,6 +13,10 @@ TABLE = re.compile(r"^\| command \| sudoers \|.*\n(?:\|.*\n)+", re.MULTILINE)
 
 PASSED, FAILED, NOT_RUN = "yes", "**fails**", "-"
 
+# `tests/lifecycle` and `tests/ledger` run these on real nodes; `add-dc` and `remove-dc` only as
+# the two halves of `move-dc`.
+TESTED_ELSEWHERE = {"add-dc", "create", "delete", "move-dc", "remove-dc", "restore-cluster"}
+
 # The text of each cell, by command and release line.
 Cells = dict[tuple[str, str], str]
 
@@ -51,7 +55,8 @@ def updated_manual(suites: Iterable[Suite], results: list[tuple[Suite, Test, boo
 
 
 def untested_commands(suites: Iterable[Suite]) -> set[str]:
-    """Returns the bundled commands and scripts that have no row."""
+    """Returns the bundled commands and scripts that need a row, and have none."""
     plugins = ROOT / "plugins"
     bundled = {path.stem for path in [*plugins.glob("commands/*"), *plugins.glob("scripts/*.sh")]}
-    return bundled - {row.split()[0] for suite in suites for test in suite.tests for row in test.rows}
+    tested = {row.split()[0] for suite in suites for test in suite.tests for row in test.rows}
+    return bundled - tested - TESTED_ELSEWHERE

@@ -33,8 +33,7 @@ class Testbed:
         """Installs the file, and saves the cluster with the flags that belong to it."""
         if sudoers != self.sudoers:
             self.cluster.each(lambda node: node.allow(sudoers.text))
-            access = ("-F", str(self.cluster.ssh_config), "--seed-host", self.nodes[0].address)
-            self.quorate.call("cluster", "add", NAME, "--replace", *access, *sudoers.flags)
+            self.quorate.call("cluster", "add", NAME, "--replace", *self.cluster.access_flags(), *sudoers.flags)
             self.sudoers = sudoers
 
     def start(self, command: str, *args: str, on: Machine | None = None) -> Running:
@@ -79,3 +78,4 @@ class Suite(NamedTuple):
     tests: tuple[Test, ...]
     setups: tuple[Setup, ...] = PACKAGES
     upgrades: tuple[Release, ...] = ()
+    cluster_type: type[Machines] = Machines
