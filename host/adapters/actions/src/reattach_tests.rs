@@ -1,7 +1,7 @@
 //! Reattaching to, or ending, the actions of a process that has died. Runs under every installed
 //! shell.
 use super::*;
-use crate::node_cleanup::end;
+use crate::{node_cleanup::end, remote::tests::wait_for};
 use std::process::Command;
 
 /// An action as the journal has it, of the boot that the machine runs in.
@@ -111,7 +111,9 @@ async fn zeroed_status_file_means_lost() {
 
 /// Kills only the supervisor of an action, and returns the pid of its program.
 fn kill_supervisor(node: &TestNode, action: &Action) -> String {
-    let pids = fs::read_to_string(node.directory(action).join("pid")).unwrap();
+    let read = || fs::read_to_string(node.directory(action).join("pid")).unwrap();
+    wait_for("the supervisor to record its program", || read().lines().count() == 2);
+    let pids = read();
     let mut pids = pids.lines().map(|line| line.split(' ').next().unwrap());
     let (supervisor, program) = (pids.next().unwrap(), pids.next().unwrap());
     assert!(Command::new("kill").args(["-KILL", supervisor]).status().unwrap().success());
