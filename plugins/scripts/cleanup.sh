@@ -26,6 +26,14 @@ watch_ring() {
   done
 }
 
+# `grow` records on a new node whether it has checked the join. The last record counts.
+warn_of_unchecked_join() {
+  record=$(stat -c '%Y %n' "${HOME:-}"/.quorate-join/*,* 2>/dev/null | sort -n | tail -n 1)
+  [ -n "$record" ] && [ "$(grep '^checked ' "${record#* }" | tail -n 1)" = 'checked no' ] || return 0
+  echo "warning: the job that added this node did not finish. Unless the node has been repaired since," \
+    "a cleanup of the other nodes may delete the only copy of some writes"
+}
+
 check_tables
 check_number --jobs "$JOBS"
 wait_for_tasks ' Cleanup '
@@ -34,6 +42,7 @@ wait_for_tasks ' Cleanup '
 other=$(first_in '[^UN]')
 [ -z "$other" ] || fail "$other, but cleanup needs every node up and normal; nothing was removed"
 
+warn_of_unchecked_join
 watch_ring >/dev/null 2>&1 &
 watcher=$!
 trap 'kill "$watcher"' EXIT

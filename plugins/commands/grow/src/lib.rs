@@ -1,5 +1,6 @@
 //! The command `grow`: adds nodes to a cluster, one at a time.
 
+mod earlier_joins;
 mod order;
 mod restarted;
 mod stages;

@@ -1,5 +1,5 @@
 //! The manifest, the plan, and each stage's run.
-use crate::{order::needs_cleanup, restarted};
+use crate::{earlier_joins, order::needs_cleanup, restarted};
 use quorate_bootstrap::{BootstrapHost, Join, JoinHistory, JoinKind, join_order, prepare};
 use quorate_membership::{
     cleanup, flags,
@@ -111,7 +111,11 @@ pub fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
         "join" => join(node, args, &nodes()?),
         "seeds" => seeds::update(node, args, &nodes()?, &seeds::Rule::Spread { per_dc: None }),
         "cleanup" => cleanup::run(node),
-        _ => prepare::run(node, args, &nodes()?, None),
+        _ => {
+            let all = nodes()?;
+            earlier_joins::check(node, args, &all)?;
+            prepare::run(node, args, &all, None)
+        }
     }
 }
 

@@ -11,22 +11,39 @@ use quorate_sdk::{Args, Failure, Node, ResultNote};
 /// Fails if `--delete-machines` could then delete their only copy.
 pub fn check_announcement(node: &Node<impl MembershipHost>, args: &Args) -> Result<(), Failure> {
     match was_leave_announced(node, args) {
-        Ok(true) => {}
-        Ok(false) => return report_gap(node, args),
-        Err(failure) => node.warn(&format!(
-            "cannot check that all members knew of the decommission ({failure}). If one was down \
-             or frozen at its start, repair the cluster"
-        )),
+        Ok(true) => Ok(()),
+        Ok(false) => {
+            node.warn(
+                "gossip was interrupted at the start of the decommission, so the new replicas may \
+                 lack writes. Until a repair, even QUORUM reads may miss them",
+            );
+            node.note(ResultNote::next_step("run `quorate repair`"));
+            keep_sole_copies(node, args, "no-retry", "Run")
+        }
+        Err(failure) => {
+            node.warn(&format!(
+                "cannot check that all members knew of the decommission ({failure}). If one was \
+                 down or frozen at its start, repair the cluster"
+            ));
+            if !args.flag("delete-machines")? {
+                return Ok(());
+            }
+            let first_step = format!(
+                "If its system.log was out of reach, correct that and run `quorate continue {} \
+                 --retry-failed`. Otherwise run",
+                node.context().job
+            );
+            keep_sole_copies(node, args, "log", &first_step)
+        }
     }
-    Ok(())
 }
 
-fn report_gap(node: &Node<impl MembershipHost>, args: &Args) -> Result<(), Failure> {
-    node.warn(
-        "gossip was interrupted at the start of the decommission, so the new replicas may lack \
-         writes. Until a repair, even QUORUM reads may miss them",
-    );
-    node.note(ResultNote::next_step("run `quorate repair`"));
+fn keep_sole_copies(
+    node: &Node<impl MembershipHost>,
+    args: &Args,
+    code: &'static str,
+    first_step: &str,
+) -> Result<(), Failure> {
     let keyspaces = node.host().keyspaces()?;
     let single = keyspaces.iter().filter(|keyspace| keyspace.replicas == 1);
     let names = single.map(|keyspace| keyspace.name.as_str());
@@ -41,11 +58,11 @@ fn report_gap(node: &Node<impl MembershipHost>, args: &Args) -> Result<(), Failu
     );
     if args.flag("delete-machines")? {
         let message = format!(
-            "the node has left, but {keep}. Run `quorate cancel {}`, stop and disable the service \
-             of each node that has left, and run `quorate repair`",
+            "the node has left, but {keep}. {first_step} `quorate cancel {}`, stop and disable the \
+             service of each node that has left, and run `quorate repair`",
             node.context().job
         );
-        return Err(Failure::new("no-retry", message));
+        return Err(Failure::new(code, message));
     }
     node.note(ResultNote::next_step(keep));
     Ok(())
@@ -60,7 +77,9 @@ mod tests {
     fn gap_needs_a_repair_and_keeps_sole_copies() {
         for (view, replicas, deletes, is_done, warning) in [
             ("whole", 1, true, true, ""),
-            ("", 1, true, true, "cannot check"),
+            ("", 1, true, false, "cannot check"),
+            ("", 1, false, true, "cannot check"),
+            ("", 3, true, true, "cannot check"),
             ("interrupted", 3, true, true, "Until a repair"),
             ("interrupted", 1, false, true, "Until a repair"),
             ("interrupted", 1, true, false, "Until a repair"),

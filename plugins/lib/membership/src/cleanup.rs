@@ -159,6 +159,25 @@ mod tests {
     }
 
     #[test]
+    fn script_warns_of_an_unchecked_join() {
+        let home = tempfile::tempdir().unwrap();
+        let records = home.path().join(".quorate-join");
+        std::fs::create_dir(&records).unwrap();
+        let script = SCRIPT.replace(". ./shared/common.sh", COMMON);
+        for (record, warns) in [("checked no\n", true), ("checked no\nchecked yes\n", false)] {
+            std::fs::write(records.join("job,192.0.2.1"), record).unwrap();
+            let output = std::process::Command::new("sh")
+                .args(["-c", script.as_str(), "cleanup", "echo", "UN"])
+                .envs([("KEYSPACE", ""), ("TABLE", ""), ("JOBS", JOBS)])
+                .env("HOME", home.path())
+                .output()
+                .unwrap();
+            assert!(output.status.success(), "{output:?}");
+            assert_eq!(output.stdout.starts_with(b"warning: "), warns);
+        }
+    }
+
+    #[test]
     fn aborted_cleanup_fails_despite_exit_status_0() {
         let aborted = "Aborted cleaning up for at least one table in keyspace shop\n";
         for (output, is_done) in [("", true), (aborted, false)] {
