@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 
 from node import Node
@@ -59,6 +60,7 @@ class Grow(Joining):
 
     def after_cancel(self, words: list[str]) -> list[str]:
         self.bed.console.succeed("repair", "--node", self.mover.address)
+        shutil.rmtree(self.mover.directory / "home/.quorate-join")
         self.bed.console.succeed("seeds")
         return ["cleanup"]
 
