@@ -153,7 +153,7 @@ def no_password_is_recorded(bed: Testbed) -> None:
     allowed = {
         (path, keystore_password(node))
         for node in machines
-        for path in node.container.path("/root/.quorate/actions").glob("*/files,*/*")
+        for path in node.container.path("/root").glob(".quorate/actions/*/files,*/*")
         if not path.stat().st_mode & 0o077
     }
     files = [path for place in places for path in place.rglob("*") if path.is_file()]
