@@ -5,7 +5,7 @@ LOOKOUT = [
     Mutation(
         "a-suspect-is-not-out",
         "a node goes beside one that was killed a moment ago",
-        "host/core/schedule/src/job/admission.rs",
+        "host/core/schedule/src/scheduler/readmissions.rs",
         "out.entry(*node).or_insert(OutCause::Suspected(*suspicion));",
         "let _ = (node, suspicion);",
         by="schedule/liveness",
@@ -45,7 +45,7 @@ LOOKOUT = [
     Mutation(
         "nobody-has-to-listen",
         "a node is confirmed while nobody would have told of its death",
-        "host/core/schedule/src/job/liveness_signals.rs",
+        "host/core/schedule/src/scheduler/liveness_signals.rs",
         "listened.count() * 2 > self.reporters.len()",
         "listened.count() <= self.reporters.len()",
         by="schedule/liveness",
@@ -61,8 +61,8 @@ LOOKOUT = [
     Mutation(
         "neighbours-are-never-busy",
         "a node goes while its neighbour delivers hints",
-        "host/core/schedule/src/job/admission.rs",
-        "SelectionPurpose::Starting => self.busy_hold(guard, node),",
+        "host/core/schedule/src/scheduler/admission.rs",
+        "SelectionPurpose::Starting => self.observed.gauges.busy_hold(job, guard, node),",
         "SelectionPurpose::Starting => None,",
         by="schedule/liveness",
     ),

@@ -17,15 +17,16 @@ class Mutation:
 GUARD = "host/core/schedule/src/guard.rs"
 SETS = "host/core/schedule/src/guarded_sets.rs"
 PLACEMENT = "host/core/ring/src/placement.rs"
-ADMISSION = "host/core/schedule/src/job/admission.rs"
-CONFIRMATION = "host/core/schedule/src/job/confirmation.rs"
-MAP = "host/core/schedule/src/job/topology_updates.rs"
+ADMISSION = "host/core/schedule/src/scheduler/admission.rs"
+CONFIRMATION = "host/core/schedule/src/scheduler/confirmation.rs"
+MAP = "host/core/schedule/src/scheduler/topology_updates.rs"
 STATE = "host/core/schedule/src/state.rs"
 GATES = "host/core/schedule/src/gates.rs"
 REPLICATION = "host/core/ring/src/replication_settings.rs"
 ASSEMBLY = "host/core/ring/src/topology_builder.rs"
 INFERENCE = "host/core/ring/src/infer_replication.rs"
-AGE = "host/core/schedule/src/job/round_age.rs"
+AGE = "host/core/schedule/src/scheduler/round_age.rs"
+HANDLERS = "host/core/schedule/src/scheduler/handlers.rs"
 JOB = "host/core/schedule/src/job.rs"
 OWNERS = "host/adapters/store/src/journal_owner.rs"
 
@@ -225,9 +226,8 @@ GUARDS = [
     Mutation(
         "old-rounds-will-do",
         "a start relies on what was seen a minute ago",
-        ADMISSION,
-        "now.saturating_sub(newest.queried_at)\n"
-        "                    <= self.round_durations.max_age_ms(&self.policy)",
+        AGE,
+        "now.saturating_sub(newest.queried_at) <= self.durations.max_age_ms(job.policy())",
         "now >= newest.queried_at",
         by="schedule/order",
     ),
@@ -243,14 +243,14 @@ GUARDS = [
         "a-new-ring-goes-unnoticed",
         "a node that joins in the middle of a job isn't counted",
         MAP,
-        "        self.topology_outdated = Some(reason);",
-        "        let _ = reason;\n        return;",
+        "        self.outdated = Some(reason);",
+        "        let _ = reason;\n        return TopologyCheck::Undecided;",
         by="schedule/guard",
     ),
     Mutation(
         "the-new-map-is-not-used",
         "a keyspace that was made in the middle of a job isn't guarded",
-        "host/core/schedule/src/job/unexpected_outages.rs",
+        JOB,
         "        self.topology = topology.into();\n        self.scheduling = None;",
         "        self.topology = topology.into();",
         by="schedule/guard",
@@ -282,10 +282,10 @@ GUARDS = [
     Mutation(
         "ignored-is-forgotten",
         "--ignore-down-nodes takes a down node for one that is up: its neighbour goes as well",
-        ADMISSION,
-        "        outages.update(guard, &self.state.not_up, &down.collect(), out);",
-        "        let seen = !self.policy.ignore_down_nodes;\n"
-        "        let not_up = self.state.not_up.clone().into_iter().filter(|_| seen).collect();\n"
+        "host/core/schedule/src/scheduler/readmissions.rs",
+        "        outages.update(guard, job.not_up(), &down.collect(), out);",
+        "        let seen = !job.policy().ignore_down_nodes;\n"
+        "        let not_up = job.not_up().clone().into_iter().filter(|_| seen).collect();\n"
         "        outages.update(guard, &not_up, &down.collect(), out);",
         by="schedule/order",
     ),
@@ -446,9 +446,9 @@ GUARDS = [
     Mutation(
         "an-old-maps-round-will-do",
         "a new map is counted with what was seen of the old one",
-        MAP,
-        "        self.newest_round = None;\n",
-        "",
+        HANDLERS,
+        "old ring.\n        self.observed.rounds.discard_newest();\n",
+        "old ring.\n",
         by="schedule/guard",
     ),
     Mutation(
@@ -470,25 +470,25 @@ GUARDS = [
     Mutation(
         "exposed-unasked",
         "a dead replica is removed in the middle of a job: now no order keeps the level, and it goes on",
-        MAP,
-        "        let exposed = self.newly_exposed_keyspace(&topology);",
-        "        let exposed = self.newly_exposed_keyspace(&topology).filter(|_| false);",
+        HANDLERS,
+        "        let exposed = newly_exposed_keyspace(&self.job, &topology);",
+        "        let exposed = newly_exposed_keyspace(&self.job, &topology).filter(|_| false);",
         by="schedule/topology_changes",
     ),
     Mutation(
         "new-numbers",
         "after a new map the job counts another node's replicas",
-        MAP,
-        "        let topology = topology.renumbered(&self.topology);\n",
+        HANDLERS,
+        "        let topology = topology.renumbered(self.job.topology());\n",
         "",
         by="schedule/topology_changes",
     ),
     Mutation(
         "who-is-slow-counts-as-released",
         "a node that may start is never asked for its generation, as long as another one is too slow to be released",
-        "host/core/schedule/src/job/round_scheduling.rs",
-        "        let mut admitted = self.select(now, SelectionPurpose::Predicting).admitted;",
-        "        let mut admitted = if due.is_empty() { self.select(now, SelectionPurpose::Predicting).admitted } else { Vec::new() };",
+        ADMISSION,
+        "        let mut admitted = predict(job);",
+        "        let mut admitted = if due.is_empty() { predict(job) } else { Vec::new() };",
         by="schedule/random",
     ),
     Mutation(
@@ -534,8 +534,8 @@ GUARDS = [
     Mutation(
         "one-moment-is-stable",
         "a node that flaps is released the first time it is seen up",
-        CONFIRMATION,
-        "        if has_left || ended && stable_ms >= self.policy.stable_ms {",
+        HANDLERS,
+        "        if has_left || ended && stable_ms >= self.job.policy().stable_ms {",
         "        if has_left || ended && stable_ms < u64::MAX {",
         by="schedule/retry",
     ),
@@ -574,19 +574,18 @@ GUARDS = [
     Mutation(
         "health-before-the-retry-counts",
         "a node that is tried again is released by what was seen of it before its command",
-        ADMISSION,
-        "            self.watched.remove(&node);\n",
-        "",
+        "host/core/schedule/src/scheduler/advance.rs",
+        "predate its command.\n            self.watchlist.remove(node);\n",
+        "predate its command.\n",
         by="schedule/retry",
     ),
     # How old a round may be, and how long it may take.
     Mutation(
         "age-from-arrival",
         "a network that stalled delivers views from before a node died, and another one starts on them",
-        CONFIRMATION,
-        "self.newest_round =\n"
-        "                Some(NewestRound { queried_at: round.queried_at, released_at: None });",
-        "self.newest_round = Some(NewestRound { queried_at: round.majority_answered_at, released_at: None });",
+        AGE,
+        "NewestRound { queried_at: round.queried_at,",
+        "NewestRound { queried_at: round.majority_answered_at,",
         by="schedule/rounds",
     ),
     Mutation(
@@ -601,8 +600,8 @@ GUARDS = [
         "refused-rounds-tell-nothing",
         "a cluster that has become slow is held for ever: what is usual is never learnt again",
         AGE,
-        "        self.round_durations.add(duration_ms);\n",
-        "        if duration_ms <= longest {\n            self.round_durations.add(duration_ms);\n        }\n",
+        "        self.durations.add(duration_ms);\n",
+        "        if duration_ms <= longest {\n            self.durations.add(duration_ms);\n        }\n",
         by="schedule/rounds",
     ),
     Mutation(
@@ -616,7 +615,7 @@ GUARDS = [
     Mutation(
         "a-sleep-isn't-counted",
         "a node that was healthy before the lid was closed is confirmed by the first round after it",
-        JOB,
+        HANDLERS,
         "                self.on_round_failed(reason, now);\n            }\n",
         "                let _ = reason;\n            }\n",
         by="schedule/rounds",
@@ -624,17 +623,17 @@ GUARDS = [
     Mutation(
         "any-round-follows-a-release",
         "a round from before a node was released starts its neighbour",
-        ADMISSION,
-        "newest.covers_release(self.state.released_at)",
+        AGE,
+        "newest.covers_release(job.state().released_at)",
         "newest.covers_release(0)",
         by="schedule/rounds",
     ),
     Mutation(
         "a-generation-outlives-an-attempt",
         "a second restart that does nothing is confirmed by the process of the first",
-        ADMISSION,
-        "            let read = self.generations.remove(&node).and_then(|(_, read)| read.ok());",
-        "            let read = self.generations.get(&node).cloned().and_then(|(_, read)| read.ok());",
+        "host/core/schedule/src/scheduler/generations.rs",
+        "self.reads.remove(&node)",
+        "self.reads.get(&node).cloned()",
         by="schedule/rounds",
     ),
     # How journals are written, and what a job does while its own can't be.

@@ -1,7 +1,7 @@
 """The mistakes about outages that a job did not cause, and about copies of a job."""
 from mutations import ADMISSION, Mutation
 
-OUTAGES_RS = "host/core/schedule/src/job/unexpected_outages.rs"
+OUTAGES_RS = "host/core/schedule/src/scheduler/unexpected_outages.rs"
 OTHER_JOBS = "host/runner/src/drive/other_job_actions.rs"
 REMOTE = "host/adapters/actions/src/remote"
 
@@ -10,7 +10,7 @@ OUTAGES = [
         "news-affects-no-run",
         "a node is drained although its neighbour has long been known to be dead",
         OUTAGES_RS,
-        "self.external_outages.affected.extend(affected);",
+        "self.affected.extend(affected);",
         "drop(affected);",
         by="schedule/random/no_start_breaks_the_guarantee",
     ),
@@ -41,8 +41,8 @@ OUTAGES = [
     Mutation(
         "one-view-readmits",
         "a blocked run drains its node because one round wrongly showed that node as down",
-        ADMISSION,
-        ".filter(|id| !self.may_still_serve(*id));",
+        "host/core/schedule/src/scheduler/readmissions.rs",
+        ".filter(|id| !self.may_still_serve(job, *id));",
         ".filter(|_| true);",
         by="schedule/outages/blocked_run_counts_as_down_after_two_rounds_in_a_row",
     ),
@@ -65,7 +65,7 @@ OUTAGES = [
     Mutation(
         "other-actions-are-not-out",
         "a node goes down beside one that a killed job's action is about to stop",
-        "host/core/schedule/src/job/liveness_signals.rs",
+        "host/core/schedule/src/scheduler/observations.rs",
         ".chain(occupied);",
         ".chain(occupied.take(0));",
         by="schedule/random/no_start_breaks_the_guarantee",
@@ -81,17 +81,17 @@ OUTAGES = [
     Mutation(
         "start-before-the-check",
         "a node starts before the others were checked for actions, or on a round from before their end",
-        ADMISSION,
-        "                && self.external_outages.trusts_round(newest.queried_at)\n",
-        "                && (self.external_outages.trusts_round(newest.queried_at) || newest.queried_at > 0)\n",
+        "host/core/schedule/src/scheduler/observations.rs",
+        "self.other_actions.trusts_round(queried_at)",
+        "(self.other_actions.trusts_round(queried_at) || queried_at > 0)",
         by="schedule/outages/action_of_another_job_holds_its_node_and_neighbours",
     ),
     Mutation(
         "blocked-run-waits-for-ever",
         "a job never ends, because a command waits for a node that the job has given up",
-        "host/core/schedule/src/job/stop_and_finish.rs",
-        "|| self.are_runs_stuck() {",
-        "|| self.are_runs_stuck() && now == 0 {",
+        "host/core/schedule/src/scheduler/advance.rs",
+        "|| are_runs_stuck(",
+        "|| now == 0 && are_runs_stuck(",
         by="schedule/outages/job_stops_when_a_given_up_node_blocks_a_run",
     ),
     Mutation(

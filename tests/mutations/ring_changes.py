@@ -1,5 +1,5 @@
 """The mistakes in the rule for topology changes."""
-from mutations import ADMISSION, GUARD, JOB, Mutation
+from mutations import ADMISSION, GUARD, Mutation
 
 RULE = "host/core/schedule/src/guard/change_rule.rs"
 REPLICATION = "host/core/schedule/src/ring_change/replication.rs"
@@ -100,9 +100,9 @@ RING_CHANGES = [
     Mutation(
         "ring-continues-after-failure",
         "--max-failures lets a change follow one that may still run",
-        JOB,
-        "        self.stop_after_failed_change(now);\n",
-        "",
+        "host/core/schedule/src/scheduler/change_rules.rs",
+        "    failed_change_cause(job)\n",
+        "    failed_change_cause(job).filter(|_| false)\n",
         by="schedule/ring_changes/jobs::max_failures_allows_no_second_change",
     ),
     Mutation(
@@ -116,9 +116,9 @@ RING_CHANGES = [
     Mutation(
         "ring-cleanup-resumes-unchecked",
         "after a crash, a cleanup deletes the data of pending ranges",
-        ADMISSION,
-        "self.policy.is_guarded() || self.policy.excludes_other_changes()",
-        "self.policy.is_guarded()",
+        "host/core/schedule/src/scheduler/admission.rs",
+        "job.policy().is_guarded() || job.policy().excludes_other_changes()",
+        "job.policy().is_guarded()",
         by="schedule/ring_changes/jobs::unguarded_start_and_readmission_wait_for_other_change",
     ),
     Mutation(

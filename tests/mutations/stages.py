@@ -5,7 +5,7 @@ STAGES = [
     Mutation(
         "a-failed-canary-holds-nothing",
         "a change rolls over the cluster after its canary has failed",
-        "host/core/schedule/src/job/stage_advance.rs",
+        "host/core/schedule/src/job/stages.rs",
         "self.in_phase(NodePhase::Failed).any(holds)",
         "self.in_phase(NodePhase::Running).any(holds)",
         by="schedule/stages",
@@ -38,8 +38,8 @@ STAGES = [
     Mutation(
         "a-claim-needs-no-lease",
         "two jobs repair one replica",
-        "host/core/schedule/src/job/claim_grants.rs",
-        ".or_else(|| self.lease_hold(now))",
+        "host/core/schedule/src/scheduler/advance.rs",
+        ".or_else(|| self.lease.hold(&self.job, &self.observed, &self.readmissions, now))",
         "",
         by="schedule/claims",
     ),
@@ -47,7 +47,7 @@ STAGES = [
         "a-claim-ends-with-its-process",
         "after a crash a segment begins beside one that still runs",
         "host/runner/src/drive/node_runs.rs",
-        "self.job.restore_claim(node, &replicas);",
+        "self.scheduler.restore_claim(node, &replicas);",
         "drop(replicas);",
         by="runner/crashes",
     ),

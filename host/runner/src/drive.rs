@@ -1,4 +1,4 @@
-//! The main loop of a job. One task, the `Driver`, owns the [`Job`] state machine: it feeds in
+//! The main loop of a job. One task, the `Driver`, owns the job's [`Scheduler`]: it feeds in
 //! events, journals the transitions and executes the effects. All other tasks send it messages.
 //!
 //! The effects are executed in `effects`. Each start effect begins a node's run in `node_runs`.
@@ -36,7 +36,8 @@ use quorate_journal::{ActionView, JobDefinition, JobView, Nonce, PastAction, Run
 use quorate_ports::{Outcome, StoreError};
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, LeaseNeed, NodePhase, NodeRun, Round,
+    HoldReason, IssuedInstruction, JobEnd, JobEvent, LeaseNeed, NodePhase, NodeRun, Round,
+    Scheduler,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -138,7 +139,7 @@ pub async fn drive(
         readings: None,
         repairs,
         topology_read_at,
-        job,
+        scheduler: Scheduler::new(job),
         journal,
         locator,
         rounds,
@@ -186,7 +187,7 @@ struct Driver {
     created_at: u64,
     /// Identifies this copy of an exported job. Part of every action digest.
     copy_nonce: Option<Nonce>,
-    job: Job,
+    scheduler: Scheduler,
     ranges: Arc<PrimaryRanges>,
     repairs: Arc<JobRepairs>,
     /// The time of the job's creation, if this process is its first.
@@ -213,11 +214,11 @@ struct Driver {
     process_watches: process_watches::ProcessWatches,
     /// The suspected nodes. Runs are woken only for new suspects.
     suspects: watch::Sender<Vec<NodeId>>,
-    /// [`Job::needs_readmission`], for the runs.
+    /// [`Scheduler::needs_readmission`], for the runs.
     must_ask: watch::Sender<BTreeSet<NodeId>>,
-    /// [`Job::admitted_while_down`], for the runs.
+    /// [`Scheduler::admitted_while_down`], for the runs.
     admitted_down: watch::Sender<BTreeSet<NodeId>>,
-    /// [`Job::lease_need`], for the task that holds the lease.
+    /// [`Scheduler::lease_need`], for the task that holds the lease.
     lease_need: watch::Sender<LeaseNeed>,
     other_job_checks: other_job_actions::OtherJobChecks,
     /// How often this machine was suspended since the runner started.
@@ -250,16 +251,16 @@ impl Driver {
         let RecoveryPlan { stop_after, same_run, retry_nodes: retry, interrupted, .. } = recovery;
         self.read_wall_clock();
         if let Some(config) = &self.deps.lease_config {
-            self.job.require_lease();
+            self.scheduler.require_lease();
             if config.lease.is_borrowed() {
-                self.job.borrow_lease();
+                self.scheduler.borrow_lease();
             }
         }
         self.remove_leftover_fences();
         if *self.stop.borrow() == StopRequest::StopStarting {
-            self.job.stop_at_start();
+            self.scheduler.stop_at_start();
         }
-        self.job.handle(JobEvent::RunnerStarted { stop_after, same_run, retry }, self.now());
+        self.scheduler.handle(JobEvent::RunnerStarted { stop_after, same_run, retry }, self.now());
         let mut lease = self.start_lease_task();
         let lost = |(id, run): &(&NodeId, &NodeRun)| match run.phase {
             NodePhase::Failed => self.may_still_run(**id) || diverged.contains(id),
@@ -268,9 +269,10 @@ impl Driver {
                 false
             }
         };
-        let lost: Vec<NodeId> = self.job.nodes().iter().filter(lost).map(|(id, _)| *id).collect();
+        let lost: Vec<NodeId> =
+            self.scheduler.job().nodes().iter().filter(lost).map(|(id, _)| *id).collect();
         lost.into_iter().for_each(|node| self.keep_out(node));
-        let killed = self.job.cancelled().is_some_and(IssuedInstruction::kills);
+        let killed = self.scheduler.job().cancelled().is_some_and(IssuedInstruction::kills);
         for (node, history) in interrupted {
             if !killed {
                 self.replay_run(node, history);
@@ -278,12 +280,12 @@ impl Driver {
         }
         self.listen_for_instructions();
         loop {
-            if self.job.has_stopped_cluster() {
+            if self.scheduler.job().has_stopped_cluster() {
                 self.release_lease(lease.take()).await;
             }
             if let Some(end) = self.execute_effects().await? {
                 // Runs that wait for a claim are replayed up to that point by `continue`.
-                for node in self.job.in_phase(NodePhase::Running).collect::<Vec<_>>() {
+                for node in self.scheduler.job().in_phase(NodePhase::Running).collect::<Vec<_>>() {
                     self.abort_run(node);
                 }
                 self.join_runs().await;
@@ -298,13 +300,13 @@ impl Driver {
                 // Answers to queries from before the suspension would look fresh.
                 self.round = None;
                 self.suspend_count.fetch_add(1, Ordering::Relaxed);
-                self.job.handle(JobEvent::Slept(suspended_ms), self.now());
+                self.scheduler.handle(JobEvent::Slept(suspended_ms), self.now());
                 if matches!(wakeup, Wakeup::Round(_)) {
                     continue;
                 }
             }
             // Apply all pending liveness signals before any start is decided.
-            self.job.update_liveness(&self.liveness_monitor.state.borrow_and_update());
+            self.scheduler.update_liveness(&self.liveness_monitor.state.borrow_and_update());
             let event = match wakeup {
                 Wakeup::Message(DriverMessage::Event(event)) => {
                     if let JobEvent::Requeued(node) | JobEvent::Fenced(node, _) = event {
@@ -318,14 +320,19 @@ impl Driver {
                 }
                 // The operator retried the node before its previous attempt had ended.
                 Wakeup::Message(DriverMessage::RunEnded { node, attempt, .. })
-                    if self.job.nodes().get(&node).is_none_or(|run| run.attempt != attempt) =>
+                    if self
+                        .scheduler
+                        .job()
+                        .nodes()
+                        .get(&node)
+                        .is_none_or(|run| run.attempt != attempt) =>
                 {
                     JobEvent::Tick
                 }
                 Wakeup::Message(DriverMessage::RunEnded { node, outcome, unknown, .. }) => {
                     // Report the loss first, because the node's end may end the job.
                     if unknown {
-                        self.job.handle(JobEvent::Lost(node), self.now());
+                        self.scheduler.handle(JobEvent::Lost(node), self.now());
                     }
                     JobEvent::Ended(node, outcome)
                 }
@@ -343,7 +350,7 @@ impl Driver {
                 }
                 Wakeup::Message(DriverMessage::ClaimReplicas(..)) => JobEvent::Tick,
                 Wakeup::Message(DriverMessage::QueryTunables(reply)) => {
-                    let _ = reply.send(self.job.tunables().clone());
+                    let _ = reply.send(self.scheduler.job().tunables().clone());
                     JobEvent::Tick
                 }
                 Wakeup::Message(DriverMessage::QueryStage(reply)) => {
@@ -351,14 +358,14 @@ impl Driver {
                     JobEvent::Tick
                 }
                 Wakeup::Message(DriverMessage::QueryMachine(node, reply)) => {
-                    let _ = reply.send(MachineStatus::of(&self.job, node));
+                    let _ = reply.send(MachineStatus::of(self.scheduler.job(), node));
                     JobEvent::Tick
                 }
                 Wakeup::Message(DriverMessage::AbortRun(node, code, message)) => {
                     self.abort_run(node);
                     // The command's effects are known only up to this point.
-                    self.job.handle(JobEvent::Lost(node), self.now());
-                    JobEvent::Ended(node, Outcome::Failed { code: code.into(), message })
+                    self.scheduler.handle(JobEvent::Lost(node), self.now());
+                    JobEvent::Ended(node, Outcome::failed(code, message))
                 }
                 Wakeup::Message(DriverMessage::WaitHealthy(node, waiter)) => {
                     // For a run that has timed out, the waiter is dropped, which fails the wait at
@@ -370,8 +377,9 @@ impl Driver {
                 }
                 Wakeup::Message(DriverMessage::QueryFailedGate(node, reply)) => {
                     // The run may have ended meanwhile.
-                    let _ =
-                        reply.send(self.job.nodes().get(&node).and_then(|run| run.gate.clone()));
+                    let _ = reply.send(
+                        self.scheduler.job().nodes().get(&node).and_then(|run| run.gate.clone()),
+                    );
                     JobEvent::Tick
                 }
                 Wakeup::Message(DriverMessage::JournalFailed(error)) => return Err(error.into()),
@@ -386,7 +394,7 @@ impl Driver {
                 Wakeup::Stop(StopRequest::Detach) => return Ok(None),
             };
             let requeued = self.prepare_requeue(&event).await;
-            self.job.handle(event, self.now());
+            self.scheduler.handle(event, self.now());
             if let Some(node) = requeued.filter(|node| self.may_still_run(*node)) {
                 self.keep_out(node);
             }
@@ -420,11 +428,11 @@ impl Driver {
         let mut deadline = self.next_deadline();
         let mut new_round = None;
         if self.round.is_none()
-            && let Some(at) = self.job.next_round_at(self.now())
+            && let Some(at) = self.scheduler.next_round_at(self.now())
         {
             if at <= self.now() {
                 let (done, result) = oneshot::channel();
-                let (started_at, request) = (self.now(), self.job.begin_round(self.now()));
+                let (started_at, request) = (self.now(), self.scheduler.begin_round(self.now()));
                 let subjects = request.subjects.iter().copied().collect();
                 self.round = Some(ActiveRound { started_at, subjects, result });
                 new_round = Some((done, self.rounds.clone().run_round(request)));
@@ -433,9 +441,9 @@ impl Driver {
             }
         }
         let starts = |reason: &HoldReason| matches!(reason, HoldReason::NoFreshRound);
-        let mut hurry = self.job.holds().values().any(starts);
+        let mut hurry = self.scheduler.holds().values().any(starts);
         if let Some(ActiveRound { started_at, subjects, .. }) = &self.round
-            && self.job.watched().any(|node| !subjects.contains(&node))
+            && self.scheduler.watched().any(|node| !subjects.contains(&node))
         {
             match started_at + HURRY_AFTER_MS {
                 at if at <= self.now() => hurry = true,

@@ -1,48 +1,31 @@
-//! The state machine of a job, without I/O.
+//! A job as its journal describes it: the fold of its transitions.
 //!
-//! The runner passes each [`JobEvent`] to [`Job::handle`] and carries out the [`Effect`]s from
-//! [`Job::poll`]. Readers of a journal rebuild the state with [`Job::apply`].
+//! Readers rebuild it with [`Job::apply`]. The [`crate::Scheduler`] decides the next transitions.
 
-mod admission;
-mod apply_instructions;
-mod claim_grants;
 mod cluster_changes;
-mod confirmation;
-mod events;
-mod idle_state;
-mod liveness_signals;
+mod instructions;
 mod machines;
-mod neighbour_gauges;
 mod ring_changes;
-mod round_age;
-mod round_scheduling;
-mod stage_advance;
-mod stop_and_finish;
-mod topology_updates;
-mod unexpected_outages;
+mod scheduling_state;
+mod stages;
 mod window_state;
-mod yield_to_other_jobs;
 
 use crate::{
-    CheckedProposal, ClearedBy, Gauge, Guard, HoldReason, IllegalTransition, IssuedInstruction,
-    JobEnd, JobMachine, LeaseState, LivenessState, Measurements, NodePhase, Outages, Policy,
-    SchemaView, StopCause, Transition, state::JobState, strategies::SeparatedNodes,
+    CheckedProposal, IllegalTransition, IssuedInstruction, JobEnd, JobMachine, NodePhase, Outcome,
+    Policy, SchemaView, StopCause, Transition, state::JobState,
 };
 use alloc::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    format,
+    collections::{BTreeMap, BTreeSet},
     string::String,
     sync::Arc,
     vec::Vec,
 };
 use quorate_ring::{NodeId, Topology};
-use round_age::{NewestRound, RoundDurations};
-use round_scheduling::RoundHistory;
 use serde_json::Value;
+use window_state::WindowState;
 
 pub use crate::state::NodeRun;
-pub use events::{Effect, JobEvent};
-pub use liveness_signals::MonitorRequest;
+pub(crate) use scheduling_state::SchedulingState;
 
 /// The reason why a job cannot be created.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -55,7 +38,7 @@ pub enum JobError {
     UnknownTarget,
 }
 
-/// A job: its plan, what has happened, and what comes next.
+/// A job: its plan, and what has happened.
 #[derive(Clone, Debug)]
 pub struct Job {
     topology: Arc<Topology>,
@@ -66,8 +49,6 @@ pub struct Job {
     policy: Policy,
     targets: BTreeSet<NodeId>,
     machines: BTreeMap<NodeId, JobMachine>,
-    stage_gap: stage_advance::StageGap,
-    claims: claim_grants::ReplicaClaims,
     /// The command's arguments that the operator has changed.
     tunables: BTreeMap<String, Value>,
     /// Per release the number of schema versions when the job was made.
@@ -76,91 +57,7 @@ pub struct Job {
     /// The guard and the order of targets. Built on first use, so a fold over records never builds
     /// it.
     scheduling: Option<SchedulingState>,
-    /// The newest usable round.
-    newest_round: Option<NewestRound>,
-    round_durations: RoundDurations,
-    /// Gossip generations of nodes that were about to start, and when they were read.
-    generations: BTreeMap<NodeId, (u64, Result<Option<u64>, String>)>,
-    /// What the newest usable round measured.
-    measured: Measurements,
-    /// The time and value of each gauge's last answer since a node last became healthy.
-    last_measured: BTreeMap<(NodeId, Gauge), (u64, u64)>,
-    /// The liveness monitor's state, and the nodes that push events to it.
-    liveness: LivenessState,
-    reporters: BTreeSet<NodeId>,
-    /// Nothing has changed since the last [`MonitorRequest`].
-    monitor_request_is_current: bool,
-    round_error: Option<String>,
-    rounds: RoundHistory,
-    /// Since when a node may be judged healthy, and since when its gates hold.
-    watched: BTreeMap<NodeId, (u64, Option<HealthyStreak>)>,
-    /// Nodes whose command waits for health.
-    health_waiters: BTreeSet<NodeId>,
-    /// Nodes whose interrupted command waits for readmission.
-    awaiting_readmission: BTreeSet<NodeId>,
-    /// When each node was readmitted.
-    readmitted_at: BTreeMap<NodeId, u64>,
-    /// Why the topology is outdated, and whether a new one is being read.
-    topology_outdated: Option<HoldReason>,
-    reading_topology: bool,
-    /// This process has read the topology at least once.
-    has_read_topology: bool,
-    /// This process may only finish interrupted nodes, so it grants no claim. In a run that was
-    /// taken over, the limit on starts does not show that.
-    only_finishes: bool,
-    /// A stop was requested before the runner started.
-    stops_at_start: bool,
-    /// The error of the last topology read. Cleared when a read succeeds or none is needed.
-    topology_error: Option<String>,
-    /// The strategy's component is being asked, and has to be asked again.
-    proposing: bool,
-    propose_again: bool,
-    /// The state of the lease, if the job needs one.
-    lease: Option<LeaseState>,
-    idle: idle_state::IdleState,
-    external_outages: unexpected_outages::ExternalOutages,
-    window_state: window_state::WindowState,
-    holds: BTreeMap<NodeId, HoldReason>,
-    effects: VecDeque<Effect>,
-}
-
-/// Consecutive rounds in which all gates of a node held. Rounds between the first and the newest
-/// may have ended before the node answered.
-#[derive(Clone, Copy, Debug)]
-struct HealthyStreak {
-    /// The gossip generation of the node's process.
-    generation: Option<u64>,
-    /// When the first round queried its observers.
-    first_queried_at: u64,
-    /// When the first round ended.
-    first_ended_at: u64,
-    /// When the newest round ended.
-    newest_ended_at: u64,
-    /// When the newest round in which the node answered queried its observers.
-    proved_at: u64,
-    /// In that round, the node showed as up every node that the observers did, including the job's
-    /// own.
-    sees_all_peers: bool,
-}
-
-impl HealthyStreak {
-    /// Returns how long the gates have held as of a later round. Takes the shorter of two spans: an
-    /// answer may be as old as its query, and a round that stays open proves nothing about the time
-    /// until it ends.
-    fn stable_ms_at(self, queried_at: u64, ended: u64) -> u64 {
-        queried_at
-            .saturating_sub(self.first_queried_at)
-            .min(ended.saturating_sub(self.first_ended_at))
-    }
-}
-
-/// State derived from the topology and the policy.
-#[derive(Clone, Debug)]
-struct SchedulingState {
-    guard: Guard,
-    outages: Outages,
-    separated: SeparatedNodes,
-    order: Vec<NodeId>,
+    window_state: WindowState,
 }
 
 impl Job {
@@ -193,39 +90,10 @@ impl Job {
             policy,
             targets: targets.clone(),
             machines: BTreeMap::new(),
-            stage_gap: stage_advance::StageGap::default(),
-            claims: claim_grants::ReplicaClaims::default(),
             tunables: BTreeMap::new(),
             state: JobState { nodes, has_stages, ..JobState::default() },
             scheduling: None,
-            newest_round: None,
-            round_durations: RoundDurations::default(),
-            generations: BTreeMap::new(),
-            measured: Measurements::new(),
-            last_measured: BTreeMap::new(),
-            liveness: LivenessState::default(),
-            reporters: BTreeSet::new(),
-            monitor_request_is_current: false,
-            round_error: None,
-            rounds: RoundHistory::default(),
-            watched: BTreeMap::new(),
-            health_waiters: BTreeSet::new(),
-            awaiting_readmission: BTreeSet::new(),
-            readmitted_at: BTreeMap::new(),
-            topology_outdated: None,
-            reading_topology: false,
-            has_read_topology: false,
-            only_finishes: false,
-            stops_at_start: false,
-            topology_error: None,
-            proposing: false,
-            propose_again: false,
-            lease: None,
-            idle: idle_state::IdleState::default(),
-            external_outages: unexpected_outages::ExternalOutages::default(),
-            window_state: window_state::WindowState::default(),
-            holds: BTreeMap::new(),
-            effects: VecDeque::new(),
+            window_state: WindowState::default(),
         })
     }
 
@@ -336,14 +204,19 @@ impl Job {
         out.map(|(id, run)| (*id, crate::OutCause::Job(run.phase))).collect()
     }
 
-    /// Returns the nodes that each round queries about themselves, to confirm them.
-    pub fn watched(&self) -> impl Iterator<Item = NodeId> {
-        self.watched.keys().copied().filter(|id| !self.awaits_departure(*id))
+    /// Returns `true` if the job's last run ended while commands were blocked between two steps.
+    /// They have to be finished even if the job is cancelled.
+    pub fn has_blocked_runs(&self) -> bool {
+        self.state.end.is_some()
+            && self.state.ended_stuck
+            && self.count_in_phase(NodePhase::Running) > 0
     }
 
-    /// Why each waiting node waits, as of the newest event.
-    pub fn holds(&self) -> &BTreeMap<NodeId, HoldReason> {
-        &self.holds
+    /// Returns the nodes that have failed in any stage.
+    pub fn failed_nodes(&self) -> BTreeSet<NodeId> {
+        let earlier = self.state.stages.iter().rev().skip(1).flat_map(|run| &run.nodes);
+        let earlier = earlier.filter(|(_, phase)| **phase == NodePhase::Failed).map(|(id, _)| *id);
+        earlier.chain(self.in_phase(NodePhase::Failed)).collect()
     }
 
     /// Applies a journalled transition. Views and later runs of the job rebuild its state this way.
@@ -352,14 +225,12 @@ impl Job {
     /// The transition is illegal in the present state. Nothing has changed.
     pub fn apply(&mut self, transition: &Transition, at: u64) -> Result<(), IllegalTransition> {
         self.check_stage(transition)?;
-        self.state.apply(transition, at, self.policy.observes())?;
-        self.update_limits(transition);
+        self.apply_to_state(transition, at)?;
         if let Transition::Machine { node, event } = transition {
             self.apply_machine_event(*node, event);
         }
         if let Transition::TopologyRead(topology) = transition {
-            self.topology = (**topology).clone().into();
-            self.scheduling = None;
+            self.replace_topology((**topology).clone());
         }
         if let Transition::TopologyChanged(change) = transition {
             Arc::make_mut(&mut self.topology).apply_diff((**change).clone());
@@ -368,188 +239,76 @@ impl Job {
         Ok(())
     }
 
-    /// Takes the next effect.
-    pub fn poll(&mut self) -> Option<Effect> {
-        self.effects.pop_front()
+    /// Applies a transition to everything but the topology and the machines.
+    pub(crate) fn apply_to_state(
+        &mut self,
+        transition: &Transition,
+        at: u64,
+    ) -> Result<(), IllegalTransition> {
+        self.state.apply(transition, at, self.policy.observes())?;
+        self.update_limits(transition);
+        Ok(())
     }
 
-    /// Handles an event. `now` is in milliseconds since 1970.
-    pub fn handle(&mut self, event: JobEvent, now: u64) {
-        match event {
-            JobEvent::RunnerStarted { stop_after, same_run, retry } => {
-                self.record(Transition::RunnerStarted { stop_after, same_run }, now);
-                self.only_finishes = stop_after == Some(0) || self.state.stop_after == Some(0);
-                for node in retry {
-                    if self.phase(node) == Some(NodePhase::Failed) && self.is_in_stage(node) {
-                        self.record(Transition::Retried { node }, now);
-                    }
-                }
-                if let Some(issued) = &self.state.cancelled {
-                    let (by, kill) = (issued.by.clone(), issued.kills());
-                    self.stop(StopCause::Cancelled(by), now);
-                    if kill {
-                        self.kill_running();
-                    }
-                }
-                if core::mem::take(&mut self.stops_at_start) {
-                    self.stop(StopCause::Requested, now);
-                }
-                self.propose();
-                self.watch_out_nodes(now);
-            }
-            JobEvent::RoundObserved(round) => {
-                let round = round.with_fallback_views();
-                match self.reject_slow_round(&round) {
-                    Some(reason) => self.on_round_failed(reason, now),
-                    None => self.on_round(round, now),
-                }
-            }
-            JobEvent::RoundFailed(reason) => self.on_round_failed(reason, now),
-            JobEvent::Slept(ms) => {
-                let seconds = ms.div_ceil(1000);
-                let reason = format!(
-                    "this machine was suspended for {seconds} s; checking the cluster again"
-                );
-                self.on_round_failed(reason, now);
-            }
-            JobEvent::ActionStarting(node) => {
-                self.watched.remove(&node);
-            }
-            // A run that has timed out may still send this, but its node is no longer watched.
-            JobEvent::WaitHealthy(node) if self.phase(node) == Some(NodePhase::Running) => {
-                self.health_waiters.insert(node);
-                self.watched.entry(node).or_insert((now, None));
-            }
-            JobEvent::ReadmitRequested(node) if self.phase(node) == Some(NodePhase::Running) => {
-                self.awaiting_readmission.insert(node);
-                let is_down = self.state.down.contains(&node);
-                self.external_outages.note_readmission_request(node, is_down, now);
-            }
-            JobEvent::WaitHealthy(_) | JobEvent::ReadmitRequested(_) => {}
-            JobEvent::SafeToInterrupt(node) => self.external_outages.note_safe_to_interrupt(node),
-            JobEvent::ContinuedWithoutGuard(node) => {
-                self.awaiting_readmission.remove(&node);
-                self.readmitted_at.insert(node, now);
-            }
-            JobEvent::OtherActions(nodes) => self.on_other_actions(nodes, now),
-            JobEvent::ClaimRequested(node, replicas) => self.claims.request(node, replicas),
-            JobEvent::ClaimReleased(node, rest_ms) => {
-                self.claims.release(node, now.saturating_add(rest_ms))
-            }
-            JobEvent::Requeued(node) => self.requeue(node, now),
-            JobEvent::Fenced(node, by) => self.on_fenced(node, by, now),
-            JobEvent::Ended(node, outcome) => self.on_command_ended(node, outcome, now),
-            JobEvent::CassandraEnded { node, attempt, failure } => {
-                if self.state.nodes.get(&node).is_some_and(|run| run.attempt == attempt) {
-                    self.fail_confirmation(node, failure, now);
-                }
-            }
-            JobEvent::Lost(node) => {
-                self.watched.remove(&node);
-                self.record(Transition::GivenUp { node }, now);
-            }
-            JobEvent::TopologyRead(topology) => self.on_topology_read(*topology, now),
-            JobEvent::TopologyReadFailed(reason) => self.on_topology_read_failed(reason),
-            JobEvent::Proposed(answer) => self.on_proposal(answer, now),
-            JobEvent::Instructed(issued) => self.on_instruction(issued, now),
-            JobEvent::Lease(lease_state) => self.on_lease_state(lease_state, now),
-            JobEvent::Machine(node, event) => {
-                self.apply_machine_event(node, &event);
-                self.record(Transition::Machine { node, event }, now);
-            }
-            JobEvent::Tick => {}
+    pub(crate) fn replace_topology(&mut self, topology: Topology) {
+        self.topology = topology.into();
+        self.scheduling = None;
+    }
+
+    /// Calls `predict` with the job as it would be once these out nodes are confirmed.
+    pub(crate) fn assuming_confirmed<T>(
+        &mut self,
+        nodes: Vec<NodeId>,
+        now: u64,
+        predict: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let saved_state = self.state.clone();
+        for node in nodes {
+            // `Ended` is refused if the command has ended already.
+            let outcome = Outcome::Done(String::new());
+            let _ = self.state.apply(&Transition::Ended { node, outcome }, now, true);
+            let _ = self.state.apply(&Transition::Confirmed { node }, now, true);
         }
-        self.advance(now);
+        let prediction = predict(self);
+        self.state = saved_state;
+        prediction
     }
 
-    /// Returns the next time at which the job changes without any event.
-    pub fn next_deadline(&self) -> Option<u64> {
-        let timeouts = self.state.nodes.iter().filter_map(|(id, run)| self.deadline(*id, run));
-        let passes = |reason: &HoldReason| match reason.cleared_by() {
-            ClearedBy::Time(at) => at,
-            ClearedBy::ThisJob
-            | ClearedBy::Cluster
-            | ClearedBy::OtherJobs
-            | ClearedBy::Window
-            | ClearedBy::Operator
-            | ClearedBy::Never => None,
-        };
-        let others =
-            [self.window_state.next_change(), self.stage_gap.wakes_at, self.claims.next_deadline()];
-        timeouts
-            .chain(self.holds.values().filter_map(passes))
-            .chain(others.into_iter().flatten())
-            .min()
+    pub(crate) fn state(&self) -> &JobState {
+        &self.state
     }
 
-    fn phase(&self, node: NodeId) -> Option<NodePhase> {
+    pub(crate) fn targets(&self) -> &BTreeSet<NodeId> {
+        &self.targets
+    }
+
+    pub(crate) fn first_topology(&self) -> Option<&Topology> {
+        self.first_topology.as_deref()
+    }
+
+    pub(crate) fn schema_before(&self) -> &BTreeMap<String, usize> {
+        &self.schema_before
+    }
+
+    pub(crate) fn phase(&self, node: NodeId) -> Option<NodePhase> {
         self.state.nodes.get(&node).map(|run| run.phase)
     }
 
-    /// Applies a transition and queues it for the journal. Returns `true` if it was applied.
-    ///
-    /// An illegal transition is a bug in this state machine. It is neither applied nor journalled,
-    /// and the caller must not act on it.
-    fn record(&mut self, transition: Transition, now: u64) -> bool {
-        let applied = self.state.apply(&transition, now, self.policy.observes());
-        debug_assert_eq!(applied, Ok(()));
-        if applied.is_ok() {
-            self.monitor_request_is_current = false;
-            self.update_limits(&transition);
-            self.effects.push_back(Effect::Record(transition));
-        }
-        applied.is_ok()
+    pub(crate) fn is_waiting(&self, node: NodeId) -> bool {
+        self.state.nodes.get(&node).is_some_and(|run| run.phase == NodePhase::Waiting)
     }
 
-    /// Watches the nodes that an earlier run or stage left out. A running command reports by itself
-    /// when it waits.
-    fn watch_out_nodes(&mut self, now: u64) {
-        let waits = |run: &NodeRun| run.out && run.phase != NodePhase::Running && !run.stays_out;
-        let ids = self.state.nodes.iter().filter(|(_, run)| waits(run));
-        self.watched = ids.map(|(id, _)| (*id, (now, None))).collect();
-    }
-
-    fn out_nodes(&self) -> BTreeSet<NodeId> {
-        self.state.nodes.iter().filter(|(_, run)| run.out).map(|(id, _)| *id).collect()
-    }
-
-    fn advance(&mut self, now: u64) {
-        if self.state.end.is_some() {
-            return;
-        }
-        self.apply_liveness(now);
-        self.start_allowed(now);
-        while self.advance_stage(now) {
-            self.start_allowed(now);
-        }
-        self.grant_claims(now);
-        self.update_idle_state(now);
-        self.record_holds(now);
-        self.finish_if_done(now);
-    }
-
-    /// Starts the nodes that may start, after checking what could stop the job.
-    fn start_allowed(&mut self, now: u64) {
-        self.update_window_state(now);
-        self.apply_timeouts(now);
-        self.update_suspects(now);
-        self.recheck_affected_runs();
-        let allowed = self.allowed_failures();
-        if self.state.failed as usize > allowed {
-            let cause = StopCause::Failures { failed: self.state.failed, allowed: allowed as u32 };
-            self.stop(cause, now);
-        }
-        self.pause_between_groups(now);
-        self.stop_after_failed_change(now);
-        self.stop_without_replacement(now);
-        self.stop_before_needless_replacement(now);
-        self.stop_after_skipped_host(now);
-        self.start_admitted(now);
-        self.readmit_waiting_runs(now);
-        self.stop_if_change_is_refused(now);
-    }
-
-    fn count_in_phase(&self, phase: NodePhase) -> u32 {
+    pub(crate) fn count_in_phase(&self, phase: NodePhase) -> u32 {
         self.in_phase(phase).count() as u32
+    }
+
+    pub(crate) fn active_nodes(&self) -> impl Iterator<Item = NodeId> {
+        let active =
+            |run: &NodeRun| matches!(run.phase, NodePhase::Running | NodePhase::Confirming);
+        self.state.nodes.iter().filter(move |(_, run)| active(run)).map(|(id, _)| *id)
+    }
+
+    pub(crate) fn out_nodes(&self) -> BTreeSet<NodeId> {
+        self.state.nodes.iter().filter(|(_, run)| run.out).map(|(id, _)| *id).collect()
     }
 }

@@ -31,6 +31,7 @@ mod preflight_issues;
 mod ring_change;
 mod round;
 mod round_request;
+mod scheduler;
 mod second_view_rules;
 mod stage_selection;
 mod state;
@@ -58,7 +59,7 @@ pub use health_snapshot::{ClusterHealth, CqlPortState, NodeHealth};
 pub use hold_reason::{ClearedBy, HoldReason, ReplicaSetHold};
 pub use ids::{JobId, NodeKey};
 pub use instruction::{Instruction, IssuedInstruction, JobSetting};
-pub use job::{Effect, Job, JobError, JobEvent, MonitorRequest, NodeRun};
+pub use job::{Job, JobError, NodeRun};
 pub use lease_reservation::{BorrowRefusal, LeaseNeed, Reservation};
 pub use lease_state::{
     LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MissingLease, lease_nodes,
@@ -67,7 +68,7 @@ pub use lease_state::{
 pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};
 pub use out_cause::OutCause;
-pub use outcome::{Outcome, StopCause};
+pub use outcome::{FailureAdvice, Outcome, StopCause};
 pub use phase::{JobEnd, NodePhase};
 pub use policy::{FailureBudget, Guarantee, Impact, MaxOut, Policy, StagePolicy, Strategy};
 pub use preflight_facts::{
@@ -79,6 +80,7 @@ pub use quorate_contract::{ChangeKind, ClusterChange};
 pub use ring_change::{ChangeViolation, StageChange};
 pub use round::{RingView, Round, SchemaView, SubjectReport, SubjectState, pick_observers};
 pub use round_request::{RoundRequest, RoundWait};
+pub use scheduler::{Effect, JobEvent, MonitorRequest, Scheduler};
 pub use second_view_rules::{SecondView, second_observer};
 pub use stage_selection::StageRun;
 pub use strategy_proposal::{CheckedProposal, NodeGroup};

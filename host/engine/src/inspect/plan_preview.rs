@@ -107,7 +107,8 @@ async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPrev
     let one_pass = Policy { stages: Vec::new(), ..policy.clone() };
     let mut job =
         Job::new(topology.clone(), &created.targets, one_pass).map_err(EngineError::not_started)?;
-    let answer = strategy.propose(strategy_view(&created, &created.hosts, &mut job)).await;
+    let slack = job.slack();
+    let answer = strategy.propose(strategy_view(&created, &created.hosts, &job, &slack)).await;
     let proposal = answer.proposal.inspect_err(|_| {
         // There is no preview to carry these lines, so report them now.
         answer.lines.iter().for_each(|(_, text)| caller.report(&format!("strategy: {text}")));

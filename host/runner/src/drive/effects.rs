@@ -27,17 +27,17 @@ impl Driver {
         let mut batch = Batch { records: Vec::new(), starts: Vec::new(), decided_at: self.now() };
         let mut job_end = None;
         // Publish before any await: runs and the lease task work concurrently with this loop.
-        self.must_ask.send_replace(self.job.needs_readmission().clone());
-        self.admitted_down.send_replace(self.job.admitted_while_down().clone());
+        self.must_ask.send_replace(self.scheduler.needs_readmission().clone());
+        self.admitted_down.send_replace(self.scheduler.admitted_while_down().clone());
         self.publish_lease_need();
         self.check_other_jobs();
         // This precedes any start, so that a node about to go down stops being a reporter.
         if self.deps.cluster.cql().is_some()
-            && let Some(request) = self.job.monitor_request()
+            && let Some(request) = self.scheduler.monitor_request()
         {
             self.liveness_monitor.reconfigure(&request);
         }
-        while let Some(effect) = self.job.poll() {
+        while let Some(effect) = self.scheduler.poll() {
             if let Effect::Start { node, attempt } = effect {
                 batch.starts.push((node, attempt));
                 continue;
@@ -55,7 +55,7 @@ impl Driver {
                     self.apply_new_topology();
                 }
                 if let Transition::Machine { event: MachineEvent::Created(_), .. } = transition {
-                    self.locator.add_new_addresses(self.job.topology().clone());
+                    self.locator.add_new_addresses(self.scheduler.job().topology().clone());
                     self.restart_rounds();
                 }
                 if let Transition::Confirmed { node } = transition {
@@ -113,14 +113,14 @@ impl Driver {
     /// Resets all state of the previous stage before a new one starts on these nodes.
     async fn begin_stage(&mut self, nodes: &BTreeSet<NodeId>) {
         (self.round, self.readings) = (None, None);
-        self.repairs.progress().begin_stage(self.job.stage_topology().clone());
-        let all_ranges = self.job.stage().is_some_and(|stage| stage.planned.all_ranges);
+        self.repairs.progress().begin_stage(self.scheduler.job().stage_topology().clone());
+        let all_ranges = self.scheduler.job().stage().is_some_and(|stage| stage.planned.all_ranges);
         self.repairs.progress().set_all_ranges(all_ranges);
         for node in nodes {
             self.finish_previous_run(*node).await;
         }
         // A pending removal of an old fence would remove the new one too.
-        if self.job.policy().observes() && self.deps.lease_config.is_some() {
+        if self.scheduler.job().policy().observes() && self.deps.lease_config.is_some() {
             self.wait_for_cleanup().await;
         }
     }
@@ -128,7 +128,7 @@ impl Driver {
     /// Returns `true` if journalling a start took so long that the round which allowed it is too
     /// old.
     fn is_decision_stale(&self, decided_at: u64) -> bool {
-        let max_age_ms = node_runs::max_round_age_ms(self.job.policy());
+        let max_age_ms = node_runs::max_round_age_ms(self.scheduler.job().policy());
         max_age_ms.is_some_and(|max_age_ms| self.now().saturating_sub(decided_at) > max_age_ms)
     }
 
@@ -149,7 +149,7 @@ impl Driver {
     }
 
     fn publish_holds(&mut self) {
-        let holds: Vec<_> = self.job.holds().iter().map(|(id, r)| (*id, r.clone())).collect();
+        let holds: Vec<_> = self.scheduler.holds().iter().map(|(id, r)| (*id, r.clone())).collect();
         if holds != self.published_holds {
             self.published_holds.clone_from(&holds);
             // Nobody may be watching.
@@ -159,7 +159,7 @@ impl Driver {
 
     /// Updates node hosts, ranges and rounds for a new topology.
     fn apply_new_topology(&mut self) {
-        let topology = self.job.topology().clone();
+        let topology = self.scheduler.job().topology().clone();
         self.locator.update_topology(topology.clone());
         self.repairs.progress().set_topology(topology.clone());
         self.ranges = Arc::new(PrimaryRanges::new(topology));
@@ -168,7 +168,7 @@ impl Driver {
 
     /// Makes all further rounds use the job's present topology.
     fn restart_rounds(&mut self) {
-        let topology = self.job.topology().clone();
+        let topology = self.scheduler.job().topology().clone();
         let (cluster, locator) = (self.deps.cluster.clone(), self.locator.clone());
         let (clock, signs) = (self.deps.clock.clone(), self.liveness_monitor.state.clone());
         self.rounds = Arc::new(RoundRunner::new(cluster, topology, locator, clock, signs));

@@ -17,7 +17,8 @@ impl Driver {
     /// Starts the task that forwards instructions to the loop.
     pub(super) fn listen_for_instructions(&self) {
         let (control, messages) = (self.deps.control.clone(), self.messages.clone());
-        let (journal, mut last_id) = (self.journal.clone(), self.job.last_instruction_id());
+        let (journal, mut last_id) =
+            (self.journal.clone(), self.scheduler.job().last_instruction_id());
         let listener = async move {
             let mut last_warning = String::new();
             loop {
@@ -54,7 +55,10 @@ impl Driver {
 
     /// Returns `true` if the operator has already asked that no further node be started.
     pub(super) fn is_stop_requested(&self) -> bool {
-        matches!(self.job.stopping(), Some(StopCause::Requested | StopCause::Cancelled(_)))
+        matches!(
+            self.scheduler.job().stopping(),
+            Some(StopCause::Requested | StopCause::Cancelled(_))
+        )
     }
 
     /// Returns the stop instruction that a signal stands for.
@@ -89,7 +93,7 @@ impl Driver {
                 instruction: Instruction::Retry(node),
                 ..
             }) => {
-                let phase = self.job.nodes().get(node)?.phase;
+                let phase = self.scheduler.job().nodes().get(node)?.phase;
                 if !matches!(phase, NodePhase::Failed | NodePhase::Skipped) {
                     return None;
                 }

@@ -73,7 +73,7 @@ struct LeaseKeeper {
     clock: Arc<dyn Clock>,
     messages: UnboundedSender<DriverMessage>,
     votes: LeaseVotes,
-    /// See [`quorate_schedule::Job::lease_need`].
+    /// See [`quorate_schedule::Scheduler::lease_need`].
     need: watch::Receiver<LeaseNeed>,
     /// The nodes that store the lease.
     nodes: BTreeSet<NodeId>,
@@ -337,10 +337,15 @@ impl Driver {
     /// Starts the task that requests the lease, if the job needs one.
     pub(super) fn start_lease_task(&mut self) -> Option<LeaseTask> {
         self.publish_lease_need();
-        let config = self.deps.lease_config.as_mut().filter(|_| !self.job.has_stopped_cluster())?;
-        let was_preempted = matches!(self.job.stopping(), Some(StopCause::LeaseStolen(_)));
+        let config = self
+            .deps
+            .lease_config
+            .as_mut()
+            .filter(|_| !self.scheduler.job().has_stopped_cluster())?;
+        let was_preempted =
+            matches!(self.scheduler.job().stopping(), Some(StopCause::LeaseStolen(_)));
         config.lease.identity.run =
-            2 * self.job.run_number() + if was_preempted { PREEMPTED_BIT } else { 0 };
+            2 * self.scheduler.job().run_number() + if was_preempted { PREEMPTED_BIT } else { 0 };
         let config = config.clone();
         // A preempted job that no process runs needs no time to notice.
         let notices = config.lease.stolen_from().is_some();
@@ -368,10 +373,10 @@ impl Driver {
     }
 
     pub(super) fn publish_lease_need(&self) {
-        let need = self.job.lease_need();
+        let need = self.scheduler.lease_need();
         let has_changed =
             self.lease_need.send_if_modified(|known| std::mem::replace(known, need) != *known);
-        if has_changed && self.job.is_idle() {
+        if has_changed && self.scheduler.is_idle() {
             self.remove_fences_of_failed_nodes();
         }
     }
@@ -379,7 +384,7 @@ impl Driver {
     /// Lets other jobs start the failed nodes on which nothing of this job runs. A node that waits
     /// and is out has failed before.
     fn remove_fences_of_failed_nodes(&self) {
-        for (node, run) in self.job.nodes() {
+        for (node, run) in self.scheduler.job().nodes() {
             let has_failed = matches!(run.phase, NodePhase::Failed | NodePhase::Waiting);
             if has_failed && run.out && !self.may_still_run(*node) {
                 self.remove_fence(*node);
@@ -395,7 +400,7 @@ impl Driver {
         };
         lease_task.task.abort();
         self.remove_fences_of_failed_nodes();
-        let nodes = lease_nodes(self.job.topology());
+        let nodes = lease_nodes(self.scheduler.job().topology());
         let requests = lease_task.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
         for lease in requests {
             let targets = nodes.iter().map(|node| self.locator.target(*node)).collect();
@@ -412,10 +417,11 @@ impl Driver {
         let abandoned_jobs = abandoned_jobs.collect();
         // A new host gets its host id while it is fenced, and the fence must keep its name.
         let first = &self.definition.topology;
-        let is_new = first.new_hosts.contains(&node) && self.job.policy().change.is_some();
+        let is_new =
+            first.new_hosts.contains(&node) && self.scheduler.job().policy().change.is_some();
         let node = match is_new {
-            true => self.job.topology().node(node).address.to_string(),
-            false => fence_id(self.job.topology(), node),
+            true => self.scheduler.job().topology().node(node).address.to_string(),
+            false => fence_id(self.scheduler.job().topology(), node),
         };
         Some(Fence { shared_dir, node, identity, abandoned_jobs, is_first_action: true })
     }
@@ -424,8 +430,11 @@ impl Driver {
     /// last. They would keep the next job waiting.
     pub(super) fn remove_leftover_fences(&self) {
         let is_recent = |at: u64| self.now().saturating_sub(at) < FENCE_LIFETIME_MS;
-        for (node, run) in self.job.nodes() {
-            if self.job.end().is_none() && !run.out && run.confirmed_at.is_some_and(is_recent) {
+        for (node, run) in self.scheduler.job().nodes() {
+            if self.scheduler.job().end().is_none()
+                && !run.out
+                && run.confirmed_at.is_some_and(is_recent)
+            {
                 self.remove_fence(*node);
             }
         }

@@ -48,7 +48,7 @@ impl Driver {
     /// Aborts a run, and terminates whatever its command still runs on the node.
     pub(super) fn kill_run(&mut self, node: NodeId) {
         let run = self.abort_run(node);
-        let attempt = self.job.nodes()[&node].attempt;
+        let attempt = self.scheduler.job().nodes()[&node].attempt;
         let facts = self.locator.facts()[node.index()].clone();
         let (calls, messages) = (self.node_calls(node, attempt, &facts), self.messages.clone());
         self.runs.spawn(async move {
@@ -62,7 +62,7 @@ impl Driver {
                 Ok(state) => format!("its command was killed before it finished{state}"),
                 Err(error) => format!("cannot kill its command: {error}"),
             };
-            let outcome = Outcome::Failed { code: "killed".into(), message };
+            let outcome = Outcome::failed("killed", message);
             let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
         });
     }
@@ -70,17 +70,22 @@ impl Driver {
     /// Returns the values for a component that starts on a node now.
     fn run_start(&self, node: NodeId, attempt: u32, now_ms: u64) -> RunStart {
         let mut node_facts = self.locator.facts()[node.index()].clone();
-        let is_member = !self.job.topology().gone.contains(&node);
-        if let Some(status) = self.job.not_up().get(&node).filter(|_| is_member) {
+        let is_member = !self.scheduler.job().topology().gone.contains(&node);
+        if let Some(status) = self.scheduler.job().not_up().get(&node).filter(|_| is_member) {
             node_facts.state = NodeState(status.map_or("??".into(), |status| status.to_string()));
-        } else if self.job.policy().observes() && is_member {
+        } else if self.scheduler.job().policy().observes() && is_member {
             // The topology may have been read while an earlier stage had the node down.
             node_facts.state = NodeState("UN".into());
         }
-        let stage = self.job.stage().map(|it| format!("/{}", it.planned.name)).unwrap_or_default();
+        let stage = self
+            .scheduler
+            .job()
+            .stage()
+            .map(|it| format!("/{}", it.planned.name))
+            .unwrap_or_default();
         let seed =
             random_seed(&format!("{}{stage}", self.definition.job), &node_facts.key, attempt);
-        let settings = Some(RunSettings { timeout_ms: self.job.policy().timeout_ms });
+        let settings = Some(RunSettings { timeout_ms: self.scheduler.job().policy().timeout_ms });
         RunStart { stubs_version: STUBS_VERSION, seed, now_ms, node: node_facts, settings }
     }
 
@@ -102,17 +107,17 @@ impl Driver {
         if let Some(Ok(replicas)) =
             history.held_claim().map(|claim| calls.claims.register_claim(claim))
         {
-            self.job.restore_claim(node, &replicas);
+            self.scheduler.restore_claim(node, &replicas);
         }
         self.run_component(node, attempt, start, Replay::from_history(calls, history));
     }
 
     fn run_component(&mut self, node: NodeId, attempt: u32, start: RunStart, calls: Replay) {
         let RunStart { stubs_version: _, seed, now_ms, node: facts, settings } = start;
-        let timeout_ms =
-            settings.map_or(self.job.policy().timeout_ms, |settings| settings.timeout_ms);
+        let timeout_ms = settings
+            .map_or(self.scheduler.job().policy().timeout_ms, |settings| settings.timeout_ms);
         let outputs = calls.outputs();
-        let (target_index, target_count) = self.job.place_in_stage(node);
+        let (target_index, target_count) = self.scheduler.job().place_in_stage(node);
         let input = RunInput {
             seed,
             now_ms,
@@ -125,7 +130,7 @@ impl Driver {
                 cluster: self.definition.topology.cluster.to_string(),
                 arguments: self.definition.command.arguments.clone(),
                 timeout_ms,
-                left_out: self.job.left_out_of_stage(),
+                left_out: self.scheduler.job().left_out_of_stage(),
                 new_hosts: new_host_keys(&self.definition.topology, &self.definition.hosts),
                 target_index,
                 target_count,
@@ -134,9 +139,9 @@ impl Driver {
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());
         // A job with status polls has logged in during its preflight, and a replay is urgent.
-        let waits_for_login = !self.job.policy().observes() && !calls.is_replaying();
+        let waits_for_login = !self.scheduler.job().policy().observes() && !calls.is_replaying();
         let monitor = StreamMonitor::for_run(
-            &self.job,
+            self.scheduler.job(),
             node,
             &self.deps.cluster,
             &self.locator,
@@ -172,8 +177,9 @@ impl Driver {
     /// Returns the guard that closes a node's connection after its run. Returns `None` if a poll,
     /// the lease or a later stage may still need the node.
     fn connection_release(&self, node: NodeId) -> Option<Arc<ConnectionRelease>> {
-        let policy = self.job.policy();
-        if policy.observes() || policy.needs_lease() || self.job.next_stage().is_some() {
+        let policy = self.scheduler.job().policy();
+        if policy.observes() || policy.needs_lease() || self.scheduler.job().next_stage().is_some()
+        {
             return None;
         }
         let (transport, locator) = (self.deps.transport.clone(), self.locator.clone());
@@ -189,20 +195,29 @@ impl Driver {
     /// take it down at any time. The node stays out until its command runs again, which first
     /// terminates that action.
     pub(super) fn keep_out(&mut self, node: NodeId) {
-        if self.job.nodes().get(&node).is_some_and(|run| run.out) {
-            self.job.handle(JobEvent::Lost(node), self.now());
+        if self.scheduler.job().nodes().get(&node).is_some_and(|run| run.out) {
+            self.scheduler.handle(JobEvent::Lost(node), self.now());
         }
     }
 
     pub(super) fn stage_nodes(&self) -> StageNodes {
-        let nodes = self.job.nodes().iter().filter(|(id, _)| self.job.is_in_stage(**id));
+        let nodes = self
+            .scheduler
+            .job()
+            .nodes()
+            .iter()
+            .filter(|(id, _)| self.scheduler.job().is_in_stage(**id));
         nodes
             .map(|(id, run)| (*id, matches!(run.phase, NodePhase::Waiting | NodePhase::Running)))
             .collect()
     }
 
     fn stage_name(&self) -> String {
-        self.job.stage().map_or(&self.definition.command.stage, |stage| &stage.planned.name).clone()
+        self.scheduler
+            .job()
+            .stage()
+            .map_or(&self.definition.command.stage, |stage| &stage.planned.name)
+            .clone()
     }
 
     /// Builds the handler of a run's host calls.
@@ -214,21 +229,23 @@ impl Driver {
             ExecutionSite::Local { .. } => Some(facts.clone()),
         };
         let unsettled = self.unsettled.entry(node).or_default().clone();
-        if self.readings.is_none() && self.job.stage().is_some_and(|stage| stage.planned.claims) {
+        if self.readings.is_none()
+            && self.scheduler.job().stage().is_some_and(|stage| stage.planned.claims)
+        {
             let (cluster, clock) = (self.deps.cluster.clone(), self.deps.clock.clone());
             let is_outdated = self.repairs.is_ring_outdated.clone();
             let readings = ClaimReadings::new(cluster, self.locator.clone(), clock, is_outdated);
             // An earlier stage with an impact may have changed the states.
-            let stages = &self.job.policy().stages;
+            let stages = &self.scheduler.job().policy().stages;
             let is_current = |_: &u64| stages.iter().all(|stage| stage.impact == Impact::None);
             self.topology_read_at.filter(is_current).inspect(|at| readings.use_topology(*at));
             self.readings = Some(Arc::new(readings));
         }
-        let policy = self.job.policy();
+        let policy = self.scheduler.job().policy();
         let state = RunState::new(
             self.suspend_count.load(Ordering::Relaxed),
             policy.timeout_ms.map(|limit| self.now().saturating_add(limit)),
-            self.job.retried_after(node),
+            self.scheduler.job().retried_after(node),
         );
         let access = NodeAccess {
             node,
@@ -255,7 +272,7 @@ impl Driver {
             excludes_other_changes: policy.excludes_other_changes(),
             exempts_down_nodes: policy.exempts_down_nodes(),
             max_round_age_ms: max_round_age_ms(policy),
-            windows: match self.job.replaces_stopped_node() {
+            windows: match self.scheduler.job().replaces_stopped_node() {
                 true => Default::default(),
                 false => policy.windows.clone(),
             },
@@ -273,7 +290,7 @@ impl Driver {
             fence: self.fence(node).filter(|_| policy.observes()),
             variables: self.deps.variables.get(&node).cloned().unwrap_or_default(),
             local_facts,
-            cluster_name: self.job.topology().cluster.to_string(),
+            cluster_name: self.scheduler.job().topology().cluster.to_string(),
         };
         let resources = JobResources {
             journal: self.journal.clone(),
@@ -322,7 +339,7 @@ fn lost_outcome(outcome: Outcome) -> Outcome {
     let (Outcome::Done(summary) | Outcome::Skipped(summary)) = outcome else { return outcome };
     let message =
         format!("the result of a remote command is unknown; the plugin reported: {summary}");
-    Outcome::Failed { code: "lost".into(), message }
+    Outcome::failed("lost", message)
 }
 
 /// Returns the seed of a run's randomness, which is the same in every replay.

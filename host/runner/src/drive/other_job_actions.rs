@@ -188,16 +188,20 @@ impl Driver {
 
     /// Begins a check if one is due. A job that needs no lease checks whenever its window opens.
     pub(super) fn check_other_jobs(&mut self) {
-        if self.job.is_idle() {
+        if self.scheduler.is_idle() {
             (self.other_job_checks.held_until, self.other_job_checks.is_current) = (0, false);
             return;
         }
         let lacks_lease = self.deps.lease_config.is_some() && self.other_job_checks.held_until == 0;
-        if self.other_job_checks.is_current || lacks_lease || !self.job.policy().is_guarded() {
+        if self.other_job_checks.is_current
+            || lacks_lease
+            || !self.scheduler.job().policy().is_guarded()
+        {
             return;
         }
         let Some(fences) = self.other_job_checks.fences.clone() else { return };
-        let (number, nodes) = (self.other_job_checks.number + 1, self.job.check_other_actions());
+        let (number, nodes) =
+            (self.other_job_checks.number + 1, self.scheduler.check_other_actions());
         let connected = if nodes.len() > MAX_PARALLEL { &self.definition.targets } else { &nodes };
         let check = OtherJobCheck {
             number,
@@ -209,7 +213,7 @@ impl Driver {
             connected: connected.clone(),
         };
         let mut task = JoinSet::new();
-        task.spawn(check.run(nodes, self.job.nodes_with_other_actions().clone()));
+        task.spawn(check.run(nodes, self.scheduler.nodes_with_other_actions().clone()));
         (
             self.other_job_checks.is_current,
             self.other_job_checks.number,

@@ -20,7 +20,7 @@ pub(super) type ProcessWatches = BTreeMap<NodeId, (Expectation, JoinSet<()>)>;
 impl Driver {
     /// Creates a watch. `after_stop` applies if the stage may stop or start Cassandra.
     pub(super) fn process_watch(&self, node: NodeId, after_stop: Expectation) -> ProcessWatch {
-        let policy = self.job.policy();
+        let policy = self.scheduler.job().policy();
         let stays_up = policy.impact == Impact::Load && policy.change.is_none();
         let expectation = if stays_up { Expectation::Running } else { after_stop };
         let runs_on_node = self.definition.execution_site == ExecutionSite::Node;
@@ -34,23 +34,23 @@ impl Driver {
             departs: departure.is_some_and(|change| !change.has_coordinator()),
             needs_clients: policy.all_gates().any(|gate| gate == Gate::Serving),
         };
-        let started_at = self.job.nodes().get(&node).and_then(|run| run.started_at);
+        let started_at = self.scheduler.job().nodes().get(&node).and_then(|run| run.started_at);
         let started_at = started_at.unwrap_or_else(|| self.now());
         ProcessWatch::new(probe, self.journal.clone(), expectation, started_at)
     }
 
     /// Starts and ends the watches, so that they match the job's state.
     pub(super) fn update_process_watches(&mut self) {
-        let expectation = match self.job.cancelled() {
+        let expectation = match self.scheduler.job().cancelled() {
             Some(_) => Expectation::Running,
             None => Expectation::StartsLater,
         };
-        let nodes = self.job.nodes();
+        let nodes = self.scheduler.job().nodes();
         let confirming =
             |node: &NodeId| nodes.get(node).filter(|run| run.phase == NodePhase::Confirming);
         self.process_watches
             .retain(|node, (expected, _)| *expected == expectation && confirming(node).is_some());
-        for node in self.job.watched() {
+        for node in self.scheduler.watched() {
             let Some(run) = confirming(&node) else { continue };
             let may_be_down = run.gate.as_ref().is_some_and(GateFailure::may_be_down);
             let may_be_closed = run.gate == Some(GateFailure::NotServing);
@@ -62,7 +62,7 @@ impl Driver {
             task.spawn(async move {
                 let (code, cause) = watch.until_failed(!watch.departs()).await;
                 let message = format!("after the command, {cause}");
-                let failure = Outcome::Failed { code: code.into(), message };
+                let failure = Outcome::failed(code, message);
                 let event = JobEvent::CassandraEnded { node, attempt, failure };
                 // The loop may be gone after a detach.
                 let _ = messages.send(DriverMessage::Event(event));

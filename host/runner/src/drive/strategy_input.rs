@@ -3,15 +3,15 @@ use quorate_contract::{NodeState, Proposal, StrategyNode, StrategyView};
 use quorate_journal::{JobDefinition, NodeHost};
 use quorate_ring::NodeId;
 use quorate_schedule::{Job, NodeGroup, NodePhase};
+use std::collections::BTreeMap;
 
-/// Returns the view of a job that a strategy's component gets.
+/// Returns the view of a job that a strategy's component gets. For `slack`, see [`Job::slack`].
 pub fn strategy_view(
     definition: &JobDefinition,
     hosts: &[NodeHost],
-    job: &mut Job,
+    job: &Job,
+    slack: &BTreeMap<NodeId, u32>,
 ) -> StrategyView {
-    let slack = job.slack();
-    let job = &*job;
     let state = |id: NodeId| match job.not_up().get(&id) {
         Some(Some(status)) => status.to_string(),
         Some(None) => "??".into(),

@@ -26,7 +26,7 @@ impl Driver {
 
     pub(super) fn read_topology(&self, nodes: &[NodeId]) {
         let (cluster, journal) = (self.deps.cluster.clone(), self.journal.clone());
-        let given = self.job.policy().guarantee.replications.clone();
+        let given = self.scheduler.job().policy().guarantee.replications.clone();
         let (locator, nodes) = (self.locator.clone(), nodes.to_vec());
         // A separate task turns a panic into an error. Dropping the set aborts the task.
         let mut read = JoinSet::new();
@@ -47,7 +47,9 @@ impl Driver {
     }
 
     pub(super) fn request_proposal(&mut self) {
-        let view = strategy_view(&self.definition, &self.locator.targets(), &mut self.job);
+        let slack = self.scheduler.slack();
+        let view =
+            strategy_view(&self.definition, &self.locator.targets(), self.scheduler.job(), &slack);
         let (strategy, journal) = (self.deps.strategy.clone(), self.journal.clone());
         self.spawn_background(async move {
             let answer = match strategy {

@@ -47,9 +47,9 @@ pub(crate) struct DriverLink {
     pub(crate) notes: UnboundedSender<DriverMessage>,
     /// Changes when a node comes under suspicion. Never marked as seen.
     pub(crate) suspects: watch::Receiver<Vec<NodeId>>,
-    /// See [`quorate_schedule::Job::needs_readmission`].
+    /// See [`quorate_schedule::Scheduler::needs_readmission`].
     pub(crate) must_ask: watch::Receiver<BTreeSet<NodeId>>,
-    /// See [`quorate_schedule::Job::admitted_while_down`].
+    /// See [`quorate_schedule::Scheduler::admitted_while_down`].
     pub(crate) admitted_down: watch::Receiver<BTreeSet<NodeId>>,
     /// The number of times that this machine has been suspended.
     pub(crate) slept: Arc<AtomicU32>,

@@ -23,7 +23,7 @@ impl Job {
     }
 
     /// Returns the first node of a new cluster, between its stage and the first read of its ring.
-    pub(super) fn unread_first_node(&self) -> Option<NodeId> {
+    pub(crate) fn unread_first_node(&self) -> Option<NodeId> {
         let index = self.policy.cluster_stage_index(ClusterChange::Create)?;
         self.policy.first_node().filter(|_| index < self.state.stages.len() && !self.has_ring())
     }

@@ -17,7 +17,7 @@ impl Job {
         &self.machines
     }
 
-    pub(super) fn apply_machine_event(&mut self, node: NodeId, event: &MachineEvent) {
+    pub(crate) fn apply_machine_event(&mut self, node: NodeId, event: &MachineEvent) {
         match event {
             MachineEvent::Created(machine) | MachineEvent::Found(machine) => {
                 let machine = machine.clone();

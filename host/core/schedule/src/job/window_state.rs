@@ -14,15 +14,7 @@ pub(super) struct WindowState {
     /// Why no node starts, while they are closed.
     closed: Option<HoldReason>,
     /// When they were seen to open, in the job's time: no earlier round allows a start.
-    pub(super) opened_at: u64,
-}
-
-impl WindowState {
-    /// When they open or close next, in the job's time.
-    pub(super) fn next_change(&self) -> Option<u64> {
-        let changes = !self.valid_during.is_empty() && self.valid_during.end != u64::MAX;
-        changes.then(|| self.valid_during.end.saturating_add_signed(-self.wall_offset_ms))
-    }
+    opened_at: u64,
 }
 
 impl Job {
@@ -33,7 +25,7 @@ impl Job {
     }
 
     /// Updates the window state. Must run before every decision.
-    pub(super) fn update_window_state(&mut self, now: u64) {
+    pub(crate) fn update_window_state(&mut self, now: u64) {
         let (state, windows) = (&mut self.window_state, &self.policy.windows);
         let wall = now.saturating_add_signed(state.wall_offset_ms);
         if state.valid_during.contains(&wall) {
@@ -50,17 +42,29 @@ impl Job {
 
     /// Returns the hold of closed windows. A node that the job has stopped for its replacement does
     /// not stay down until the next window.
-    pub(super) fn window_hold(&self) -> Option<HoldReason> {
+    pub(crate) fn window_hold(&self) -> Option<HoldReason> {
         self.window_state.closed.clone().filter(|_| !self.awaits_replacement())
+    }
+
+    /// Returns the reason why starts are suspended: the operator's pause, or closed windows.
+    pub(crate) fn suspension_hold(&self) -> Option<HoldReason> {
+        let paused = self.state.paused.as_ref().map(|it| HoldReason::Paused(it.by.clone()));
+        paused.or_else(|| self.window_hold())
+    }
+
+    /// Returns when the windows open or close next, in the job's time.
+    pub(crate) fn next_window_change(&self) -> Option<u64> {
+        let state = &self.window_state;
+        let changes = !state.valid_during.is_empty() && state.valid_during.end != u64::MAX;
+        changes.then(|| state.valid_during.end.saturating_add_signed(-state.wall_offset_ms))
+    }
+
+    pub(crate) fn window_opened_at(&self) -> u64 {
+        self.window_state.opened_at
     }
 
     pub(super) fn replace_windows(&mut self, windows: Windows) {
         self.policy.windows = windows;
         self.window_state.valid_during = Range::default();
-    }
-
-    /// Whether nodes wait for a window, and none opens any more.
-    pub(super) fn has_no_window_left(&self) -> bool {
-        self.holds.values().any(|reason| *reason == HoldReason::Window(None))
     }
 }

@@ -70,7 +70,7 @@ fn ring_of_six_repairs_two_segments_at_once() {
 #[test]
 fn replicas_rest_between_claims() {
     let mut world = running();
-    world.job.restore_claim(NodeId(0), &[NodeId(0), NodeId(1)].into());
+    world.scheduler.restore_claim(NodeId(0), &[NodeId(0), NodeId(1)].into());
     claim(&mut world, 1, &[1, 2]);
     world.handle(JobEvent::ClaimReleased(NodeId(0), 9_000));
     let released = world.now;
@@ -99,7 +99,7 @@ fn no_claim_while_paused_or_without_lease() {
     world.instruct(Instruction::Pause);
     claim(&mut world, 0, &[0]);
     assert!(granted(&mut world).is_empty());
-    assert_eq!(world.job.explain(world.now)[&NodeId(0)].kind(), "paused");
+    assert_eq!(world.job().clone().explain(world.now)[&NodeId(0)].kind(), "paused");
     world.instruct(Instruction::Resume);
     assert_eq!(granted(&mut world), [0]);
     world.handle(JobEvent::Lease(LeaseState::Missing(MissingLease::Requesting)));
@@ -132,7 +132,7 @@ fn limited_takeover_grants_no_claim() {
 fn stop_before_the_run_starts_no_node() {
     let stages = json!([{"name": "all", "impact": "none", "strategy": "all"}]);
     let mut world = World::new(meshed_cluster("dc1 r1 12"), with_stages(Policy::default(), stages));
-    world.job.stop_at_start();
+    world.scheduler.stop_at_start();
     world.begin(None);
     assert_eq!(world.advance(60_000), Some(JobEnd::Stopped { left: 12 }));
     assert!(world.starts.is_empty());

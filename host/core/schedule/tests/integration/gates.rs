@@ -74,7 +74,7 @@ fn new_process_is_waived_for_skipped_node() {
         NodeBehaviour { new_process: false, outcome, ..NodeBehaviour::default() },
     );
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Skipped);
+    assert_eq!(world.job().nodes()[&NodeId(0)].phase, NodePhase::Skipped);
 }
 
 #[test]
@@ -152,14 +152,14 @@ fn missing_node_holds_job_until_timeout() {
     patient.set_behaviour(0, never.clone());
     assert_eq!(patient.run(HOUR), None);
     assert_eq!(patient.start_order(), [0]);
-    let gate = patient.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-    assert_eq!(gate.text(patient.job.topology()), "10.0.0.1 shows it as DN");
+    let gate = patient.job().nodes()[&NodeId(0)].gate.clone().unwrap();
+    assert_eq!(gate.text(patient.job().topology()), "10.0.0.1 shows it as DN");
 
     let policy = Policy { timeout_ms: Some(600_000), ..Policy::default() };
     let mut timed = World::new(racked_cluster("dc1 r1 1, dc1 r2 1"), policy);
     timed.set_behaviour(0, never);
     assert_eq!(timed.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 1 }));
-    let run = &timed.job.nodes()[&NodeId(0)];
+    let run = &timed.job().nodes()[&NodeId(0)];
     assert!(run.out && run.stays_out);
     assert_eq!(timed.now - timed.started_at(0).unwrap(), 600_000);
 }
@@ -173,7 +173,7 @@ fn slow_command_is_cancelled() {
     assert!(world.running.is_empty(), "it was cancelled");
     // Its end comes too late to count.
     world.handle(JobEvent::Ended(NodeId(0), Outcome::Done("late".into())));
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Failed);
+    assert_eq!(world.job().nodes()[&NodeId(0)].phase, NodePhase::Failed);
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn waiting_command_records_failing_gate() {
     world.down.insert(NodeId(0));
     world.handle(JobEvent::WaitHealthy(NodeId(0)));
     world.advance(30_000);
-    let gate = world.job.nodes()[&NodeId(0)].gate.clone();
+    let gate = world.job().nodes()[&NodeId(0)].gate.clone();
     assert!(matches!(gate, Some(GateFailure::NotUp { .. })), "{gate:?}");
 }
 
@@ -316,13 +316,13 @@ fn a_failed_command_may_leave_the_old_process() {
     let max_failures = FailureBudget::Nodes(9);
     let policy = Policy { gates, max_failures, ..Policy::default() };
     let mut world = World::new(meshed_cluster("dc1 r1 2"), policy);
-    let outcome = Outcome::Failed { code: "stop".into(), message: "not stopped".into() };
+    let outcome = Outcome::failed("stop", "not stopped");
     world.set_behaviour(
         0,
         NodeBehaviour { new_process: false, outcome, ..NodeBehaviour::default() },
     );
     world.run(HOUR);
-    let run = &world.job.nodes()[&NodeId(0)];
+    let run = &world.job().nodes()[&NodeId(0)];
     assert_eq!((run.phase, run.out), (NodePhase::Failed, false));
 }
 
@@ -357,7 +357,7 @@ fn timed_out_run_cannot_confirm_node() {
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 1 }));
     world.handle(JobEvent::WaitHealthy(NodeId(0)));
     world.advance(60_000);
-    assert!(world.confirmed_at(0).is_none() && world.job.nodes()[&NodeId(0)].out);
+    assert!(world.confirmed_at(0).is_none() && world.job().nodes()[&NodeId(0)].out);
 }
 
 #[test]
@@ -375,7 +375,7 @@ fn late_answer_keeps_stable_time() {
     let mut world = two_nodes();
     world.begin(None);
     world.advance(4_000);
-    assert!(world.job.nodes()[&NodeId(0)].healthy_at.is_some());
+    assert!(world.job().nodes()[&NodeId(0)].healthy_at.is_some());
     let slow = Round {
         schema_error: None,
         measured: BTreeMap::new(),
@@ -389,7 +389,7 @@ fn late_answer_keeps_stable_time() {
                 .iter()
                 .map(|(id, s)| (NodeId(*id), NodeStatus::from_letters(s).unwrap()))
                 .collect(),
-            shape: world.job.topology().shape.clone(),
+            shape: world.job().topology().shape.clone(),
         }],
         subjects: vec![SubjectReport {
             node: NodeId(0),
@@ -400,5 +400,5 @@ fn late_answer_keeps_stable_time() {
         schema: None,
     };
     world.handle(JobEvent::RoundObserved(slow));
-    assert!(world.job.nodes()[&NodeId(0)].healthy_at.is_some());
+    assert!(world.job().nodes()[&NodeId(0)].healthy_at.is_some());
 }

@@ -136,7 +136,7 @@ fn load_impact_is_guarded_like_down() {
 fn out_node_stays_out_in_next_run() {
     // Everybody shows it as UN, and it serves nobody.
     let mut world = World::new(meshed_cluster("dc1 r1 3"), quorum());
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(
         0,
         NodeBehaviour { outcome, serves_after_ms: u64::MAX, ..NodeBehaviour::default() },
@@ -145,7 +145,7 @@ fn out_node_stays_out_in_next_run() {
     world.begin(None);
     assert_eq!(world.advance(60_000), None);
     assert_eq!(world.start_order(), [0]);
-    let text = world.job.holds()[&NodeId(1)].text(world.job.topology());
+    let text = world.scheduler.holds()[&NodeId(1)].text(world.job().topology());
     assert!(
         text.ends_with(
             "keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 failed and is not verified healthy"

@@ -124,7 +124,7 @@ fn times(world: &World) -> WaitTimes {
     let policy = Policy::default();
     let mut counts = NaiveGuard::new(&world.cluster, &policy);
     let mut times = WaitTimes::default();
-    let mut waiting: BTreeSet<NodeId> = world.job.topology().ids().collect();
+    let mut waiting: BTreeSet<NodeId> = world.job().topology().ids().collect();
     let mut ended = BTreeMap::new();
     // Since when a node that was held isn't any more.
     let mut free: BTreeMap<NodeId, u64> = BTreeMap::new();

@@ -4,7 +4,7 @@ use crate::world::{NodeBehaviour, World, meshed_cluster, racked_cluster};
 use quorate_ring::NodeId;
 use quorate_schedule::{
     Effect, FailureBudget, HoldReason, Instruction, IssuedInstruction, Job, JobEnd, JobEvent,
-    JobSetting, NodeGroup, NodePhase, Outcome, Policy, StopCause, Strategy, Transition,
+    JobSetting, NodeGroup, NodePhase, Outcome, Policy, Scheduler, StopCause, Strategy, Transition,
 };
 
 const HOUR: u64 = 3_600_000;
@@ -28,7 +28,7 @@ fn running() -> (World, NodeId) {
 /// A job that has begun, whose node 0 fails.
 fn failing() -> World {
     let mut world = World::new(racked_cluster("dc1 r1 4, dc1 r2 4, dc1 r3 4"), Policy::default());
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(0, NodeBehaviour { outcome, ..NodeBehaviour::default() });
     // Others of its rack run beside it, for longer.
     (1..4).for_each(|node| {
@@ -40,21 +40,21 @@ fn failing() -> World {
 
 /// A failure stops the job, while others run.
 fn until_stopped(world: &mut World) {
-    while world.job.stopping().is_none() {
+    while world.job().stopping().is_none() {
         assert_eq!(world.advance(100), None);
     }
 }
 
 /// Asserts that a fold over the records gives the same state as the job.
 fn assert_journal_matches(world: &World) {
-    let targets = world.job.nodes().keys().copied().collect();
+    let targets = world.job().nodes().keys().copied().collect();
     let mut fold = Job::new(world.topology(), &targets, Policy::default()).unwrap();
     world.record.iter().for_each(|(at, transition)| fold.apply(transition, *at).unwrap());
-    assert_eq!(fold.nodes(), world.job.nodes());
-    assert_eq!(fold.policy(), world.job.policy());
-    assert_eq!(fold.stopping(), world.job.stopping());
-    assert_eq!((fold.paused(), fold.cancelled()), (world.job.paused(), world.job.cancelled()));
-    assert_eq!(fold.last_instruction_id(), world.job.last_instruction_id());
+    assert_eq!(fold.nodes(), world.job().nodes());
+    assert_eq!(fold.policy(), world.job().policy());
+    assert_eq!(fold.stopping(), world.job().stopping());
+    assert_eq!((fold.paused(), fold.cancelled()), (world.job().paused(), world.job().cancelled()));
+    assert_eq!(fold.last_instruction_id(), world.job().last_instruction_id());
 }
 
 /// Why the newest instruction was refused, if it was.
@@ -71,10 +71,13 @@ fn paused_job_starts_and_ends_nothing() {
     let (mut world, node) = running();
     world.instruct(Instruction::Pause);
     assert_eq!(world.advance(HOUR), None, "it stays");
-    assert_eq!(world.job.nodes()[&node].phase, NodePhase::Done, "what ran was confirmed");
+    assert_eq!(world.job().nodes()[&node].phase, NodePhase::Done, "what ran was confirmed");
     assert_eq!(world.starts.len(), 1);
     let paused = HoldReason::Paused("anna@bastion".into());
-    assert!(world.job.holds().len() == 3 && world.job.holds().values().all(|held| *held == paused));
+    assert!(
+        world.scheduler.holds().len() == 3
+            && world.scheduler.holds().values().all(|held| *held == paused)
+    );
     let rounds = world.rounds;
     world.advance(HOUR);
     assert_eq!(world.rounds, rounds, "nobody is asked meanwhile");
@@ -102,9 +105,9 @@ fn cancel_finishes_running_nodes_and_starts_none() {
     let (mut world, node) = running();
     world.instruct(Instruction::Cancel { kill: false });
     assert_eq!(world.advance(HOUR), Some(JobEnd::Stopped { left: 3 }));
-    assert_eq!(world.job.nodes()[&node].phase, NodePhase::Done);
+    assert_eq!(world.job().nodes()[&node].phase, NodePhase::Done);
     assert_eq!(world.run(HOUR), Some(JobEnd::Stopped { left: 3 }), "taken up again");
-    assert_eq!(world.job.stopping(), Some(&StopCause::Cancelled("anna@bastion".into())));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Cancelled("anna@bastion".into())));
     assert_eq!(world.starts.len(), 1);
     assert_journal_matches(&world);
     world.instruct(Instruction::Reopen);
@@ -118,24 +121,26 @@ fn cancel_kill_ends_commands_also_after_recovery() {
     world.instruct(Instruction::Stop);
     world.instruct(Instruction::Cancel { kill: true });
     assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 3 }));
-    assert_eq!(world.job.nodes()[&node].phase, NodePhase::Failed);
-    assert_eq!(world.job.stopping(), Some(&StopCause::Cancelled("anna@bastion".into())));
+    assert_eq!(world.job().nodes()[&node].phase, NodePhase::Failed);
+    assert_eq!(world.job().stopping(), Some(&StopCause::Cancelled("anna@bastion".into())));
     assert_journal_matches(&world);
 
     let (mut world, node) = running();
     let by = || "anna@bastion".to_owned();
     let instruction = Instruction::Cancel { kill: true };
-    let records = world.job.apply_offline_instruction(
+    let mut job = world.job().clone();
+    let records = job.apply_offline_instruction(
         IssuedInstruction { id: 1, at: 0, by: by(), instruction },
         world.now,
     );
     assert_eq!(records.len(), 2, "{records:?}");
-    assert!(world.job.poll().is_none() && world.job.nodes()[&node].phase == NodePhase::Running);
-    world.job.handle(
+    assert_eq!(job.nodes()[&node].phase, NodePhase::Running);
+    world.scheduler = Scheduler::new(job);
+    world.scheduler.handle(
         JobEvent::RunnerStarted { stop_after: None, same_run: false, retry: [].into() },
         world.now,
     );
-    let killed = std::iter::from_fn(|| world.job.poll()).any(|it| it == Effect::Kill(node));
+    let killed = std::iter::from_fn(|| world.scheduler.poll()).any(|it| it == Effect::Kill(node));
     assert!(killed);
 }
 
@@ -162,7 +167,7 @@ fn raising_max_failures_continues_stopped_job() {
     let mut world = failing();
     until_stopped(&mut world);
     world.instruct(Instruction::Set(JobSetting::MaxFailures(FailureBudget::Nodes(1))));
-    assert_eq!(world.job.stopping(), None);
+    assert_eq!(world.job().stopping(), None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }));
 }
 
@@ -174,7 +179,7 @@ fn retry_reruns_node_and_clears_failure() {
     until_stopped(&mut world);
     world.set_behaviour(0, NodeBehaviour::default());
     world.instruct(Instruction::Retry(NodeId(0)));
-    assert_eq!(world.job.stopping(), None);
+    assert_eq!(world.job().stopping(), None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     let fold = world.record.iter().filter(|(_, t)| matches!(t, Transition::Retried { .. }));
     assert_eq!(fold.count(), 1);
@@ -183,15 +188,15 @@ fn retry_reruns_node_and_clears_failure() {
 #[test]
 fn skipped_node_runs_only_after_retry() {
     let (mut world, first) = running();
-    let last = *world.job.nodes().keys().rfind(|id| **id != first).unwrap();
+    let last = *world.job().nodes().keys().rfind(|id| **id != first).unwrap();
     world.instruct(Instruction::Skip(last));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
-    let run = &world.job.nodes()[&last];
+    let run = &world.job().nodes()[&last];
     assert_eq!((run.phase, run.attempt), (NodePhase::Skipped, 0));
     assert_journal_matches(&world);
     world.instruct(Instruction::Retry(last));
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
-    assert_eq!(world.job.nodes()[&last].phase, NodePhase::Done);
+    assert_eq!(world.job().nodes()[&last].phase, NodePhase::Done);
     world.instruct(Instruction::Skip(last));
     assert_eq!(last_refusal(&world).unwrap(), "it is done");
     world.instruct(Instruction::Skip(NodeId(9)));
@@ -208,7 +213,7 @@ fn skipped_running_node_stays_out() {
     world.instruct(Instruction::Skip(node));
     // Its neighbours can't go beside it.
     assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 3 }));
-    let run = &world.job.nodes()[&node];
+    let run = &world.job().nodes()[&node];
     assert!(run.phase == NodePhase::Failed && run.out && run.stays_out);
     assert_eq!(world.starts.len(), 1);
     assert_journal_matches(&world);
@@ -228,21 +233,21 @@ fn requested_stop_outlasts_failures() {
 #[test]
 fn skipped_failed_node_is_released_once_back() {
     let mut world = World::new(meshed_cluster("dc1 r1 4"), Policy::default());
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(
         0,
         NodeBehaviour { outcome, up_after_ms: 600_000, ..NodeBehaviour::default() },
     );
     world.instruct(Instruction::Set(JobSetting::MaxFailures(FailureBudget::Nodes(1))));
     world.begin(None);
-    while world.job.nodes()[&NodeId(0)].phase != NodePhase::Failed {
+    while world.job().nodes()[&NodeId(0)].phase != NodePhase::Failed {
         world.advance(100);
     }
     world.instruct(Instruction::Pause);
     world.instruct(Instruction::Retry(NodeId(0)));
     world.instruct(Instruction::Skip(NodeId(0)));
     world.advance(HOUR);
-    assert!(!world.job.nodes()[&NodeId(0)].out, "it is back");
+    assert!(!world.job().nodes()[&NodeId(0)].out, "it is back");
     world.instruct(Instruction::Resume);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     assert_journal_matches(&world);
@@ -284,10 +289,10 @@ fn handed_over_run_keeps_its_limits() {
 #[test]
 fn node_down_before_handover_is_not_first() {
     let (mut world, node) = running();
-    let dead = world.job.in_phase(NodePhase::Waiting).last().unwrap();
+    let dead = world.job().in_phase(NodePhase::Waiting).last().unwrap();
     world.running.insert(node, world.now + HOUR);
     world.down.insert(dead);
-    while !world.job.down().contains(&dead) {
+    while !world.job().down().contains(&dead) {
         world.advance(100);
     }
     world.handle(JobEvent::RunnerStarted { stop_after: None, same_run: true, retry: [].into() });
@@ -296,7 +301,7 @@ fn node_down_before_handover_is_not_first() {
         world.advance(100);
     }
     let first = |held: &&HoldReason| matches!(held, HoldReason::DownFirst(_));
-    assert_eq!(world.job.holds().values().find(first), None);
+    assert_eq!(world.scheduler.holds().values().find(first), None);
 }
 
 /// An instruction issued while no process ran the job.
@@ -306,40 +311,42 @@ fn offline_instruction(instruction: Instruction) -> IssuedInstruction {
 
 #[test]
 fn offline_stop_is_refused() {
-    let (mut world, _) = running();
-    let records =
-        world.job.apply_offline_instruction(offline_instruction(Instruction::Stop), world.now);
+    let (world, _) = running();
+    let mut job = world.job().clone();
+    let records = job.apply_offline_instruction(offline_instruction(Instruction::Stop), world.now);
     let [Transition::Instructed { refused: Some(why), .. }] = &records[..] else {
         panic!("{records:?}")
     };
     assert_eq!(why, "the run that it was meant to stop has already ended");
-    assert_eq!((world.job.last_instruction_id(), world.job.stopping()), (1, None));
+    assert_eq!((job.last_instruction_id(), job.stopping()), (1, None));
 }
 
 #[test]
 fn offline_job_finishes_when_nothing_is_left() {
-    let (mut world, node) = running();
-    assert_eq!(world.job.finish_offline(world.now), [], "a node runs, others wait");
-    world.job.apply_offline_instruction(
+    let (world, node) = running();
+    let mut job = world.job().clone();
+    assert_eq!(job.finish_offline(world.now), [], "a node runs, others wait");
+    job.apply_offline_instruction(
         offline_instruction(Instruction::Cancel { kill: false }),
         world.now,
     );
-    assert_eq!(world.job.finish_offline(world.now), [], "a node runs");
-    world.job.apply_offline_instruction(offline_instruction(Instruction::Skip(node)), world.now);
+    assert_eq!(job.finish_offline(world.now), [], "a node runs");
+    job.apply_offline_instruction(offline_instruction(Instruction::Skip(node)), world.now);
     let end = JobEnd::Failed { failed: 1, left: 3 };
     let finished = [Transition::Finished { end: end.clone() }];
-    assert_eq!(world.job.finish_offline(world.now), finished);
-    assert_eq!(world.job.end(), Some(&end));
-    assert_eq!(world.job.finish_offline(world.now), [], "it has ended");
+    assert_eq!(job.finish_offline(world.now), finished);
+    assert_eq!(job.end(), Some(&end));
+    assert_eq!(job.finish_offline(world.now), [], "it has ended");
 
-    let mut world = self::world();
+    let world = self::world();
+    let mut job = world.job().clone();
     for node in 0..4 {
-        assert_eq!(world.job.finish_offline(world.now), [], "{node} nodes are skipped");
-        world.job.apply_offline_instruction(
+        assert_eq!(job.finish_offline(world.now), [], "{node} nodes are skipped");
+        job.apply_offline_instruction(
             offline_instruction(Instruction::Skip(NodeId(node))),
             world.now,
         );
     }
     let finished = [Transition::Finished { end: JobEnd::Completed }];
-    assert_eq!(world.job.finish_offline(world.now), finished);
+    assert_eq!(job.finish_offline(world.now), finished);
 }

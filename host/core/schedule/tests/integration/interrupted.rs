@@ -6,7 +6,7 @@ use quorate_fixtures::ClusterFixture;
 use quorate_ring::NodeId;
 use quorate_schedule::{
     FailureBudget, HoldReason, Instruction, Job, JobEnd, JobEvent, LeaseState, MaxOut,
-    MissingLease, NodePhase, Outcome, Policy, StopCause, Strategy, Transition,
+    MissingLease, NodePhase, Outcome, Policy, Scheduler, StopCause, Strategy, Transition,
 };
 
 const HOUR: u64 = 3_600_000;
@@ -26,18 +26,26 @@ fn recovered_with_clock_set_back(racks: &str, policy: Policy, set_back: u64) -> 
 fn interrupt_and_recover(mut world: World, policy: Policy, set_back: u64) -> World {
     world.set_behaviour(0, NodeBehaviour { duration_ms: u64::MAX / 2, ..NodeBehaviour::default() });
     assert_eq!(world.run(60_000), None);
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Running);
-    let targets = world.job.nodes().keys().copied().collect();
-    let mut job = Job::new(world.job.topology().clone(), &targets, policy).unwrap();
+    assert_eq!(world.job().nodes()[&NodeId(0)].phase, NodePhase::Running);
+    let targets = world.job().nodes().keys().copied().collect();
+    let mut job = Job::new(world.job().topology().clone(), &targets, policy).unwrap();
     let then = |at: &u64| at + set_back;
     world.record.iter().for_each(|(at, transition)| job.apply(transition, then(at)).unwrap());
-    world.job = job;
+    world.scheduler = Scheduler::new(job);
     // The command was interrupted between two actions, and the node still serves.
     world.running.clear();
     world.now += HOUR;
     world.begin(None);
-    world.job.handle(JobEvent::ReadmitRequested(NodeId(0)), world.now);
+    world.scheduler.handle(JobEvent::ReadmitRequested(NodeId(0)), world.now);
     world
+}
+
+/// Makes a job that was just recovered find these transitions in its journal too.
+fn recover_with(world: &mut World, transitions: &[Transition]) {
+    let mut job = world.job().clone();
+    transitions.iter().for_each(|transition| job.apply(transition, world.now).unwrap());
+    world.scheduler = Scheduler::new(job);
+    world.scheduler.handle(JobEvent::ReadmitRequested(NodeId(0)), world.now);
 }
 
 const RACKS: &str = "dc1 r1 1, dc1 r2 1, dc1 r3 1";
@@ -62,7 +70,7 @@ fn readmits_when_only_other_node_was_down() {
     let mut world = World::new(cluster.status(1, "DN"), policy.clone());
     world.down.insert(NodeId(1));
     let mut world = interrupt_and_recover(world, policy, 0);
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Skipped);
+    assert_eq!(world.job().nodes()[&NodeId(1)].phase, NodePhase::Skipped);
     world.down.clear();
     world.advance(60_000);
     assert_eq!(world.continued.len(), 1);
@@ -103,7 +111,7 @@ fn readmission_waits_for_newly_down_neighbour() {
     world.down.insert(NodeId(2));
     world.advance(60_000);
     assert_eq!(world.continued, []);
-    let reason = world.job.holds().get(&NodeId(0));
+    let reason = world.scheduler.holds().get(&NodeId(0));
     assert!(matches!(reason, Some(HoldReason::ReplicaSet(_))), "{reason:?}");
     world.down.clear();
     world.advance(60_000);
@@ -139,7 +147,7 @@ fn clock_set_back_extends_no_timeout() {
     world.advance(60_000);
     assert_eq!(world.continued.len(), 1);
     world.advance(600_000);
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Failed);
+    assert_eq!(world.job().nodes()[&NodeId(0)].phase, NodePhase::Failed);
 }
 
 #[test]
@@ -164,7 +172,7 @@ fn readmits_while_job_is_stopping() {
     world.instruct(Instruction::Stop);
     world.advance(10_000);
     assert_eq!(world.continued.len(), 1);
-    assert_eq!(world.job.stopping(), Some(&StopCause::Requested));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Requested));
 }
 
 #[test]
@@ -172,8 +180,8 @@ fn serving_neighbours_are_readmitted_in_turn() {
     let mut world = recovered(RACKS, quorum());
     // It was down when it was started beside the other.
     let started = Transition::Started { node: NodeId(1), attempt: 1, generation: None };
-    world.job.apply(&started, world.now).unwrap();
-    world.job.handle(JobEvent::ReadmitRequested(NodeId(1)), world.now);
+    recover_with(&mut world, &[started]);
+    world.scheduler.handle(JobEvent::ReadmitRequested(NodeId(1)), world.now);
     world.advance(60_000);
     assert_eq!(world.continued.len(), 1, "{:?}", world.continued);
 }
@@ -186,20 +194,19 @@ fn lost_neighbour_runs_before_readmission() {
     for policy in [policy, one, one_at_a_time] {
         let mut world = recovered(RACKS, policy);
         let (lost, now) = (NodeId(1), world.now);
-        let outcome = Outcome::Failed { code: "lost".into(), message: String::new() };
-        for transition in [
+        let outcome = Outcome::failed("lost", "");
+        let transitions = [
             Transition::Started { node: lost, attempt: 1, generation: None },
             Transition::Ended { node: lost, outcome },
             Transition::Retried { node: lost },
-        ] {
-            world.job.apply(&transition, now).unwrap();
-        }
-        world.job.handle(JobEvent::Lost(lost), now);
+        ];
+        recover_with(&mut world, &transitions);
+        world.scheduler.handle(JobEvent::Lost(lost), now);
         let before = world.starts.len();
         world.advance(HOUR);
         let started = world.starts.get(before).map(|(_, node)| *node);
-        assert_eq!(started, Some(lost), "{:?}", world.job.holds());
-        let back = world.job.nodes()[&lost].confirmed_at.unwrap();
+        assert_eq!(started, Some(lost), "{:?}", world.scheduler.holds());
+        let back = world.job().nodes()[&lost].confirmed_at.unwrap();
         assert!(world.continued[0].0 >= back, "{:?}", world.continued);
     }
 }
@@ -212,7 +219,7 @@ fn serving_node_needs_lease_for_readmission() {
     world.handle(JobEvent::Lease(LeaseState::Missing(MissingLease::Requesting)));
     world.advance(10_000);
     assert!(world.continued.is_empty());
-    assert!(matches!(world.job.holds()[&NodeId(0)], HoldReason::NoLease(_)));
+    assert!(matches!(world.scheduler.holds()[&NodeId(0)], HoldReason::NoLease(_)));
     let until = world.now + HOUR;
     world.handle(JobEvent::Lease(LeaseState::Held { queried_at: world.now, until }));
     world.advance(10_000);

@@ -21,7 +21,7 @@ fn with_monitor(mut world: World) -> World {
 fn healthy(policy: Policy) -> World {
     let mut world = with_monitor(World::new(meshed_cluster("dc1 r1 3"), policy));
     world.begin(None);
-    while world.job.nodes()[&FIRST].healthy_at.is_none() {
+    while world.job().nodes()[&FIRST].healthy_at.is_none() {
         world.advance(100);
     }
     world
@@ -32,7 +32,7 @@ fn gated(gate: &str) -> Policy {
 }
 
 fn hold_text(world: &World, node: NodeId) -> String {
-    world.job.holds()[&node].text(world.job.topology())
+    world.scheduler.holds()[&node].text(world.job().topology())
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn monitor_confirms_node_after_one_round() {
     let mut world = healthy(gated("new-process"));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     for node in 0..2 {
-        let healthy_at = world.job.nodes()[&NodeId(node)].healthy_at.unwrap();
+        let healthy_at = world.job().nodes()[&NodeId(node)].healthy_at.unwrap();
         assert_eq!(world.started_at(node + 1), Some(healthy_at + 5_000));
     }
     assert_eq!(world.rounds, 4);
@@ -66,7 +66,7 @@ fn closed_connection_holds_neighbours_during_gossip_lag() {
     world.advance(59_000);
     assert_eq!(world.start_order(), [0]);
     assert!(hold_text(&world, SECOND).ends_with("lost its CQL connection"));
-    assert_eq!(world.job.holds()[&THIRD], HoldReason::Suspected(Suspicion::Closed));
+    assert_eq!(world.scheduler.holds()[&THIRD], HoldReason::Suspected(Suspicion::Closed));
     world.advance(5_000);
     assert_eq!(world.start_order(), [0, 1]);
 }
@@ -90,9 +90,9 @@ fn node_dying_within_stable_time_is_not_confirmed() {
     world.closed.insert(FIRST);
     world.handle(JobEvent::Tick);
     let suspected = Some(GateFailure::Suspected(Suspicion::Closed));
-    assert_eq!(world.job.nodes()[&FIRST].gate, suspected);
+    assert_eq!(world.job().nodes()[&FIRST].gate, suspected);
     world.advance(30_000);
-    assert_eq!((&world.job.nodes()[&FIRST].gate, world.start_order()), (&suspected, vec![0]));
+    assert_eq!((&world.job().nodes()[&FIRST].gate, world.start_order()), (&suspected, vec![0]));
 }
 
 #[test]
@@ -154,7 +154,10 @@ fn large_cluster_limits_reporters_and_connections() {
     let mut world = with_monitor(World::new(cluster, policy));
     world.run(500);
     let MonitorRequest { connections, reporters, .. } = world.monitor.unwrap();
-    assert!(reporters.is_subset(&world.job.begin_round(world.now).observers.into_iter().collect()));
+    assert!(
+        reporters
+            .is_subset(&world.scheduler.begin_round(world.now).observers.into_iter().collect())
+    );
     assert!(
         reporters.len() == 3 && (200..=204).contains(&connections.len()),
         "{}",
@@ -168,7 +171,10 @@ fn rising_gauge_keeps_node_out() {
     for value in [Ok(20), Err("no answer".into())] {
         world.gauges.insert((FIRST, Gauge::Compactions), value);
         world.advance(60_000);
-        assert_eq!(world.job.nodes()[&FIRST].gate.as_ref().unwrap().kind(), "pending-compactions");
+        assert_eq!(
+            world.job().nodes()[&FIRST].gate.as_ref().unwrap().kind(),
+            "pending-compactions"
+        );
     }
     world.gauges.insert((FIRST, Gauge::Compactions), Ok(19));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -184,8 +190,8 @@ fn only_neighbours_work_holds_a_start() {
         world.run(HOUR);
         assert_eq!(world.start_order(), [3, 4, 5]);
         assert!(hold_text(&world, FIRST).contains(name));
-        assert_eq!(world.job.clone().begin_round(world.now).gauges, [(THIRD, gauge)].into());
-        assert_eq!(world.job.explain(world.now)[&SECOND].kind(), "busy");
+        assert_eq!(world.scheduler.clone().begin_round(world.now).gauges, [(THIRD, gauge)].into());
+        assert_eq!(world.job().clone().explain(world.now)[&SECOND].kind(), "busy");
         world.gauges.clear();
         assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     }

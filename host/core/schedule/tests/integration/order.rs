@@ -101,7 +101,7 @@ fn stop_after_leaves_the_rest_for_the_next_run() {
     world.begin(Some(3));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Stopped { left: 1 }));
     assert_eq!(world.starts.len(), 3);
-    assert_eq!(world.job.stopping(), Some(&StopCause::StopAfter(3)));
+    assert_eq!(world.job().stopping(), Some(&StopCause::StopAfter(3)));
     world.begin(None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.start_order(), [0, 1, 2, 3]);
@@ -110,11 +110,11 @@ fn stop_after_leaves_the_rest_for_the_next_run() {
 #[test]
 fn the_first_failure_ends_new_starts() {
     let mut world = World::new(meshed_cluster("dc1 r1 4"), policy());
-    let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(1, NodeBehaviour { outcome: failed, ..NodeBehaviour::default() });
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 2 }));
     assert_eq!(world.start_order(), [0, 1]);
-    assert_eq!(world.job.stopping(), Some(&StopCause::Failures { failed: 1, allowed: 0 }));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Failures { failed: 1, allowed: 0 }));
     // What wasn't started can go on; the old failure doesn't count against it.
     world.begin(None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }));
@@ -127,7 +127,7 @@ fn failures_within_the_budget_let_the_rest_run() {
         meshed_cluster("dc1 r1 4"),
         Policy { max_failures: FailureBudget::Percent(100), ..policy() },
     );
-    let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("exit", "exit status 1");
     for node in [0, 2] {
         world.set_behaviour(
             node,
@@ -136,7 +136,7 @@ fn failures_within_the_budget_let_the_rest_run() {
     }
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 2, left: 0 }));
     assert_eq!(world.max_out_seen, 1, "a failed node is out until its gates hold");
-    let run = &world.job.nodes()[&NodeId(0)];
+    let run = &world.job().nodes()[&NodeId(0)];
     assert_eq!((run.phase, run.out), (NodePhase::Failed, false));
 }
 
@@ -147,14 +147,14 @@ fn missing_failed_node_holds_its_neighbours() {
         racked_cluster("dc1 r1 2, dc1 r2 1, dc1 r3 1"),
         Policy { max_failures: budget, ..policy() },
     );
-    let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(
         0,
         NodeBehaviour { outcome: failed, up_after_ms: u64::MAX, ..NodeBehaviour::default() },
     );
     assert_eq!(world.run(HOUR), None);
     assert_eq!(world.start_order(), [0, 1], "its rack neighbour shares nothing with it");
-    let text = world.job.holds()[&NodeId(2)].text(world.job.topology());
+    let text = world.scheduler.holds()[&NodeId(2)].text(world.job().topology());
     assert!(
         text.ends_with(
             "keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 failed and is not verified healthy"
@@ -185,8 +185,8 @@ fn down_node_holds_only_its_neighbours() {
     world.down.insert(NodeId(1));
     assert_eq!(world.run(HOUR), None);
     assert_eq!(world.start_order(), [2, 3]);
-    let reason = world.job.holds()[&NodeId(0)].clone();
-    let text = reason.text(world.job.topology());
+    let reason = world.scheduler.holds()[&NodeId(0)].clone();
+    let text = reason.text(world.job().topology());
     assert!(text.ends_with("no unavailable replica in dc1; 10.0.0.1 is down"), "{text}");
     // It comes back by itself: the job goes on.
     world.down.clear();
@@ -200,8 +200,8 @@ fn ignore_down_nodes_skips_down_targets() {
     world.down.insert(NodeId(1));
     assert_eq!(world.run(HOUR), None);
     assert_eq!(world.start_order(), [2, 3]);
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Skipped);
-    let text = world.job.holds()[&NodeId(0)].text(world.job.topology());
+    assert_eq!(world.job().nodes()[&NodeId(1)].phase, NodePhase::Skipped);
+    let text = world.scheduler.holds()[&NodeId(0)].text(world.job().topology());
     assert!(text.ends_with("10.0.0.1 is down"), "{text}");
 }
 
@@ -221,7 +221,7 @@ fn down_nodes_are_skipped_without_rounds() {
     let mut world = World::new(meshed_cluster("dc1 r1 3").status(1, "DN"), policy);
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.start_order(), [0, 2]);
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Skipped);
+    assert_eq!(world.job().nodes()[&NodeId(1)].phase, NodePhase::Skipped);
     // A later run has the map of the first, in which it is down for ever.
     world.instruct(Instruction::Retry(NodeId(1)));
     world.begin(None);
@@ -234,10 +234,10 @@ fn retry_overrides_down_status_in_topology() {
     let policy = Policy { ignore_down_nodes: true, impact: Impact::None, ..policy() };
     let mut world = World::new(meshed_cluster("dc1 r1 3").status(1, "DN"), policy);
     assert_eq!(world.run(500), None);
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Skipped);
+    assert_eq!(world.job().nodes()[&NodeId(1)].phase, NodePhase::Skipped);
     world.instruct(Instruction::Retry(NodeId(1)));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Done);
+    assert_eq!(world.job().nodes()[&NodeId(1)].phase, NodePhase::Done);
 }
 
 #[test]
@@ -266,7 +266,7 @@ fn nothing_starts_on_an_unobserved_cluster() {
     assert_eq!(world.run(HOUR), None);
     assert!(world.starts.is_empty());
     assert!(world.rounds > 100, "it keeps looking");
-    let reason = world.job.holds()[&NodeId(0)].text(world.job.topology());
+    let reason = world.scheduler.holds()[&NodeId(0)].text(world.job().topology());
     assert_eq!(reason, "cannot poll the cluster: nobody answers");
     world.rounds_fail = false;
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -300,7 +300,7 @@ fn unsettled_target_holds_its_data_center() {
         world.forced_statuses.insert(NodeId(2), NodeStatus::from_letters(letters).unwrap());
         assert_eq!(world.run(HOUR), None);
         assert!(world.starts.is_empty(), "{letters}: {:?}", world.start_order());
-        let reason = world.job.holds()[&NodeId(2)].text(world.job.topology());
+        let reason = world.scheduler.holds()[&NodeId(2)].text(world.job().topology());
         assert_eq!(reason, format!("a polled node shows it as {letters}"));
     }
 }
@@ -346,13 +346,13 @@ fn job_stops_when_stuck_on_missing_nodes() {
     let policy =
         Policy { max_failures: FailureBudget::Nodes(9), timeout_ms: Some(60_000), ..policy() };
     let mut world = World::new(racked_cluster("dc1 r1 2, dc1 r2 1, dc1 r3 1"), policy);
-    let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(
         0,
         NodeBehaviour { outcome: failed, up_after_ms: u64::MAX, ..NodeBehaviour::default() },
     );
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 2 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::Stuck));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Stuck));
     // It is repaired by hand: the next run of the job sees that and goes on.
     world.set_behaviour(0, NodeBehaviour::default());
     world.begin(None);
@@ -396,7 +396,7 @@ fn unreadable_generation_holds_only_its_node() {
     world.advance(300_000);
     assert_eq!(world.start_order(), [1, 2]);
     assert!(world.rounds < 400, "{} rounds: it looks with pauses", world.rounds);
-    let reason = world.job.holds()[&NodeId(0)].text(world.job.topology());
+    let reason = world.scheduler.holds()[&NodeId(0)].text(world.job().topology());
     assert_eq!(reason, "cannot read its nodetool info: no answer");
     world.unreadable.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -424,10 +424,13 @@ fn target_going_down_holds_only_its_neighbours() {
     world.advance(HOUR);
     let order = world.start_order();
     assert!([0, 1, 2].iter().all(|node| order.contains(node)), "dc1 goes on: {order:?}");
-    let text = world.job.holds()[&NodeId(4)].text(world.job.topology());
+    let text = world.scheduler.holds()[&NodeId(4)].text(world.job().topology());
     assert!(text.contains("10.0.0.5 "), "{text}");
     // What explains it from the records alone says the same.
-    assert_eq!(world.job.clone().explain(world.now)[&NodeId(4)].text(world.job.topology()), text);
+    assert_eq!(
+        world.job().clone().explain(world.now)[&NodeId(4)].text(world.job().topology()),
+        text
+    );
     world.set_behaviour(5, NodeBehaviour::default());
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }

@@ -35,7 +35,7 @@ fn dead_neighbour_holds_runs_until_it_is_back() {
     world.advance(1_000);
     assert_eq!(world.advance(10 * MINUTE), None);
     assert_eq!(world.held, [NodeId(0), NodeId(1)].into());
-    assert!(matches!(world.job.holds()[&NodeId(0)], HoldReason::ReplicaSet(_)));
+    assert!(matches!(world.scheduler.holds()[&NodeId(0)], HoldReason::ReplicaSet(_)));
     world.down.clear();
     assert_eq!(world.advance(MINUTE), Some(JobEnd::Completed));
 }
@@ -64,7 +64,7 @@ fn rounds_from_before_a_node_came_back_do_not_count() {
         world.set_behaviour(0, NodeBehaviour { duration_ms, ..NodeBehaviour::default() });
         world.down.extend([0, 4].map(NodeId));
         world.run(MINUTE + delay);
-        assert_eq!(*world.job.admitted_while_down(), [NodeId(0)].into());
+        assert_eq!(*world.scheduler.admitted_while_down(), [NodeId(0)].into());
         world.running.remove(&NodeId(0));
         world.handle(JobEvent::ReadmitRequested(NodeId(0)));
         world.show_down_for_one_round(NodeId(0));
@@ -83,10 +83,10 @@ fn both_nodes_out() -> World {
     world.run(5 * MINUTE);
     world.cluster = world.cluster.clone().keyspace("late", "dc1=2");
     world.handle(JobEvent::TopologyRead(world.topology().into()));
-    assert!(world.job.needs_readmission().contains(&NodeId(0)));
+    assert!(world.scheduler.needs_readmission().contains(&NodeId(0)));
     world.down.insert(NodeId(0));
     world.advance(MINUTE);
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Confirming);
+    assert_eq!(world.job().nodes()[&NodeId(1)].phase, NodePhase::Confirming);
     world
 }
 
@@ -99,7 +99,7 @@ fn blocked_run_that_is_down_is_not_the_only_observer() {
         }
         world.handle(JobEvent::ReadmitRequested(NodeId(0)));
         world.advance(MINUTE);
-        assert_eq!(world.continued.len(), 1, "{is_other_skipped}: {:?}", world.job.holds());
+        assert_eq!(world.continued.len(), 1, "{is_other_skipped}: {:?}", world.scheduler.holds());
     }
 }
 
@@ -112,7 +112,7 @@ fn job_stops_when_a_returned_node_has_only_a_skipped_neighbour() {
     world.handle(JobEvent::SafeToInterrupt(NodeId(0)));
     world.advance(MINUTE);
     assert_eq!(world.continued, []);
-    assert_eq!(world.job.stopping(), Some(&StopCause::Stuck));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Stuck));
 }
 
 #[test]
@@ -123,12 +123,12 @@ fn old_rounds_do_not_exempt_a_run_from_asking() {
     world.set_behaviour(1, NodeBehaviour { up_after_ms: MINUTE, ..NodeBehaviour::default() });
     world.down.insert(NodeId(0));
     world.advance(5 * MINUTE);
-    assert!(world.confirmed_at(1).is_some() && world.job.needs_readmission().is_empty());
+    assert!(world.confirmed_at(1).is_some() && world.scheduler.needs_readmission().is_empty());
     world.down = [NodeId(4)].into();
     world.rounds_fail = true;
     world.advance(1_000);
     world.advance(MINUTE);
-    assert_eq!(*world.job.needs_readmission(), [NodeId(0)].into());
+    assert_eq!(*world.scheduler.needs_readmission(), [NodeId(0)].into());
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn one_wrong_round_does_not_cancel_the_need_to_ask() {
     world.advance(1_000);
     world.handle(JobEvent::ReadmitRequested(NodeId(0)));
     world.show_down_for_one_round(NodeId(0));
-    assert_eq!(*world.job.needs_readmission(), [NodeId(0)].into());
+    assert_eq!(*world.scheduler.needs_readmission(), [NodeId(0)].into());
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn conflicting_runs(mut world: World) -> World {
     world.run(5_000);
     add_keyspace_with_four_replicas(&mut world);
     world.advance(MINUTE);
-    assert_eq!(*world.job.needs_readmission(), [0, 1].map(NodeId).into());
+    assert_eq!(*world.scheduler.needs_readmission(), [0, 1].map(NodeId).into());
     world
 }
 
@@ -223,11 +223,11 @@ fn blocked_run_does_not_hide_a_second_change_from_another() {
     world.handle(JobEvent::ReadmitRequested(NodeId(0)));
     world.advance(MINUTE);
     let [(_, readmitted)] = world.continued[..] else { panic!("{:?}", world.continued) };
-    assert!(!world.job.needs_readmission().contains(&readmitted));
+    assert!(!world.scheduler.needs_readmission().contains(&readmitted));
     world.cluster = world.cluster.clone().keyspace("later", "simple 3");
     world.cluster.schema_version.push('y');
     world.advance(MINUTE);
-    assert!(world.job.needs_readmission().contains(&readmitted));
+    assert!(world.scheduler.needs_readmission().contains(&readmitted));
 }
 
 #[test]
@@ -236,7 +236,12 @@ fn dead_target_starts_before_the_run_that_it_holds() {
         let mut world = preparing(RACKS, &[0, 2, 4], strategy);
         world.down.insert(NodeId(4));
         world.advance(1_000);
-        assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed), "{:?}", world.job.holds());
+        assert_eq!(
+            world.advance(10 * MINUTE),
+            Some(JobEnd::Completed),
+            "{:?}",
+            world.scheduler.holds()
+        );
         assert_eq!(world.start_order(), [0, 4, 2]);
         assert!(world.continued[0].0 >= world.confirmed_at(4).unwrap());
     }
@@ -251,8 +256,8 @@ fn job_stops_when_a_given_up_node_blocks_a_run() {
     assert_eq!(world.advance(10 * MINUTE), None, "node 4 may still come back");
     world.instruct(Instruction::Skip(NodeId(4)));
     assert_eq!(world.advance(MINUTE), Some(JobEnd::Failed { failed: 1, left: 2 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::Stuck));
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Running);
+    assert_eq!(world.job().stopping(), Some(&StopCause::Stuck));
+    assert_eq!(world.job().nodes()[&NodeId(0)].phase, NodePhase::Running);
     // Node 4 is repaired by hand, and the next run of the job continues node 0.
     world.set_behaviour(4, NodeBehaviour::default());
     assert_eq!(world.run(10 * MINUTE), Some(JobEnd::Failed { failed: 1, left: 0 }));
@@ -263,13 +268,13 @@ fn job_stops_when_a_given_up_node_blocks_a_run() {
 fn action_of_another_job_holds_its_node_and_neighbours() {
     let mut world =
         World::with_targets(racked_cluster(RACKS), [0, 4].map(NodeId).into(), Policy::default());
-    assert_eq!(world.job.check_other_actions().len(), 6);
+    assert_eq!(world.scheduler.check_other_actions().len(), 6);
     world.run(MINUTE);
     assert_eq!(world.starts, [], "the check is under way");
     world.occupy([NodeId(4)].into());
     world.advance(MINUTE);
     assert_eq!(world.starts, []);
-    assert_eq!(world.job.holds()[&NodeId(4)], HoldReason::Suspected(Suspicion::OtherJob));
+    assert_eq!(world.scheduler.holds()[&NodeId(4)], HoldReason::Suspected(Suspicion::OtherJob));
     // Its last step stops the node, which no round has shown yet.
     world.down.insert(NodeId(5));
     world.occupy(BTreeSet::new());
@@ -284,9 +289,9 @@ fn run_with_down_node_withdraws_readmission_request() {
     world.down.insert(NodeId(4));
     world.advance(1_000);
     world.advance(MINUTE);
-    assert!(world.job.holds().contains_key(&NodeId(0)));
+    assert!(world.scheduler.holds().contains_key(&NodeId(0)));
     world.handle(JobEvent::ContinuedWithoutGuard(NodeId(0)));
-    assert!(world.job.holds().is_empty());
+    assert!(world.scheduler.holds().is_empty());
 }
 
 #[test]

@@ -135,7 +135,7 @@ fn world(rng: &mut TestRng, with_faults: bool) -> World {
     groups[0].max_out = rng.one_in(3).then_some(2);
     world.groups = Ok(groups);
     for node in 0..count as u32 {
-        let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+        let failed = Outcome::failed("exit", "exit status 1");
         let outcome = if with_faults && rng.one_in(6) { failed } else { Outcome::Done("".into()) };
         let never = with_faults && rng.one_in(10);
         world.set_behaviour(
@@ -271,7 +271,7 @@ struct StartChecker {
 
 impl StartChecker {
     fn new(world: &World) -> Self {
-        let guarantee = world.job.policy().guarantee.clone();
+        let guarantee = world.job().policy().guarantee.clone();
         let judge = Judge::new(&world.cluster, &guarantee);
         Self { judged: 0, judge, cluster: world.cluster.clone(), guarantee }
     }
@@ -303,7 +303,7 @@ impl StartChecker {
     /// Judges the take-downs that followed news of an outage, by the ring that the job has read.
     fn check_take_downs(&self, world: &mut World, seed: u64) {
         for batch in std::mem::take(&mut world.take_downs) {
-            let is_known = self.cluster.topology().ring == world.job.topology().ring;
+            let is_known = self.cluster.topology().ring == world.job().topology().ring;
             let (node, news) = (batch.starts.first().unwrap(), numbers(&batch.new_outages));
             if batch.observed_cluster != self.cluster
                 || !is_known
@@ -367,8 +367,8 @@ fn inject_fault(world: &mut World, rng: &mut TestRng) {
         }
         10 => world.liveness.record_down_event(NodeId(0), world.now),
         11 => world.liveness.alarm("something".into(), world.now),
-        12 | 13 if node.index() < world.job.topology().nodes.len() => {
-            let is_own = world.job.nodes().get(&node).is_some_and(|run| run.out);
+        12 | 13 if node.index() < world.job().topology().nodes.len() => {
+            let is_own = world.job().nodes().get(&node).is_some_and(|run| run.out);
             world.occupy([node].into_iter().filter(|_| !is_own).collect());
         }
         14..=16 => world.occupy(BTreeSet::new()),
@@ -401,7 +401,7 @@ fn no_start_breaks_the_guarantee() {
             inject_fault(&mut world, &mut rng);
         }
         starts += world.starts.len();
-        let attempts = world.job.nodes().values().filter(|run| run.attempt > 1);
+        let attempts = world.job().nodes().values().filter(|run| run.attempt > 1);
         again_started += attempts.count();
     });
     // A single seed need not reach every situation.
@@ -433,7 +433,7 @@ fn run_without_faults(seed: u64) -> World {
     }
     world.advance(4 * HOUR);
     // Nobody was told that the new keyspace bears no node out; now they are, and go on.
-    if let Some(StopCause::KeyspaceExposed(_)) = world.job.stopping() {
+    if let Some(StopCause::KeyspaceExposed(_)) = world.job().stopping() {
         world.begin(None);
         world.advance(4 * HOUR);
     }
@@ -447,13 +447,18 @@ fn job_without_faults_runs_every_node_once() {
         let world = run_without_faults(seed);
         if world.end != Some(JobEnd::Completed) {
             print_records(&world);
-            panic!("{}\nit ends as {:?}: {:#?}", repro_command(seed), world.end, world.job.holds());
+            panic!(
+                "{}\nit ends as {:?}: {:#?}",
+                repro_command(seed),
+                world.end,
+                world.scheduler.holds()
+            );
         }
-        assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", repro_command(seed));
+        assert_eq!(world.starts.len(), world.job().nodes().len(), "{}", repro_command(seed));
         // A new node or keyspace may hold a run.
         let has_new_topology = topology_changes(&world) > 0;
         print_records(&world);
         assert!(world.continued.is_empty() || has_new_topology, "{}", repro_command(seed));
-        assert!(world.job.nodes().values().all(|r| r.phase == NodePhase::Done && !r.out));
+        assert!(world.job().nodes().values().all(|r| r.phase == NodePhase::Done && !r.out));
     });
 }

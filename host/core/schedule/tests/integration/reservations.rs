@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 /// Lets a minute pass, in which the job gets the lease only if it asks for it as `granted`.
 pub(crate) fn grant_for_a_minute(world: &mut World, granted: &LeaseNeed) -> Option<JobEnd> {
     (0..60).find_map(|_| {
-        if world.job.lease_need() == *granted {
+        if world.scheduler.lease_need() == *granted {
             let held = LeaseState::Held { queried_at: world.now, until: world.now + 600_000 };
             world.handle(JobEvent::Lease(held));
         }
@@ -27,13 +27,13 @@ fn leased_world(policy: Policy, first: NodeBehaviour) -> World {
         Policy { max_failures: FailureBudget::Nodes(1), max_concurrency: Some(1), ..policy };
     let mut world = World::with_targets(cluster, [NodeId(0), NodeId(1)].into(), policy);
     world.set_behaviour(0, NodeBehaviour { duration_ms: 90_000, ..first });
-    world.job.require_lease();
+    world.scheduler.require_lease();
     world
 }
 
 /// Returns a node whose command fails, and that then looks up but serves no clients.
 fn failing(code: &str) -> NodeBehaviour {
-    let outcome = Outcome::Failed { code: code.into(), message: String::new() };
+    let outcome = Outcome::failed(code, "");
     NodeBehaviour { outcome, serves_after_ms: 86_400_000, ..NodeBehaviour::default() }
 }
 
@@ -93,14 +93,14 @@ fn borrower_stops_if_it_needs_its_own_reservation() {
     {
         let mut world = leased_world(Policy::default(), first);
         world.down.extend([NodeId(0), NodeId(1)]);
-        world.job.borrow_lease();
+        world.scheduler.borrow_lease();
         world.begin(None);
         grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
         world.down.clear();
         let end = (0..30).find_map(|_| grant_for_a_minute(&mut world, &LeaseNeed::Borrowed));
         assert_eq!(world.start_order(), [0]);
         let outcome = world.behaviour_of(NodeId(0)).outcome;
-        assert_eq!(world.job.stopping(), stops.then_some(&StopCause::Stuck), "{outcome:?}");
+        assert_eq!(world.job().stopping(), stops.then_some(&StopCause::Stuck), "{outcome:?}");
         assert_eq!(end, stops.then_some(JobEnd::Failed { failed: 1, left: 1 }), "{outcome:?}");
     }
 }
@@ -116,15 +116,18 @@ fn closed_window_keeps_reservation_only_for_missing_data() {
         grant_for_a_minute(&mut world, &LeaseNeed::Exclusive);
         world.instruct(Instruction::Pause);
         grant_for_a_minute(&mut world, &LeaseNeed::Exclusive);
-        let address = world.job.topology().node(NodeId(0)).address.0;
+        let address = world.job().topology().node(NodeId(0)).address.0;
         let incomplete_nodes = lacks_data.then_some(address).into_iter().collect();
         let reserved = LeaseNeed::Reserved(Reservation { incomplete_nodes });
-        assert_eq!(world.job.lease_need(), reserved);
+        assert_eq!(world.scheduler.lease_need(), reserved);
 
         world.advance(120_000);
         world.instruct(Instruction::Resume);
         assert_eq!(world.advance(60_000), None);
-        assert_eq!(world.job.lease_need(), if lacks_data { reserved } else { LeaseNeed::Released });
+        assert_eq!(
+            world.scheduler.lease_need(),
+            if lacks_data { reserved } else { LeaseNeed::Released }
+        );
     }
 }
 
@@ -134,11 +137,11 @@ fn stage_after_soak_waits_for_lease() {
     let mut world = leased_world(with_stages(Policy::default(), stages), NodeBehaviour::default());
     world.begin(None);
     assert_eq!((0..5).find_map(|_| grant_for_a_minute(&mut world, &LeaseNeed::Exclusive)), None);
-    assert_eq!(world.job.lease_need(), LeaseNeed::Released);
+    assert_eq!(world.scheduler.lease_need(), LeaseNeed::Released);
 
     // Late answers keep coming during the soak, and must not count after it.
     assert_eq!((0..15).find_map(|_| grant_for_a_minute(&mut world, &LeaseNeed::Released)), None);
-    assert_eq!((world.job.lease_need(), world.starts.len()), (LeaseNeed::Exclusive, 2));
+    assert_eq!((world.scheduler.lease_need(), world.starts.len()), (LeaseNeed::Exclusive, 2));
     let end = (0..5).find_map(|_| grant_for_a_minute(&mut world, &LeaseNeed::Exclusive));
     assert_eq!((end, world.starts.len()), (Some(JobEnd::Completed), 4));
 }

@@ -25,7 +25,7 @@ fn world(racks: &str, policy: Policy) -> World {
 }
 
 fn failing(up_after_ms: u64) -> NodeBehaviour {
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     NodeBehaviour { outcome, up_after_ms, ..NodeBehaviour::default() }
 }
 
@@ -43,17 +43,17 @@ fn recovered_failed_node_runs_as_new_attempt() {
     world.set_behaviour(1, NodeBehaviour::default());
     assert_eq!(world.retry(HOUR), Some(JobEnd::Completed));
     assert_eq!(starts(&world, before), [1], "nobody else runs twice");
-    let run = &world.job.nodes()[&NodeId(1)];
+    let run = &world.job().nodes()[&NodeId(1)];
     assert_eq!((run.phase, run.attempt), (NodePhase::Done, 2));
     // That it was well before its command doesn't count.
     let (ended, confirmed) = (run.ended_at.unwrap(), run.confirmed_at.unwrap());
-    assert!(confirmed >= ended + world.job.policy().stable_ms, "{ended} {confirmed}");
+    assert!(confirmed >= ended + world.job().policy().stable_ms, "{ended} {confirmed}");
 
     // Who reads the records knows the same.
-    let targets = world.job.nodes().keys().copied().collect();
+    let targets = world.job().nodes().keys().copied().collect();
     let mut fold = Job::new(world.topology(), &targets, policy()).unwrap();
     world.record.iter().for_each(|(at, transition)| fold.apply(transition, *at).unwrap());
-    assert_eq!(fold.nodes(), world.job.nodes());
+    assert_eq!(fold.nodes(), world.job().nodes());
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn missing_node_is_retried_before_neighbours() {
         let again = starts(&world, before);
         assert_eq!(again.iter().filter(|node| **node == 0).count(), 1);
         let of = |node: u32| world.starts[before..].iter().find(|(_, id)| id.0 == node).unwrap().0;
-        let back = world.job.nodes()[&NodeId(0)].confirmed_at.unwrap();
+        let back = world.job().nodes()[&NodeId(0)].confirmed_at.unwrap();
         for node in again.iter().filter(|node| **node >= 2) {
             assert!(of(*node) >= back, "{strategy:?}: {node} shares its ranges: {again:?}");
         }
@@ -113,7 +113,7 @@ fn newly_down_neighbour_holds_retry() {
     world.down.insert(NodeId(2));
     assert_eq!(world.retry(600_000), None);
     assert_eq!(starts(&world, before), [0; 0]);
-    assert!(matches!(world.job.holds()[&NodeId(0)], HoldReason::ReplicaSet(_)));
+    assert!(matches!(world.scheduler.holds()[&NodeId(0)], HoldReason::ReplicaSet(_)));
     world.down.remove(&NodeId(2));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     assert_eq!(starts(&world, before), [0]);
@@ -128,7 +128,7 @@ fn second_failure_counts_again() {
     world.set_behaviour(0, failing(0));
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 2 }));
     assert_eq!(world.retry(HOUR), Some(JobEnd::Failed { failed: 1, left: 2 }));
-    assert_eq!(world.job.nodes()[&NodeId(0)].attempt, 2);
+    assert_eq!(world.job().nodes()[&NodeId(0)].attempt, 2);
     world.set_behaviour(0, NodeBehaviour::default());
     assert_eq!(world.retry(HOUR), Some(JobEnd::Completed));
 }
@@ -139,7 +139,7 @@ fn streaming(strategy: Strategy) -> World {
     world.set_behaviour(0, failing(0));
     world.streams.insert(NodeId(0), "Rebuild".into());
     assert!(matches!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, .. })), "{strategy:?}");
-    assert!(world.job.nodes()[&NodeId(0)].out);
+    assert!(world.job().nodes()[&NodeId(0)].out);
     world.set_behaviour(0, NodeBehaviour::default());
     world
 }
@@ -167,14 +167,14 @@ fn up_and_out_node_waits_for_down_neighbour() {
         // The job ends before anybody sees that the node serves: the journal has it out.
         world.streams.insert(NodeId(0), "Rebuild".into());
         assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }), "{strategy:?}");
-        assert!(world.job.nodes()[&NodeId(0)].out);
+        assert!(world.job().nodes()[&NodeId(0)].out);
         world.set_behaviour(0, NodeBehaviour::default());
         let before = world.starts.len();
         world.down.insert(NodeId(2));
         assert_eq!(world.retry(600_000), None, "{strategy:?}");
         assert_eq!(starts(&world, before), [0; 0], "{strategy:?}");
-        let HoldReason::ReplicaSet(set) = &world.job.holds()[&NodeId(0)] else {
-            panic!("{strategy:?}: {:?}", world.job.holds())
+        let HoldReason::ReplicaSet(set) = &world.scheduler.holds()[&NodeId(0)] else {
+            panic!("{strategy:?}: {:?}", world.scheduler.holds())
         };
         let out: Vec<NodeId> = set.out.iter().map(|(node, _)| *node).collect();
         assert_eq!(out, [NodeId(2)], "{strategy:?}: it isn't in its own way");
@@ -192,7 +192,7 @@ fn own_observed_status_does_not_hold_retry() {
     // One observer shows it as down, the others as up.
     world.down_for_one_observer.insert(NodeId(0));
     world.retry(30_000);
-    assert_eq!(starts(&world, before).first(), Some(&0), "{:?}", world.job.holds());
+    assert_eq!(starts(&world, before).first(), Some(&0), "{:?}", world.scheduler.holds());
 }
 
 #[test]
@@ -206,7 +206,11 @@ fn node_awaiting_retry_times_out_like_others() {
     // Its neighbour dies, goes first, and isn't brought back.
     world.down.insert(NodeId(1));
     world.set_behaviour(1, failing(u64::MAX));
-    assert!(matches!(world.retry(HOUR), Some(JobEnd::Failed { .. })), "{:?}", world.job.holds());
+    assert!(
+        matches!(world.retry(HOUR), Some(JobEnd::Failed { .. })),
+        "{:?}",
+        world.scheduler.holds()
+    );
     assert!(world.now < 2 * HOUR, "{}", world.now);
 }
 
@@ -215,12 +219,12 @@ fn only_node_is_observer_although_out() {
     let mut world = world("dc1 r1 1", policy());
     world.set_behaviour(0, NodeBehaviour { serves_after_ms: u64::MAX, ..failing(0) });
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }));
-    assert!(world.job.nodes()[&NodeId(0)].out);
+    assert!(world.job().nodes()[&NodeId(0)].out);
     let (before, rounds) = (world.starts.len(), world.rounds);
     world.begin_retry();
     while world.starts.len() == before {
         world.advance(100);
-        assert!(world.rounds < rounds + 10, "{:?}", world.job.holds());
+        assert!(world.rounds < rounds + 10, "{:?}", world.scheduler.holds());
     }
     // It is the command that makes it serve.
     world.set_behaviour(0, NodeBehaviour::default());
@@ -242,9 +246,9 @@ fn ring_change_seen_by_out_nodes_holds_them() {
     assert_eq!(world.retry(30_000), None);
     assert_eq!(starts(&world, before), [0; 0]);
     assert!(
-        matches!(world.job.holds()[&NodeId(0)], HoldReason::TopologyOutdated(_)),
+        matches!(world.scheduler.holds()[&NodeId(0)], HoldReason::TopologyOutdated(_)),
         "{:?}",
-        world.job.holds()
+        world.scheduler.holds()
     );
 }
 
@@ -255,10 +259,10 @@ fn health_before_the_retry_does_not_count() {
     // Nobody sees that the command runs.
     world.forced_statuses.insert(NodeId(0), NodeStatus::UP_NORMAL);
     assert_eq!(world.retry(HOUR), Some(JobEnd::Completed));
-    let run = &world.job.nodes()[&NodeId(0)];
+    let run = &world.job().nodes()[&NodeId(0)];
     assert_eq!(run.attempt, 2);
     let (ended, confirmed) = (run.ended_at.unwrap(), run.confirmed_at.unwrap());
-    assert!(confirmed >= ended + world.job.policy().stable_ms, "{ended} {confirmed}");
+    assert!(confirmed >= ended + world.job().policy().stable_ms, "{ended} {confirmed}");
 }
 
 #[test]
@@ -276,8 +280,8 @@ fn node_awaiting_retry_still_holds_neighbours() {
     let before = world.starts.len();
     assert_eq!(world.retry(600_000), None);
     assert_eq!(starts(&world, before), [0; 0]);
-    let HoldReason::ReplicaSet(set) = &world.job.holds()[&NodeId(1)] else {
-        panic!("{:?}", world.job.holds())
+    let HoldReason::ReplicaSet(set) = &world.scheduler.holds()[&NodeId(1)] else {
+        panic!("{:?}", world.scheduler.holds())
     };
     assert!(set.out.iter().any(|(node, _)| *node == NodeId(0)), "{set:?}");
 }
@@ -294,13 +298,13 @@ fn requeued_start_is_decided_again() {
     // Writing its start down took so long.
     world.now += 20_000;
     world.handle(JobEvent::Requeued(first));
-    let run = &world.job.nodes()[&first];
+    let run = &world.job().nodes()[&first];
     assert_eq!((run.phase, run.out, run.attempt), (NodePhase::Waiting, false, 1));
     assert_eq!(world.starts.len(), 1, "what was seen is too old");
     // It hasn't used up what this run may start.
     assert_eq!(world.advance(HOUR), Some(JobEnd::Stopped { left: 2 }));
     assert_eq!(starts(&world, 1), [first.0]);
-    assert_eq!(world.job.nodes()[&first].attempt, 2);
+    assert_eq!(world.job().nodes()[&first].attempt, 2);
 }
 
 #[test]
@@ -317,7 +321,7 @@ fn requeued_node_stays_out_if_out_before() {
     world.running.clear();
     world.now += 20_000;
     world.handle(JobEvent::Requeued(NodeId(0)));
-    let run = &world.job.nodes()[&NodeId(0)];
+    let run = &world.job().nodes()[&NodeId(0)];
     assert_eq!((run.phase, run.out), (NodePhase::Waiting, true));
 }
 
@@ -330,11 +334,11 @@ fn stop_survives_requeue_of_last_start() {
     }
     let (_, first) = world.starts[0];
     world.running.clear();
-    assert_eq!(world.job.stopping(), Some(&StopCause::StopAfter(1)));
+    assert_eq!(world.job().stopping(), Some(&StopCause::StopAfter(1)));
     world.instruct(Instruction::Stop);
     world.handle(JobEvent::Requeued(first));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Stopped { left: 3 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::Requested));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Requested));
     assert_eq!(world.starts.len(), 1);
 }
 
@@ -378,7 +382,7 @@ fn out_node_ignores_turns() {
             world.set_behaviour(node, NodeBehaviour::default());
         }
         world.retry(30_000);
-        assert_eq!(starts(&world, before), [2], "{strategy:?}: {:?}", world.job.holds());
+        assert_eq!(starts(&world, before), [2], "{strategy:?}: {:?}", world.scheduler.holds());
         world.streams.clear();
         assert_eq!(world.advance(HOUR), Some(JobEnd::Completed), "{strategy:?}");
         assert_eq!(starts(&world, before), [2, 0], "{strategy:?}");
@@ -394,7 +398,7 @@ fn only_node_supplies_new_schema_although_out() {
     let before = world.starts.len();
     world.begin_retry();
     world.advance(30_000);
-    assert_eq!(starts(&world, before), [0], "{:?}", world.job.holds());
+    assert_eq!(starts(&world, before), [0], "{:?}", world.scheduler.holds());
 }
 
 #[test]
@@ -410,7 +414,7 @@ fn recovered_node_waits_for_its_turn() {
         }
         world.streams.insert(NodeId(3), "Rebuild".into());
         assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 2, left: 0 }));
-        assert!(world.job.nodes()[&NodeId(3)].out);
+        assert!(world.job().nodes()[&NodeId(3)].out);
         world.streams.clear();
         for node in [0, 3] {
             world.set_behaviour(node, NodeBehaviour::default());
@@ -419,7 +423,7 @@ fn recovered_node_waits_for_its_turn() {
         let before = world.starts.len();
         assert_eq!(world.retry(HOUR), Some(JobEnd::Completed));
         assert_eq!(starts(&world, before), [0, 3]);
-        let back = world.job.nodes()[&NodeId(0)].confirmed_at.unwrap();
+        let back = world.job().nodes()[&NodeId(0)].confirmed_at.unwrap();
         assert!(world.starts[before + 1].0 >= back);
     }
 }
@@ -429,7 +433,7 @@ fn retry_lost(world: &mut World, nodes: &[u32]) -> Option<JobEnd> {
     world.begin_retry();
     for node in nodes {
         world.set_behaviour(*node, NodeBehaviour::default());
-        world.job.handle(JobEvent::Lost(NodeId(*node)), world.now);
+        world.scheduler.handle(JobEvent::Lost(NodeId(*node)), world.now);
     }
     world.advance(HOUR)
 }
@@ -463,7 +467,7 @@ fn lost_node_is_skipped_only_if_machine_dead() {
             world.unreadable.insert(NodeId(0));
         }
         retry_lost(&mut world, &[0]);
-        let phase = world.job.nodes()[&NodeId(0)].phase;
+        let phase = world.job().nodes()[&NodeId(0)].phase;
         assert_eq!(phase, if dead { NodePhase::Skipped } else { NodePhase::Done });
     }
 }

@@ -53,7 +53,7 @@ fn old_round_starts_no_node() {
 fn slow_round_confirms_no_node() {
     let mut world = World::new(meshed_cluster("dc1 r1 2"), Policy::default());
     world.begin(None);
-    while world.job.nodes()[&NodeId(0)].healthy_at.is_none() || world.round.is_some() {
+    while world.job().nodes()[&NodeId(0)].healthy_at.is_none() || world.round.is_some() {
         world.advance(50);
     }
     (world.round_duration_ms, world.views_are_delayed) = (40_000, true);
@@ -63,7 +63,7 @@ fn slow_round_confirms_no_node() {
     world.down.insert(NodeId(0));
     world.advance(45_000);
     assert!(world.confirmed_at(0).is_none());
-    let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
+    let gate = world.job().nodes()[&NodeId(0)].gate.clone().unwrap();
     let why = "status poll too slow: most nodes took 40 s to answer, and the limit is 15 s";
     assert_eq!(gate, GateFailure::NoRound(why.into()));
 }
@@ -89,8 +89,8 @@ fn very_slow_rounds_need_longer_nodetool_timeout() {
     world.round_duration_ms = 40_000;
     assert_eq!(world.run(HOUR), None);
     assert!(world.starts.is_empty());
-    let HoldReason::RoundFailed(why) = &world.job.holds()[&NodeId(0)] else {
-        panic!("{:?}", world.job.holds())
+    let HoldReason::RoundFailed(why) = &world.scheduler.holds()[&NodeId(0)] else {
+        panic!("{:?}", world.scheduler.holds())
     };
     assert!(why.ends_with("the limit is 30 s; raise --nodetool-timeout to allow more"), "{why}");
     let targets = [0, 1, 2].map(NodeId).into_iter().collect();
@@ -115,13 +115,13 @@ fn one_late_host_does_not_age_round() {
 fn sleep_discards_earlier_observations() {
     let mut world = World::new(meshed_cluster("dc1 r1 2"), Policy::default());
     world.begin(None);
-    while world.job.nodes()[&NodeId(0)].healthy_at.is_none() || world.round.is_some() {
+    while world.job().nodes()[&NodeId(0)].healthy_at.is_none() || world.round.is_some() {
         world.advance(50);
     }
     world.now += HOUR;
     world.handle(JobEvent::Slept(HOUR));
     let woken = world.now;
-    let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
+    let gate = world.job().nodes()[&NodeId(0)].gate.clone().unwrap();
     let why = "this machine was suspended for 3600 s; checking the cluster again";
     assert_eq!(gate, GateFailure::NoRound(why.into()));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -139,8 +139,7 @@ fn generation_is_read_again_for_each_attempt() {
     };
     let targets = [NodeId(0)].into_iter().collect();
     let mut world = World::with_targets(meshed_cluster("dc1 r1 2"), targets, policy);
-    let failed =
-        quorate_schedule::Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let failed = quorate_schedule::Outcome::failed("exit", "exit status 1");
     world.set_behaviour(
         0,
         world::NodeBehaviour { outcome: failed, ..world::NodeBehaviour::default() },
@@ -169,7 +168,8 @@ fn round_before_release_starts_no_node() {
         world.advance(100);
     }
     world.unreadable.clear();
-    let (released, request) = (world.confirmed_at(0).unwrap(), world.job.begin_round(world.now));
+    let (released, request) =
+        (world.confirmed_at(0).unwrap(), world.scheduler.begin_round(world.now));
     assert_eq!(request.starters, [NodeId(1)]);
     let old = world.observe(released - 1, &request);
     world.handle(JobEvent::RoundObserved(old));
@@ -191,7 +191,8 @@ fn self_started_node_has_generation_read_again() {
     while world.confirmed_at(0).is_none() {
         world.advance(100);
     }
-    let (released, request) = (world.confirmed_at(0).unwrap(), world.job.begin_round(world.now));
+    let (released, request) =
+        (world.confirmed_at(0).unwrap(), world.scheduler.begin_round(world.now));
     assert_eq!(request.starters, [NodeId(1)]);
     world.down.insert(NodeId(1));
     let mut old = world.observe(released - 1, &request);
@@ -199,12 +200,12 @@ fn self_started_node_has_generation_read_again() {
     world.handle(JobEvent::RoundObserved(old));
     world.down.clear();
     world.unreadable.clear();
-    let request = world.job.begin_round(world.now);
+    let request = world.scheduler.begin_round(world.now);
     assert!(request.starters.is_empty(), "it is known that it has none");
     let up = world.observe(world.now, &request);
     world.handle(JobEvent::RoundObserved(up));
     assert_eq!(world.started_at(1), None);
-    let request = world.job.begin_round(world.now);
+    let request = world.scheduler.begin_round(world.now);
     assert_eq!(request.starters, [NodeId(1)]);
     let read = world.observe(world.now, &request);
     world.handle(JobEvent::RoundObserved(read));
@@ -272,7 +273,7 @@ fn slow_node_does_not_block_starts() {
                 end,
                 Some(JobEnd::Completed),
                 "{slow:?} {duration_ms}: {:?}",
-                world.job.holds()
+                world.scheduler.holds()
             );
         }
     }
@@ -288,7 +289,7 @@ fn slow_bystander_does_not_restart_stable_time() {
         world.begin(None);
         let mut asked = 0;
         while world.advance(50).is_none() {
-            assert!(world.now < HOUR, "{stable_ms}: {:?}", world.job.holds());
+            assert!(world.now < HOUR, "{stable_ms}: {:?}", world.scheduler.holds());
             if world.round.is_none() && world.rounds > asked {
                 asked = world.rounds;
                 world.round_duration_ms = if asked.is_multiple_of(2) { 11_000 } else { 200 };
@@ -313,7 +314,9 @@ fn unobserved_restart_restarts_stable_time() {
     world.slow.insert(NodeId(0));
     world.begin(None);
     world.advance(45_000);
-    assert!(world.job.nodes()[&NodeId(0)].healthy_at.is_some() && world.confirmed_at(0).is_none());
+    assert!(
+        world.job().nodes()[&NodeId(0)].healthy_at.is_some() && world.confirmed_at(0).is_none()
+    );
     world.restarts.insert(NodeId(0), 1);
     let began = world.now;
     world.slow.clear();
@@ -361,6 +364,6 @@ fn down_node_starts_despite_slow_generation() {
         let brief = world.round.as_ref().is_some_and(|(_, request)| request.wait.is_short());
         world.round_duration_ms = if brief { 4_500 } else { 10_000 };
         world.advance(50);
-        assert!(world.now < HOUR, "{:?}", world.job.holds());
+        assert!(world.now < HOUR, "{:?}", world.scheduler.holds());
     }
 }

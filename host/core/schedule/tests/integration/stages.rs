@@ -21,12 +21,12 @@ fn world(stages: Value) -> World {
 }
 
 fn selected(world: &World) -> Value {
-    let stages = world.job.stages().iter();
+    let stages = world.job().stages().iter();
     stages.map(|stage| stage.nodes.keys().map(|id| id.0).collect::<Value>()).collect()
 }
 
 fn fails(code: &str) -> NodeBehaviour {
-    let outcome = Outcome::Failed { code: code.into(), message: String::new() };
+    let outcome = Outcome::failed(code, "");
     NodeBehaviour { outcome, ..NodeBehaviour::default() }
 }
 
@@ -35,16 +35,16 @@ fn read_only_stage() -> Value {
 }
 
 fn stop_kind(world: &World) -> Option<&str> {
-    world.job.stopping().map(StopCause::kind)
+    world.job().stopping().map(StopCause::kind)
 }
 
 #[test]
 fn start_in_a_harmless_stage_is_remembered() {
     let later = json!({"name": "roll", "pause": "look"});
     let mut world = world(json!([read_only_stage(), later]));
-    assert!(!world.job.has_started_a_node());
+    assert!(!world.job().has_started_a_node());
     world.run(HOUR);
-    assert_eq!((world.job.start_count(), world.job.has_started_a_node()), (0, true));
+    assert_eq!((world.job().start_count(), world.job().has_started_a_node()), (0, true));
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn canary_has_work_and_continue_passes_pause() {
         NodeBehaviour { outcome: Outcome::Skipped("equal".into()), ..NodeBehaviour::default() },
     );
     assert!(matches!(world.run(HOUR), Some(JobEnd::Stopped { .. })));
-    assert_eq!((stop_kind(&world), world.job.stages().len()), (Some("before-stage"), 2));
+    assert_eq!((stop_kind(&world), world.job().stages().len()), (Some("before-stage"), 2));
     assert_eq!(world.run(HOUR), DONE);
     assert_eq!(selected(&world), json!([[0, 1, 2], [1], [2]]));
 }
@@ -71,7 +71,7 @@ fn job_stopped_otherwise_still_pauses() {
     world.instruct(Instruction::Stop);
     world.advance(HOUR);
     world.run(HOUR);
-    assert_eq!((stop_kind(&world), world.job.stages().len()), (Some("before-stage"), 1));
+    assert_eq!((stop_kind(&world), world.job().stages().len()), (Some("before-stage"), 1));
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn yes_through_passes_only_named_stages() {
         world.run(HOUR);
         world.instruct(Instruction::Set(JobSetting::YesThrough(through.into())));
         world.run(HOUR);
-        assert_eq!((stop_kind(&world), world.job.stages().len()), (Some("no-way-back"), begun));
+        assert_eq!((stop_kind(&world), world.job().stages().len()), (Some("no-way-back"), begun));
     }
 }
 
@@ -128,7 +128,7 @@ fn node_lacking_data_is_back_after_success() {
     world.run(HOUR);
     world.set_behaviour(0, fails("exit"));
     world.retry(HOUR);
-    assert!(world.job.nodes()[&NodeId(0)].stays_out);
+    assert!(world.job().nodes()[&NodeId(0)].stays_out);
     world.set_behaviour(0, NodeBehaviour::default());
     assert_eq!(world.retry(HOUR), DONE);
 }
@@ -242,7 +242,7 @@ fn stage_gate_applies_to_that_stage_only() {
     let mut world = World::new(racked_cluster("dc1 r1 1, dc1 r2 1, dc1 r3 1"), policy);
     world.set_behaviour(0, NodeBehaviour { new_process: false, ..NodeBehaviour::default() });
     assert_eq!(world.run(HOUR), Some(JobEnd::Failed { failed: 1, left: 2 }));
-    assert_eq!(world.job.stages().len(), 2);
+    assert_eq!(world.job().stages().len(), 2);
 }
 
 #[test]

@@ -6,14 +6,14 @@ use quorate_fixtures::ClusterFixture;
 use quorate_ring::{ClusterName, HostId, NodeId, NodeMode};
 use quorate_schedule::{
     GateFailure, HoldReason, Instruction, Job, JobEnd, JobEvent, NodeGroup, NodePhase, Outcome,
-    Policy, StopCause, Strategy, Transition,
+    Policy, Scheduler, StopCause, Strategy, Transition,
 };
 use std::collections::BTreeSet;
 
 const HOUR: u64 = 3_600_000;
 
 fn hold_text(world: &World, node: u32) -> String {
-    world.job.holds()[&NodeId(node)].text(world.job.topology())
+    world.scheduler.holds()[&NodeId(node)].text(world.job().topology())
 }
 
 pub(crate) fn topology_changes(world: &World) -> usize {
@@ -95,8 +95,8 @@ fn a_target_that_leaves_the_cluster_is_skipped() {
     world.cluster.left.insert(3);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.start_order(), [0, 1, 2]);
-    assert_eq!(world.job.nodes()[&NodeId(3)].phase, NodePhase::Skipped);
-    assert!(world.job.topology().gone.contains(&NodeId(3)));
+    assert_eq!(world.job().nodes()[&NodeId(3)].phase, NodePhase::Skipped);
+    assert!(world.job().topology().gone.contains(&NodeId(3)));
 }
 
 #[test]
@@ -126,11 +126,11 @@ fn extra_schema_version_keeps_node_out() {
     assert_eq!(world.start_order(), [0]);
     world.schemas.insert("v1-old".into(), [NodeId(0)].into());
     world.advance(HOUR);
-    let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
+    let gate = world.job().nodes()[&NodeId(0)].gate.clone().unwrap();
     let expected = GateFailure::SchemaVersions { release: "5.0.4".into(), versions: 2 };
     assert_eq!(gate, expected);
     assert_eq!(
-        gate.text(world.job.topology()),
+        gate.text(world.job().topology()),
         "the nodes on Cassandra 5.0.4 have 2 schema versions"
     );
     world.schemas.clear();
@@ -147,7 +147,7 @@ fn earlier_schema_versions_hold_nothing() {
     topology.schema_versions.insert("v0".into(), vec![lagging]);
     let mut world = World::new(cluster, Policy::default());
     let targets = topology.ids().collect();
-    world.job = Job::new(topology, &targets, Policy::default()).unwrap();
+    world.scheduler = Scheduler::new(Job::new(topology, &targets, Policy::default()).unwrap());
     world.schemas.insert("v0".into(), [NodeId(2)].into());
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.topology_reads, 0);
@@ -159,8 +159,8 @@ fn streaming_ranges_keep_node_out() {
     world.streams.insert(NodeId(0), "Rebuild".into());
     assert_eq!(world.run(HOUR), None);
     assert_eq!(world.start_order(), [0]);
-    let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-    assert_eq!(gate.text(world.job.topology()), "it is streaming: Rebuild");
+    let gate = world.job().nodes()[&NodeId(0)].gate.clone().unwrap();
+    assert_eq!(gate.text(world.job().topology()), "it is streaming: Rebuild");
     world.streams.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
@@ -198,7 +198,7 @@ fn invalid_proposed_nodes_are_dropped_and_reported() {
     let mut world = World::new(ClusterFixture::new("dc1 r1 2"), component());
     world.groups = Ok(vec![group(&[0, 0, 9]), group(&[1])]);
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
-    let dropped = &world.job.proposal().unwrap().dropped;
+    let dropped = &world.job().proposal().unwrap().dropped;
     assert_eq!(dropped, &["10.0.0.0 is listed twice", "node 9 is not a target"]);
 }
 
@@ -211,7 +211,7 @@ fn proposed_done_node_is_not_restarted() {
     world.begin(None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.start_order(), [2, 0, 1]);
-    let dropped = &world.job.proposal().unwrap().dropped;
+    let dropped = &world.job().proposal().unwrap().dropped;
     assert_eq!(dropped, &["10.0.0.2 is no longer waiting"]);
 }
 
@@ -220,12 +220,12 @@ fn empty_proposal_stops_the_job() {
     let mut world = World::new(ClusterFixture::new("dc1 r1 2"), component());
     world.groups = Ok(vec![group(&[1])]);
     assert_eq!(world.run(HOUR), Some(JobEnd::Stopped { left: 1 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::NotProposed));
+    assert_eq!(world.job().stopping(), Some(&StopCause::NotProposed));
     assert_eq!(world.start_order(), [1]);
     let mut world = World::new(ClusterFixture::new("dc1 r1 2"), component());
     world.groups = Err("it trapped".into());
     assert_eq!(world.run(HOUR), Some(JobEnd::Stopped { left: 2 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::Strategy("it trapped".into())));
+    assert_eq!(world.job().stopping(), Some(&StopCause::Strategy("it trapped".into())));
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn component_pause_ends_with_continue() {
     let mut world = World::new(ClusterFixture::new("dc1 r1 3"), component());
     world.groups = Ok(vec![NodeGroup { pause_after: true, ..group(&[2]) }, group(&[0, 1])]);
     assert_eq!(world.run(HOUR), Some(JobEnd::Stopped { left: 2 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::GroupDone(1)));
+    assert_eq!(world.job().stopping(), Some(&StopCause::GroupDone(1)));
     world.groups = Ok(vec![group(&[0, 1])]);
     world.begin(None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -249,13 +249,13 @@ fn new_proposal_keeps_earlier_nodes_and_pause() {
     world.groups = Ok(vec![group(&[1, 2])]);
     world.cluster.schema_version = "v2".into();
     world.advance(60_000);
-    world.job.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
+    world.scheduler.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
     world.handle(JobEvent::Tick);
     assert_eq!(world.start_order(), [0]);
-    let reason = &world.job.holds()[&NodeId(1)];
+    let reason = &world.scheduler.holds()[&NodeId(1)];
     assert!(matches!(reason, HoldReason::LaterGroup { turn: 0, .. }), "{reason:?}");
     assert_eq!(world.advance(HOUR), Some(JobEnd::Stopped { left: 2 }));
-    assert_eq!(world.job.stopping(), Some(&StopCause::GroupDone(1)));
+    assert_eq!(world.job().stopping(), Some(&StopCause::GroupDone(1)));
 }
 
 #[test]
@@ -281,7 +281,7 @@ fn removing_dead_node_stops_exposed_job() {
     world.cluster.left.insert(2);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Stopped { left: 2 }));
     assert!(world.starts.is_empty());
-    assert_eq!(world.job.stopping(), Some(&StopCause::KeyspaceExposed("shop".into())));
+    assert_eq!(world.job().stopping(), Some(&StopCause::KeyspaceExposed("shop".into())));
     // Asked to go on all the same, it does: one at a time.
     world.begin(None);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -389,7 +389,7 @@ fn rejects_topology_of_another_cluster() {
         world.cluster = other;
         assert_eq!(world.advance(60_000), None);
         assert_eq!((world.start_order(), topology_changes(&world)), (vec![0], 0));
-        let waiting = |id: &u32| world.job.nodes()[&NodeId(*id)].phase == NodePhase::Waiting;
+        let waiting = |id: &u32| world.job().nodes()[&NodeId(*id)].phase == NodePhase::Waiting;
         assert!([1, 2, 3].iter().all(waiting), "nobody has left the cluster");
         assert!(world.topology_reads > 1, "it is read again and again");
         let text = hold_text(&world, 1);
@@ -462,11 +462,12 @@ fn changed_host_id_holds_neighbours_until_restored() {
     let mut world = replaced(2 * HOUR);
     assert_eq!(world.advance(HOUR), None);
     assert_eq!(world.start_order(), [0], "all others share a range with it");
-    let run = &world.job.nodes()[&NodeId(0)];
+    let run = &world.job().nodes()[&NodeId(0)];
     let gate = run.gate.clone().unwrap();
     assert_eq!(gate.kind(), "other-node");
     assert!(
-        gate.text(world.job.topology()).starts_with("it came back with host id other instead of ")
+        gate.text(world.job().topology())
+            .starts_with("it came back with host id other instead of ")
     );
     let text = hold_text(&world, 1);
     assert!(
@@ -488,10 +489,10 @@ fn replaced_node_can_be_skipped() {
         let end = world.advance(HOUR);
         assert_eq!(end.is_some(), timeout < HOUR);
         assert_eq!(world.start_order(), [0]);
-        let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-        assert!(gate.text(world.job.topology()).ends_with("run `quorate skip JOB NODE`"));
+        let gate = world.job().nodes()[&NodeId(0)].gate.clone().unwrap();
+        assert!(gate.text(world.job().topology()).ends_with("run `quorate skip JOB NODE`"));
         world.instruct(Instruction::Skip(NodeId(0)));
-        let run = &world.job.nodes()[&NodeId(0)];
+        let run = &world.job().nodes()[&NodeId(0)];
         assert!(!run.out && run.phase == NodePhase::Failed, "{run:?}");
         if end.is_some() {
             world.begin(None);
@@ -525,7 +526,8 @@ fn departed_target_does_not_hold_next_data_center() {
     let cluster = meshed_cluster("dc1 r1 5, dc2 r1 3");
     let mut world = World::new(cluster, Policy::default());
     let targets = [NodeId(4), NodeId(5)].into();
-    world.job = Job::new(world.topology(), &targets, Policy::default()).unwrap();
+    world.scheduler =
+        Scheduler::new(Job::new(world.topology(), &targets, Policy::default()).unwrap());
     world.cluster.left.insert(4);
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.start_order(), [5]);
@@ -534,13 +536,14 @@ fn departed_target_does_not_hold_next_data_center() {
 #[test]
 fn retry_skips_node_that_stayed_out_and_was_removed() {
     let mut world = World::new(meshed_cluster("dc1 r1 5"), Policy::default());
-    world.job = Job::new(world.topology(), &[NodeId(0)].into(), Policy::default()).unwrap();
+    world.scheduler =
+        Scheduler::new(Job::new(world.topology(), &[NodeId(0)].into(), Policy::default()).unwrap());
     world.run_until_first_start();
-    let outcome = Outcome::Failed { code: STAYS_OUT.into(), message: "its disk failed".into() };
+    let outcome = Outcome::failed(STAYS_OUT, "its disk failed");
     world.handle(JobEvent::Ended(NodeId(0), outcome));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Failed { failed: 1, left: 0 }));
     world.cluster.left.insert(0);
     world.now += HOUR;
     assert_eq!(world.retry(HOUR), Some(JobEnd::Completed));
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Skipped);
+    assert_eq!(world.job().nodes()[&NodeId(0)].phase, NodePhase::Skipped);
 }

@@ -5,7 +5,7 @@ use quorate_fixtures::{ClusterFixture, replication};
 use quorate_ring::{NodeId, NodeMode, NodeStatus, Topology};
 use quorate_schedule::{
     ChangeViolation, FailureBudget, GateFailure, HoldReason, Instruction, Job, JobEnd, JobEvent,
-    Outcome, Policy, StopCause, Strategy,
+    Outcome, Policy, Scheduler, StopCause, Strategy,
 };
 use serde_json::{Value, json};
 
@@ -44,7 +44,7 @@ pub(super) fn staged_world(
     let policy = resolved_policy(base, &topology, stages);
     let targets = (0..topology.nodes.len() as u32).map(NodeId).collect();
     let mut world = World::new(cluster.clone(), Policy::default());
-    world.job = Job::new(topology, &targets, policy).unwrap();
+    world.scheduler = Scheduler::new(Job::new(topology, &targets, policy).unwrap());
     for (n, node) in (0..).zip(&cluster.nodes) {
         world.set_behaviour(n, NodeBehaviour { duration_ms: 999 * MINUTE, ..Default::default() });
         world.forced_statuses.insert(NodeId(n), node.status);
@@ -71,16 +71,19 @@ pub(super) fn succeed(world: &mut World, node: u32) {
 }
 
 fn fail(world: &mut World, node: u32) {
-    let outcome = Outcome::Failed { code: "exit".into(), message: "a stream failed".into() };
+    let outcome = Outcome::failed("exit", "a stream failed");
     world.handle(JobEvent::Ended(NodeId(node), outcome));
 }
 
 fn assert_held(world: &World, node: u32, violation: ChangeViolation) {
-    assert_eq!(world.job.holds().get(&NodeId(node)), Some(&HoldReason::RingChange(violation)));
+    assert_eq!(
+        world.scheduler.holds().get(&NodeId(node)),
+        Some(&HoldReason::RingChange(violation))
+    );
 }
 
 pub(super) fn assert_refused(world: &World, text: &str) {
-    let cause = world.job.end().and(world.job.stopping());
+    let cause = world.job().end().and(world.job().stopping());
     assert!(matches!(cause, Some(StopCause::ChangeRefused(it)) if it.contains(text)), "{cause:?}");
 }
 
@@ -108,7 +111,7 @@ fn skipped_change_holds_next_until_it_ends() {
         assert_eq!(world.run(5 * MINUTE), None);
         assert_held(&world, second, ChangeViolation::After(NodeId(first)));
         // The node does not serve, so only the observers can show that it has gone.
-        assert!(world.job.clone().begin_round(world.now).needs_views, "{kind}");
+        assert!(world.scheduler.clone().begin_round(world.now).needs_views, "{kind}");
         world.cluster.left.insert(first as usize);
         world.advance(MINUTE);
         assert_eq!(world.start_order(), [first, second]);
@@ -148,21 +151,21 @@ fn replacement_is_confirmed_only_with_old_tokens() {
         succeed(&mut world, 5);
         assert_eq!(world.advance(MINUTE).unwrap() == JobEnd::Completed, has_old_tokens);
         let gate = (!has_old_tokens).then_some(GateFailure::OtherTokens { dead: NodeId(2) });
-        assert_eq!(world.job.nodes()[&NodeId(5)].gate, gate);
+        assert_eq!(world.job().nodes()[&NodeId(5)].gate, gate);
     }
 }
 
 #[test]
 fn replaced_node_is_never_an_observer() {
     let mut world = started(ring().status(2, "DN"), change("replace", &[5], Some(2)));
-    let request = world.job.begin_round(world.now);
+    let request = world.scheduler.begin_round(world.now);
     let mut round = world.observe(world.now, &request);
     for view in &mut round.views {
         view.statuses.remove(&NodeId(2));
     }
     world.handle(JobEvent::RoundObserved(round));
-    assert!(world.job.down().is_empty());
-    assert!(!world.job.begin_round(world.now).observers.contains(&NodeId(2)));
+    assert!(world.job().down().is_empty());
+    assert!(!world.scheduler.begin_round(world.now).observers.contains(&NodeId(2)));
 }
 
 #[test]
@@ -182,7 +185,7 @@ fn leave_is_done_when_no_observer_lists_node() {
     world.cluster.left.insert(4);
     world.handle(JobEvent::TopologyRead(world.topology().into()));
     assert_eq!(world.advance(MINUTE), None);
-    assert!(matches!(world.job.nodes()[&NodeId(4)].gate, Some(GateFailure::StillInRing { .. })));
+    assert!(matches!(world.job().nodes()[&NodeId(4)].gate, Some(GateFailure::StillInRing { .. })));
     world.other_ring = None;
     assert_eq!(world.advance(MINUTE), Some(JobEnd::Completed));
 }
@@ -205,7 +208,7 @@ fn differing_views_hold_change() {
     let mut world = world(ring(), change("leave", &[4], None));
     world.other_ring = Some(ring().joining("dc1", "r1", 1));
     assert_eq!(world.run(MINUTE), None);
-    assert!(matches!(world.job.holds()[&NodeId(4)], HoldReason::ViewsDiffer { .. }));
+    assert!(matches!(world.scheduler.holds()[&NodeId(4)], HoldReason::ViewsDiffer { .. }));
     world.other_ring = None;
     world.advance(MINUTE);
     assert_eq!(world.start_order(), [4]);
@@ -263,13 +266,12 @@ fn patch_releases_do_not_stop_a_change() {
 fn continued_job_reads_releases_again() {
     let mut world = world(ring(), change("leave", &[4], None));
     world.cluster.nodes[0].version = Some("4.1.9".into());
-    let unstarted = world.job.clone();
+    let mut job = world.job().clone();
     world.run(MINUTE);
     assert_refused(&world, "finish the upgrade first");
-    (world.cluster, world.job) = (ring(), unstarted);
-    for (at, transition) in &world.record {
-        world.job.apply(transition, *at).unwrap();
-    }
+    world.record.iter().for_each(|(at, transition)| job.apply(transition, *at).unwrap());
+    world.cluster = ring();
+    world.scheduler = Scheduler::new(job);
     assert_eq!((world.run(MINUTE), world.start_order()), (None, vec![4]));
 }
 
@@ -279,7 +281,7 @@ fn other_tokens_fail_run_that_waits_for_health() {
     show(&mut world, 5, "UN");
     world.handle(JobEvent::WaitHealthy(NodeId(5)));
     assert_eq!(world.advance(MINUTE), Some(JobEnd::Failed { failed: 1, left: 0 }));
-    assert!(format!("{:?}", world.job.nodes()).contains("without the tokens of 10.0.0.2"));
+    assert!(format!("{:?}", world.job().nodes()).contains("without the tokens of 10.0.0.2"));
 }
 
 #[test]
@@ -308,27 +310,27 @@ fn cleanup_ends_if_its_last_node_leaves() {
 
 #[test]
 fn join_in_progress_is_listed_as_unchecked() {
-    assert_eq!(started(ring(), change("join", &[5], None)).job.joins(), [(NodeId(5), false)]);
-    assert_eq!(started(ring(), change("leave", &[4], None)).job.joins(), []);
+    assert_eq!(started(ring(), change("join", &[5], None)).job().joins(), [(NodeId(5), false)]);
+    assert_eq!(started(ring(), change("leave", &[4], None)).job().joins(), []);
 }
 
 #[test]
 fn long_join_is_polled_every_30_seconds() {
     let mut world = started(ring(), change("join", &[5], None));
     world.now += 60 * MINUTE;
-    world.job.handle(JobEvent::WaitHealthy(NodeId(5)), world.now);
-    world.job.handle(JobEvent::RoundFailed("no answer".into()), world.now);
-    assert_eq!(world.job.next_round_at(world.now), Some(world.now + 30_000));
+    world.scheduler.handle(JobEvent::WaitHealthy(NodeId(5)), world.now);
+    world.scheduler.handle(JobEvent::RoundFailed("no answer".into()), world.now);
+    assert_eq!(world.scheduler.next_round_at(world.now), Some(world.now + 30_000));
 }
 
 #[test]
 fn departure_reads_topology_before_its_round() {
     let mut world = started(ring(), change("leave", &[4], None));
     world.cluster.left.insert(4);
-    world.job.handle(JobEvent::Ended(NodeId(4), Outcome::Done(String::new())), world.now);
-    assert_eq!(world.job.next_round_at(world.now), None);
-    world.job.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
-    assert!(world.job.next_round_at(world.now).is_some());
+    world.scheduler.handle(JobEvent::Ended(NodeId(4), Outcome::Done(String::new())), world.now);
+    assert_eq!(world.scheduler.next_round_at(world.now), None);
+    world.scheduler.handle(JobEvent::TopologyRead(world.topology().into()), world.now);
+    assert!(world.scheduler.next_round_at(world.now).is_some());
 }
 
 fn cleanup_on(nodes: &[usize]) -> Value {
@@ -346,7 +348,7 @@ fn cleanup_on_down_node_waits_for_cluster_lock() {
     let mut world = started(ring(), cleanup_on(&[4]));
     show(&mut world, 4, "DN");
     world.down.insert(NodeId(4));
-    world.job.require_lease();
+    world.scheduler.require_lease();
     world.handle(JobEvent::ReadmitRequested(NodeId(4)));
     assert_eq!((world.advance(MINUTE), world.continued.len()), (None, 0));
 }

@@ -54,11 +54,11 @@ fn replacement_follows_stop_despite_window_and_limit() {
     finish(&mut world, 5);
     finish(&mut world, 2);
     world.advance(5 * MINUTE);
-    assert!(matches!(world.job.nodes()[&NodeId(2)].gate, Some(GateFailure::StillUp { .. })));
-    assert!(world.job.awaits_replacement() && !world.job.replaces_stopped_node());
+    assert!(matches!(world.job().nodes()[&NodeId(2)].gate, Some(GateFailure::StillUp { .. })));
+    assert!(world.job().awaits_replacement() && !world.job().replaces_stopped_node());
     show(&mut world, 2, "DN");
     assert_eq!((world.advance(MINUTE), world.start_order()), (None, vec![5, 2, 5]));
-    assert!(world.job.replaces_stopped_node() && !world.job.awaits_replacement());
+    assert!(world.job().replaces_stopped_node() && !world.job().awaits_replacement());
 }
 
 #[test]
@@ -120,9 +120,9 @@ fn only_replica_is_not_stopped_for_replacement() {
 fn machine_is_deletable_only_after_its_replacement() {
     let mut world = started(ring().status(2, "DN"), change("replace", &[5], Some(2)));
     let deletable = |world: &World| {
-        Vec::from_iter((0..7).filter(|node| world.job.may_delete_machine(NodeId(*node)).is_ok()))
+        Vec::from_iter((0..7).filter(|node| world.job().may_delete_machine(NodeId(*node)).is_ok()))
     };
-    assert!((0..7).all(|node| world.job.may_stop_machine(NodeId(node)).is_ok() == (node == 2)));
+    assert!((0..7).all(|node| world.job().may_stop_machine(NodeId(node)).is_ok() == (node == 2)));
     assert_eq!(deletable(&world), [0; 0]);
     // Somebody else removes node 3.
     world.cluster.left.extend([2, 3]);
@@ -137,12 +137,12 @@ fn machine_is_deletable_only_after_its_replacement() {
 fn machine_of_leaving_node_is_not_deletable() {
     let mut world = started(ring(), change("leave", &[4], None));
     assert_eq!(
-        world.job.may_delete_machine(NodeId(4)),
+        world.job().may_delete_machine(NodeId(4)),
         Err("its node is still in the ring".into())
     );
     world.cluster.left.insert(4);
     finish(&mut world, 4);
-    assert_eq!(world.job.may_delete_machine(NodeId(4)), Ok(()));
+    assert_eq!(world.job().may_delete_machine(NodeId(4)), Ok(()));
 }
 
 #[test]
@@ -152,12 +152,12 @@ fn new_machine_never_takes_address_of_member() {
         topology.nodes[5].address = Address::placeholder(1);
         let mut world =
             staged_world(ring(), topology, Policy::default(), json!([light("a", &[0])]));
-        let mut reader = world.job.clone();
+        let mut reader = world.job().clone();
         world.begin(None);
         let machine = Machine { name: "a-1".into(), id: "i-1".into(), address: address.into() };
         world.handle(JobEvent::Machine(NodeId(5), MachineEvent::Created(machine.clone())));
         world.record.iter().for_each(|(at, transition)| reader.apply(transition, *at).unwrap());
-        for job in [&world.job, &reader] {
+        for job in [world.job(), &reader] {
             assert_eq!(job.topology().node(NodeId(5)).address.to_string(), expected);
             assert_eq!(job.machines()[&NodeId(5)].machine, machine);
         }
@@ -201,7 +201,7 @@ fn creation(absent: &[usize], needs_lease: bool) -> World {
     let stages = json!([cluster_stage("create", &[0]), whole("join", &[1])]);
     let mut world = staged_world(cluster, topology, Policy::default(), stages);
     if needs_lease {
-        world.job.require_lease();
+        world.scheduler.require_lease();
     }
     world.run(MINUTE);
     assert_eq!((world.start_order(), world.topology_reads, world.rounds), (vec![0], 0, 0));
@@ -212,7 +212,7 @@ fn creation(absent: &[usize], needs_lease: bool) -> World {
 #[test]
 fn new_cluster_grows_from_its_first_node() {
     let mut world = creation(&[1], false);
-    assert!(world.job.policy().all_gates().all(|gate| gate != Gate::Serving));
+    assert!(world.job().policy().all_gates().all(|gate| gate != Gate::Serving));
     show(&mut world, 1, "UN");
     assert_eq!(finish(&mut world, 1), Some(JobEnd::Completed));
 }
@@ -226,7 +226,7 @@ fn new_cluster_needs_lease_from_second_node_on() {
 #[test]
 fn first_node_cannot_be_skipped() {
     // This job has stopped with a stage left, so other targets can be skipped.
-    let mut job = creation(&[], false).job;
+    let mut job = creation(&[], false).job().clone();
     for (id, node) in [(1, NodeId(0)), (2, NodeId(1))] {
         let instruction = Instruction::Skip(node);
         job.apply_offline_instruction(
@@ -239,7 +239,7 @@ fn first_node_cannot_be_skipped() {
 
 #[test]
 fn first_node_in_another_ring_stops_creation() {
-    let cause = creation(&[], false).job.stopping().cloned();
+    let cause = creation(&[], false).job().stopping().cloned();
     assert!(
         matches!(cause, Some(StopCause::TopologyUnreadable(why)) if why.contains("10.0.0.0 alone"))
     );
@@ -254,20 +254,21 @@ fn deletion_needs_lease_and_ring_only_until_nodes_stop() {
         let mut world = staged_world(ring(), ring().topology(), Policy::default(), stages.clone());
         world.run(MINUTE);
         assert!(
-            world.job.policy().needs_lease() && world.job.may_delete_machine(NodeId(0)).is_err()
+            world.job().policy().needs_lease()
+                && world.job().may_delete_machine(NodeId(0)).is_err()
         );
         world
     };
     let mut world = deletion();
-    world.job.require_lease();
+    world.scheduler.require_lease();
     assert_eq!((finish(&mut world, 0), world.starts.len()), (None, 1));
 
     let mut world = deletion();
     finish(&mut world, 0);
-    world.job.require_lease();
+    world.scheduler.require_lease();
     finish(&mut world, 0);
     assert_eq!((world.starts.len(), world.topology_reads), (3, 0));
-    assert_eq!(world.job.may_delete_machine(NodeId(0)), Ok(()));
+    assert_eq!(world.job().may_delete_machine(NodeId(0)), Ok(()));
 }
 
 /// Returns a job that borrows the lease, and prepares node 5 to replace 2. Node 3 is dead too.
@@ -279,8 +280,8 @@ fn borrowed_replacement() -> World {
     let (topology, stages) =
         (topology_with(&cluster, &[5]), json!([light("prepare", &[5]), replace]));
     let mut world = staged_world(cluster, topology, Policy::default(), stages);
-    world.job.require_lease();
-    world.job.borrow_lease();
+    world.scheduler.require_lease();
+    world.scheduler.borrow_lease();
     world.begin(None);
     grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
     world
@@ -298,7 +299,7 @@ fn borrower_needs_whole_lease_once_also_dead_node_returns() {
         grant_for_a_minute(&mut world, &LeaseNeed::Borrowed);
         if returns {
             assert_eq!(world.start_order(), [5]);
-            assert_eq!(world.job.lease_need(), LeaseNeed::Exclusive);
+            assert_eq!(world.scheduler.lease_need(), LeaseNeed::Exclusive);
             grant_for_a_minute(&mut world, &LeaseNeed::Exclusive);
         }
         assert_eq!(world.start_order(), [5, 5], "{returns}: {:?}", world.record);

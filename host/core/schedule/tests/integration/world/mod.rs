@@ -9,7 +9,7 @@ use quorate_ring::{ClusterName, Liveness, NodeId, NodeMode, NodeStatus, RingShap
 use quorate_schedule::{
     Effect, Gauge, Instruction, IssuedInstruction, Job, JobEnd, JobEvent, LivenessState,
     MonitorRequest, NodeGroup, NodePhase, Outcome, Policy, RingView, Round, RoundRequest,
-    RoundWait, SchemaView, SubjectReport, SubjectState, Suspicion, Transition,
+    RoundWait, Scheduler, SchemaView, SubjectReport, SubjectState, Suspicion, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,7 +75,7 @@ pub struct World {
     /// The cluster and its unavailable nodes, as of the newest successful round.
     pub last_observed: (ClusterFixture, BTreeSet<NodeId>),
     out_before: BTreeSet<NodeId>,
-    pub job: Job,
+    pub scheduler: Scheduler,
     /// The cluster name that the nodes report.
     pub name: ClusterName,
     /// The real cluster. The job has its own topology of it.
@@ -162,6 +162,10 @@ fn is_down_for_others(round: &Round, node: NodeId) -> bool {
 }
 
 impl World {
+    pub fn job(&self) -> &Job {
+        self.scheduler.job()
+    }
+
     pub fn new(cluster: ClusterFixture, policy: Policy) -> Self {
         let targets = cluster.topology().ids().collect();
         Self::with_targets(cluster, targets, policy)
@@ -173,7 +177,7 @@ impl World {
         policy: Policy,
     ) -> Self {
         Self {
-            job: Job::new(cluster.topology(), &targets, policy).unwrap(),
+            scheduler: Scheduler::new(Job::new(cluster.topology(), &targets, policy).unwrap()),
             batches: Vec::new(),
             last_observed: (cluster.clone(), BTreeSet::new()),
             out_before: BTreeSet::new(),
@@ -250,9 +254,10 @@ impl World {
 
     fn start_runner(&mut self, stop_after: Option<u32>, retry_failed: bool) {
         self.end = None;
-        let failed = self.job.nodes().iter().filter(|(_, run)| run.phase == NodePhase::Failed);
+        let failed = self.job().nodes().iter().filter(|(_, run)| run.phase == NodePhase::Failed);
         let retry = failed.map(|(id, _)| *id).filter(|_| retry_failed).collect();
-        self.job.handle(JobEvent::RunnerStarted { stop_after, same_run: false, retry }, self.now);
+        self.scheduler
+            .handle(JobEvent::RunnerStarted { stop_after, same_run: false, retry }, self.now);
         self.apply_effects();
     }
 
@@ -284,20 +289,21 @@ impl World {
     }
 
     fn step(&mut self, until: u64) {
-        if self.round.is_none() && self.job.next_round_at(self.now).is_some_and(|at| at <= self.now)
+        if self.round.is_none()
+            && self.scheduler.next_round_at(self.now).is_some_and(|at| at <= self.now)
         {
-            self.round = Some((self.now, self.job.begin_round(self.now)));
+            self.round = Some((self.now, self.scheduler.begin_round(self.now)));
             self.statuses_at_query = self.statuses();
         }
         let ends = self.running.values().chain(self.preparing.values()).copied().min();
         let round = self.round.as_ref().map(|(began, _)| began + self.round_duration_ms);
         let due = match self.round {
             Some(_) => None,
-            None => self.job.next_round_at(self.now),
+            None => self.scheduler.next_round_at(self.now),
         };
         let pings = self.monitor.iter().flat_map(|request| request.ping_at.values().copied());
         let ping = pings.filter(|at| *at > self.now).min();
-        let times = [ping, ends, round, due, self.topology_read_at, self.job.next_deadline()];
+        let times = [ping, ends, round, due, self.topology_read_at, self.scheduler.next_deadline()];
         self.now = times.into_iter().flatten().min().unwrap_or(until).max(self.now).min(until);
         if self.topology_read_at.is_some_and(|at| at <= self.now) {
             self.topology_read_at = None;
@@ -343,7 +349,7 @@ impl World {
 
     /// Issues an operator's instruction.
     pub fn instruct(&mut self, instruction: Instruction) {
-        let (id, at) = (self.job.last_instruction_id() + 1, self.now);
+        let (id, at) = (self.job().last_instruction_id() + 1, self.now);
         self.handle(JobEvent::Instructed(IssuedInstruction {
             id,
             at,
@@ -354,13 +360,13 @@ impl World {
 
     pub fn handle(&mut self, event: JobEvent) {
         self.update_monitor();
-        self.job.handle(event, self.now);
+        self.scheduler.handle(event, self.now);
         self.apply_effects();
     }
 
     fn update_monitor(&mut self) {
         let Some(before) = self.monitor.take() else { return };
-        let request = self.job.monitor_request().unwrap_or_else(|| before.clone());
+        let request = self.scheduler.monitor_request().unwrap_or_else(|| before.clone());
         before
             .connections
             .difference(&request.connections)
@@ -378,7 +384,7 @@ impl World {
                 false => self.liveness.record_answer(id, self.now),
             };
         }
-        self.job.update_liveness(&self.liveness);
+        self.scheduler.update_liveness(&self.liveness);
         self.monitor = Some(request);
     }
 
@@ -386,7 +392,7 @@ impl World {
     fn gauge(&self, gauge: &(NodeId, Gauge), wait: RoundWait) -> Option<Result<u64, String>> {
         let is_late = wait != RoundWait::Long
             && self.slow.contains(&gauge.0)
-            && self.job.watched().all(|id| id != gauge.0);
+            && self.scheduler.watched().all(|id| id != gauge.0);
         (!is_late).then(|| self.gauges.get(gauge).cloned().unwrap_or(Ok(0)))
     }
 
@@ -435,7 +441,7 @@ impl World {
     }
 
     fn statuses(&self) -> BTreeMap<NodeId, NodeStatus> {
-        self.job.topology().ids().map(|id| (id, self.status(id))).collect()
+        self.job().topology().ids().map(|id| (id, self.status(id))).collect()
     }
 
     pub fn observe(&self, started_at: u64, request: &RoundRequest) -> Round {
@@ -525,7 +531,7 @@ impl World {
     }
 
     fn schema(&self) -> SchemaView {
-        let up = self.job.topology().ids().filter(|id| self.status(*id).is_up_normal());
+        let up = self.job().topology().ids().filter(|id| self.status(*id).is_up_normal());
         let others: BTreeSet<NodeId> = self.schemas.values().flatten().copied().collect();
         let rest = up.clone().filter(|id| !others.contains(id)).collect();
         let mut versions = self.schemas.clone();
@@ -536,7 +542,7 @@ impl World {
 
     /// Nodes that don't answer as a node of the ring should.
     fn not_answering(&self) -> BTreeSet<NodeId> {
-        let known = self.job.topology().nodes.len() as u32;
+        let known = self.job().topology().nodes.len() as u32;
         let out = |id: &NodeId| {
             let status = self.status(*id);
             let joins = status.mode == NodeMode::Joining && status.liveness == Liveness::Up;
@@ -548,7 +554,7 @@ impl World {
     fn apply_effects(&mut self) {
         let begun = self.starts.len();
         let mut readmitted = BTreeSet::new();
-        while let Some(effect) = self.job.poll() {
+        while let Some(effect) = self.scheduler.poll() {
             match effect {
                 Effect::Record(transition) => {
                     if let Transition::Confirmed { node } = &transition {
@@ -578,8 +584,8 @@ impl World {
                 Effect::Kill(node) => {
                     self.end_command(node);
                     let (code, message) = ("killed".into(), "killed".into());
-                    self.job
-                        .handle(JobEvent::Ended(node, Outcome::Failed { code, message }), self.now);
+                    self.scheduler
+                        .handle(JobEvent::Ended(node, Outcome::failed(code, message)), self.now);
                 }
                 Effect::Healthy(_) => {}
                 Effect::Readmit(node) | Effect::GrantClaim(node) => {
@@ -591,14 +597,14 @@ impl World {
                     }
                 }
                 Effect::ReadTopology(nodes) if nodes.is_empty() => {
-                    self.job
+                    self.scheduler
                         .handle(JobEvent::TopologyReadFailed("nobody is asked".into()), self.now);
                 }
                 Effect::ReadTopology(_) => self.topology_read_at = Some(self.now + 500),
                 Effect::Propose => {
                     self.proposals += 1;
                     let answer = self.groups.clone();
-                    self.job.handle(JobEvent::Proposed(answer), self.now);
+                    self.scheduler.handle(JobEvent::Proposed(answer), self.now);
                 }
                 Effect::Finished(end) => self.end = Some(end),
             }
@@ -618,9 +624,9 @@ impl World {
                 new_outages: BTreeSet::new(),
             });
         }
-        let by_job = self.job.nodes().iter().filter(|(_, run)| run.out).map(|(id, _)| *id);
+        let by_job = self.job().nodes().iter().filter(|(_, run)| run.out).map(|(id, _)| *id);
         self.out_before = by_job.collect();
-        let out = self.job.nodes().values().filter(|run| run.out).count();
+        let out = self.job().nodes().values().filter(|run| run.out).count();
         self.max_out_seen = self.max_out_seen.max(out.max(self.running.len()));
     }
 

@@ -48,9 +48,9 @@ impl World {
         for (node, _) in due {
             let is_up = self.status(node).is_up_normal();
             // The runner asks once per action whether a node that was down may go down again.
-            let may_be_back =
-                self.job.admitted_while_down().contains(&node) && !self.readmitted.contains(&node);
-            let must_ask = may_be_back || self.job.needs_readmission().contains(&node);
+            let may_be_back = self.scheduler.admitted_while_down().contains(&node)
+                && !self.readmitted.contains(&node);
+            let must_ask = may_be_back || self.scheduler.needs_readmission().contains(&node);
             if is_up && must_ask {
                 self.held.insert(node);
                 self.handle(JobEvent::ReadmitRequested(node));

@@ -1,11 +1,11 @@
-//! The inputs and outputs of a job's state machine.
+//! The inputs and outputs of the scheduler.
 use crate::{
     IssuedInstruction, JobEnd, LeaseState, MachineEvent, NodeGroup, Outcome, Round, Transition,
 };
 use alloc::{boxed::Box, collections::BTreeSet, string::String, vec::Vec};
 use quorate_ring::{NodeId, Topology};
 
-/// An input to the job's state machine.
+/// An input to the scheduler.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JobEvent {
     /// A runner starts or continues the job.
@@ -27,8 +27,8 @@ pub enum JobEvent {
     ActionStarting(NodeId),
     /// The node's command waits until the node is healthy.
     WaitHealthy(NodeId),
-    /// The node's command was interrupted, or is in [`super::Job::needs_readmission`], and wants to
-    /// act on the node again.
+    /// The node's command was interrupted, or is in [`super::Scheduler::needs_readmission`], and
+    /// wants to act on the node again.
     ReadmitRequested(NodeId),
     /// The node's command still waits for readmission, and has reopened the CQL port if it had
     /// closed it for a stop. The job may end without it.
@@ -36,7 +36,8 @@ pub enum JobEvent {
     /// The node's command withdraws its request for readmission: Cassandra is down there, so the
     /// command can only bring it back.
     ContinuedWithoutGuard(NodeId),
-    /// The nodes on which an action of another job runs; see [`super::Job::check_other_actions`].
+    /// The nodes on which an action of another job runs; see
+    /// [`super::Scheduler::check_other_actions`].
     OtherActions(BTreeSet<NodeId>),
     /// Journalling the node's start took too long, and nothing has reached the node. It waits
     /// again.
@@ -78,7 +79,7 @@ pub enum JobEvent {
     Tick,
 }
 
-/// An output of the job's state machine, for the runner to carry out.
+/// An output of the scheduler, for the runner to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Journal the transition durably, before any later effect.

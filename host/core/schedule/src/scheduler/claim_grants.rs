@@ -1,8 +1,7 @@
 //! Claims on replicas. No two runs hold the same node. Like a start, a claim needs the lease, an
 //! open window and a job that is not paused. If the job stops, runs that wait for a claim stay
 //! there.
-use super::{Effect, Job, NodePhase};
-use crate::{HoldReason, StopCause};
+use crate::{Job, NodePhase, StopCause};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -62,7 +61,7 @@ impl ReplicaClaims {
     /// forms behind each one. It does so once it has been overtaken: on a small ring, every run
     /// that could work beside the holder needs one of its replicas. A run that waits for a holder
     /// that may hang reserves nothing, because that would spread the hang.
-    fn grant(&mut self, now: u64) -> Vec<NodeId> {
+    pub(super) fn grant(&mut self, now: u64) -> Vec<NodeId> {
         let (mut granted, mut oldest) = (Vec::new(), None::<(NodeId, BTreeSet<NodeId>)>);
         let mut reserves = false;
         self.waiting.retain(|(run, replicas)| {
@@ -90,48 +89,30 @@ impl ReplicaClaims {
         });
         granted
     }
-}
 
-impl Job {
-    /// Restores the claim of an interrupted run. The runner calls this before any run requests
-    /// replicas.
-    pub fn restore_claim(&mut self, run: NodeId, replicas: &BTreeSet<NodeId>) {
-        self.claims.holders.extend(replicas.iter().map(|replica| (*replica, run)));
+    pub(super) fn restore(&mut self, run: NodeId, replicas: &BTreeSet<NodeId>) {
+        self.holders.extend(replicas.iter().map(|replica| (*replica, run)));
     }
 
-    pub(super) fn grant_claims(&mut self, now: u64) {
-        let runs =
-            |id: &NodeId| self.state.nodes.get(id).is_some_and(|it| it.phase == NodePhase::Running);
-        self.claims.waiting.retain(|(run, _)| runs(run));
-        self.claims.resting.retain(|_, until| *until > now);
-        self.claims.recent.retain(|_, until| *until > now);
-        if self.claims.waiting.is_empty() {
-            return;
-        }
-        if self.only_finishes {
-            self.stop(StopCause::StopAfter(0), now);
-        }
-        if self.window_hold() == Some(HoldReason::Window(None)) {
-            self.stop(StopCause::NoWindow, now);
-        }
-        let stops = self.claims_stop_cause().cloned().map(HoldReason::Stopping);
-        match stops.or_else(|| self.suspension_hold()).or_else(|| self.lease_hold(now)) {
-            Some(reason) => {
-                self.holds
-                    .extend(self.claims.waiting.iter().map(|(run, _)| (*run, reason.clone())));
-            }
-            None => self.effects.extend(self.claims.grant(now).into_iter().map(Effect::GrantClaim)),
-        }
+    /// Drops the requests of runs that have ended, and the times that have passed.
+    pub(super) fn expire(&mut self, job: &Job, now: u64) {
+        self.waiting.retain(|(run, _)| job.phase(*run) == Some(NodePhase::Running));
+        self.resting.retain(|_, until| *until > now);
+        self.recent.retain(|_, until| *until > now);
     }
 
-    /// Returns the stop cause that also stops claims. Nodes that `--stop-after` allowed run to
-    /// their end.
-    fn claims_stop_cause(&self) -> Option<&StopCause> {
-        self.state.stopping.as_ref().filter(|cause| !matches!(cause, StopCause::StopAfter(1..)))
+    pub(super) fn waiting_runs(&self) -> impl Iterator<Item = NodeId> {
+        self.waiting.iter().map(|(run, _)| *run)
     }
 
     /// Returns how many runs wait for a claim that this run of the job will no longer grant.
-    pub(super) fn runs_stopped_at_claims(&self) -> usize {
-        self.claims_stop_cause().map_or(0, |_| self.claims.waiting.len())
+    pub(super) fn stopped_runs(&self, job: &Job) -> usize {
+        claims_stop_cause(job).map_or(0, |_| self.waiting.len())
     }
+}
+
+/// Returns the stop cause that also stops claims. Nodes that `--stop-after` allowed run to
+/// their end.
+pub(super) fn claims_stop_cause(job: &Job) -> Option<&StopCause> {
+    job.stopping().filter(|cause| !matches!(cause, StopCause::StopAfter(1..)))
 }

@@ -1,7 +1,7 @@
-//! Applies the operator's instructions, issued while the job runs or while no process ran it.
-use super::{Effect, Job};
+//! The instructions that a job accepts, and the limits that they change.
+use super::Job;
 use crate::{Instruction, IssuedInstruction, JobSetting, NodePhase, StopCause, Transition};
-use alloc::{format, string::String, vec::Vec};
+use alloc::{format, string::String};
 use quorate_ring::NodeId;
 
 impl Job {
@@ -74,114 +74,9 @@ impl Job {
     }
 
     /// Returns `true` if the node has left the topology but is still out, and so holds other nodes.
-    fn is_gone_and_out(&self, node: NodeId) -> bool {
+    pub(crate) fn is_gone_and_out(&self, node: NodeId) -> bool {
         let is_out = self.state.nodes.get(&node).is_some_and(|run| run.out);
         is_out && self.topology.gone.contains(&node)
-    }
-
-    /// Applies an instruction issued while no process ran the job. Returns the transitions to
-    /// journal before a runner starts. A stop is refused, because its run is over.
-    pub fn apply_offline_instruction(
-        &mut self,
-        issued: IssuedInstruction,
-        now: u64,
-    ) -> Vec<Transition> {
-        if issued.instruction == Instruction::Stop {
-            let refused = Some("the run that it was meant to stop has already ended".into());
-            self.record(Transition::Instructed { issued, refused }, now);
-        } else {
-            self.on_instruction(issued, now);
-        }
-        self.drain_transitions()
-    }
-
-    /// Finishes a job that no process runs, if nothing is left to do and its journal has no such
-    /// end. Returns the transitions to journal.
-    pub fn finish_offline(&mut self, now: u64) -> Vec<Transition> {
-        let cancelled = self.state.cancelled.as_ref().map(|it| it.by.clone());
-        let waits = (self.count_in_phase(NodePhase::Waiting) > 0 || self.has_pending_stage())
-            && cancelled.is_none();
-        if waits || self.active_nodes().next().is_some() {
-            return Vec::new();
-        }
-        if let Some(by) = cancelled {
-            self.stop(StopCause::Cancelled(by), now);
-        }
-        let end = self.current_end();
-        if self.state.end.as_ref() != Some(&end) {
-            self.record(Transition::Finished { end }, now);
-        }
-        self.drain_transitions()
-    }
-
-    /// Drains the effects of a job that no process runs, and returns the transitions to journal.
-    fn drain_transitions(&mut self) -> Vec<Transition> {
-        let recorded = |effect| match effect {
-            Effect::Record(transition) => Some(transition),
-            // The next runner carries out what remains of these.
-            _ => None,
-        };
-        self.effects.drain(..).filter_map(recorded).collect()
-    }
-
-    pub(super) fn on_instruction(&mut self, issued: IssuedInstruction, now: u64) {
-        let instruction = issued.instruction.clone();
-        let by = issued.by.clone();
-        let phase = instruction.node().and_then(|node| self.phase(node));
-        let left = instruction.node().is_some_and(|node| self.is_gone_and_out(node));
-        let answer = self.answer_instruction(issued);
-        let is_refused = matches!(&answer, Transition::Instructed { refused: Some(_), .. });
-        if !self.record(answer, now) || is_refused {
-            return;
-        }
-        match instruction {
-            Instruction::Stop => self.stop(StopCause::Requested, now),
-            Instruction::Cancel { kill } => {
-                self.stop(StopCause::Cancelled(by), now);
-                if kill {
-                    self.kill_running();
-                }
-            }
-            Instruction::Skip(node) => {
-                self.forget_waits(node);
-                if phase != Some(NodePhase::Waiting) || left {
-                    self.watched.remove(&node);
-                }
-                if phase == Some(NodePhase::Running) {
-                    self.effects.push_back(Effect::GiveUp(node));
-                }
-                if left && !self.may_still_appear(node, now) {
-                    self.record(Transition::LeftCluster { node }, now);
-                }
-                self.propose_if_dynamic();
-            }
-            Instruction::Retry(node) => {
-                self.record(Transition::Retried { node }, now);
-                if self.state.nodes.get(&node).is_some_and(|run| run.out && !run.lacks_data) {
-                    self.watched.entry(node).or_insert((now, None));
-                }
-                self.propose_if_dynamic();
-            }
-            Instruction::Pause
-            | Instruction::Resume
-            | Instruction::Reopen
-            | Instruction::Set(_) => {}
-        }
-    }
-
-    /// Kills every running command.
-    pub(super) fn kill_running(&mut self) {
-        for node in self.in_phase(NodePhase::Running).collect::<Vec<_>>() {
-            self.forget_waits(node);
-            self.effects.push_back(Effect::Kill(node));
-        }
-    }
-
-    /// Drops everything that the node's command waits for.
-    fn forget_waits(&mut self, node: NodeId) {
-        self.health_waiters.remove(&node);
-        self.awaiting_readmission.remove(&node);
-        self.claims.withdraw(node);
     }
 
     /// Updates the job's limits after a transition.
@@ -224,7 +119,7 @@ impl Job {
         }
     }
 
-    pub(super) fn allowed_failures(&self) -> usize {
+    pub(crate) fn allowed_failures(&self) -> usize {
         let is_unbounded = match self.stage() {
             // 0 is the default, and the other nodes' copies matter most when one node fails.
             Some(stage) if stage.planned.read_only => {
