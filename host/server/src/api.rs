@@ -31,8 +31,8 @@ use crate::{
         reply::Reply,
     },
     problem::Problem,
+    requests::tokens::authenticate,
     state::{Lifecycle, State},
-    tokens::authenticate,
 };
 use bytes::Bytes;
 use call::{Call, Payload};

@@ -11,7 +11,10 @@ pub(crate) use events::Event;
 pub(crate) use servers::servers_json;
 pub(crate) use tasks::{task_json, task_with_reason};
 
-use crate::{coverage_snapshot::CoverageSnapshot, live::lock, state::State};
+use crate::{
+    live::{coverage_snapshot::CoverageSnapshot, lock},
+    state::State,
+};
 use quorate_fleet::{Cluster, ClusterNode, Schedule, Suspension, Token};
 use quorate_views::timestamp;
 use serde_json::{Value, json};

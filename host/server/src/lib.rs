@@ -8,53 +8,36 @@
 //! 2. `state` writes the records to the journal in `store`, and applies them to the fleet.
 //! 3. `runs` starts, parks and recovers the jobs that the fleet asks for.
 //!
-//! Meanwhile `health_monitor` probes the nodes, `coverage_monitor` checks the age of repairs and
-//! backups, `healing_monitor` looks for faults to repair, and `notifications` logs events.
+//! Meanwhile `monitors` probe the nodes, check the age of repairs and backups, and look for faults
+//! to repair. `notifications` logs events and posts them.
 //!
 //! Servers on one PostgreSQL database share the journal. `peers` elects the one that runs each
-//! pool's clusters, and `routing` sends requests there.
+//! pool's clusters, and sends requests there.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod api;
-mod blobs;
-mod clients;
-mod coverage_monitor;
-mod coverage_snapshot;
-mod cql_slots;
 mod dashboard;
-mod database_marker;
-mod digest;
-mod directories;
+mod files;
 #[cfg(test)]
 mod handler_tests;
-mod healing_monitor;
-mod health_monitor;
 mod http;
 mod json;
 mod live;
-mod membership;
 mod metrics;
-mod migrate;
+mod monitors;
 mod notifications;
-mod open_journal;
 mod options;
-mod output_files;
 mod peers;
-mod placement_monitor;
 mod problem;
-mod retention;
-mod ring_snapshot;
-mod routing;
+mod requests;
 mod runs;
 mod server;
-mod specs;
 mod state;
 mod store;
-mod tokens;
-mod watchers;
-mod webhook;
 
-pub use digest::{chain_hash, sha256_hex};
-pub use migrate::{Migration, check_is_not_migrated, migrate};
 pub use options::{CommandSource, LogSink, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
 pub use server::Server;
+pub use store::{
+    digest::{chain_hash, sha256_hex},
+    migrate::{Migration, check_is_not_migrated, migrate},
+};

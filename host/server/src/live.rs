@@ -1,12 +1,19 @@
 //! What the server knows only while it runs: events for watchers, and the latest measurements.
-use crate::{coverage_snapshot::CoverageSnapshot, ring_snapshot::RingSnapshot, watchers::Watchers};
+pub(crate) mod coverage_snapshot;
+pub(crate) mod cql_slots;
+pub(crate) mod ring_snapshot;
+pub(crate) mod watchers;
+
+use coverage_snapshot::CoverageSnapshot;
 use quorate_engine::TableList;
+use ring_snapshot::RingSnapshot;
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 use tokio::sync::{Notify, watch};
+use watchers::Watchers;
 
 /// Locks a mutex, also after a panic of its last holder.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -1,6 +1,8 @@
 //! Prometheus metrics. They are read from the fleet at each scrape, so none outlives its node.
 use crate::{
-    coverage_snapshot::CoverageSnapshot, json::findings::demoted_rules, live::lock, state::State,
+    json::findings::demoted_rules,
+    live::{coverage_snapshot::CoverageSnapshot, lock},
+    state::State,
 };
 use quorate_fleet::{Cluster, Fleet, Phase, Schedule, Token, Verdict};
 use quorate_journal::coverage::RepairState;

@@ -4,6 +4,8 @@
 //! gives up pools. No action's safety rests on either: the fence in each write provides that.
 mod election;
 mod heartbeat;
+pub(crate) mod membership;
+pub(crate) mod routing;
 mod shortages;
 
 pub(crate) use election::{give_up_pools, hand_over, take_free_pools};

@@ -1,20 +1,18 @@
 //! Starts the server's parts, and shuts them down.
 use crate::{
     api::Api,
-    coverage_monitor,
     dashboard::Dashboard,
-    directories::Directories,
-    healing_monitor, health_monitor,
+    files::{directories::Directories, retention},
     http::{listener, tls::Tls},
-    notifications, open_journal,
+    monitors,
+    notifications::{self, webhook::Webhook},
     options::ServerOptions,
-    peers, placement_monitor,
+    peers,
     problem::Problem,
-    retention,
+    requests::tokens::{admin_token_path, ensure_admin_token},
     runs::{Runs, awaited_tasks},
     state::{Change, Lifecycle, State, host_name},
-    tokens::{admin_token_path, ensure_admin_token},
-    webhook::Webhook,
+    store::open_journal,
 };
 use quorate_engine::{EngineError, Session};
 use quorate_fleet::{Fleet, Record};
@@ -119,10 +117,10 @@ impl Server {
         }
         loops.spawn(notifications::run(state.clone(), logged));
         loops.spawn(runs.clone().dispatch());
-        loops.spawn_on(health_monitor::run(state.clone(), Handle::current()), probes.handle());
-        loops.spawn(coverage_monitor::run(state.clone()));
-        loops.spawn(healing_monitor::run(state.clone()));
-        loops.spawn(placement_monitor::run(state.clone()));
+        loops.spawn_on(monitors::health::run(state.clone(), Handle::current()), probes.handle());
+        loops.spawn(monitors::coverage::run(state.clone()));
+        loops.spawn(monitors::healing::run(state.clone()));
+        loops.spawn(monitors::placement::run(state.clone()));
         loops.spawn(retention::run(state.clone()));
         let dashboard = Dashboard::new(state.clone(), Api::new(state.clone()), tls.is_some());
         loops.spawn(listener::run(socket, tls.clone(), Arc::new(dashboard)));

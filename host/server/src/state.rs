@@ -2,11 +2,10 @@
 mod journal;
 
 use crate::{
-    cql_slots::CqlSlots,
-    directories::Directories,
-    live::{Live, lock},
-    membership::Membership,
+    files::directories::Directories,
+    live::{Live, cql_slots::CqlSlots, lock},
     options::ServerOptions,
+    peers::membership::Membership,
     problem::Problem,
     store::{Database, Entry, Head, Reader, StoredReply, TaskFilter, Writer},
 };

@@ -1,6 +1,10 @@
 //! The server's journal in SQLite or PostgreSQL, with the tables that are derived from it.
+pub(crate) mod database_marker;
+pub(crate) mod digest;
 #[cfg(test)]
 mod golden_tests;
+pub(crate) mod migrate;
+pub(crate) mod open_journal;
 pub(crate) mod postgres_schema;
 mod queries;
 pub(crate) mod schema;

@@ -4,9 +4,9 @@ use crate::{
     http::reply::{EventSender, KEEP_ALIVE, Reply},
     json::{Audience, Event},
     problem::Problem,
+    requests::tokens::is_still_valid,
     state::State,
     store::Entry,
-    tokens::is_still_valid,
 };
 use hyper::StatusCode;
 use quorate_fleet::Token;

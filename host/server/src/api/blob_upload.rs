@@ -1,11 +1,11 @@
 //! The route that uploads a file for a command's argument.
 use super::call::{Call, Payload};
 use crate::{
-    blobs,
-    digest::Sha256Writer,
+    files::blobs,
     http::{body::BodyReader, reply::Reply},
     live::lock,
     problem::Problem,
+    store::digest::Sha256Writer,
 };
 use hyper::StatusCode;
 use quorate_fleet::{Record, Refusal, check_digest};

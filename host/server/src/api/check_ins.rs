@@ -1,12 +1,12 @@
 //! Routes for check-ins, machines and join tokens.
 use super::call::{Call, parse_json, to_stored};
 use crate::{
-    digest::sha256_hex,
     http::{rate_limit::RateLimit, reply::Reply},
     json::findings::{join_token_json, machine_json},
     problem::Problem,
+    requests::tokens::random_text,
     state::{Change, State},
-    tokens::random_text,
+    store::digest::sha256_hex,
 };
 use hyper::{HeaderMap, StatusCode, header};
 use quorate_fleet::{

@@ -4,13 +4,15 @@ use super::{
     query::bad_query,
 };
 use crate::{
-    clients::{ServerClient, nodes_of, ring_of},
-    coverage_snapshot::CoverageSnapshot,
     http::reply::Reply,
     json::{cluster_json, coverage_json, health_json},
+    live::coverage_snapshot::CoverageSnapshot,
     metrics,
     problem::Problem,
-    specs::check_saved_arguments,
+    requests::{
+        clients::{ServerClient, nodes_of, ring_of},
+        specs::check_saved_arguments,
+    },
 };
 use hyper::StatusCode;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};

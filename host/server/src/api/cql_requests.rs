@@ -2,13 +2,12 @@
 //! leaves. Nothing of a request is stored but its audit record.
 use super::call::{Call, to_stored};
 use crate::{
-    clients::ServerClient,
     http::reply::{EventSender, Reply},
     live::lock,
     problem::Problem,
+    requests::{clients::ServerClient, tokens::is_still_valid},
     state::{Change, State},
     store::ReplyKey,
-    tokens::is_still_valid,
 };
 use quorate_engine::{Coordinators, CqlChannel, CqlOutput, CqlRequest, EngineError, StressRequest};
 use quorate_fleet::{Cluster, Record, Refusal, TaskRequest, Token};

@@ -5,12 +5,11 @@ use super::{
     tasks::with_location,
 };
 use crate::{
-    digest::sha256_hex,
     http::reply::Reply,
     live::lock,
     problem::Problem,
     state::Change,
-    store::{ReplyKey, StoredReply},
+    store::{ReplyKey, StoredReply, digest::sha256_hex},
 };
 use hyper::StatusCode;
 use quorate_fleet::Record;

@@ -4,11 +4,13 @@
 //! Each answers with the JSON and the text of the command line's verb.
 use super::call::Call;
 use crate::{
-    clients::ServerClient,
     http::reply::Reply,
     live::lock,
     problem::Problem,
-    specs::{self, plan_digest, plan_view},
+    requests::{
+        clients::ServerClient,
+        specs::{self, plan_digest, plan_view},
+    },
 };
 use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError};
 use quorate_fleet::{Refusal, TaskRequest};

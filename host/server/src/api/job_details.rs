@@ -1,6 +1,6 @@
 //! Routes that read a task's job: its nodes, the reason for a wait, and the nodes' output.
 use super::call::Call;
-use crate::{http::reply::Reply, output_files, problem::Problem};
+use crate::{files::output_files, http::reply::Reply, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
 use quorate_fleet::{Phase, Refusal, Task};
 use quorate_journal::JobView;

@@ -7,7 +7,7 @@ use crate::{
     http::reply::Reply,
     json::{Event, schedule_json},
     problem::Problem,
-    specs,
+    requests::specs,
 };
 use hyper::StatusCode;
 use quorate_fleet::{Fleet, Record, Schedule, ScheduleSpec, check_name};

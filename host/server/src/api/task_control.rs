@@ -1,7 +1,8 @@
 //! Routes that change a task: instructions, `continue`, approval and the move to the front.
 use super::{call::Call, idempotency::commit_provisionally, tasks::enqueue};
 use crate::{
-    clients::ServerClient, http::reply::Reply, json::task_json, problem::Problem, state::State,
+    http::reply::Reply, json::task_json, problem::Problem, requests::clients::ServerClient,
+    state::State,
 };
 use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};

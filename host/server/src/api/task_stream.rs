@@ -6,10 +6,10 @@ use super::call::Call;
 use crate::{
     http::reply::{EventSender, KEEP_ALIVE, Reply},
     json::task_with_reason,
+    live::watchers::{LiveEvent, Watchers},
     problem::Problem,
+    requests::tokens::is_still_valid,
     state::State,
-    tokens::is_still_valid,
-    watchers::{LiveEvent, Watchers},
 };
 use data_encoding::BASE64;
 use hyper::StatusCode;

@@ -4,7 +4,7 @@ use crate::{
     http::reply::Reply,
     json::{task_json, task_with_reason},
     problem::Problem,
-    specs,
+    requests::specs,
     state::State,
     store::TaskFilter,
 };

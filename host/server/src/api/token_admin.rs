@@ -4,8 +4,8 @@ use super::{
     clusters::check_command_names,
 };
 use crate::{
-    digest::sha256_hex, http::reply::Reply, json::token_json, problem::Problem, state::Change,
-    tokens::new_secret,
+    http::reply::Reply, json::token_json, problem::Problem, requests::tokens::new_secret,
+    state::Change, store::digest::sha256_hex,
 };
 use hyper::StatusCode;
 use quorate_fleet::{Fleet, Record, Refusal, Role, Token, check_digest, check_name, parse_period};

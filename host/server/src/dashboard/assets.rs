@@ -1,5 +1,5 @@
 //! The style sheets, scripts and icon of the pages, which are part of the binary.
-use crate::{digest::sha256_hex, http::reply::Reply, problem::Problem};
+use crate::{http::reply::Reply, problem::Problem, store::digest::sha256_hex};
 use hyper::StatusCode;
 use std::sync::LazyLock;
 

@@ -1,8 +1,7 @@
 //! Judges a cluster from its probes, its ring, its queue and its schedules.
 use super::widgets::{Badge, Tone};
 use crate::{
-    live::{NodeVerdict, lock},
-    ring_snapshot::RingSnapshot,
+    live::{NodeVerdict, lock, ring_snapshot::RingSnapshot},
     state::State,
 };
 use quorate_fleet::{Cluster, Fleet, NodeHealth, Phase, Schedule, Task, TaskResult};

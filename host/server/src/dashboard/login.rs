@@ -7,11 +7,11 @@ use super::{
 };
 use crate::{
     api::{Api, too_many},
-    digest::sha256_hex,
     http::{listener::Peer, rate_limit::RateLimit, reply::Reply},
     problem::Problem,
+    requests::tokens::{authenticate, random_text},
     state::State,
-    tokens::{authenticate, random_text},
+    store::digest::sha256_hex,
 };
 use hyper::{HeaderMap, StatusCode, header};
 use maud::html;

@@ -155,7 +155,8 @@ impl TestServer {
     }
 
     pub(super) fn write_secret(&self, name: &str, content: &str) {
-        crate::directories::write_private(&self.path("home/secrets").join(name), content).unwrap();
+        crate::files::directories::write_private(&self.path("home/secrets").join(name), content)
+            .unwrap();
     }
 
     pub(super) fn closed_address(&self) -> SocketAddr {

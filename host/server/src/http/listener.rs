@@ -1,6 +1,6 @@
 //! Accepts connections, and passes their requests to a handler.
 use super::{reply::Reply, tls::Tls, write_timeout::WriteTimeout};
-use crate::{digest::sha256_hex, live::lock, problem::Problem};
+use crate::{live::lock, problem::Problem, store::digest::sha256_hex};
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use quorate_ports::BoxFuture;

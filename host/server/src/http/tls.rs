@@ -1,6 +1,6 @@
 //! The server's TLS: the operator's files, or a certificate that the server makes itself.
 use crate::{
-    directories::{Directories, file_error, write_private},
+    files::directories::{Directories, file_error, write_private},
     live::lock,
     options::{ServerOptions, TlsFiles},
 };

@@ -1,6 +1,6 @@
 //! The servers of a database, and their pools, as JSON.
 use crate::{
-    membership::{Peer, ServerReport},
+    peers::membership::{Peer, ServerReport},
     state::State,
 };
 use quorate_fleet::{Fleet, Instance, Token};

@@ -1,7 +1,7 @@
 //! Takes the pools that have no living leader, and gives up those that another server should lead.
+use super::membership::Membership;
 use crate::{
     live::lock,
-    membership::Membership,
     problem::Problem,
     runs::awaits_recovery,
     state::{Change, State},

@@ -1,11 +1,10 @@
 //! Renews this server's row in the table `server`, and reads those of the others.
+use super::membership::{Membership, Peer, ServerReport};
 use crate::{
-    database_marker::DatabaseMarker,
     live::lock,
-    membership::{Membership, Peer, ServerReport},
     problem::Problem,
     state::State,
-    store::{Head, postgres_schema::VERSION},
+    store::{Head, database_marker::DatabaseMarker, postgres_schema::VERSION},
 };
 use quorate_engine::EngineError;
 use quorate_fleet::Instance;

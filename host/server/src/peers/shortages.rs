@@ -1,6 +1,7 @@
 //! Finds the secrets and plugins that this server lacks for the pools that it may lead. A standby
 //! would otherwise show that only when it takes over.
-use crate::{live::lock, membership::Membership, state::State};
+use super::membership::Membership;
+use crate::{live::lock, state::State};
 use quorate_fleet::{Cluster, resolve_paths};
 use std::{collections::BTreeSet, fs, sync::Arc, time::Duration};
 

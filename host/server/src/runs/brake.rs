@@ -1,6 +1,6 @@
 //! Pauses a job that cannot be parked while its cluster is suspended or frozen, and resumes it
 //! afterwards. The job's journal says whose pause it is, so an operator's pause is never ended.
-use crate::{clients::ServerClient, problem::Problem, state::State};
+use crate::{problem::Problem, requests::clients::ServerClient, state::State};
 use quorate_engine::EngineError;
 use quorate_fleet::Task;
 use quorate_journal::JobView;

@@ -8,12 +8,14 @@ use super::{
     job_report::{has_unfinished_run, report},
 };
 use crate::{
-    blobs,
-    clients::{PlanCheck, ServerClient},
+    files::blobs,
+    live::watchers::LiveEvent,
     problem::{Problem, is_outage, is_storage_error, task_error},
-    specs,
+    requests::{
+        clients::{PlanCheck, ServerClient},
+        specs,
+    },
     state::{Lifecycle, State},
-    watchers::LiveEvent,
 };
 use quorate_engine::{
     ContinueRequest, EngineError, EngineErrorCode, EngineErrorKind, Session, StopRequest,
@@ -195,7 +197,7 @@ impl Attempt {
         if task.halt.is_some() {
             return Err(EngineError::not_started("stopped before it began"));
         }
-        Box::pin(crate::healing_monitor::confirm(state, task)).await?;
+        Box::pin(crate::monitors::healing::confirm(state, task)).await?;
         let (session, cluster) = self.open_session(stop).await?;
         let mut spec = specs::build(state, None, &cluster, &task.request).await?;
         spec.job = Some(job.0.clone());
@@ -223,7 +225,7 @@ impl Attempt {
     ) -> Result<(), EngineError> {
         if !view.job.has_started_a_node() {
             // The job was parked or interrupted before it touched a node.
-            Box::pin(crate::healing_monitor::confirm(&self.state, &self.task)).await?;
+            Box::pin(crate::monitors::healing::confirm(&self.state, &self.task)).await?;
         }
         let (session, _) = self.open_session(stop).await?;
         let (job, options) = (self.job.0.clone(), self.task.options.clone());

@@ -4,10 +4,9 @@ use super::{
     job_report::{excused_ms, is_parkable, long_hold},
 };
 use crate::{
-    clients::JobObserver,
-    live::{NodeVerdict, UnavailableNodes, lock},
+    live::{NodeVerdict, UnavailableNodes, lock, watchers::LiveEvent},
+    requests::clients::JobObserver,
     state::State,
-    watchers::LiveEvent,
 };
 use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};

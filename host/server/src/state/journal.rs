@@ -5,10 +5,9 @@
 //! database the journal is locked too, and its new records are applied before the decision.
 use super::{Change, RECENT_ENTRIES, State};
 use crate::{
-    live::lock,
+    live::{lock, watchers::LiveEvent},
     problem::Problem,
     store::{Append, Entry, EntryBody, Head, Writer},
-    watchers::LiveEvent,
 };
 use quorate_fleet::{Fleet, Record};
 use quorate_sql::{Connection, Lock, Rows, SqlError, SqlErrorKind, sql};

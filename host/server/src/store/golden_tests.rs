@@ -2,8 +2,8 @@
 #[path = "../../../../tests/golden/samples.rs"]
 mod samples;
 
-use super::{Database, Entry, EntryBody, Reader, TaskFilter, Writer, schema};
-use crate::{digest::chain_hash, problem::Problem};
+use super::{Database, Entry, EntryBody, Reader, TaskFilter, Writer, digest::chain_hash, schema};
+use crate::problem::Problem;
 use quorate_fleet::{Fleet, Record, Role, TaskChange};
 use quorate_sql::sql;
 use serde::de::DeserializeOwned;

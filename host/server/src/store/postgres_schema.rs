@@ -1,5 +1,5 @@
 //! Creates and checks the tables in PostgreSQL.
-use crate::tokens::random_text;
+use crate::requests::tokens::random_text;
 use quorate_engine::EngineError;
 use quorate_sql::{Connection, Lock, PostgresConnection, SqlError, SqlErrorKind, sql};
 use quorate_store::POSTGRES_TABLES;

@@ -1,5 +1,5 @@
 //! The schema of `server.db`.
-use crate::directories::file_error;
+use crate::files::directories::file_error;
 use quorate_engine::EngineError;
 use rusqlite::Connection;
 use std::{fs::File, io, os::unix::fs::OpenOptionsExt, path::Path, time::Duration};

@@ -2,7 +2,8 @@
 //!
 //! Another version may have dropped members that it does not know, or may fold differently. So a
 //! version reads only its own snapshots.
-use crate::{digest::chain_hash, problem::Problem};
+use super::digest::chain_hash;
+use crate::problem::Problem;
 use quorate_fleet::Fleet;
 use serde_json::Value;
 

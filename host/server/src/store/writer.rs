@@ -1,6 +1,9 @@
 //! Reads the journal into a fleet, and makes the statements that append to it.
-use super::{Entry, EntryBody, PROVISIONAL_STATUS, REPLY_LIFETIME_MS, StoredReply, snapshot};
-use crate::{digest::chain_hash, problem::Problem};
+use super::{
+    Entry, EntryBody, PROVISIONAL_STATUS, REPLY_LIFETIME_MS, StoredReply, digest::chain_hash,
+    snapshot,
+};
+use crate::problem::Problem;
 use quorate_fleet::{Fleet, Record, Task};
 use quorate_sql::{Connection, Rows, Statement, Value, sql};
 use serde::{Deserialize, Serialize};

@@ -10,8 +10,8 @@ use crate::{
         page::{Page, PageContext},
         widgets::{Input, Tone, card, dialog, empty, labels, notice, relative, sentence, table},
     },
+    live::ring_snapshot::RingSnapshot,
     problem::Problem,
-    ring_snapshot::RingSnapshot,
     store::TaskFilter,
 };
 use maud::{Markup, html};

@@ -1,10 +1,10 @@
 //! The part of a cluster's page about its repairs and its last backup.
 use crate::{
-    coverage_snapshot::CoverageSnapshot,
     dashboard::{
         fields::query_string,
         widgets::{Badge, Tone, card, job_link, notice, relative, sentence, table},
     },
+    live::coverage_snapshot::CoverageSnapshot,
 };
 use maud::{Markup, html};
 use quorate_fleet::Cluster;

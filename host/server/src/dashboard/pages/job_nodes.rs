@@ -10,7 +10,7 @@ use crate::{
         page::PageContext,
         widgets::{Badge, Tone, card, clock, legend, notice, sentence, whole_seconds},
     },
-    output_files::read_piece,
+    files::output_files::read_piece,
 };
 use maud::{Markup, html};
 use quorate_fleet::{Phase, Task};

@@ -6,7 +6,7 @@ use crate::{
         widgets::{Badge, Input, Tone, card, copyable, dialog, notice, sentence, time},
     },
     problem::Problem,
-    tokens::random_text,
+    requests::tokens::random_text,
 };
 use maud::{Markup, html};
 use quorate_contract::Manifest;

@@ -1,9 +1,9 @@
 //! Makes the secrets of tokens, and finds the token of a request.
 use crate::{
-    digest::sha256_hex,
-    directories::write_private,
+    files::directories::write_private,
     problem::Problem,
     state::{Change, State},
+    store::digest::sha256_hex,
 };
 use data_encoding::BASE64URL_NOPAD;
 use hyper::StatusCode;

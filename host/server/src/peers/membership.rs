@@ -1,5 +1,5 @@
 //! What a server knows of itself and of the others that share its database.
-use crate::{database_marker::DatabaseMarker, live::lock, options::SharedOptions};
+use crate::{live::lock, options::SharedOptions, store::database_marker::DatabaseMarker};
 use quorate_fleet::{Fleet, Instance};
 use quorate_store::Fence;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,7 @@
 //! Turns a request into the spec that the engine runs. Every request passes through here, when it
 //! arrives and again when it begins, because a plugin may have been updated in between.
-use crate::{blobs, clients::ServerClient, digest::sha256_hex, problem::Problem, state::State};
+use super::clients::ServerClient;
+use crate::{files::blobs, problem::Problem, state::State, store::digest::sha256_hex};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_engine::{JobPreview, Session};
 use quorate_fleet::{

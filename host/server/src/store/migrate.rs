@@ -1,18 +1,20 @@
 //! `server migrate`: copies a server's state from SQLite into an empty PostgreSQL database.
 //!
 //! It is one transaction, which is committed only if the copy equals the original.
-use crate::{
-    blobs,
+use super::{
+    Database, Writer,
     database_marker::DatabaseMarker,
     digest::Sha256Writer,
-    directories::{Directories, file_error},
     open_journal::open_sqlite,
+    postgres_schema::{self, database_error},
+};
+use crate::{
+    files::{
+        blobs,
+        directories::{Directories, file_error},
+    },
     problem::Problem,
     state::OpenJournal,
-    store::{
-        Database, Writer,
-        postgres_schema::{self, database_error},
-    },
 };
 use quorate_engine::EngineError;
 use quorate_fleet::check_digest;

@@ -1,5 +1,6 @@
 //! Limits the `cql` and `stress` requests that run at a time.
-use crate::{live::lock, problem::Problem};
+use super::lock;
+use crate::problem::Problem;
 use hyper::StatusCode;
 use quorate_fleet::Refusal;
 use std::{

@@ -1,5 +1,6 @@
 //! Removes old jobs and uploads every day. Tasks and the audit log stay.
-use crate::{blobs, clients::ServerClient, problem::Problem, state::State};
+use super::blobs;
+use crate::{problem::Problem, requests::clients::ServerClient, state::State};
 use quorate_engine::CleanupRequest;
 use quorate_fleet::{Cluster, Phase, Task};
 use quorate_ports::{JobId, JobPosition, Store};

@@ -1,10 +1,8 @@
 //! The file that ties a home directory to a PostgreSQL database, and remembers its journal's head.
 //!
 //! With it, a server notices a wrong database, a forgotten `--database`, and an older copy.
-use crate::{
-    directories::{Directories, file_error, write_private},
-    store::Head,
-};
+use super::Head;
+use crate::files::directories::{Directories, file_error, write_private};
 use quorate_engine::EngineError;
 use quorate_fleet::Instance;
 use serde::{Deserialize, Serialize};

@@ -1,16 +1,16 @@
 //! Opens the journal at a start, and refuses a database that does not belong to the home directory.
-use crate::{
+use super::{
+    Database, Head, Writer,
     database_marker::DatabaseMarker,
-    directories::{Directories, file_error},
-    membership::Membership,
+    postgres_schema::{self, database_error},
+    schema,
+};
+use crate::{
+    files::directories::{Directories, file_error},
     options::{ServerOptions, SharedOptions},
+    peers::membership::Membership,
     problem::Problem,
     state::{OpenJournal, host_name},
-    store::{
-        Database, Head, Writer,
-        postgres_schema::{self, database_error},
-        schema,
-    },
 };
 use quorate_engine::EngineError;
 use quorate_fleet::Instance;

@@ -3,8 +3,7 @@
 //! It connects to no node: the health monitor reads the tables together with the ring. So a cluster
 //! that cannot be reached still becomes overdue.
 use crate::{
-    coverage_snapshot::CoverageSnapshot,
-    live::{TableRead, lock},
+    live::{TableRead, coverage_snapshot::CoverageSnapshot, lock},
     state::State,
 };
 use quorate_engine::EngineError;

@@ -2,12 +2,11 @@
 //!
 //! The quorum check never reads these states: each job makes its own observations.
 use crate::{
-    clients::ServerClient,
-    digest::sha256_hex,
-    live::{LatestProbe, TableRead, lock},
+    live::{LatestProbe, TableRead, lock, ring_snapshot::RingSnapshot},
     problem::Problem,
-    ring_snapshot::RingSnapshot,
+    requests::clients::ServerClient,
     state::State,
+    store::digest::sha256_hex,
 };
 use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget, ProbedRing};
 use quorate_fleet::{Cluster, Fleet, NodeHealth, ProbeHistory, Record};

@@ -1,6 +1,6 @@
 //! Posts events to a webhook, in order and at least once, signed as Standard Webhooks specifies.
 use crate::{
-    directories::file_error,
+    files::directories::file_error,
     json::{Audience, Event},
     options::WebhookFiles,
     problem::Problem,

@@ -2,7 +2,7 @@
 //!
 //! A cluster without a rule is never read. One with a rule about nodes is read only while its
 //! probes have raised an alarm, and its seed lists once an hour and after its ring changes.
-use crate::{clients::ServerClient, state::State};
+use crate::{requests::clients::ServerClient, state::State};
 use quorate_engine::{EngineError, collect_evidence};
 use quorate_fleet::{Cluster, ClusterNode, FaultTimes, Fleet, Task};
 use quorate_schedule::{ClusterEvidence, EvidenceRequest};

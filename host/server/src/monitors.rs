@@ -1,0 +1,5 @@
+//! The loops that watch the clusters, and record what they find.
+pub(crate) mod coverage;
+pub(crate) mod healing;
+pub(crate) mod health;
+pub(crate) mod placement;
