@@ -313,7 +313,7 @@ impl Scheduler {
             return false;
         }
         for node in BTreeSet::from_iter(self.job.in_phase(NodePhase::Confirming)) {
-            let message = "the job was cancelled while too few nodes answered its polls".into();
+            let message = "the job was cancelled while too few nodes answered its polls";
             let failure = Outcome::failed("not-verified", message);
             self.fail_confirmation(node, failure, now);
         }
