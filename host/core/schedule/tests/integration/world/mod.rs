@@ -583,7 +583,7 @@ impl World {
                 Effect::Cancel(node) | Effect::GiveUp(node) => self.end_command(node),
                 Effect::Kill(node) => {
                     self.end_command(node);
-                    let (code, message) = ("killed".into(), "killed".into());
+                    let (code, message) = ("killed", "killed");
                     self.scheduler
                         .handle(JobEvent::Ended(node, Outcome::failed(code, message)), self.now);
                 }
