@@ -5,10 +5,12 @@
 mod dependencies;
 mod effects;
 mod instruction_intake;
+mod job_results;
 mod lease_renewal;
 mod node_runs;
 mod other_job_actions;
 mod process_watches;
+pub(crate) mod service_stage;
 pub(crate) mod strategy_input;
 mod topology_strategy_tasks;
 mod wall_clock;
@@ -100,7 +102,9 @@ pub async fn drive(
     let created_at = view.created_at;
     let repairs = Arc::new(JobRepairs::new(&view, &mut recovery));
     let topology_read_at = (!view.job.has_ever_run()).then_some(view.created_at);
-    let JobView { definition, roster, job, blobs, unsettled, diverged, copy_nonce, .. } = view;
+    let JobView {
+        definition, roster, job, blobs, unsettled, diverged, copy_nonce, results, ..
+    } = view;
     let (messages, inbox) = mpsc::unbounded_channel();
     let (store, clock) = (deps.store.clone(), deps.clock.clone());
     let on_failure = {
@@ -161,6 +165,7 @@ pub async fn drive(
         suspend_count: Arc::default(),
         grant_waiters: BTreeMap::new(),
         pending_starts: BTreeMap::new(),
+        results: job_results::JobResults::new(results),
         unsettled: unsettled
             .into_iter()
             .map(|(node, views)| (node, unsettled_actions(views)))
@@ -227,6 +232,7 @@ struct Driver {
     grant_waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
     /// The journalled start values of runs that are about to start.
     pending_starts: BTreeMap<NodeId, RunStart>,
+    results: job_results::JobResults,
     /// Per node, the actions that one run leaves to the next.
     unsettled: BTreeMap<NodeId, Arc<UnsettledActions>>,
     published_holds: Vec<(NodeId, HoldReason)>,
@@ -329,7 +335,10 @@ impl Driver {
                 {
                     JobEvent::Tick
                 }
-                Wakeup::Message(DriverMessage::RunEnded { node, outcome, unknown, .. }) => {
+                Wakeup::Message(DriverMessage::RunEnded {
+                    node, outcome, unknown, result, ..
+                }) => {
+                    self.results.hold(node, result);
                     // Report the loss first, because the node's end may end the job.
                     if unknown {
                         self.scheduler.handle(JobEvent::Lost(node), self.now());

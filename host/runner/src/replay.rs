@@ -7,44 +7,61 @@ use crate::{
     action_io::{output_storage::RunOutputs, upload_content::Payload},
     host_calls::NodeCalls,
     host_calls::login_slot::LoginSlot,
+    past_calls::PastCalls,
 };
-use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, Topology, WaitResult};
-use quorate_journal::{CallAnswer, CallRequest, JobCall, PastCall, RunHistory};
+use quorate_contract::{
+    Condition, CqlRows, NodeFacts, ResultNote, RunResult, Topology, WaitResult,
+};
+use quorate_journal::{CallAnswer, CallRequest, JobCall, JobValues, PastCall, RunHistory};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
     LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
 };
-use std::{
-    collections::VecDeque,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Answers a run's host calls: first from the journal, then live. A new run has no journalled
 /// calls.
 pub(crate) struct Replay {
     calls: NodeCalls,
-    past: Mutex<VecDeque<PastCall>>,
+    past: PastCalls,
     /// The run started before refusals were journalled.
     lacks_refusals: bool,
+    values: Arc<JobValues>,
+    result: Mutex<Option<RunResult>>,
 }
 
 impl Replay {
     /// Creates the handler for a new run.
-    pub(crate) fn new(calls: NodeCalls) -> Self {
-        Self { calls, past: Mutex::default(), lacks_refusals: false }
+    pub(crate) fn new(calls: NodeCalls, values: Arc<JobValues>) -> Self {
+        Self {
+            calls,
+            past: PastCalls::default(),
+            lacks_refusals: false,
+            values,
+            result: Mutex::default(),
+        }
     }
 
     /// Creates the handler for an interrupted run.
-    pub(crate) fn from_history(calls: NodeCalls, history: RunHistory) -> Self {
+    pub(crate) fn from_history(
+        calls: NodeCalls,
+        values: Arc<JobValues>,
+        history: RunHistory,
+    ) -> Self {
         calls.state.resume(&history.calls);
         let lacks_refusals = history.start.settings.is_none();
-        Self { calls, past: Mutex::new(history.calls.into()), lacks_refusals }
+        Self { past: PastCalls::new(history.calls), lacks_refusals, ..Self::new(calls, values) }
     }
 
     /// Returns `true` if the effect of the command is unknown, or an earlier attempt may still run.
     pub(crate) fn has_unknown_effects(&self) -> bool {
         let live = &self.calls;
         live.state.has_lost_calls() || live.actions.handed_on.has_leftover()
+    }
+
+    /// Returns the value and report of a run that has ended, if it has any.
+    pub(crate) fn take_result(&self) -> Option<RunResult> {
+        self.result.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     /// Returns the node's stored outputs.
@@ -59,8 +76,8 @@ impl Replay {
 
     /// Ends the run. A replay that left out a journalled call diverges here.
     pub(crate) async fn finish(&self) {
-        if let Some(call) = self.pop_past_call() {
-            self.calls.log.abort_diverged(self.calls.log.next_call(), &call.request, None).await;
+        if let Err(divergence) = self.past.finish() {
+            self.calls.log.abort_diverged(divergence).await;
         }
         self.calls.actions.terminate_earlier_attempts().await;
         self.calls.log.finish();
@@ -72,6 +89,7 @@ impl Replay {
         work: ActionRequest,
         payload: Option<Payload>,
     ) -> Result<ActionOutcome, CallError> {
+        let work = self.past.with_journalled_script(work);
         let kind = work.kind.clone();
         let end = match self.recall(&CallRequest::Act(work.clone())).await {
             Some(PastCall { answer: Some(CallAnswer::Act(answer)), .. }) => answer,
@@ -84,15 +102,9 @@ impl Replay {
 
     /// Passes over the intents of a change: one for each process that tried to send it.
     fn skip_intents(&self, call: &CqlCall) {
-        let intent = CallRequest::CqlIntent(call.clone());
-        let mut past = self.past.lock().unwrap_or_else(PoisonError::into_inner);
-        while past.pop_front_if(|past| past.request == intent).is_some() {
+        while self.past.skip_intent(call) {
             self.calls.log.next_call();
         }
-    }
-
-    fn pop_past_call(&self) -> Option<PastCall> {
-        self.past.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
     }
 
     /// Returns the journalled call that corresponds to `request`, or `None` if the call is new.
@@ -102,13 +114,10 @@ impl Replay {
         if !matches!(request, CallRequest::Act(_) | CallRequest::Now | CallRequest::Topology) {
             self.login_slot().free();
         }
-        let call = self.pop_past_call()?;
-        if call.request != *request {
-            self.calls
-                .log
-                .abort_diverged(self.calls.log.next_call(), &call.request, Some(request))
-                .await;
-        }
+        let call = match self.past.recall(request) {
+            Ok(call) => call?,
+            Err(divergence) => self.calls.log.abort_diverged(divergence).await,
+        };
         if call.answer.is_some() {
             self.calls.log.next_call();
         }
@@ -227,16 +236,9 @@ impl HostCalls for Replay {
     }
 
     fn recorded_refusal(&self, call: &str) -> Option<CallError> {
-        let mut past = self.past.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_it = |past: &mut PastCall| matches!(&past.request, CallRequest::Refused(refused) if refused == call);
-        match past.pop_front_if(is_it)?.answer {
-            Some(CallAnswer::Refused(why)) => {
-                self.calls.log.next_call();
-                Some(why)
-            }
-            // A refusal is always journalled with its answer.
-            _ => None,
-        }
+        let why = self.past.recall_refusal(call)?;
+        self.calls.log.next_call();
+        Some(why)
     }
 
     fn record_refusal(&self, call: &str, why: CallError) -> BoxFuture<'_, Result<(), CallError>> {
@@ -263,6 +265,14 @@ impl HostCalls for Replay {
         self.calls.record_notes(notes)
     }
 
+    fn job_values(&self) -> Arc<JobValues> {
+        self.values.clone()
+    }
+
+    fn set_result(&self, result: RunResult) {
+        *self.result.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
+    }
+
     fn progress(&self, text: String, part: Option<ProgressCount>) {
         if !self.is_replaying() {
             self.calls.progress(text, part);
@@ -270,6 +280,6 @@ impl HostCalls for Replay {
     }
 
     fn is_replaying(&self) -> bool {
-        !self.past.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+        !self.past.is_empty()
     }
 }
