@@ -90,8 +90,8 @@ class FaultyClusters(MockClusters):
         idle = f"#!/bin/sh\n[ $1 != compactionstats ] || exec cat '{sample}'"
         nodetool.write_text(nodetool.read_text().replace("#!/bin/sh", idle))
         for node in chain(*self.nodes):
-            for name in ("conf/cassandra.yaml", "data/data/shop/nb-1-big-Data.db"):
-                (node.home / name).parent.mkdir(parents=True)
+            for name in ("bin/cassandra", "conf/cassandra.yaml", "data/data/shop/nb-1-big-Data.db"):
+                (node.home / name).parent.mkdir(parents=True, exist_ok=True)
                 (node.home / name).touch()
         self.ports.start()
         return self

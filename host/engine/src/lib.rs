@@ -16,6 +16,7 @@ mod error;
 mod execute;
 mod hosts;
 mod inspect;
+mod installation;
 mod launch;
 mod machines;
 mod plugins;
@@ -37,11 +38,12 @@ pub use cql_requests::stress::StressRequest;
 pub use error::{Detail, EngineError, EngineErrorCode, EngineErrorKind};
 pub use execute::run_locked_jobs::JobOutcome;
 pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};
-pub use inspect::fault_evidence::{collect_evidence, node_facts::INSTALLATION_FUNCTIONS};
+pub use inspect::fault_evidence::collect_evidence;
 pub use inspect::plan_preview::JobPreview;
 pub use inspect::port_prober::{PortProber, PortReading, ProbeTarget, ProbedRing};
 pub use inspect::request_check::CheckedRequest;
 pub use inspect::table_reader::TableList;
+pub use installation::INSTALLATION_FUNCTIONS;
 pub use launch::LaunchOutcome;
 pub use machines::{
     inventory::{ListedMachine, MachineInventory},
@@ -49,7 +51,9 @@ pub use machines::{
 };
 pub use plugins::bundled_lookup::{bundled_manifests, is_reserved};
 pub use plugins::component_loader::{ComponentLoader, script_name_conflict};
-pub use plugins::dry_run::{DryRun, DryRunEvent, DryRunResult};
+pub use plugins::dry_run::{
+    CommandDryRun, DryRun, DryRunEvent, MockAnswers, MockCluster, MockDefaults, StrategyDryRun,
+};
 pub use plugins::script_commands::wrap_script;
 pub use plugins::{
     AllowedPlugin, InstalledPlugin, PluginCandidate, PluginManager, SandboxedComponent,

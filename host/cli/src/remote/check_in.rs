@@ -3,6 +3,7 @@ use super::{
     api_client::{ApiClient, encoded, with_query},
     connection_settings::ServerUrl,
     listing::{cell, print_as, time_cell, titled_table},
+    received::Received,
 };
 use crate::{
     args::{CheckInVerb, JoinTokenArgs, JoinTokenVerb, ScriptArgs, cluster_of_variable},
@@ -11,9 +12,9 @@ use crate::{
 };
 use data_encoding::BASE64;
 use quorate_engine::{EngineError, INSTALLATION_FUNCTIONS};
+use quorate_rest::{Cluster, JoinToken, Machine, NewJoinToken};
 use quorate_spec::shell_quote;
-use quorate_views::parse_date_time;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::{env, fs::File, io::Read, path::Path};
 use ureq::tls::{PemItem, parse_pem};
 use zeroize::Zeroizing;
@@ -26,7 +27,7 @@ pub(super) fn run(verb: CheckInVerb, client: &ApiClient) -> Result<(), EngineErr
     match verb {
         CheckInVerb::List { cluster, format } => {
             if let Some(cluster) = &cluster {
-                client.get(&format!("/clusters/{}", encoded(cluster)))?;
+                client.get::<Cluster>(&format!("/clusters/{}", encoded(cluster)))?;
             }
             let machines =
                 client.list(&with_query("/check-ins", cluster.map(|it| ("cluster", it))))?;
@@ -57,15 +58,14 @@ fn create_token(args: JoinTokenArgs, client: &ApiClient) -> Result<(), EngineErr
     let cluster = cluster.or_else(cluster_of_variable).ok_or_else(|| {
         EngineError::usage("no cluster is given").hint("add -c NAME; see `quorate cluster list`")
     })?;
-    let body = json!({
-        "name": name, "cluster": cluster, "data_center": dc, "uses": uses, "expires_in": expires_in,
-    });
-    let token = client.post("/join-tokens", &body)?;
+    let body =
+        NewJoinToken { name: name.clone(), cluster, data_center: dc, uses: Some(uses), expires_in };
+    let token = client.post::<JoinToken>("/join-tokens", &body)?;
     eprint_line(&format!(
         "quorate: created join token {name}, valid until {} UTC; its secret is shown only once",
-        time_cell(&token["expires"])
+        time_cell(&token.expires)
     ));
-    print_line(&cell(&token["secret"]));
+    print_line(&cell(&token.secret));
     Ok(())
 }
 
@@ -113,19 +113,22 @@ fn script(ScriptArgs { url, ca }: ScriptArgs, own_url: &str) -> Result<String, E
     }
     let urls = Vec::from_iter(urls.into_iter().map(|url| url.base)).join(" ");
     let settings = format!("urls={}\nca='{}'", shell_quote(&urls), ca.trim_end());
-    let functions = INSTALLATION_FUNCTIONS.trim_start_matches("# shellcheck shell=sh\n").trim_end();
+    let functions = INSTALLATION_FUNCTIONS.replace("# shellcheck shell=sh\n", "");
+    let functions = functions.trim_end();
     Ok(SCRIPT.replacen("# @FUNCTIONS@", functions, 1).replacen("# @SETTINGS@", &settings, 1))
 }
 
-fn machines_text(machines: &[Value]) -> String {
+fn machines_text(machines: &[Received<Machine>]) -> String {
     if machines.is_empty() {
         return "no machine has checked in; see `quorate check-in --help`".into();
     }
-    let row = |it: &Value| {
-        let keys = ["id", "cluster", "address", "state", "data_center", "rack", "release"];
-        let [id, cluster, address, state, dc, rack, release] = keys.map(|key| cell(&it[key]));
-        let data = String::from(if it["has_data"] == true { "yes" } else { "no" });
-        [id, cluster, address, state, dc, rack, release, data, time_cell(&it["changed"])]
+    let row = |machine: &Received<Machine>| {
+        let Machine { id, cluster, address, state, data_center, .. } = &**machine;
+        let [id, cluster, address, state, dc] =
+            [id, cluster, address, state, data_center].map(cell);
+        let (rack, release) = (cell(&machine.rack), cell(&machine.release));
+        let data = String::from(if machine.has_data { "yes" } else { "no" });
+        [id, cluster, address, state, dc, rack, release, data, time_cell(&machine.changed)]
     };
     let mut rows = Vec::from_iter(machines.iter().map(row));
     rows.sort_by_key(|row| (row[1].clone(), row[2].parse::<std::net::IpAddr>().ok()));
@@ -143,13 +146,13 @@ fn machines_text(machines: &[Value]) -> String {
     titled_table(titles, rows)
 }
 
-fn tokens_text(tokens: &[Value], now: u64) -> String {
-    let row = |it: &Value| {
-        let [name, cluster, dc] = ["name", "cluster", "data_center"].map(|key| cell(&it[key]));
-        let has_expired =
-            it["expires"].as_str().and_then(parse_date_time).is_some_and(|at| at <= now);
-        let expires = time_cell(&it["expires"]) + if has_expired { " EXPIRED" } else { "" };
-        [name, cluster, dc, format!("{} of {}", it["used"], it["uses"]), expires]
+fn tokens_text(tokens: &[Received<JoinToken>], now: u64) -> String {
+    let row = |token: &Received<JoinToken>| {
+        let [name, cluster, dc] =
+            [cell(&token.name), cell(&token.cluster), cell(&token.data_center)];
+        let has_expired = token.expires.to_ms().is_some_and(|at| at <= now);
+        let expires = time_cell(&token.expires) + if has_expired { " EXPIRED" } else { "" };
+        [name, cluster, dc, format!("{} of {}", token.used, token.uses), expires]
     };
     titled_table(["TOKEN", "CLUSTER", "DC", "USED", "EXPIRES (UTC)"], tokens.iter().map(row))
 }

@@ -1,7 +1,7 @@
-# Finds out when the Cassandra of a node that is down last served. $1 is --conf-dir, or empty.
-# It runs after installation.sh.
+# Finds out when the Cassandra of a node that is down last served.
+# $1 and $2 are the directories of its logs and its commit log. Empty means that of a package.
 # Prints lines that begin with "downtime": `seconds N`, or `at-least N` if only failed starts left
-# traces; `hint-window VALUE`; `unknown WHY`.
+# traces; `unknown WHY`.
 #
 # A running node writes its commit log every few minutes, and logrotate doesn't touch that. A failed
 # start does, so system.log is read for the time at which the node last served.
@@ -20,22 +20,8 @@ newest_first() {
   ls -t "$1" 2>/dev/null | grep -E "$2"
 }
 
-home=${CASSANDRA_HOME:-} conf=${1:-${CASSANDRA_CONF:-}}
-beside=$(readlink -f "$(command -v nodetool)" 2>/dev/null)
-for usual in ${home:+"$home/conf"} "${beside%/bin/*}/conf" "$system/etc/cassandra/conf" \
-  "$system/etc/cassandra" "$system/opt/cassandra/conf" "${HOME:-}/conf"; do
-  [ -n "$conf" ] || [ ! -f "$usual/cassandra.yaml" ] || conf=$usual
-done
-conf=${conf%/}
-[ -n "$home" ] || [ ! -f "${conf%/*}/bin/cassandra" ] || home=${conf%/*}
-logs=${CASSANDRA_LOG_DIR:-} commit_log=$(setting commitlog_directory)
-[ -n "$logs" ] || [ ! -d "$home/logs" ] || logs=$home/logs
-[ -n "$commit_log" ] || [ ! -d "$home/data/commitlog" ] || commit_log=$home/data/commitlog
-: "${logs:=$system/var/log/cassandra}" "${commit_log:=$system/var/lib/cassandra/commitlog}"
-
-window=$(setting max_hint_window)
-[ -n "$window" ] || window=$(setting max_hint_window_in_ms | sed 's/$/ms/')
-[ -z "$window" ] || echo "downtime hint-window $window"
+logs=${1:-${CASSANDRA_LOG_DIR:-}} commit_log=${2:-$system/var/lib/cassandra/commitlog}
+[ -d "$logs" ] || logs=$system/var/log/cassandra
 
 # The newest logs, oldest first, each after a line with the time of its last change.
 history() {

@@ -3,7 +3,7 @@ use super::{
     PreflightContext,
     measure_downtime::{Downtime, DowntimeVerdict, GcGrace},
 };
-use crate::EngineError;
+use crate::{EngineError, installation::RemoteShell};
 use quorate_journal::{ExecutionSite, JobDefinition};
 use quorate_ports::CqlNode;
 use quorate_ring::NodeId;
@@ -78,7 +78,7 @@ impl PreflightContext<'_> {
             let conf_dir = self.conf_dir.clone().unwrap_or_default();
             reads.spawn(async move {
                 let downtime = match logs_in {
-                    true => Downtime::read(&*transport, &host, &conf_dir).await,
+                    true => Downtime::read(&RemoteShell(&*transport, &host), &conf_dir).await,
                     false => Downtime::unknown("--local-nodetool does not log in to nodes"),
                 };
                 (node, host.key.0, downtime)

@@ -2,13 +2,13 @@
 //!
 //! Other replicas purge a tombstone after `gc_grace_seconds`. A node that missed the delete and
 //! starts later than that brings the deleted rows back, and repair spreads them.
-use quorate_ports::{NodeHost, Query, Transport};
+use crate::installation::{Installation, NodeShell, script_query};
+use quorate_ports::TransportError;
 use quorate_spec::parse_duration;
 use quorate_views::counted;
 use std::time::Duration;
 
-const SCRIPT: &str =
-    concat!(include_str!("../inspect/fault_evidence/installation.sh"), include_str!("downtime.sh"));
+const SCRIPT: &str = include_str!("downtime.sh");
 
 const DAY: u64 = 86_400;
 /// Cassandra's default of `gc_grace_seconds`.
@@ -49,40 +49,41 @@ pub(super) enum DowntimeVerdict {
 
 impl Downtime {
     /// Reads the node's commit log and log. `conf_dir` is empty if the job names none.
-    pub(super) async fn read(transport: &dyn Transport, node: &NodeHost, conf_dir: &str) -> Self {
-        let argv = ["sh", "-c", SCRIPT, "sh", conf_dir].map(str::to_owned);
-        let timeout = Duration::from_secs(120);
-        let query = Query {
-            argv: argv.into(),
-            timeout,
-            max_output_bytes: 1 << 20,
-            private_files: Vec::new(),
+    pub(super) async fn read(shell: &impl NodeShell, conf_dir: &str) -> Self {
+        Self::try_read(shell, conf_dir).await.unwrap_or_else(|error| Self::unknown(&error.message))
+    }
+
+    async fn try_read(shell: &impl NodeShell, conf_dir: &str) -> Result<Self, TransportError> {
+        let installation = Installation::read(shell, conf_dir).await?;
+        let paths = installation.paths.as_ref();
+        let logs = paths.and_then(|paths| paths.log.as_ref()?.strip_suffix("/system.log"));
+        let commit_log = match installation.directories() {
+            Some(directories) => directories.commitlog().ok(),
+            None => paths.and_then(|paths| Some(paths.storage_dir.clone()? + "/commitlog")),
         };
-        match transport.query(node, query).await {
-            Ok(answer) => Self::parse(&String::from_utf8_lossy(&answer.stdout)),
-            Err(error) => Self::unknown(&error.message),
-        }
+        let arguments = [logs, commit_log.as_deref()].map(Option::unwrap_or_default);
+        let answer =
+            shell.query(script_query(SCRIPT, &arguments, Duration::from_secs(120))).await?;
+        Ok(Self {
+            age: Self::parse_age(&String::from_utf8_lossy(&answer.stdout)),
+            hint_window_seconds: hint_window_seconds(&installation).unwrap_or(DEFAULT_HINT_WINDOW),
+        })
     }
 
     pub(super) fn unknown(why: &str) -> Self {
         Self { age: DowntimeAge::Unknown(why.into()), hint_window_seconds: DEFAULT_HINT_WINDOW }
     }
 
-    fn parse(text: &str) -> Self {
+    fn parse_age(text: &str) -> DowntimeAge {
         let value = |name: &str| {
             let mut lines = text.lines().filter_map(|line| line.strip_prefix("downtime "));
             lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))
         };
         let number = |name| value(name)?.parse().ok();
         let why = value("unknown").unwrap_or("the script on the node gave no answer");
-        let age = (number("seconds").map(DowntimeAge::Known))
+        (number("seconds").map(DowntimeAge::Known))
             .or_else(|| number("at-least").map(DowntimeAge::AtLeast))
-            .unwrap_or_else(|| DowntimeAge::Unknown(why.replace(char::is_control, " ")));
-        let window = value("hint-window").and_then(|text| match text.strip_suffix('d') {
-            Some(days) => days.parse::<u64>().ok()?.checked_mul(DAY),
-            None => Some(parse_duration(text).ok()? / 1000),
-        });
-        Self { age, hint_window_seconds: window.unwrap_or(DEFAULT_HINT_WINDOW) }
+            .unwrap_or_else(|| DowntimeAge::Unknown(why.replace(char::is_control, " ")))
     }
 
     pub(super) fn verdict(&self, gc_grace: &GcGrace) -> DowntimeVerdict {
@@ -118,6 +119,16 @@ impl Downtime {
         } else {
             DowntimeVerdict::Harmless
         }
+    }
+}
+
+fn hint_window_seconds(installation: &Installation) -> Option<u64> {
+    let Some(text) = installation.setting("max_hint_window") else {
+        return Some(installation.setting("max_hint_window_in_ms")?.parse::<u64>().ok()? / 1000);
+    };
+    match text.strip_suffix('d') {
+        Some(days) => days.parse::<u64>().ok()?.checked_mul(DAY),
+        None => Some(parse_duration(text).ok()? / 1000),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Runs `downtime.sh` on the files of a made-up package installation.
 use super::*;
+use crate::installation::tests::{LocalShell, block_on};
 use std::{
     fs::{self, File},
-    process::Command,
     time::{SystemTime, UNIX_EPOCH},
 };
 use tempfile::TempDir;
@@ -28,15 +28,7 @@ impl TestNode {
     }
 
     fn verdict(&self, gc_grace: &GcGrace) -> DowntimeVerdict {
-        let output = Command::new("sh")
-            .args(["-c", SCRIPT, "sh", ""])
-            .env_clear()
-            .envs([("PATH", "/usr/bin:/bin"), ("TZ", "UTC")])
-            .env("QUORATE_TEST_PROC", self.0.path())
-            .output()
-            .unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stderr), "");
-        Downtime::parse(&String::from_utf8_lossy(&output.stdout)).verdict(gc_grace)
+        block_on(Downtime::read(&LocalShell(self.0.path()), "")).verdict(gc_grace)
     }
 
     fn expect_too_long(&self, age: &str) {
@@ -142,10 +134,10 @@ fn unknown_age_is_reported() {
 }
 
 #[test]
-fn finds_the_commit_log_under_a_quoted_key() {
+fn finds_the_commit_log_under_a_quoted_key_and_an_anchor() {
     let node = TestNode::new();
     node.write("disk/CommitLog-7-1.log", 40 * DAY, "");
-    let yaml = format!("\"commitlog_directory\":\n  {}/disk\n", node.0.path().display());
+    let yaml = format!("\"commitlog_directory\": &log\n  {}/disk\n", node.0.path().display());
     node.write("etc/cassandra/cassandra.yaml", 0, &yaml);
     node.expect_too_long("40 days");
 }

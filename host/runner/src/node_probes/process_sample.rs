@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 const SCRIPT: &str = concat!(
     include_str!("../../../../plugins/lib/lifecycle/src/daemon.sh"),
+    include_str!("../../../../plugins/lib/lifecycle/src/usual_conf.sh"),
     include_str!("process.sh")
 );
 

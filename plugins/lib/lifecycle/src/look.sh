@@ -1,6 +1,6 @@
 # Looks at a node and changes nothing: `paths [CONF_DIR [stopped]]`, `working-directory CONF_DIR`,
 # `position DIR CANDIDATE...`, `process`, `running CONF_DIR`, `last-error LOG`.
-# It runs after daemon.sh.
+# It runs after daemon.sh and usual_conf.sh.
 fail() {
   printf '%s\n' "$*" >&2
   exit 1
@@ -57,9 +57,7 @@ paths() {
   conf=${1:-${CASSANDRA_CONF:-}} home=${CASSANDRA_HOME:-} yaml= logs= storage= is_hidden=
   case $conf in /*) conf=$(directory "$conf") ;; esac
   from_process
-  for usual in ${home:+"$home/conf"} /etc/cassandra/conf /etc/cassandra /opt/cassandra/conf "$HOME/conf"; do
-    [ -n "$conf" ] || [ ! -f "$usual/cassandra.yaml" ] || conf=$usual
-  done
+  [ -n "$conf" ] || conf=$(usual_conf)
   [ -n "$conf" ] || fail "cannot find cassandra.yaml in the usual places; set --conf-dir"
   conf=${conf%/}
   : "${yaml:=$conf/cassandra.yaml}" "${logs:=${CASSANDRA_LOG_DIR:-}}"

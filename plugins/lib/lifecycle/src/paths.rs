@@ -3,11 +3,12 @@ mod directories;
 
 pub use directories::{Directories, DirectorySettings};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Exit, Failure, FileFacts, Files, Host, Node, NodeFactsExt,
-    OnLost, PeerScript, Script, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Exit, Failure, FileFacts, Files, Host, Node,
+    NodeFactsExt, OnLost, PeerScript, Script, argument,
 };
 
-const LOOK: &str = concat!(include_str!("daemon.sh"), include_str!("look.sh"));
+const LOOK: &str =
+    concat!(include_str!("daemon.sh"), include_str!("usual_conf.sh"), include_str!("look.sh"));
 /// The script `free DIR`, which prints KiB.
 const FREE: &str =
     concat!(include_str!("volumes.sh"), r#"ls -d "$2" >/dev/null && free_kibibytes "$2""#);
@@ -32,9 +33,13 @@ pub struct Paths {
 }
 
 impl Paths {
+    /// The script of the search. With the argument `paths`, it prints what [`Paths::parse`] reads.
+    pub const SCRIPT: &str = LOOK;
+
     /// The argument `--conf-dir`.
     pub fn argument() -> Argument {
         argument("conf-dir", ArgumentKind::Text, "Directory of cassandra.yaml (default: detected)")
+            .with_role(ArgumentRole::ConfDir)
     }
 
     /// Checks `--conf-dir`, for a command's `plan`.
@@ -44,7 +49,8 @@ impl Paths {
     pub fn check(args: &Args) -> Result<(), Failure> {
         match args.text("conf-dir")? {
             Some(dir) if !dir.starts_with('/') || dir.contains('\n') => {
-                Err(Failure::usage(format!("--conf-dir {dir:?} isn't an absolute path")))
+                Err(Failure::usage(format!("--conf-dir {dir:?} isn't an absolute path"))
+                    .for_argument("conf-dir"))
             }
             _ => Ok(()),
         }
@@ -116,7 +122,11 @@ impl Paths {
         Ok(answer.filter(|line| line == "yes" || line == "no").map(|line| line == "yes"))
     }
 
-    fn parse(told: &str) -> Result<Self, Failure> {
+    /// Parses the output of [`Paths::SCRIPT`].
+    ///
+    /// # Errors
+    /// Code `paths`: the output names no configuration.
+    pub fn parse(told: &str) -> Result<Self, Failure> {
         let path = |name: &str| {
             let path = told.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
             path.filter(|path| path.starts_with('/')).map(str::to_owned)

@@ -36,9 +36,10 @@ impl Machine {
 
     fn look(&self, words: &[&str]) -> Result<String, String> {
         let mut sh = Command::new("sh");
-        sh.args(["-c", ". src/daemon.sh; . src/look.sh", "sh"])
+        sh.args(["-c", ". src/daemon.sh; . src/usual_conf.sh; . src/look.sh", "sh"])
             .args(words.iter().map(|word| self.rooted(word)));
-        sh.env_clear().env("PATH", env!("PATH")).env("QUORATE_TEST_PROC", self.rooted("@/proc"));
+        let path = self.rooted("@/own/bin:") + env!("PATH");
+        sh.env_clear().env("PATH", path).env("QUORATE_TEST_PROC", self.rooted("@/proc"));
         let end = sh.output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap().replace(&self.rooted("@"), "@");
         if end.status.success() { Ok(text(end.stdout)) } else { Err(text(end.stderr)) }
@@ -55,6 +56,18 @@ fn the_running_process_tells_its_paths() {
         "conf @/a b/conf\nyaml @/a b/conf/cassandra.yaml\nhome @/a b\nlog /log7/system.log\n\
          storage @/a b/data\n"
     );
+}
+
+#[test]
+fn directory_beside_nodetool_is_the_last_resort() {
+    let machine = Machine::new();
+    machine.write("own/conf/cassandra.yaml", "");
+    machine.write("own/bin/nodetool", "");
+    let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+    fs::set_permissions(machine.rooted("@/own/bin/nodetool"), executable).unwrap();
+    assert!(machine.look(&["paths"]).unwrap().starts_with("conf @/own/conf\n"));
+    machine.write("proc/etc/cassandra/cassandra.yaml", "");
+    assert!(machine.look(&["paths"]).unwrap().starts_with("conf @/proc/etc/cassandra\n"));
 }
 
 #[test]

@@ -1,25 +1,26 @@
-# Reads a machine's state and changes nothing: `machine CONF_DIR` or `seeds CONF_DIR`. It runs after
-# daemon.sh and installation.sh. Each line of the answer starts with "fact".
-# shellcheck shell=sh disable=SC2154 # installation.sh sets $conf.
+# Reads a machine's state and changes nothing. It runs after daemon.sh and has_sstables.sh. Each
+# line of the answer starts with "fact".
+# shellcheck shell=sh
 LC_ALL=C
 export LC_ALL
-find_conf "$2"
 
+# machine NO_DATA COMMIT_LOG DATA_DIRECTORY... NO_DATA is the answer if no SSTable is found.
 machine() {
+  no_data=$1 commit_log=$2
+  shift 2
   if [ -n "$(cassandra_cmdlines)" ]; then
     echo "fact process yes"
   elif sees_all_processes; then
     echo "fact process no"
   fi
-  # Without the place of the commit log, a missing disk would go unnoticed.
-  if setting commitlog_directory >/dev/null; then echo "fact data $(has_data)"; fi
-  data_directories | while IFS= read -r directory; do
+  [ $# = 0 ] || echo "fact data $(printf '%s\n' "$@" | has_sstables "$no_data")"
+  for directory; do
     find -L "$directory/" -name '*-Data.db' 2>/dev/null | grep -q . || echo "fact lacks-directory"
   done
-  setting commitlog_directory | while IFS= read -r directory; do
-    find -L "$directory/" -name 'CommitLog-*' 2>/dev/null | grep -q . || echo "fact lacks-directory"
-  done
-  { data_directories && setting commitlog_directory; } | while IFS= read -r directory; do
+  if [ -n "$commit_log" ]; then
+    find -L "$commit_log/" -name 'CommitLog-*' 2>/dev/null | grep -q . || echo "fact lacks-directory"
+  fi
+  for directory in "$@" ${commit_log:+"$commit_log"}; do
     # A table may be on another disk. The names of a device and its mount point may hold blanks.
     printf '%s\0' "$directory" "$directory"/*/*-????????????????????????????????/ |
       xargs -0 df -Pk 2>/dev/null | awk '!seen[$1, $NF]++' |
@@ -29,29 +30,14 @@ machine() {
     /proc/meminfo 2>/dev/null
 }
 
-seeds() {
-  if [ ! -r "$conf/cassandra.yaml" ]; then
-    echo "fact error cannot read cassandra.yaml; check conf-dir and sudo"
-  elif ! conf_lines cassandra.yaml | grep -q '^[^#]*SimpleSeedProvider'; then
-    echo "fact error the seed provider is not SimpleSeedProvider"
-  else
-    conf_lines cassandra.yaml | sed -n 's/[[:space:]]#.*//; s/^[[:space:]-]*seeds[[:space:]]*://p' |
-      tail -n 1 | tr -d "\"' \t" | tr , '\n' | while IFS= read -r seed; do
-      case $seed in
-      '' | -*) continue ;;
-      \[*) seed=${seed#?} && seed=${seed%%\]*} ;;
-      *:*:*) ;;
-      *) seed=${seed%:*} ;;
-      esac
-      addresses=
-      case $seed in
-      *:*) ;;
-      *[!0-9.]*) addresses=$(getent ahosts "$seed" 2>/dev/null | awk '{ printf " %s", $1 }') ;;
-      esac
-      printf 'fact seed %s%s\n' "$seed" "$addresses"
-    done
-  fi
+# resolve NAME... Prints each name with the addresses that it has on this machine.
+resolve() {
+  for name; do
+    printf 'fact host %s%s\n' "$name" "$(getent ahosts "$name" 2>/dev/null | awk '{ printf " %s", $1 }')"
+  done
 }
 
-case $1 in machine) machine ;; seeds) seeds ;; esac
+step=$1
+shift
+case $step in machine) machine "$@" ;; resolve) resolve "$@" ;; esac
 echo "fact end"

@@ -1,17 +1,16 @@
 //! Runs `facts.sh` on a machine, and parses its answer.
-use quorate_ports::{LoginTransport, NodeHost, Query, TransportError, TransportErrorKind};
+use crate::installation::{Installation, NodeShell, RemoteShell, script_query};
+use quorate_ports::{LoginTransport, NodeHost, TransportError, TransportErrorKind};
 use quorate_schedule::{FreeSpace, LoginResult, MachineFacts, SeedEntry};
 use std::{net::IpAddr, time::Duration};
 
-/// The shell functions that find Cassandra's configuration and data on a machine.
-pub const INSTALLATION_FUNCTIONS: &str = include_str!("installation.sh");
-
 const SCRIPT: &str = concat!(
     include_str!("../../../../../plugins/lib/lifecycle/src/daemon.sh"),
-    include_str!("installation.sh"),
+    include_str!("../../installation/has_sstables.sh"),
     include_str!("facts.sh")
 );
 
+const PACKAGE_DATA: &str = "/var/lib/cassandra/data";
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reads the machines of one cluster.
@@ -23,15 +22,8 @@ pub(super) struct FactReader<'a> {
 }
 
 impl FactReader<'_> {
-    async fn run(self, host: &NodeHost, step: &str) -> Result<String, TransportError> {
-        let argv = ["sh", "-c", SCRIPT, "sh", step, self.conf_dir].map(String::from).into();
-        let query =
-            Query { argv, timeout: TIMEOUT, max_output_bytes: 1 << 16, private_files: Vec::new() };
-        Ok(String::from_utf8_lossy(&self.logins.query(host, query).await?.stdout).into_owned())
-    }
-
     pub(super) async fn machine(self, host: &NodeHost) -> LoginResult {
-        match self.run(host, "machine").await {
+        match read_machine(&RemoteShell(self.logins, host), self.conf_dir).await {
             Ok(output) => {
                 parse_machine(&output).map_or_else(LoginResult::Failed, LoginResult::Answered)
             }
@@ -46,8 +38,36 @@ impl FactReader<'_> {
     }
 
     pub(super) async fn seeds(self, host: &NodeHost) -> Result<Vec<SeedEntry>, String> {
-        parse_seeds(&self.run(host, "seeds").await.map_err(|error| error.message)?)
+        read_seeds(&RemoteShell(self.logins, host), self.conf_dir).await
     }
+}
+
+async fn run_script(shell: &impl NodeShell, words: &[&str]) -> Result<String, TransportError> {
+    let answer = shell.query(script_query(SCRIPT, words, TIMEOUT)).await?;
+    Ok(String::from_utf8_lossy(&answer.stdout).into_owned())
+}
+
+async fn read_machine(shell: &impl NodeShell, conf_dir: &str) -> Result<String, TransportError> {
+    let installation = Installation::read(shell, conf_dir).await?;
+    let (commit_log, data) = stored_directories(&installation).unwrap_or_default();
+    let mut words = match installation.paths.is_none() && conf_dir.is_empty() {
+        // Without its configuration the data may be anywhere, so an empty directory proves nothing.
+        true => vec!["machine", "", "", PACKAGE_DATA],
+        false => vec!["machine", "no", commit_log.as_str()],
+    };
+    words.extend(data.iter().map(String::as_str));
+    run_script(shell, &words).await
+}
+
+/// Returns the commit log's directory, empty unless it is configured, and the data directories.
+/// `None` means that one is unknown: a missing disk would then go unnoticed.
+fn stored_directories(installation: &Installation) -> Option<(String, Vec<String>)> {
+    let directories = installation.directories()?;
+    let commit_log = match installation.yaml.as_ref().ok()?.scalar("commitlog_directory").ok()? {
+        Some(_) => directories.commitlog().ok()?,
+        None => String::new(),
+    };
+    Some((commit_log, directories.data().ok()?))
 }
 
 /// Returns the words of each fact. Lines that the node's shell prints beside them are ignored.
@@ -82,35 +102,79 @@ fn parse_machine(output: &str) -> Result<MachineFacts, String> {
     Ok(machine)
 }
 
-fn parse_seeds(output: &str) -> Result<Vec<SeedEntry>, String> {
-    let mut seeds = Vec::new();
-    for fact in facts(output)? {
-        match &fact[..] {
-            ["error", words @ ..] => return Err(words.join(" ")),
-            ["seed", all @ ..] if !all.is_empty() => {
-                let parsed = all.iter().filter_map(|text| text.parse::<IpAddr>().ok());
-                let addresses = parsed.map(|ip| ip.to_canonical().to_string()).collect();
-                let host = all[0].chars().filter(char::is_ascii_graphic).take(255).collect();
-                seeds.push(SeedEntry { host, addresses });
-            }
-            _ => {}
-        }
+/// Returns a seed without its port.
+fn seed_host(seed: &str) -> String {
+    let host = match (seed.strip_prefix('['), seed.split_once(':')) {
+        (Some(rest), _) => rest.split(']').next().unwrap_or(rest),
+        (None, Some((host, port))) if !port.contains(':') => host,
+        (None, _) => seed,
+    };
+    host.chars().filter(char::is_ascii_graphic).take(255).collect()
+}
+
+/// Reads the seeds in a node's cassandra.yaml, and resolves their names on that node.
+pub(crate) async fn read_seeds(
+    shell: &impl NodeShell,
+    conf_dir: &str,
+) -> Result<Vec<SeedEntry>, String> {
+    let yaml = Installation::read(shell, conf_dir).await.map_err(|error| error.message)?.yaml?;
+    let provider = yaml.scalar("seed_provider.class_name").ok().flatten();
+    if !provider.is_some_and(|class| class.ends_with("SimpleSeedProvider")) {
+        return Err("the seed provider is not SimpleSeedProvider".into());
     }
-    if seeds.is_empty() { Err("cannot find the line `seeds`".into()) } else { Ok(seeds) }
+    let mut hosts = Vec::from_iter(yaml.seeds().unwrap_or_default().into_iter().map(seed_host));
+    hosts.retain(|host| !host.is_empty() && !host.starts_with('-'));
+    if hosts.is_empty() {
+        return Err("cannot find the line `seeds`".into());
+    }
+    let mut words = vec!["resolve"];
+    words.extend(hosts.iter().map(String::as_str).filter(|host| host.parse::<IpAddr>().is_err()));
+    let output = match words.len() {
+        1 => None,
+        _ => Some(run_script(shell, &words).await.map_err(|error| error.message)?),
+    };
+    let resolved = output.as_deref().map(facts).transpose()?.unwrap_or_default();
+    let entry = |host: &String| {
+        let own = resolved.iter().filter(|fact| fact.get(1) == Some(&host.as_str()));
+        let texts = own.flatten().copied().chain([host.as_str()]);
+        let parsed = texts.filter_map(|text| text.parse::<IpAddr>().ok());
+        let addresses = parsed.map(|ip| ip.to_canonical().to_string()).collect();
+        SeedEntry { host: host.clone(), addresses }
+    };
+    Ok(hosts.iter().map(entry).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::installation::{
+        INSTALLATION_FUNCTIONS,
+        tests::{LocalShell, block_on},
+    };
     use std::{fs, path::Path, process::Command};
 
-    fn run(root: &Path, step: &str, yaml: &str) -> String {
-        fs::create_dir_all(root.join("conf")).unwrap();
-        fs::write(root.join("conf/cassandra.yaml"), yaml).unwrap();
-        let mut shell = Command::new("sh");
-        shell.args(["-c", SCRIPT, "sh", step]).arg(root.join("conf"));
-        shell.env("QUORATE_TEST_PROC", root).env_remove("CASSANDRA_HOME");
-        String::from_utf8(shell.output().unwrap().stdout).unwrap()
+    /// Writes the yaml, and returns its directory.
+    fn configure(root: &Path, yaml: &str) -> String {
+        create(&root.join("conf/cassandra.yaml"), yaml);
+        format!("{}/conf", root.display())
+    }
+
+    fn run(root: &Path, yaml: &str) -> String {
+        block_on(read_machine(&LocalShell(root), &configure(root, yaml))).unwrap()
+    }
+
+    fn check_in_has_data(root: &Path, yaml: &str) -> Option<bool> {
+        let script = format!("{INSTALLATION_FUNCTIONS} find_conf \"$1\"; has_data");
+        let query = script_query(&script, &[&configure(root, yaml)], TIMEOUT);
+        let output = block_on(LocalShell(root).query(query)).unwrap().stdout;
+        (!output.trim_ascii().is_empty()).then(|| output.starts_with(b"yes"))
+    }
+
+    /// Returns the answer on which the host and the check-in script agree.
+    fn agreed_has_data(root: &Path, yaml: &str) -> Option<bool> {
+        let has_data = parse_machine(&run(root, yaml)).unwrap().has_data;
+        assert_eq!(check_in_has_data(root, yaml), has_data, "{yaml}");
+        has_data
     }
 
     fn create(path: &Path, text: &str) {
@@ -122,7 +186,7 @@ mod tests {
     fn finds_data_in_each_form_of_the_setting() {
         let directory = tempfile::tempdir().unwrap();
         let (root, disk) = (directory.path(), directory.path().join("disk 2"));
-        let has_data = |yaml: &str| parse_machine(&run(root, "machine", yaml)).unwrap().has_data;
+        let has_data = |yaml: &str| agreed_has_data(root, yaml);
         let forms = [
             "data_file_directories:\n  - /nowhere\n# - /old\n  - DISK # second\nother:\n  - /\n",
             "data_file_directories:\r\n- \"DISK\"\r\n",
@@ -148,21 +212,23 @@ mod tests {
     fn unreadable_setting_leaves_the_data_unknown() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
-        let has_data = |yaml: &str| parse_machine(&run(root, "machine", yaml)).unwrap().has_data;
+        let has_data = |yaml: &str| agreed_has_data(root, yaml);
         create(&root.join("bin/cassandra"), "");
         for yaml in [
-            "data_file_directories: *disks\n",
             "data_file_directories: &disks\n- /nowhere\n",
             "data_file_directories:\n- >-\n  /nowhere\n",
             "data_file_directories:\n- '/nowhere #1'\n",
             "data_file_directories: ['/nowhere,/1']\n",
-            "data_file_directories: [/nowhere,\n",
-            "data_file_directories: [./nowhere]\n",
             "  data_file_directories: [/nowhere]\n",
             "{\"data_file_directories\": [\"/nowhere\"]}\n",
-            "commitlog_directory: *log\n",
         ] {
-            assert_eq!(has_data(yaml), None, "{yaml}");
+            assert_eq!(check_in_has_data(root, yaml), None, "{yaml}");
+            assert_eq!(parse_machine(&run(root, yaml)).unwrap().has_data, Some(false), "{yaml}");
+        }
+        for value in ["*disks", "[/nowhere,", "[./nowhere]"] {
+            assert_eq!(has_data(&format!("data_file_directories: {value}\n")), None, "{value}");
+            let output = run(root, &format!("commitlog_directory: {value}\n"));
+            assert_eq!(parse_machine(&output).unwrap().has_data, None, "{value}");
         }
         assert_eq!(has_data("num_tokens: 4\n"), Some(false));
         create(&root.join("conf/jvm-server.options"), "-Dcassandra.storagedir=/nowhere\n");
@@ -177,7 +243,7 @@ mod tests {
         create(&root.join("log/CommitLog-7-1.log"), "");
         let lacks = |yaml: &str| {
             let yaml = yaml.replace("ROOT", root.to_str().unwrap());
-            parse_machine(&run(root, "machine", &yaml)).unwrap().lacks_a_directory
+            parse_machine(&run(root, &yaml)).unwrap().lacks_a_directory
         };
         assert!(!lacks("data_file_directories: [ROOT/a]\ncommitlog_directory: ROOT/log\n"));
         assert!(lacks("data_file_directories: [ROOT/a, ROOT/conf]\n"));
@@ -190,8 +256,7 @@ mod tests {
         let (root, data) = (directory.path(), directory.path().join("data"));
         fs::create_dir_all(data.join("shop")).unwrap();
         std::os::unix::fs::symlink("/dev", data.join(format!("shop/a-{:032}", 1))).unwrap();
-        let output =
-            run(root, "machine", &format!("data_file_directories: [{}]\n", data.display()));
+        let output = run(root, &format!("data_file_directories: [{}]\n", data.display()));
         assert_eq!(output.matches("fact disk ").count(), 2, "{output}");
     }
 
@@ -216,7 +281,7 @@ mod tests {
     fn hidden_process_list_proves_nothing() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
-        let has_process = || parse_machine(&run(root, "machine", "")).unwrap().has_process;
+        let has_process = || parse_machine(&run(root, "")).unwrap().has_process;
         assert_eq!(has_process(), None);
         create(&root.join("1/cmdline"), "init\0");
         assert_eq!(has_process(), Some(false));
@@ -228,13 +293,17 @@ mod tests {
     fn reads_seeds_without_ports_and_quotes() {
         let directory = tempfile::tempdir().unwrap();
         let read = |provider: &str, line: &str| {
-            let yaml = format!("seed_provider:\n  - class_name: {provider}\n{line}\r\n");
-            let seeds = parse_seeds(&run(directory.path(), "seeds", &yaml))?;
+            let yaml =
+                format!("seed_provider:\n  - class_name: {provider}\n    parameters:\n{line}\r\n");
+            let root = directory.path();
+            let seeds = block_on(read_seeds(&LocalShell(root), &configure(root, &yaml)))?;
             Ok::<_, String>(Vec::from_iter(seeds.into_iter().flat_map(|seed| seed.addresses)))
         };
         let line =
             "#   - seeds: x\n    - seeds: \"192.0.2.1:7000, [2001:db8:0::1]:7000,::2\" # a, b";
         assert_eq!(read("SimpleSeedProvider", line).unwrap(), ["192.0.2.1", "2001:db8::1", "::2"]);
+        let named = read("SimpleSeedProvider", "    - {seeds: 'localhost:7000'}").unwrap();
+        assert!(named[0].parse::<IpAddr>().unwrap().is_loopback());
         assert!(read("K8SeedProvider", line).unwrap_err().contains("not SimpleSeedProvider"));
         assert!(read("SimpleSeedProvider", "").unwrap_err().contains("cannot find"));
     }

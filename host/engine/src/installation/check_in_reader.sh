@@ -1,12 +1,9 @@
 # shellcheck shell=sh
+# The reader of the check-in, which runs without quorate and so without a YAML parser.
 
 # find_conf DIRECTORY. Sets $conf to the directory of cassandra.yaml, and $home to its parent.
 find_conf() {
-  conf=${1:-${CASSANDRA_CONF:-}}
-  for usual in ${CASSANDRA_HOME:+"$CASSANDRA_HOME/conf"} /etc/cassandra/conf /etc/cassandra \
-    /opt/cassandra/conf "${HOME:-}/conf"; do
-    [ -n "$conf" ] || [ ! -f "$usual/cassandra.yaml" ] || conf=$usual
-  done
+  conf=${1:-${CASSANDRA_CONF:-$(usual_conf)}}
   conf=${conf%/}
   home=${CASSANDRA_HOME:-${conf%/*}}
 }
@@ -71,22 +68,6 @@ data_directories() {
 # Prints yes if a data directory has an SSTable, no if none has, and nothing if that is unknown.
 has_data() {
   directories=$(data_directories) || return 0
-  printf '%s\n' "$directories" | {
-    # Without its configuration, the data may be anywhere.
-    answer=${conf:+no}
-    while IFS= read -r directory; do
-      # A directory below a closed one looks absent.
-      parent=$directory
-      while [ ! -e "$parent/" ] && [ "$parent" != "${parent%/*}" ]; do parent=${parent%/*}; done
-      if [ ! -x "$parent/" ]; then
-        answer=
-      elif [ -d "$directory" ]; then
-        case $(LC_ALL=C find -L "$directory/" -name '*-Data.db' 2>&1 | head -n 100) in
-        *-Data.db*) echo yes && exit ;;
-        ?*) answer= ;;
-        esac
-      fi
-    done
-    echo "$answer"
-  }
+  # Without its configuration, the data may be anywhere.
+  printf '%s\n' "$directories" | has_sstables "${conf:+no}"
 }
