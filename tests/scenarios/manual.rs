@@ -7,6 +7,7 @@ mod backups;
 mod lifecycle;
 mod page;
 mod reader;
+mod report;
 
 use crate::procedure_helpers::per_node;
 use quorate_sim::{
@@ -83,6 +84,7 @@ fn every_page_is_followed() {
         include_str!("manual.rs"),
         include_str!("manual/backups.rs"),
         include_str!("manual/lifecycle.rs"),
+        include_str!("manual/report.rs"),
     ]
     .concat();
     for page in pages().iter().filter(|page| !tests.contains(&format!("follow(\"{page}\")"))) {
@@ -425,7 +427,7 @@ async fn write_a_plugin() {
     let mut reader = small_prod(1).await;
     wrap_disk_usage(&reader).await;
     reader.replace("plugin.wasm", "~/disk-usage.wasm");
-    reader.replace("--grant nodetool,shell", "--grant script");
+    reader.replace("--grant nodetool,service", "--grant script");
     reader.follow("docs/how-to/write-a-plugin.md").await;
     reader.assert_printed("pending compactions");
     assert!(reader.path("backlog.wasm").exists() && reader.path("hello/plugin.py").exists());

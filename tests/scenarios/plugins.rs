@@ -33,14 +33,14 @@ async fn plugin_is_described_granted_listed_and_removed() {
     plugin(&env, &["add", file, "--as", "bounce"])
         .await
         .code(3)
-        .assert_stdout("run nodetool on your nodes (nodetool), run commands on your nodes (shell)")
+        .assert_stdout("with your service command, after the quorum check (service)")
         .assert_stdout("local name: bounce (original name: restart)")
         .assert_stdout("not signed")
-        .assert_stderr("add --grant nodetool,shell");
+        .assert_stderr("add --grant service");
     plugin(&env, &["add", file, "--as", "bounce", "--grant", "shell", "--yes"])
         .await
         .code(3)
-        .assert_stderr("capabilities that you did not grant: nodetool\n");
+        .assert_stderr("capabilities that you did not grant: service\n");
     plugin(&env, &["list"]).await.code(0).assert_stdout("no plugins are installed");
     for (name, taken) in [
         ("restart", "already used by a built-in command"),
@@ -48,23 +48,23 @@ async fn plugin_is_described_granted_listed_and_removed() {
         ("plan", "already used by a built-in command"),
         ("../x", "invalid plugin name"),
     ] {
-        let words = ["add", file, "--as", name, "--grant", "nodetool,shell"];
+        let words = ["add", file, "--as", name, "--grant", "service"];
         plugin(&env, &words).await.code(2).assert_stderr(taken);
     }
-    plugin(&env, &["add", file, "--as", "bounce", "--grant", "nodetool,shell"])
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", "service"])
         .await
         .code(0)
         .assert_stdout("bounce is installed");
-    plugin(&env, &["add", file, "--as", "bounce", "--grant", "nodetool,shell"])
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", "service"])
         .await
         .code(2)
         .assert_stderr("quorate plugin update bounce");
-    plugin(&env, &["list"]).await.code(0).assert_stdout("bounce").assert_stdout("nodetool, shell");
+    plugin(&env, &["list"]).await.code(0).assert_stdout("bounce").assert_stdout("service");
     let all = plugin(&env, &["list", "--output", "json"]).await.code(0).out;
     let all: serde_json::Value = serde_json::from_str(&all).unwrap();
-    assert_eq!(all["plugins"][0]["capabilities"], serde_json::json!(["nodetool", "shell"]));
+    assert_eq!(all["plugins"][0]["capabilities"], serde_json::json!(["service"]));
     assert_eq!(all["plugins"][0]["own_name"], "restart");
-    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout(" UTC: nodetool, shell");
+    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout(" UTC: service");
     plugin(&env, &["info", file]).await.code(0).assert_stdout("takes the node down");
     plugin(&env, &["update"]).await.code(0).assert_stdout("is up to date");
 

@@ -1,5 +1,5 @@
 //! What a component says of itself.
-use crate::{Permission, is_default};
+use crate::{ArgumentRole, CommandHelp, CommandRole, Permission, is_default};
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
@@ -44,6 +44,23 @@ pub struct Manifest {
     /// make a program run another one, so others are denied. Ignored if `programs` is empty.
     #[serde(default, skip_serializing_if = "is_default")]
     pub variables: Vec<String>,
+    /// The only commands that it gives to `nodetool`. Empty: any command.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub nodetool_commands: Vec<String>,
+    /// The tables that it reads, each as `KEYSPACE` or `KEYSPACE.TABLE`. If this list and
+    /// `writable_tables` are both empty, no table is excluded.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub tables: Vec<String>,
+    /// The tables that it reads and changes.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub writable_tables: Vec<String>,
+    /// The directories that it reads through `files` and `peer-files`. If this list and
+    /// `writable_directories` are both empty, no file is excluded.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub directories: Vec<String>,
+    /// The directories in which it reads, writes and removes files.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub writable_directories: Vec<String>,
     /// The oldest host version that it runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
@@ -54,24 +71,41 @@ pub struct Manifest {
     /// with `--via nodetool`, where its statements fail with the code `cql-login`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub optional_cql: bool,
-    /// If new hosts are listed, the job runs on them alone and reads no ring. The argument
-    /// `cluster-name` then names the cluster. Every stage must have the impact `none`.
+    /// If new hosts are listed, the job runs on them alone and reads no ring. The argument with the
+    /// role `cluster-name` then names the cluster. Every stage must have the impact `none`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub optional_ring: bool,
-    /// The runs' standard output is the command's answer. The command line prints it unchanged, and
-    /// all else on standard error. `--output json` sets the command's flag `json`, if it has one.
+    /// Standard output has only the command's answer: the output of its remote commands, and the
+    /// report of `results`. Progress goes to standard error.
     #[serde(default, skip_serializing_if = "is_default")]
     pub report: bool,
     /// The permissions that it needs besides its imports. Whoever installs it must grant them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub permissions: Vec<Permission>,
+    /// The keys of cassandra.yaml that `settings-change` may edit. A key also covers its children,
+    /// and its older and newer names.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub settings: Vec<String>,
+    /// The group, examples and hints of the command in the host's help.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub help: CommandHelp,
+    /// The reason why `--canary` does not fit the command. The host hides and refuses that flag.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub no_canary: Option<String>,
+    /// The roles of the command; the list may be empty. If it is absent and no argument declares a
+    /// role, the host infers all roles from names, as for plugins from before roles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<Vec<CommandRole>>,
+    /// The stage that self-healing passes to `--yes-through`, since nobody is there to resume.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub heal_through: Option<String>,
 }
 
 /// A change of a whole cluster, before or after which there is no ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClusterChange {
-    /// The job begins with new hosts alone. The argument `name` names the cluster.
+    /// The job begins with new hosts alone. The argument with the role `saved-name` names it.
     Create,
     /// The job stops every node. The operator has to give the cluster's name.
     Delete,
@@ -105,6 +139,12 @@ pub struct Argument {
     pub default: Option<String>,
     /// One line for `--help`.
     pub help: String,
+    /// A heading below which `--help` only names the flag, to keep the page short.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub heading: Option<String>,
+    /// The placeholder for the value in `--help`, such as `DIR`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub value_name: Option<String>,
     /// May be given more than once; its value is a list.
     #[serde(default)]
     pub repeated: bool,
@@ -131,9 +171,34 @@ pub struct Argument {
     /// Giving it overrides a safety check. On a server, that needs an admin or a second operator.
     #[serde(default, skip_serializing_if = "is_default")]
     pub needs_approval: bool,
+    /// Its meanings to the host.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<ArgumentRole>,
+    /// The only values that a text takes; empty for any. On a server they need no `--allow-shell`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub choices: Vec<String>,
+    /// The default in the jobs of a server's schedule; `true` for a flag.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scheduled_default: Option<String>,
     /// Names of arguments that can't be given beside this one.
     #[serde(default)]
     pub conflicts: Vec<String>,
+}
+
+impl Argument {
+    /// Adds a role.
+    #[must_use]
+    pub fn with_role(mut self, role: ArgumentRole) -> Self {
+        self.roles.push(role);
+        self
+    }
+
+    /// Limits a text to these values.
+    #[must_use]
+    pub fn with_choices(mut self, choices: &[&str]) -> Self {
+        self.choices = choices.iter().map(|&choice| choice.into()).collect();
+        self
+    }
 }
 
 /// The type of an argument.

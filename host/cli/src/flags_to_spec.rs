@@ -269,6 +269,11 @@ mod tests {
             program: false,
             new_hosts: false,
             needs_approval: false,
+            heading: None,
+            value_name: None,
+            roles: Vec::new(),
+            choices: Vec::new(),
+            scheduled_default: None,
             trailing: name == "argv",
             conflicts: Vec::new(),
         };
@@ -294,9 +299,19 @@ mod tests {
             cluster_change: None,
             optional_cql: false,
             optional_ring: false,
+            roles: None,
+            heal_through: None,
+            settings: Vec::new(),
+            help: Default::default(),
+            no_canary: None,
             report: false,
             permissions: Vec::new(),
             lighter_stages: Vec::new(),
+            nodetool_commands: Vec::new(),
+            tables: Vec::new(),
+            writable_tables: Vec::new(),
+            directories: Vec::new(),
+            writable_directories: Vec::new(),
         }
     }
 

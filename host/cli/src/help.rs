@@ -1,81 +1,28 @@
 //! Help that fits one screen: a command's summary, examples, own flags and the most common others.
 //! `quorate help options` has the rest.
-mod borrowed_flags;
 mod examples;
 mod flag_table;
+mod groups;
 #[cfg(test)]
 mod reference_tests;
 
-pub(crate) use examples::examples;
+pub(crate) use examples::{examples, invalid_example};
 
 use crate::{
     args::ProviderArgs,
     command_catalog::OVERRIDE_NOTE,
     manifest_flags::{self, OWN_HEADING},
+    usage_errors,
+    verbs::par,
 };
-use borrowed_flags::take_borrowed_flags;
 use clap::{Arg, Command};
 use flag_table::{Row, flag_row, name_list, section};
+use groups::GROUPS;
 use quorate_contract::Manifest;
 use std::{ffi::OsString, io::IsTerminal};
 
 /// The width of help, unless the terminal is narrower.
 const MAX_WIDTH: usize = 100;
-
-/// The verbs and bundled commands by task. Any other command is the operator's own.
-const TASKS: [(&str, &[&str]); 4] = [
-    (
-        "Set up and check",
-        &["demo", "cluster", "doctor", "health", "status", "topology", "plan", "cql", "stress"],
-    ),
-    ("Change nodes", &["restart", "reboot", "configure", "upgrade", "run", "par", "flatten"]),
-    (
-        "Repair, back up and maintain data",
-        &[
-            "repair",
-            "repairs",
-            "backup",
-            "backups",
-            "restore",
-            "snapshot",
-            "clear-snapshots",
-            "scrub",
-            "cleanup",
-        ],
-    ),
-    (
-        "Follow and control jobs",
-        &[
-            "jobs", "show", "watch", "logs", "explain", "pause", "resume", "stop", "continue",
-            "set", "skip", "cancel",
-        ],
-    ),
-];
-
-/// The rarer tasks. Their commands are only named, so that the top page fits one screen.
-const BRIEF_TASKS: [(&str, &[&str]); 3] = [
-    ("Maintain SSTables", &["compact", "flush", "upgradesstables", "change-compaction"]),
-    (
-        "Create, change and delete clusters",
-        &[
-            "create",
-            "grow",
-            "shrink",
-            "replace",
-            "remove-node",
-            "assassinate",
-            "seeds",
-            "add-dc",
-            "move-dc",
-            "remove-dc",
-            "restore-node",
-            "restore-cluster",
-            "delete",
-            "machines",
-        ],
-    ),
-    ("Manage quorate", &["plugin", "cleanup-jobs", "completions", "man"]),
-];
 
 /// The verbs of the server. They share one line too.
 const SERVER_VERBS: [&str; 10] = [
@@ -108,7 +55,7 @@ const CREATION_FLAGS: [&str; 4] = ["provider", "provider-setting", "sudo", "dry-
 /// The shared flags in the help of other commands that use a provider. They have many of their own.
 const MACHINE_FLAGS: [&str; 4] = ["cluster", "provider-setting", "dry-run", "detach"];
 
-/// The shared flags in a help that needs room for the flags of another command.
+/// The shared flags in a help that needs room for flags with headings.
 const FEW_FLAGS: [&str; 7] =
     ["cluster", "seed-host", "host", "dc-filter", "sudo", "dry-run", "detach"];
 
@@ -158,6 +105,24 @@ pub(crate) fn find_command<'a>(
         }
     }
     (path, command)
+}
+
+/// Returns the manifest of the command to which `path` leads; `None` for a verb.
+fn manifest_at<'a>(path: &[String], manifests: &'a [Manifest]) -> Option<&'a Manifest> {
+    let name = path.iter().skip(1).find(|word| *word != "plan")?;
+    let name = if name == par::NAME { par::COMPONENT } else { name };
+    manifests.iter().find(|manifest| manifest.name == name)
+}
+
+/// Returns the text of the usage error in a command line.
+pub(crate) fn usage_error(
+    error: &clap::Error,
+    tree: &mut Command,
+    manifests: &[Manifest],
+    words: &[OsString],
+) -> String {
+    let (path, command) = find_command(tree, words);
+    usage_errors::render(error, command, manifest_at(&path, manifests), manifests, words)
 }
 
 fn visible_arguments(command: &Command) -> impl Iterator<Item = &Arg> {
@@ -213,11 +178,16 @@ fn usage(path: &[String], command: &Command) -> String {
 }
 
 /// Returns the help of `command`, to which the words of `path` lead.
-pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> String {
+pub(crate) fn command_page(
+    path: &[String],
+    command: &Command,
+    manifests: &[Manifest],
+    width: usize,
+) -> String {
     let (program, verb) = (&path[0], path[1..].join(" "));
     let head = format!("{}\n\nUsage: {}\n", summary(command), usage(path, command));
     let mut page = head;
-    let mut examples = examples(&verb, command);
+    let mut examples = examples(&verb, command, manifests);
     if program == "cstarpar" {
         examples = examples.iter().map(|it| it.replacen("quorate par", program, 1)).collect();
     }
@@ -225,20 +195,21 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
         page.push_str(&format!("\nExamples:\n  {}\n", examples.join("\n  ")));
     }
     if verb.is_empty() {
-        return page + &task_sections(program, command, width);
+        return page + &task_sections(program, command, manifests, width);
     }
     let (mut own, shared): (Vec<&Arg>, Vec<&Arg>) =
         visible_arguments(command).partition(|it| is_own(it));
-    // `run` and `par` cannot know what their program does.
+    let manifest = manifest_at(path, manifests);
     let with_impact = [&["impact"], &COMMON_FLAGS[..]].concat();
     let is_shown = |id: &str| shared.iter().any(|arg| arg.get_id() == id);
-    let borrowed = take_borrowed_flags(verb.trim_start_matches("plan "), &mut own, width);
-    let names: &[&str] = match verb.trim_start_matches("plan ") {
-        "run" | "par" => &with_impact,
+    let headed = manifest.map(|manifest| take_headed_flags(manifest, &mut own, width));
+    let headed = headed.unwrap_or_default();
+    let names: &[&str] = match verb.as_str() {
+        _ if manifest.is_some_and(|manifest| manifest.help.shows_impact) => &with_impact,
         "cluster add" | "cluster set" => &COMMON_SETTINGS,
         _ if is_shown("provider") && !is_shown("cluster") => &CREATION_FLAGS,
         _ if is_shown("provider") => &MACHINE_FLAGS,
-        _ if !borrowed.is_empty() => &FEW_FLAGS,
+        _ if !headed.is_empty() => &FEW_FLAGS,
         _ => &COMMON_FLAGS,
     };
     let find = |name: &&str| shared.iter().find(|arg| arg.get_long() == Some(name));
@@ -248,7 +219,7 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     };
     page.push_str(&section("Commands", &subcommand_rows(command), width));
     page.push_str(&section("Options", &Vec::from_iter(own.into_iter().map(flag_row)), width));
-    page.push_str(&borrowed);
+    page.push_str(&headed);
     page.push_str(&section("Common options", &common, width));
     if common.len() < shared.len() {
         page.push_str("\nAll other options (SSH, JMX, CQL, order, quorum): quorate help options\n");
@@ -261,21 +232,42 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     page
 }
 
-fn task_sections(program: &str, tree: &Command, width: usize) -> String {
+/// Removes the flags with a heading from `own`, and returns the lines that name them.
+fn take_headed_flags(manifest: &Manifest, own: &mut Vec<&Arg>, width: usize) -> String {
+    let mut lists: Vec<(&String, Vec<String>)> = Vec::new();
+    for argument in &manifest.arguments {
+        let Some(heading) = &argument.heading else { continue };
+        own.retain(|arg| arg.get_long() != Some(&argument.name));
+        let flag = format!("--{}", argument.name);
+        match lists.iter_mut().find(|(known, _)| *known == heading) {
+            Some((_, flags)) => flags.push(flag),
+            None => lists.push((heading, vec![flag])),
+        }
+    }
+    let text: String =
+        lists.iter().map(|(heading, flags)| name_list(heading, flags, width)).collect();
+    if text.is_empty() { text } else { format!("\n{text}") }
+}
+
+fn task_sections(program: &str, tree: &Command, manifests: &[Manifest], width: usize) -> String {
     let mut rows = subcommand_rows(tree);
-    let longest = TASKS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max();
+    let described = GROUPS.iter().filter(|group| !group.is_brief);
+    let longest = described.flat_map(|group| group.members(manifests)).map(str::len).max();
     let aligned = |(name, text): Row| (format!("{name:0$}", longest.unwrap_or_default()), text);
     let mut page = String::new();
-    for (task, names) in TASKS {
-        let take = |name: &&str| Some(rows.remove(rows.iter().position(|row| row.0 == *name)?));
-        let taken: Vec<Row> = names.iter().filter_map(take).map(aligned).collect();
-        // Without a blank line, so that all tasks fit one screen.
-        page.push_str(&section(task, &taken, width)[usize::from(!page.is_empty())..]);
-    }
-    for (task, names) in BRIEF_TASKS {
-        // A command that overrides one of these is listed with the operator's own.
-        rows.retain(|(name, text)| !names.contains(&&**name) || text.ends_with(OVERRIDE_NOTE));
-        page.push_str(&name_list(task, names, width));
+    for group in &GROUPS {
+        let names = group.members(manifests);
+        if !group.is_brief {
+            let take = |name: &&str| Some(rows.remove(rows.iter().position(|row| row.0 == *name)?));
+            let taken: Vec<Row> = names.iter().filter_map(take).map(aligned).collect();
+            let text = section(group.title, &taken, width);
+            // Without a blank line, so that all groups fit one screen.
+            page.push_str(if page.is_empty() { &text } else { text.trim_start() });
+        } else if !names.is_empty() {
+            // A command that overrides one of these is also listed with the operator's own.
+            rows.retain(|(name, text)| !names.contains(&&**name) || text.ends_with(OVERRIDE_NOTE));
+            page.push_str(&name_list(group.title, &names, width));
+        }
     }
     rows.retain(|(name, _)| !tree.find_subcommand(name).is_some_and(|it| is_server_verb(name, it)));
     page.push_str(&format!(
@@ -309,9 +301,19 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         cluster_change: None,
         optional_cql: false,
         optional_ring: false,
+        roles: None,
+        heal_through: None,
+        settings: Vec::new(),
+        help: Default::default(),
+        no_canary: None,
         report: false,
         permissions: Vec::new(),
         lighter_stages: Vec::new(),
+        nodetool_commands: Vec::new(),
+        tables: Vec::new(),
+        writable_tables: Vec::new(),
+        directories: Vec::new(),
+        writable_directories: Vec::new(),
     });
     for id in ProviderArgs::IDS {
         command = command.mut_arg(id, |arg| arg.hide(false));

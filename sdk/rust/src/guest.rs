@@ -6,6 +6,9 @@
 //!
 //! [`export_command!`]: crate::export_command
 //! [`export_strategy!`]: crate::export_strategy
+mod blocks;
+mod results;
+
 use crate::{
     Args, Arguments, BackupContext, BackupReport, Backups, CallError, Claim, Claimed, Condition,
     Content, Cql, CqlChange, CqlOptions, CqlRows, ErrorExtra, Exit, Failure, FileFacts, Files,
@@ -43,9 +46,13 @@ pub mod bindings {
                 import quorate:plugin/cql@0.1.0;
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/machines@0.1.0;
+                import quorate:plugin/service@0.1.0;
+                import quorate:plugin/settings@0.1.0;
+                import quorate:plugin/settings-change@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
                 import quorate:plugin/repairs@0.1.0;
                 import quorate:plugin/backups@0.1.0;
+                import quorate:plugin/results@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
             }
         "#,

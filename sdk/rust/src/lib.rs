@@ -5,11 +5,11 @@
 //! it.
 //!
 //! ```
-//! use quorate_sdk::{Args, Failure, Healthy, Host, Node, Nodetool, Outcome, Shell};
+//! use quorate_sdk::{Args, Failure, Healthy, Host, Node, Outcome, ServiceControl};
 //!
-//! pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
-//!     node.nodetool(["drain"]).check()?;
-//!     node.shell(["systemctl", "restart", "cassandra"]).check()?;
+//! pub fn run<H: Host + ServiceControl>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+//!     node.stop_cassandra()?;
+//!     node.start_cassandra()?;
 //!     node.wait(Healthy, args.duration_ms("wait-timeout")?)?;
 //!     Ok(Outcome::done("restarted"))
 //! }
@@ -47,6 +47,7 @@
 
 mod args;
 mod arguments;
+mod blocks;
 mod call;
 pub mod cql;
 mod facts;
@@ -54,7 +55,9 @@ mod failure;
 mod host;
 mod manifest;
 mod node;
+mod results;
 mod service;
+mod stages;
 pub mod testing;
 pub mod words;
 
@@ -67,6 +70,9 @@ extern crate self as quorate_sdk;
 
 pub use args::Args;
 pub use arguments::{ArgumentValue, Arguments};
+pub use blocks::{
+    CassandraPaths, ServiceControl, ServiceStep, SettingValue, Settings, SettingsChange,
+};
 pub use call::{CallError, Exit, Finished, Output, Request};
 pub use facts::NodeFactsExt;
 pub use failure::Failure;
@@ -77,17 +83,21 @@ pub use host::{
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
-    ActionOptions, AfterFailure, Argument, ArgumentKind, BackupChange, BackupContext, BackupReport,
-    ChangeKind, Claim, Claimed, ClusterChange, Condition, CqlLogin, CqlOptions, CqlRows,
-    DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group, Impact, JobState, Keyspace, LiveFacts, Machine,
-    Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState, OnLost, Outcome,
-    Permission, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD, Range, RemainingRanges,
-    RepairQuery, RepairedRanges, ResultNote, RingChange, RingRecord, RingRecordMember, RingState,
-    RunContext, STAYS_OUT, Select, Stage, StrategyManifest, StrategyNode, StrategyView, StreamKind,
-    Streams, TokenSpan, Topology, Unmet, Upload, WaitResult, WriteOptions,
+    ActionOptions, AfterFailure, Argument, ArgumentKind, ArgumentRole, BackupChange, BackupContext,
+    BackupReport, ChangeKind, Claim, Claimed, ClusterChange, CommandHelp, CommandRole, Condition,
+    CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group, HelpGroup,
+    Impact, JobState, Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING,
+    NewMachine, NodeFacts, NodeState, NodeValue, OnLost, Outcome, Permission, PlanContext,
+    PlanDocument, Proposal, RANDOM_PASSWORD, Range, RemainingRanges, Remedy, RepairQuery,
+    RepairedRanges, ReportItem, ResultNote, RingChange, RingRecord, RingRecordMember, RingState,
+    RunContext, RunStatus, STAYS_OUT, Select, Stage, StrategyFact, StrategyManifest, StrategyNode,
+    StrategyView, StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult,
+    WriteOptions,
 };
-pub use quorate_sdk_derive::Arguments;
+pub use quorate_sdk_derive::{Arguments, Stages};
+pub use results::Results;
 pub use service::ServiceCommand;
+pub use stages::Stages;
 
 /// The version of this SDK. The SDKs of all languages share it.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -13,6 +13,11 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         dc_parallel: false,
         impact,
         lighter_stages: Vec::new(),
+        nodetool_commands: Vec::new(),
+        tables: Vec::new(),
+        writable_tables: Vec::new(),
+        directories: Vec::new(),
+        writable_directories: Vec::new(),
         gates: Vec::new(),
         programs: Vec::new(),
         variables: Vec::new(),
@@ -20,8 +25,13 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         cluster_change: None,
         optional_cql: false,
         optional_ring: false,
+        settings: Vec::new(),
+        help: Default::default(),
+        no_canary: None,
         report: false,
         permissions: Vec::new(),
+        roles: None,
+        heal_through: None,
     }
 }
 
@@ -34,6 +44,7 @@ pub fn strategy_manifest(name: &str, version: &str, summary: &str) -> StrategyMa
         summary: summary.into(),
         arguments: Vec::new(),
         dynamic: false,
+        needs: Vec::new(),
         minimum_host: None,
     }
 }
@@ -54,6 +65,11 @@ pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
         program: false,
         new_hosts: false,
         needs_approval: false,
+        heading: None,
+        value_name: None,
+        roles: Vec::new(),
+        choices: Vec::new(),
+        scheduled_default: None,
         conflicts: Vec::new(),
     }
 }

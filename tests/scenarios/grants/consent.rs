@@ -5,6 +5,7 @@ use crate::{
     repair_status::{spec_with_cql, table},
     test_env::{CliOutput, TestEnv},
 };
+use quorate_sim::SimRelease;
 use serde_json::Value;
 use std::fs;
 
@@ -104,22 +105,23 @@ async fn plan_accepts_loss_only_with_consent() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn template_restarts_with_the_saved_service() {
-    let env = TestEnv::new(1, 3, 1).await;
+    let env = TestEnv::installed(SimRelease::V5_0_4).await;
     save_as_prod(&env, &["--service", "systemctl {verb} cassandra"]).await;
     let file = write_guest(&env, "template");
-    plugin(&env, &["add", &file, "--grant", "nodetool,shell"]).await.code(0);
+    plugin(&env, &["add", &file, "--grant", "nodetool,service"]).await.code(0);
     let line = env.with_addresses("hello-restart -c prod --host @0");
-
-    // It works whether or not the operator has allowed the service's program.
-    let lock = env.home.path().join(".quorate/plugins.lock");
-    let original = fs::read_to_string(&lock).unwrap();
-    let widened = original.replace("programs = [", "programs = ['systemctl', ");
-    for text in [widened, original] {
-        fs::write(&lock, text).unwrap();
-        let output = run(&env, &line).await;
-        assert!(env.sim.serves_clients(0), "the node is left down:\n{}", output.out);
-        output.code(0);
-    }
+    run(&env, &line).await.code(0);
+    assert!(env.sim.serves_clients(0));
     run(&env, "plugin why last").await.code(0).assert_stdout("systemctl start cassandra");
-    env.shutdown().await;
+
+    // The other blocks: in a dry run with a crash after each call, and then on a stopped node.
+    let file = write_guest(&env, "blocks");
+    let steps = ["stop", "edit concurrent_reads=64", "edit a=1", "read concurrent_reads", "start"];
+    let steps = steps.map(|step| ["--step", step]).concat();
+    let tested = plugin(&env, &[&["test", &file, "--"][..], &steps].concat()).await.code(0);
+    tested.assert_stdout(r#"stopped true denied [Text("64")] started"#);
+    plugin(&env, &["add", &file, "--grant", "service,settings,settings-change"]).await.code(0);
+    env.run_job_on_seed("blocks", &steps).await.code(0);
+    assert!(env.yamls()[0].contains("concurrent_reads: 64 # 16 for each drive"));
+    env.shutdown_unharmed().await;
 }

@@ -1,9 +1,11 @@
 //! [`WasmCommand`]: a loaded command component, which implements [`CommandHost`].
 use crate::{
     action_permissions::Permissions,
+    blocks::{BlockState, RunBlocks, manifest_rules},
     call_relay::CallRelay,
     compile_cache::CacheUse,
     epoch_ticker::WithTicks,
+    failure_extra::parse_extra,
     guest_error::{self, printable},
     guest_limits::GuestLimits,
     guest_state::GuestPurpose,
@@ -13,8 +15,12 @@ use crate::{
     result_notes::parse_notes,
     v0_1::{CommandPlugin, GuestRefusal},
 };
-use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
-use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
+use quorate_contract::{
+    self as contract, Manifest, PlanContext, PlanDocument, ResultBuffer, RunResult, wishes,
+};
+use quorate_ports::{
+    BoxFuture, CommandError, CommandHost, FailureAdvice, HostCalls, Outcome, RunInput,
+};
 use std::sync::Arc;
 
 /// The maximum length of a guest's final message. The rest is dropped.
@@ -38,15 +44,23 @@ impl WasmCommand {
         limits: GuestLimits,
         permissions: Permissions,
         cache_use: CacheUse,
-    ) -> Self {
-        Self {
+    ) -> Result<Self, CommandError> {
+        let capabilities = loaded.linked.imports.capabilities();
+        let manifest = manifest_rules::complete(loaded.manifest.clone(), &capabilities);
+        let manifest = manifest.map_err(|problem| CommandError {
+            kind: Manifest::KIND,
+            command: loaded.manifest.name.clone(),
+            message: format!("invalid manifest: {problem}"),
+            argument: None,
+        })?;
+        Ok(Self {
             component: loaded.linked.with_limits(limits),
-            capabilities: loaded.linked.imports.capabilities(),
+            capabilities,
             permissions,
-            manifest: loaded.manifest.clone(),
+            manifest,
             digest: loaded.digest.clone(),
             cache_use,
-        }
+        })
     }
 
     /// Returns the capabilities that it imports, beyond what every command may do.
@@ -64,23 +78,47 @@ impl WasmCommand {
         format!("{} {}", Manifest::KIND, self.manifest.name)
     }
 
-    async fn call_plan(&self, context: PlanContext) -> Result<PlanDocument, String> {
-        let context = serde_json::to_string(&context).map_err(|error| error.to_string())?;
+    async fn call_plan(&self, context: PlanContext) -> Result<PlanDocument, CommandError> {
+        let fail = |message: String| CommandError {
+            kind: Manifest::KIND,
+            command: self.manifest.name.clone(),
+            message,
+            argument: None,
+        };
+        if let Err(failure) =
+            BlockState::new(&self.manifest, &self.capabilities, &context.arguments)
+        {
+            let extra = serde_json::json!(failure.extra).to_string();
+            let argument = parse_extra(&extra, &self.manifest.arguments).1;
+            return Err(CommandError {
+                argument,
+                ..fail(printable(&failure.message, MAX_MESSAGE_CHARS))
+            });
+        }
+        let context = serde_json::to_string(&context).map_err(|error| fail(error.to_string()))?;
         let mut store = self.component.store(GuestPurpose::Sandbox("plan"));
         let answer = async {
             let answer = self.component.exports.plan(&mut store, &context).await?;
             store.data().check_size(answer.as_ref().map_or(0, String::len))?;
             Ok(answer)
         };
-        let answer = answer.await.map_err(|error| store.data().describe_failure(&error))?;
-        let text = answer.map_err(|refused| printable(&refused.message, MAX_MESSAGE_CHARS))?;
+        let answer = answer.await.map_err(|error| fail(store.data().describe_failure(&error)))?;
+        let text = answer.map_err(|refused| CommandError {
+            argument: parse_extra(&refused.extra, &self.manifest.arguments).1,
+            ..fail(printable(&refused.message, MAX_MESSAGE_CHARS))
+        })?;
         wishes::read(&text).map_err(|error| {
-            printable(&format!("it returned an invalid plan: {error}"), MAX_MESSAGE_CHARS)
+            fail(printable(&format!("it returned an invalid plan: {error}"), MAX_MESSAGE_CHARS))
         })
     }
 
     async fn call_run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> Outcome {
-        let RunInput { seed, now_ms, node, context } = input;
+        let blocks = match RunBlocks::new(&self.manifest, &self.capabilities, &input) {
+            Ok(blocks) => blocks,
+            Err(failure) => return Outcome::failed(failure.code, failure.message),
+        };
+        let RunInput { counts_as_out: _, seed, now_ms, node, context } = input;
+        let buffer = ResultBuffer::new(context.target_count);
         let rules = self.permissions.rules(&self.manifest, &context.arguments);
         let documents = serde_json::to_string(&node)
             .and_then(|node| Ok((node, serde_json::to_string(&context)?)));
@@ -88,29 +126,37 @@ impl WasmCommand {
             Ok(documents) => documents,
             Err(error) => {
                 let message = format!("cannot encode the node's data as JSON: {error}");
-                return Outcome::Failed { code: "plugin".into(), message };
+                return Outcome::failed("plugin", message);
             }
         };
         let purpose = GuestPurpose::Run { seed, now_ms, rules, calls: calls.clone() };
         let mut store = self.component.store(purpose);
+        store.data_mut().blocks = blocks;
+        store.data_mut().result = buffer;
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
+        let result = std::mem::take(&mut store.data_mut().result).finish();
+        if result != RunResult::default() {
+            calls.set_result(result);
+        }
         match end {
             Ok(Ok(text)) => {
                 let notes = parse_notes(&text);
                 if !notes.is_empty()
                     && let Err(error) = calls.record_notes(notes).await
                 {
-                    return Outcome::Failed { code: "journal".into(), message: error.to_string() };
+                    return Outcome::failed("journal", error.to_string());
                 }
                 parse_outcome(&text)
             }
-            Ok(Err(GuestRefusal { code, message })) => {
+            Ok(Err(GuestRefusal { code, message, extra })) => {
                 let code = match code.trim() {
                     "" => "failed".to_owned(),
                     code => printable(code, 40),
                 };
-                Outcome::Failed { code, message: printable(&message, MAX_MESSAGE_CHARS) }
+                let (remedy, fault) = parse_extra(&extra, &self.manifest.arguments);
+                let advice = FailureAdvice { remedy, argument: fault.map(|fault| fault.name) };
+                Outcome::Failed { code, message: printable(&message, MAX_MESSAGE_CHARS), advice }
             }
             Err(error) => {
                 let (code, mut message) =
@@ -118,7 +164,7 @@ impl WasmCommand {
                 if code == "trap" {
                     message = store.data().log.with_last_warning(message);
                 }
-                Outcome::Failed { code: code.into(), message }
+                Outcome::failed(code, message)
             }
         }
     }
@@ -138,14 +184,7 @@ impl CommandHost for WasmCommand {
     }
 
     fn plan(&self, context: PlanContext) -> BoxFuture<'_, Result<PlanDocument, CommandError>> {
-        Box::pin(WithTicks::new(async move {
-            let planned = self.call_plan(context).await;
-            planned.map_err(|message| CommandError {
-                kind: Manifest::KIND,
-                command: self.manifest.name.clone(),
-                message,
-            })
-        }))
+        Box::pin(WithTicks::new(self.call_plan(context)))
     }
 
     fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
@@ -166,10 +205,7 @@ fn parse_outcome(text: &str) -> Outcome {
         }
         Err(error) => {
             let message = format!("the plugin returned an invalid result: {error}");
-            Outcome::Failed {
-                code: "plugin".into(),
-                message: printable(&message, MAX_MESSAGE_CHARS),
-            }
+            Outcome::failed("plugin", printable(&message, MAX_MESSAGE_CHARS))
         }
     }
 }

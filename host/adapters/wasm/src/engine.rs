@@ -116,7 +116,7 @@ impl WasmEngine {
         permissions: Permissions,
     ) -> Result<Arc<WasmCommand>, CommandError> {
         let (loaded, cache_use) = self.load_once(&self.inner.commands, name, bytes.into()).await?;
-        Ok(Arc::new(WasmCommand::new(&loaded, self.limits, permissions, cache_use)))
+        WasmCommand::new(&loaded, self.limits, permissions, cache_use).map(Arc::new)
     }
 
     /// Loads a strategy's component, as [`WasmEngine::load`] does a command's.
@@ -151,7 +151,12 @@ impl WasmEngine {
         name: &str,
         bytes: ComponentBytes,
     ) -> Result<(Arc<LoadedComponent<E, M>>, CacheUse), CommandError> {
-        let fail = |message| CommandError { kind: M::KIND, command: name.to_owned(), message };
+        let fail = |message| CommandError {
+            kind: M::KIND,
+            command: name.to_owned(),
+            message,
+            argument: None,
+        };
         let interrupted = |error| fail(format!("compiling it was interrupted: {error}"));
         if !bytes.is_hashed() {
             let bytes = bytes.clone();

@@ -1,6 +1,7 @@
 //! The state of one guest: its WASI context, its counters, and the enforcement of its limits.
 use crate::{
     action_permissions::ActionRules,
+    blocks::RunBlocks,
     epoch_ticker::TICK_MS,
     guest_error::{self, GuestAbort},
     guest_limits::{ExceededLimit, GuestLimits},
@@ -8,7 +9,8 @@ use crate::{
     seeded_rng::SplitMix64,
     wasi_stubs,
 };
-use quorate_ports::HostCalls;
+use quorate_contract::ResultBuffer;
+use quorate_ports::{DirectoryLimits, HostCalls};
 use std::sync::Arc;
 use wasmtime::{Engine, ResourceLimiter, Store, UpdateDeadline, component::ResourceTable};
 use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
@@ -59,6 +61,10 @@ pub(crate) struct GuestState {
     memory: MemoryLimiter,
     random: SplitMix64,
     pub(crate) log: Arc<GuestLog>,
+    /// `None` outside a run, and for a command that imports no block.
+    pub(crate) blocks: Option<Box<RunBlocks>>,
+    /// The run's value and report so far.
+    pub(crate) result: ResultBuffer,
 }
 
 /// Creates a store for one guest, with its limits in force. `instance_bytes` is the host memory for
@@ -89,6 +95,8 @@ pub(crate) fn new_store(
         // Another sequence than those of WASI's sources.
         random: SplitMix64::new(seed ^ 0x666c_6f77),
         log,
+        blocks: None,
+        result: ResultBuffer::default(),
     };
     let mut store = Store::new(engine, state);
     store.limiter(|state| &mut state.memory);
@@ -193,6 +201,15 @@ impl GuestState {
                 rules.as_ref().filter(|_| !calls.is_replaying())
             }
             GuestPurpose::Sandbox(_) => None,
+        }
+    }
+
+    /// Returns the directories to which nodes confine the guest. They are a part of the journalled
+    /// call, so a replay has them too.
+    pub(crate) fn directory_limits(&self) -> DirectoryLimits {
+        match &self.purpose {
+            GuestPurpose::Run { rules: Some(rules), .. } => rules.directory_limits(),
+            GuestPurpose::Run { .. } | GuestPurpose::Sandbox(_) => DirectoryLimits::default(),
         }
     }
 

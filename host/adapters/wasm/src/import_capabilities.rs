@@ -33,11 +33,17 @@ pub enum Capability {
     CqlChange,
     /// Create, stop and delete machines through the cluster's provider.
     Machines,
+    /// Stop and start Cassandra.
+    Service,
+    /// Find Cassandra's paths, and read settings other than secrets.
+    Settings,
+    /// Edit the listed keys of cassandra.yaml.
+    SettingsChange,
 }
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 12] = [
         Self::Nodetool,
         Self::Shell,
         Self::Script,
@@ -47,6 +53,9 @@ impl Capability {
         Self::Cql,
         Self::CqlChange,
         Self::Machines,
+        Self::Service,
+        Self::Settings,
+        Self::SettingsChange,
     ];
 
     /// Returns the name of its interface, as `--grant` takes it.
@@ -61,6 +70,9 @@ impl Capability {
             Self::Cql => "cql",
             Self::CqlChange => "cql-change",
             Self::Machines => "machines",
+            Self::Service => "service",
+            Self::Settings => "settings",
+            Self::SettingsChange => "settings-change",
         }
     }
 }
@@ -69,8 +81,8 @@ impl Capability {
 impl fmt::Display for Capability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Nodetool => "run nodetool on your nodes",
-            Self::Shell => "run commands on your nodes",
+            Self::Nodetool => "run nodetool on your nodes, even to drain or decommission them",
+            Self::Shell => "run any program on your nodes",
             Self::Script => "run any script on your nodes",
             Self::Files => "read and write any file on your nodes",
             Self::PeerScript => {
@@ -84,6 +96,13 @@ impl fmt::Display for Capability {
             Self::Machines => {
                 "create, stop and delete your cluster's machines, which may cost money"
             }
+            Self::Service => {
+                "drain, stop and start Cassandra with your service command, after the quorum check"
+            }
+            Self::Settings => {
+                "find Cassandra's directories, and read settings other than passwords"
+            }
+            Self::SettingsChange => "change the listed settings in cassandra.yaml",
         })
     }
 }
@@ -98,6 +117,7 @@ pub(crate) enum ContractInterface {
     Replicas,
     Repairs,
     Backups,
+    Results,
     Tunables,
     Granted(Capability),
 }
@@ -218,6 +238,7 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "replicas" => ContractInterface::Replicas,
             "repairs" => ContractInterface::Repairs,
             "backups" => ContractInterface::Backups,
+            "results" => ContractInterface::Results,
             "tunables" => ContractInterface::Tunables,
             "nodetool" => ContractInterface::Granted(Capability::Nodetool),
             "shell" => ContractInterface::Granted(Capability::Shell),
@@ -228,6 +249,9 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "cql" => ContractInterface::Granted(Capability::Cql),
             "cql-change" => ContractInterface::Granted(Capability::CqlChange),
             "machines" => ContractInterface::Granted(Capability::Machines),
+            "service" => ContractInterface::Granted(Capability::Service),
+            "settings" => ContractInterface::Granted(Capability::Settings),
+            "settings-change" => ContractInterface::Granted(Capability::SettingsChange),
             _ => {
                 return Err(format!(
                     "it imports {import}, which this version of quorate does not provide; try a \
@@ -249,6 +273,7 @@ fn check_strategy_imports(interfaces: &[ContractInterface]) -> Result<(), String
         ContractInterface::Replicas => Some("replicas"),
         ContractInterface::Repairs => Some("repairs"),
         ContractInterface::Backups => Some("backups"),
+        ContractInterface::Results => Some("results"),
         ContractInterface::Tunables => Some("tunables"),
         ContractInterface::Granted(capability) => Some(capability.name()),
     });

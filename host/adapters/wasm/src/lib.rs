@@ -16,6 +16,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod action_permissions;
+mod blocks;
 mod call_relay;
 mod command_host;
 mod compile_cache;
@@ -25,6 +26,7 @@ mod component_info;
 mod digest;
 mod engine;
 mod epoch_ticker;
+mod failure_extra;
 mod guest_error;
 mod guest_limits;
 mod guest_log;
@@ -32,7 +34,9 @@ mod guest_state;
 mod import_capabilities;
 mod instance_memory;
 mod linked_component;
+mod manifest_help;
 mod manifest_parser;
+mod manifest_roles;
 mod memory_cache;
 mod result_notes;
 mod seeded_rng;

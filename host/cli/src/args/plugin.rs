@@ -1,5 +1,5 @@
 //! Arguments of `plugin` and its subcommands.
-use super::{LimitArgs, OutputFormat};
+use super::{LimitArgs, OutputFormat, demo::DemoVersion};
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 
@@ -50,6 +50,8 @@ pub(crate) enum PluginVerb {
     Push(PushArgs),
     /// Show what a plugin would run, on mock nodes; nothing is executed
     Test(TestArgs),
+    /// Build a plugin, and run it on a temporary demo cluster
+    Try(TryArgs),
     /// Show what a job ran on the nodes, and who approved its plugin
     Why {
         /// Job id, a prefix of it, or `last`
@@ -126,6 +128,9 @@ pub(crate) struct TestArgs {
     /// Nodes per rack
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     pub(crate) nodes: u16,
+    /// TOML file that lists the mock nodes, each with its own facts and answers
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["dcs", "racks", "nodes"])]
+    pub(crate) topology: Option<PathBuf>,
     /// Cassandra version of the nodes
     #[arg(long, value_name = "VERSION", default_value = "5.0.4")]
     pub(crate) cassandra: String,
@@ -144,16 +149,52 @@ pub(crate) struct TestArgs {
     /// Give permissions that the manifest lacks, as `plugin grant` does
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     pub(crate) grant: Vec<String>,
+    /// Do not simulate a crash and a replay after every call
+    #[arg(long)]
+    pub(crate) no_crashes: bool,
     /// Flags for the plugin; a strategy takes NAME=VALUE
     #[arg(last = true, value_name = "FLAGS")]
     pub(crate) words: Vec<String>,
+    #[command(flatten)]
+    pub(crate) limits: LimitArgs,
+}
+
+/// A plugin, and the demo cluster to run it on.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct TryArgs {
+    /// A project directory, a .wasm file or a script
+    #[arg(default_value = ".")]
+    pub(crate) source: String,
+    /// Number of data centers, each with three racks
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
+    pub(crate) dcs: u16,
+    /// Nodes per rack
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
+    pub(crate) nodes: u16,
+    /// Cassandra version to simulate [default: 5.0.4]
+    #[arg(long, value_enum, value_name = "VERSION", default_value_t = DemoVersion::V5_0)]
+    pub(crate) cassandra_version: DemoVersion,
+    /// Keep the cluster and the job until you press Ctrl-C
+    #[arg(long)]
+    pub(crate) keep_running: bool,
+    /// Run it under this name
+    #[arg(long = "as", value_name = "NAME")]
+    pub(crate) name: Option<String>,
+    /// Flags for the plugin; a strategy takes NAME=VALUE
+    #[arg(last = true, value_name = "FLAGS")]
+    pub(crate) words: Vec<String>,
+    #[command(flatten)]
+    pub(crate) consent: ConsentArgs,
+    #[command(flatten)]
+    pub(crate) limits: LimitArgs,
 }
 
 /// Who agrees.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ConsentArgs {
     /// Permissions to give without asking, separated by commas: nodetool, shell, script, files,
-    /// peer-script, peer-files, cql, cql-change, machines, and those of `plugin grant`
+    /// peer-script, peer-files, cql, cql-change, machines, service, settings, settings-change, and
+    /// those of `plugin grant`
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
     /// Do not ask about permissions; fail if a new one is not in --grant

@@ -1,10 +1,11 @@
 //! Ports for running a command's component, and for the calls that it makes to the host.
 use crate::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, JobCall,
-    LogLevel, Outcome, PeerRead, PeerScript, ProgressCount, Secret,
+    JobValues, LogLevel, Outcome, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use quorate_contract::{
     Condition, CqlRows, Manifest, NodeFacts, PlanContext, PlanDocument, ResultNote, RunContext,
+    RunResult,
 };
 use std::{fmt, sync::Arc};
 
@@ -26,7 +27,8 @@ pub trait CommandHost: Send + Sync {
 }
 
 /// The version of the stubs that replace randomness, clocks and environment for components: the
-/// generator, the order of its seeds, the clocks' values and all other WASI answers.
+/// generator, the order of its seeds, the clocks' values and all other WASI answers. It also
+/// covers the calls of the building blocks.
 ///
 /// Raise it when any of these changes, because earlier runs can then no longer be replayed.
 pub const STUBS_VERSION: u32 = 1;
@@ -40,6 +42,8 @@ pub struct RunInput {
     pub now_ms: u64,
     /// The node.
     pub node: NodeFacts,
+    /// The job expects the node to go down in this run, so `service` may stop and start it.
+    pub counts_as_out: bool,
     /// Everything else.
     pub context: RunContext,
 }
@@ -73,6 +77,17 @@ pub struct CommandError {
     pub command: String,
     /// What is wrong.
     pub message: String,
+    /// The argument for which the command has refused to plan.
+    pub argument: Option<ArgumentFault>,
+}
+
+/// The argument of a command that has caused an error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ArgumentFault {
+    /// The argument's name.
+    pub name: String,
+    /// One value of a repeated argument, or its key. It may hold a secret, so it is never shown.
+    pub value: Option<String>,
 }
 
 /// All calls that a running component can make. The component host forwards imports to this trait
@@ -132,6 +147,14 @@ pub trait HostCalls: Send + Sync {
             self.log(LogLevel::Info, format!("note on the result: {}", note.text()));
         }
         Box::pin(std::future::ready(Ok(())))
+    }
+    /// Returns the job's targets and the values of earlier stages. A host without a job has none.
+    fn job_values(&self) -> Arc<JobValues> {
+        Arc::default()
+    }
+    /// Takes the result of a run that is about to end. A host without a job logs it.
+    fn set_result(&self, result: RunResult) {
+        self.log(LogLevel::Info, format!("result: {}", serde_json::json!(result)));
     }
     /// Logs a line for the operator.
     fn log(&self, level: LogLevel, text: String);

@@ -4,8 +4,10 @@ use quorate_catalog::plugins::{
     GrantedPermissions, LockEntry, PermissionDenial, PermissionRequest, PluginManifest,
     PluginPolicies, PluginStore, SIGNATURE_NAMESPACE, Signature, StoredPlugin, named_permissions,
 };
+use quorate_contract::{ArgumentRole, Manifest};
 use quorate_journal::GrantRecord;
-use quorate_ports::ComponentKind;
+use quorate_ports::{ComponentKind, Scopes};
+use quorate_spec::{CommandRoles, legacy_names};
 use quorate_wasm::{Permissions, inspect, program_of};
 use serde_json::Value;
 use std::{
@@ -80,6 +82,7 @@ impl AllowedPlugin {
             programs: &programs,
             variables: &self.manifest.variables(),
             program_arguments: &self.manifest.program_arguments(),
+            scopes: &self.manifest.scopes(),
             signature: self.signature.as_ref(),
             installed_at: self.entry.at,
         };
@@ -109,6 +112,7 @@ impl AllowedPlugin {
             programs,
             variables,
             program_arguments: self.manifest.program_arguments(),
+            scopes: self.manifest.scopes(),
             signature: self.signature.as_ref().map(|signature| signature.text().to_owned()),
             signer: signer.clone(),
             installed_by: by.clone(),
@@ -151,8 +155,12 @@ pub(super) fn check_grant_and_policies(
     cluster: Option<&str>,
     arguments: &BTreeMap<String, Value>,
 ) -> Result<(), EngineError> {
-    if let Some(LockEntry { capabilities, programs, variables, program_arguments, .. }) = entry {
-        let grant = GrantedPermissions { capabilities, programs, variables, program_arguments };
+    if let Some(LockEntry {
+        capabilities, programs, variables, program_arguments, scopes, ..
+    }) = entry
+    {
+        let grant =
+            GrantedPermissions { capabilities, programs, variables, program_arguments, scopes };
         grant.check_covers(request).map_err(|denied| {
             if let Some(missing) = named_permissions(&(request.capabilities - capabilities)).first()
             {
@@ -188,11 +196,14 @@ fn check_service(
     arguments: &BTreeMap<String, Value>,
 ) -> Result<(), EngineError> {
     let is_template = |value: &&Value| value.as_str().is_some_and(|line| line.contains("{verb}"));
-    let program = arguments.get("service").filter(is_template).and_then(program_of);
+    let service = arguments.get(legacy_names::usual_name(ArgumentRole::Service));
+    let program = service.filter(is_template).and_then(program_of);
     // The default may be unused, for example in a mode that restarts nothing.
     let Some(program) = program.filter(|program| *program != "service") else { return Ok(()) };
     let PermissionRequest { name, capabilities, programs, .. } = request;
-    if !capabilities.contains("shell") || programs.is_empty() || programs.contains(program) {
+    let runs_it_itself = capabilities.contains("shell")
+        && !capabilities.contains(quorate_wasm::Capability::Service.name());
+    if !runs_it_itself || programs.is_empty() || programs.contains(program) {
         return Ok(());
     }
     let what = format!("{name} needs the grant `shell` for {program}, the program in --service");
@@ -222,6 +233,7 @@ pub(crate) fn check_script_allowed(
         programs: &programs,
         variables: &BTreeSet::new(),
         program_arguments: &BTreeSet::new(),
+        scopes: Scopes::EMPTY,
         signature,
         installed_at: 0,
     };
@@ -235,6 +247,19 @@ pub(crate) fn check_script_allowed(
         }
         error
     })
+}
+
+/// Refuses a script of the commands directories whose roles need a grant, which it cannot have.
+pub(crate) fn check_script_roles(manifest: &Manifest) -> Result<(), EngineError> {
+    let Some(permission) = CommandRoles::of(manifest).permissions().pop_first() else {
+        return Ok(());
+    };
+    let name = &manifest.name;
+    Err(EngineError::not_started(format!(
+        "the roles of the script {name} need the grant `{permission}`, and a script has no grants"
+    ))
+    .hint("remove those roles from its header; `choices` need no grant")
+    .hint("or run `quorate plugin wrap FILE`, move the script away, and add the plugin"))
 }
 
 /// Converts a denial to an error.
@@ -275,6 +300,7 @@ mod tests {
             programs: granted.iter().map(|&program| program.to_owned()).collect(),
             variables: BTreeSet::new(),
             program_arguments: BTreeSet::new(),
+            scopes: Scopes::default(),
             signer: None,
             by: String::new(),
             at: 0,
@@ -286,12 +312,51 @@ mod tests {
             programs,
             variables: &entry.variables,
             program_arguments: &entry.program_arguments,
+            scopes: &entry.scopes,
             signature: None,
             installed_at: 0,
         };
         let arguments = from_value(json!({ "service": service })).unwrap();
         check_grant_and_policies(home.path(), &request, Some(&entry), None, &arguments)
             .map_err(|error| error.message)
+    }
+
+    #[test]
+    fn script_cannot_relax_a_check() {
+        let check = |role: &str| {
+            let manifest = json!({
+                "name": "own", "version": "0.0.0", "summary": "", "impact": "down", "roles": [role],
+            });
+            check_script_roles(&from_value(manifest).unwrap())
+        };
+        assert!(check("reboots-machine").is_ok());
+        assert!(check("only-reads").unwrap_err().message.contains("`skip-confirmation`"));
+    }
+
+    #[test]
+    fn no_other_grant_stands_in_for_an_import() {
+        let names = quorate_wasm::Capability::ALL.map(|capability| capability.name().to_owned());
+        let (all, none, scopes) = (BTreeSet::from(names), &BTreeSet::new(), Scopes::EMPTY);
+        let (programs, variables, program_arguments) = (none, none, none);
+        for name in &all {
+            let imports = &BTreeSet::from([name.clone()]);
+            let request = PermissionRequest {
+                name: "a",
+                own_name: "a",
+                capabilities: imports,
+                programs,
+                variables,
+                program_arguments,
+                scopes,
+                signature: None,
+                installed_at: 0,
+            };
+            let capabilities = &(&all - imports);
+            let grant =
+                GrantedPermissions { capabilities, programs, variables, program_arguments, scopes };
+            let denial = grant.check_covers(&request).unwrap_err();
+            assert!(denial.message.contains(&format!("capability {name},")), "{denial}");
+        }
     }
 
     #[test]

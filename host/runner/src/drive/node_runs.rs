@@ -2,7 +2,7 @@
 //!
 //! Each run is a task that executes the component. Its host calls go through `Replay` to
 //! `NodeCalls`, and it reports its outcome to the driver as a message.
-use super::{Driver, instruction_intake::ABORT_POLL_INTERVAL};
+use super::{Driver, instruction_intake::ABORT_POLL_INTERVAL, service_stage::counts_as_out};
 use crate::{
     action_io::output_storage::RunOutputs,
     host_calls::{
@@ -63,7 +63,8 @@ impl Driver {
                 Err(error) => format!("cannot kill its command: {error}"),
             };
             let outcome = Outcome::failed("killed", message);
-            let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
+            let end = DriverMessage::RunEnded { node, attempt, outcome, unknown, result: None };
+            let _ = messages.send(end);
         });
     }
 
@@ -94,7 +95,8 @@ impl Driver {
         let start = self.pending_starts.remove(&node);
         let start = start.unwrap_or_else(|| self.run_start(node, attempt, self.now()));
         let calls = self.node_calls(node, attempt, &start.node);
-        self.run_component(node, attempt, start, Replay::new(calls));
+        let values = self.results.values(self.scheduler.job(), &self.definition);
+        self.run_component(node, attempt, start, Replay::new(calls, values));
     }
 
     /// Replays an interrupted run from its history, then lets it continue.
@@ -109,7 +111,8 @@ impl Driver {
         {
             self.scheduler.restore_claim(node, &replicas);
         }
-        self.run_component(node, attempt, start, Replay::from_history(calls, history));
+        let values = self.results.values(self.scheduler.job(), &self.definition);
+        self.run_component(node, attempt, start, Replay::from_history(calls, values, history));
     }
 
     fn run_component(&mut self, node: NodeId, attempt: u32, start: RunStart, calls: Replay) {
@@ -118,10 +121,16 @@ impl Driver {
             .map_or(self.scheduler.job().policy().timeout_ms, |settings| settings.timeout_ms);
         let outputs = calls.outputs();
         let (target_index, target_count) = self.scheduler.job().place_in_stage(node);
+        let runs_once = self.scheduler.job().stage().is_some_and(|stage| stage.planned.once);
         let input = RunInput {
             seed,
             now_ms,
             node: facts,
+            counts_as_out: counts_as_out(
+                self.scheduler.job().policy(),
+                self.deps.command.manifest(),
+                self.scheduler.job().stage().map(|stage| &stage.planned),
+            ),
             context: RunContext {
                 job: self.definition.job.0.clone(),
                 stage: self.stage_name(),
@@ -135,6 +144,7 @@ impl Driver {
                 target_index,
                 target_count,
                 created_ms: self.created_at,
+                targets: runs_once.then(|| calls.job_values().targets()),
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());
@@ -163,13 +173,14 @@ impl Driver {
                 None => run.await,
             };
             calls.finish().await;
-            let unknown = calls.has_unknown_effects();
+            let (unknown, result) = (calls.has_unknown_effects(), calls.take_result());
             // The job must learn that the claim has ended before another run on the node can make
             // one.
             drop(calls);
             let outcome = if unknown { lost_outcome(outcome) } else { outcome };
             // The loop may be gone after a detach.
-            let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
+            let _ =
+                messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown, result });
         });
         self.handles.insert(node, (handle, outputs));
     }
@@ -278,8 +289,7 @@ impl Driver {
             },
             round_pause_ms: policy.round_pause_ms,
             limit: policy.timeout_ms,
-            service: (self.definition.command.arguments.get("service"))
-                .and_then(|value| value.as_str().map(str::to_owned)),
+            service: self.definition.service().map(str::to_owned),
         };
         let builder = ActionBuilder {
             job: self.journal.job.clone(),
@@ -289,6 +299,7 @@ impl Driver {
             mark: self.copy_nonce,
             fence: self.fence(node).filter(|_| policy.observes()),
             variables: self.deps.variables.get(&node).cloned().unwrap_or_default(),
+            secrets: self.deps.secrets.clone(),
             local_facts,
             cluster_name: self.scheduler.job().topology().cluster.to_string(),
         };

@@ -3,11 +3,11 @@ use crate::{
     change::ABSENT_SUFFIX,
     diff, jvm_faults,
     jvm_files::{ENV_SCRIPT, JvmFiles},
-    keys, owner,
+    owner,
     request::{ConfigureRequest, FileUpload},
 };
 use quorate_confedit::{Refusal, Yaml, jvm};
-use quorate_lifecycle::{Paths, Release, require_no_start_limit};
+use quorate_lifecycle::{Paths, Release, require_no_start_limit, setting_edits};
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
 pub(crate) const MAX_TEXT_BYTES: u64 = 1 << 20;
@@ -42,10 +42,10 @@ impl FileDraft {
         if !request.keys.is_empty() {
             let (old, facts) = read_yaml(host, &paths.yaml)?;
             let mut new = old.clone();
-            let edited = keys::edit(&mut new, request);
+            let edited = setting_edits::apply(&mut new, &request.keys);
             let differences = edited.map_err(|refusal| refused(&paths.yaml, &refusal))?;
             if let Ok(release) = Release::of(node.facts()) {
-                warnings.extend(keys::check(&paths.yaml, (&old, &new), &release, request)?);
+                warnings.extend(request.check_release(&paths.yaml, (&old, &new), &release)?);
             }
             let diff = diff::unified(&facts.path, old.text(), new.text());
             let content = DraftContent::Text { bytes: new.text().into(), diff };

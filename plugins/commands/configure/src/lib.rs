@@ -7,7 +7,6 @@ mod drafts;
 mod jmx;
 mod jvm_faults;
 mod jvm_files;
-mod keys;
 mod owner;
 mod request;
 mod roll;

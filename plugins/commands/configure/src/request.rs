@@ -2,10 +2,11 @@
 use crate::{jmx::JmxSetter, jvm_files::is_jvm_file, settings};
 use quorate_confedit::{Yaml, jvm};
 use quorate_lifecycle::{
-    Paths,
-    settings::{holds_secret, other_names, top},
+    Paths, Release,
+    setting_edits::{self, UnknownKeys},
+    settings::{holds_secret, top},
 };
-use quorate_sdk::{Args, Argument, ArgumentKind, Failure, Upload, argument};
+use quorate_sdk::{Args, Argument, ArgumentKind, ArgumentRole, Failure, Upload, argument};
 use quorate_service::Service;
 
 const ROLL_BACK_MINUTES: u64 = 10;
@@ -54,7 +55,8 @@ pub(crate) fn arguments() -> Vec<Argument> {
         ),
         argument(ALLOW_UNKNOWN, Flag, "Allow settings that this Cassandra version does not know"),
         argument(SKIP_JVM_CHECK, Flag, "Do not check the JVM options"),
-        argument("dry-run", Flag, "Print the changes as a diff, and change nothing"),
+        argument("dry-run", Flag, "Print the changes as a diff, and change nothing")
+            .with_role(ArgumentRole::OnlyReads),
         argument("canary", Flag, "Change one node, then wait for `quorate continue`"),
         Argument {
             default: Some(format!("{ROLL_BACK_MINUTES}m")),
@@ -67,6 +69,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
         Argument {
             default: Some("restart".into()),
             ..argument("apply", Text, "How to apply the change: restart, or jmx (no restart)")
+                .with_choices(&["restart", "jmx"])
         },
         Service::argument(),
         Paths::argument(),
@@ -87,7 +90,7 @@ impl ConfigureRequest {
             unset.into_iter().partition(|name| name.starts_with('-'));
         let set = set.iter().map(|text| match text.split_once('=') {
             Some((key, value)) => Ok((key.to_owned(), Some(value.to_owned()))),
-            None => Err(Failure::usage("--set takes KEY=VALUE")),
+            None => Err(Failure::usage("--set takes KEY=VALUE").for_argument("set")),
         });
         let keys = set.chain(unset.into_iter().map(|key| Ok((key, None))));
         let limit_ms = args.duration_ms("roll-back-after")?;
@@ -112,7 +115,9 @@ impl ConfigureRequest {
         request.setters = match args.text("apply")? {
             None | Some("restart") => None,
             Some("jmx") => Some(request.as_setters()?),
-            Some(_) => return Err(Failure::usage("--apply takes restart or jmx")),
+            Some(_) => {
+                return Err(Failure::usage("--apply takes restart or jmx").for_argument("apply"));
+            }
         };
         Ok(request)
     }
@@ -141,40 +146,36 @@ impl ConfigureRequest {
             return Err(Failure::usage("nothing to change: use --set, --unset, --jvm or --file"));
         }
         if self.render && self.files.is_empty() {
-            return Err(Failure::usage("--render needs a --file"));
+            return Err(Failure::usage("--render needs a --file").for_argument("render"));
         }
         if self.roll_back_after_ms == 0 {
-            return Err(Failure::usage("--roll-back-after must be more than 0"));
+            return Err(Failure::usage("--roll-back-after must be more than 0")
+                .for_argument("roll-back-after"));
         }
         self.check_keys()?;
         self.check_jvm()
     }
 
     fn check_keys(&self) -> Result<(), Failure> {
-        for (at, (key, value)) in self.keys.iter().enumerate() {
-            let tried = Yaml::parse("").and_then(|mut yaml| match value {
-                Some(value) => yaml.set(key, value),
-                None => yaml.unset(key),
-            });
-            tried.map_err(|refusal| Failure::usage(refusal.why))?;
-            if settings::IDENTITY_KEYS.contains(&top(key)) {
-                return Err(identity_error(key));
-            }
-            if top(key) == "seed_provider" && key.contains('.') {
-                return Err(Failure::usage("seed_provider is a list: set it as a whole"));
-            }
-            let names = other_names(key);
-            // To set one name and unset the other is no contradiction.
-            let same = self.keys[..at].iter().map(|(other, _)| other.as_str()).find(|other| {
-                [key.as_str(), top(key)].contains(other)
-                    || top(other) == key
-                    || (value.is_some() && names.contains(other))
-            });
-            if let Some(other) = same {
-                return Err(Failure::usage(format!("{other} and {key} name the same setting")));
-            }
+        setting_edits::validate(&self.keys)?;
+        match self.keys.iter().find(|(key, _)| settings::IDENTITY_KEYS.contains(&top(key))) {
+            Some((key, _)) => Err(identity_error(key)),
+            None => Ok(()),
         }
-        Ok(())
+    }
+
+    /// Checks the keys of a new cassandra.yaml against the node's release. Returns warnings.
+    pub(crate) fn check_release(
+        &self,
+        path: &str,
+        old_and_new: (&Yaml, &Yaml),
+        release: &Release,
+    ) -> Result<Vec<String>, Failure> {
+        let unknown = match self.allow_unknown {
+            true => UnknownKeys::Allowed,
+            false => UnknownKeys::NeedFlag(ALLOW_UNKNOWN),
+        };
+        setting_edits::check_release(path, old_and_new, release, &self.keys, unknown)
     }
 
     fn check_jvm(&self) -> Result<(), Failure> {
@@ -197,7 +198,7 @@ impl ConfigureRequest {
     }
 
     fn as_setters(&self) -> Result<Vec<JmxSetter>, Failure> {
-        let only_set = || Failure::usage("--apply jmx works only with --set");
+        let only_set = || Failure::usage("--apply jmx works only with --set").for_argument("apply");
         if self.edits_jvm() || !self.files.is_empty() {
             return Err(only_set());
         }
@@ -233,7 +234,9 @@ impl FileUpload {
         if remote.is_empty() || remote.ends_with('/') || lacks_mode || !names.iter().all(is_name) {
             let how =
                 "expected LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]; REMOTE is a file, MODE is like 640";
-            return Err(Failure::usage(format!("--file {}: {how}", upload.name)));
+            return Err(
+                Failure::usage(format!("--file {}: {how}", upload.name)).for_argument("file")
+            );
         }
         let [owner, group] = [0, 1].map(|at| names.get(at).map(|name| (*name).to_owned()));
         let mode = at.and_then(|at| mode(parts[at]));

@@ -5,7 +5,6 @@ use crate::{
     drafts::{read_yaml, refused},
     jvm_faults,
     jvm_files::{JvmFiles, TextFile},
-    keys,
     request::ConfigureRequest,
     settings,
 };
@@ -40,7 +39,7 @@ pub(crate) fn check<H: Host + Files + Nodetool + Script + Shell>(
             (&paths.yaml, protected_in_yaml(&new)),
         )?;
         if let Ok(release) = Release::of(node.facts()) {
-            warn(keys::check(&paths.yaml, (&old, &new), &release, request)?);
+            warn(request.check_release(&paths.yaml, (&old, &new), &release)?);
         }
     }
     let rackdc = format!("{}/{RACKDC}", paths.conf_dir);

@@ -2,10 +2,11 @@
 //! healthy.
 use crate::machine::{MachineState, is_unreachable};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Healthy, Host, Impact, Manifest, Node, NodeFactsExt,
-    Nodetool, OnLost, Outcome, PlanContext, PlanDocument, Script, Shell, WaitResult, argument,
+    Args, Argument, ArgumentKind, CommandHelp, CommandRole, Failure, Healthy, HelpGroup, Host,
+    Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost, Outcome, PlanContext, PlanDocument,
+    Script, ServiceControl, ServiceStep, Shell, WaitResult, argument,
 };
-use quorate_service::{Service, check_may_start, split};
+use quorate_service::{Service, split};
 
 const DEFAULT_REBOOT_COMMAND: &str = "systemctl reboot";
 /// The first pause between probes of a machine that isn't ready. It doubles up to the maximum.
@@ -41,6 +42,8 @@ pub fn manifest() -> Manifest {
         ],
         gates: vec!["new-process".into()],
         programs: vec!["service".into(), "sync".into(), "systemctl".into()],
+        help: help(),
+        roles: Some(vec![CommandRole::RebootsMachine]),
         ..quorate_sdk::manifest(
             "reboot",
             env!("CARGO_PKG_VERSION"),
@@ -50,10 +53,17 @@ pub fn manifest() -> Manifest {
     }
 }
 
+fn help() -> CommandHelp {
+    let examples = ["-c prod --canary", "-c prod --dc-filter dc1 -j 2"];
+    CommandHelp::new(HelpGroup::Nodes, 20, &examples)
+}
+
 /// The argument `--reboot-command`, split into words.
 fn reboot_command(args: &Args) -> Result<Vec<String>, Failure> {
     let line = args.text("reboot-command")?.unwrap_or(DEFAULT_REBOOT_COMMAND);
-    let wrong = |what: &str| Failure::usage(format!("--reboot-command '{line}': {what}"));
+    let wrong = |what: &str| {
+        Failure::usage(format!("--reboot-command '{line}': {what}")).for_argument("reboot-command")
+    };
     let words = split(line).map_err(|what| wrong(&what))?;
     if words.first().is_none_or(String::is_empty) {
         return Err(wrong("the command is empty"));
@@ -76,18 +86,18 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed. Once Cassandra was stopped, the message says in which state it was left.
-pub fn run<H: Host + Nodetool + Shell + Script>(
+pub fn run<H: Host + Nodetool + ServiceControl + Shell + Script>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let service = Service::read(args)?;
     let reboot = reboot_command(args)?;
-    check_may_start(node)?;
+    node.check_may_start()?;
     let is_up = node.facts().is_up();
     node.progress("checking that the machine can be rebooted");
     let mut before = MachineState::probe(node, &reboot)?;
     before.set_expected_mounts(args, is_up)?;
-    service.take_down(node, !args.flag("no-drain")?)?;
+    node.host().control_service(ServiceStep::Stop { drain: !args.flag("no-drain")? })?;
     let synced =
         node.shell(["sync"]).timeout_ms(Some(SYNC_TIMEOUT_MS)).on_lost(OnLost::Again).check();
     if let Err(failure) = synced {

@@ -1,15 +1,14 @@
 //! The steps of `restart`: close clients' connections, drain, stop, start, wait until healthy.
 use quorate_sdk::{
-    Args, ArgumentKind, Failure, Healthy, Host, Impact, Manifest, Node, Nodetool, Outcome,
-    PlanContext, PlanDocument, Shell, argument,
+    Args, ArgumentKind, CommandHelp, Failure, Healthy, HelpGroup, Host, Impact, Manifest, Node,
+    Outcome, PlanContext, PlanDocument, ServiceCommand, ServiceControl, ServiceStep, argument,
 };
-use quorate_service::{Service, check_may_start};
 
 /// Returns the manifest of `restart`.
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
-            Service::argument(),
+            ServiceCommand::argument(),
             argument("no-drain", ArgumentKind::Flag, "Stop Cassandra without draining it first"),
             argument(
                 "wait-timeout",
@@ -18,7 +17,8 @@ pub fn manifest() -> Manifest {
             ),
         ],
         gates: vec!["new-process".into()],
-        programs: vec!["service".into()],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(
             "restart",
             env!("CARGO_PKG_VERSION"),
@@ -28,12 +28,18 @@ pub fn manifest() -> Manifest {
     }
 }
 
+fn help() -> CommandHelp {
+    let examples =
+        ["-c prod --dry-run", "-c prod --canary", "-c prod --service 'systemctl {verb} cassandra'"];
+    CommandHelp::new(HelpGroup::Nodes, 10, &examples)
+}
+
 /// Validates the arguments and returns the default plan of one stage.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
-    Service::read(&Args::new(context.arguments.clone()))?;
+    ServiceCommand::from_args(&Args::new(context.arguments.clone()))?;
     Ok(PlanDocument::default())
 }
 
@@ -43,11 +49,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// # Errors
 /// The step that failed. After the drain, the message says that the node is drained, after the stop
 /// that it is stopped.
-pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
-    let service = Service::read(args)?;
-    check_may_start(node)?;
-    service.take_down(node, !args.flag("no-drain")?)?;
-    service.bring_up(node)?;
+pub fn run<H: Host + ServiceControl>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    node.host().control_service(ServiceStep::Stop { drain: !args.flag("no-drain")? })?;
+    node.start_cassandra()?;
 
     node.progress("waiting until healthy");
     let healthy = node.wait(Healthy, args.duration_ms("wait-timeout")?)?;

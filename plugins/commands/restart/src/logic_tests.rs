@@ -5,6 +5,10 @@ use quorate_sdk::{
 };
 use serde_json::json;
 
+fn run(node: &Node<Scripted>, args: &Args) -> Result<Outcome, Failure> {
+    super::run(&quorate_service::testing::expand_service(node, args)?, args)
+}
+
 fn healthy() -> Reply {
     Reply::Node(facts("UN"))
 }

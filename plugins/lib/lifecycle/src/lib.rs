@@ -10,6 +10,8 @@ mod release;
 mod repairs;
 mod report;
 mod schema_snapshot;
+pub mod setting_access;
+pub mod setting_edits;
 pub mod settings;
 mod snapshots;
 mod start;

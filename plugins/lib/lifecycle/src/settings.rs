@@ -54,6 +54,11 @@ fn names(line: Line) -> impl Iterator<Item = &'static str> {
     rows().filter(move |row| row.first_patch(line).is_some()).map(|row| row.name)
 }
 
+/// Returns `true` if some release in the table has this top-level key.
+pub fn is_known(key: &str) -> bool {
+    row(key).is_some()
+}
+
 /// Returns the top-level part of `name.child`.
 pub fn top(key: &str) -> &str {
     key.split_once('.').map_or(key, |(top, _)| top)

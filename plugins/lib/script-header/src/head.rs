@@ -2,6 +2,7 @@
 use crate::{
     Problem, Variable,
     argument::{self, one_line},
+    help,
     lines::{Property, properties},
     variable,
 };
@@ -10,9 +11,9 @@ use alloc::{
     string::{String, ToString},
     vec::Vec,
 };
-use quorate_contract::{Impact, Manifest, NODETOOL_CALL};
+use quorate_contract::{CommandRole, Impact, Manifest, NODETOOL_CALL};
 
-/// The keys of a header.
+/// The keys of a header, except those that only shape the help.
 pub const KEYS: &[&str] = &[
     "cluster-parallel",
     "dc-parallel",
@@ -20,6 +21,7 @@ pub const KEYS: &[&str] = &[
     "impact",
     "nodetool",
     "needs-stable-ring",
+    "roles",
     "description",
     "argument",
 ];
@@ -64,9 +66,19 @@ impl Head {
             cluster_change: None,
             optional_cql: false,
             optional_ring: false,
+            settings: Vec::new(),
+            help: Default::default(),
+            no_canary: None,
             report: false,
             permissions: Vec::new(),
+            roles: None,
+            heal_through: None,
             lighter_stages: Vec::new(),
+            nodetool_commands: Vec::new(),
+            tables: Vec::new(),
+            writable_tables: Vec::new(),
+            directories: Vec::new(),
+            writable_directories: Vec::new(),
         };
         let mut arguments = Vec::new();
         let (mut stated, mut nodetool) = (None, None);
@@ -81,10 +93,16 @@ impl Head {
                 "impact" => stated = Some(impact(&property)?),
                 "nodetool" => nodetool = truth(&property)?.then_some(NODETOOL_CALL),
                 "needs-stable-ring" => truth(&property).map(drop)?,
+                "roles" => manifest.roles = Some(roles(&property)?),
                 "description" => manifest.summary = one_line(&property.value),
                 "argument" => arguments.push(argument::parse(property.line, &property.value)?),
+                "group" => manifest.help.group = Some(help::group(&property)?),
+                "position" => manifest.help.position = Some(help::position(&property)?),
+                "example" => help::add_example(&mut manifest.help, &property)?,
+                "no-canary" => manifest.no_canary = Some(help::text(&property)?),
                 other => {
-                    let what = format!("unknown key `{other}`; expected {}", KEYS.join(", "));
+                    let keys = [KEYS, help::KEYS].concat().join(", ");
+                    let what = format!("unknown key `{other}`; expected {keys}");
                     return Err(Problem::at(property.line, what));
                 }
             }
@@ -151,6 +169,13 @@ fn truth(property: &Property) -> Result<bool, Problem> {
             Err(Problem::at(property.line, what))
         }
     }
+}
+
+/// Parses `none`, or roles with commas between them.
+fn roles(property: &Property) -> Result<Vec<CommandRole>, Problem> {
+    let names = property.value.split(',').map(str::trim).filter(|name| *name != "none");
+    serde_json::from_value(names.collect())
+        .map_err(|error| Problem::at(property.line, format!("invalid roles: {error}")))
 }
 
 fn impact(property: &Property) -> Result<Impact, Problem> {

@@ -2,8 +2,12 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod block;
 mod start_check;
+#[cfg(not(target_family = "wasm"))]
+pub mod testing;
 
+pub use block::ServiceBlock;
 pub use quorate_sdk::words::split;
 pub use start_check::check_may_start;
 
@@ -35,7 +39,14 @@ const DENIALS: [&str; 6] = [
 pub const REFUSED: &str = "service";
 
 /// The argument `--service`, split into words.
+#[derive(Clone)]
 pub struct Service(ServiceCommand);
+
+impl From<ServiceCommand> for Service {
+    fn from(command: ServiceCommand) -> Self {
+        Self(command)
+    }
+}
 
 impl Service {
     /// What `--help` says of it.

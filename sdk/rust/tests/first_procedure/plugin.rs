@@ -1,7 +1,7 @@
 //! The command `patch`: every node downloads a package before the first node goes down for it.
 use quorate_sdk::{
-    Arguments, Failure, Healthy, Host, Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost,
-    Outcome, PlanContext, PlanDocument, ServiceCommand, Shell, Stage,
+    Arguments, Failure, Healthy, Host, Impact, Manifest, Node, OnLost, Outcome, PlanContext,
+    PlanDocument, ServiceControl, Shell, Stage,
 };
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
@@ -11,8 +11,6 @@ quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
 pub struct Flags {
     /// The package to install.
     pub package: String,
-    /// Command to control Cassandra; {verb} becomes stop or start.
-    pub service: ServiceCommand,
 }
 
 /// The impact is that of the heaviest stage, and lighter stages are named.
@@ -21,7 +19,7 @@ pub fn manifest() -> Manifest {
         arguments: Flags::describe(),
         lighter_stages: vec!["fetch".into()],
         gates: vec!["new-process".into()],
-        programs: vec!["apt-get".into(), "service".into()],
+        programs: vec!["apt-get".into()],
         ..quorate_sdk::manifest("patch", "0.1.0", "Install a package, node by node", Impact::Down)
     }
 }
@@ -37,20 +35,18 @@ pub fn plan(_: &PlanContext) -> Result<PlanDocument, Failure> {
 }
 
 /// Called once for each node in each stage.
-pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, flags: &Flags) -> Result<Outcome, Failure> {
+pub fn run<H: Host + ServiceControl + Shell>(
+    node: &Node<H>,
+    flags: &Flags,
+) -> Result<Outcome, Failure> {
     let apt = |how| node.shell(["apt-get", "install", "-y", how, "--", &flags.package]);
     if node.context().stage == "fetch" {
         apt("--download-only").on_lost(OnLost::Again).check()?;
         return Ok(Outcome::done("downloaded"));
     }
-    flags.service.check(node)?;
-    // An earlier attempt may have left the node stopped.
-    if node.facts().is_up() {
-        node.nodetool(["drain"]).check()?;
-    }
-    flags.service.stop(node)?;
+    node.stop_cassandra()?;
     apt("--no-download").env("DEBIAN_FRONTEND", "noninteractive").check()?;
-    flags.service.start(node)?;
+    node.start_cassandra()?;
     node.wait(Healthy, None)?;
     Ok(Outcome::done("installed"))
 }

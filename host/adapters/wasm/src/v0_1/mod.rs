@@ -1,13 +1,16 @@
 //! The host side of version 0.1 of the contract, `wit/0.1`. An incompatible later version gets its
 //! own module next to this one, so that 0.1 components keep working.
 mod backup_imports;
+mod block_imports;
 mod cql_imports;
 mod file_imports;
 mod guest_exports;
 mod host_imports;
 mod machine_imports;
 mod peer_imports;
+mod procedure_pass;
 mod repair_imports;
+mod result_imports;
 pub(crate) mod type_conversion;
 
 pub(crate) use guest_exports::{CommandPlugin, Exports, GuestRefusal, StrategyPlugin};
@@ -19,7 +22,7 @@ use crate::{
 };
 use bindings::quorate::plugin::{
     backups, cluster, cql, cql_change, flow, log, machines, nodetool, peer_files, peer_script,
-    repairs, replicas, script, shell, tunables, types,
+    repairs, replicas, results, script, service, settings, settings_change, shell, tunables, types,
 };
 use wasmtime::{
     Engine,
@@ -39,6 +42,7 @@ mod bindings {
                 import quorate:plugin/replicas@0.1.0;
                 import quorate:plugin/repairs@0.1.0;
                 import quorate:plugin/backups@0.1.0;
+                import quorate:plugin/results@0.1.0;
                 import quorate:plugin/tunables@0.1.0;
                 import quorate:plugin/nodetool@0.1.0;
                 import quorate:plugin/shell@0.1.0;
@@ -49,6 +53,9 @@ mod bindings {
                 import quorate:plugin/cql@0.1.0;
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/machines@0.1.0;
+                import quorate:plugin/service@0.1.0;
+                import quorate:plugin/settings@0.1.0;
+                import quorate:plugin/settings-change@0.1.0;
             }
         ",
         world: "quorate:host/everything",
@@ -102,6 +109,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         ContractInterface::Backups => {
             backups::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
+        ContractInterface::Results => {
+            results::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
         ContractInterface::Tunables => {
             tunables::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
@@ -131,6 +141,15 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         }
         ContractInterface::Granted(Capability::CqlChange) => {
             cql_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::Service) => {
+            service::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::Settings) => {
+            settings::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::SettingsChange) => {
+            settings_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Granted(Capability::Machines) => {
             machines::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

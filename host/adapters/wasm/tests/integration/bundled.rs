@@ -14,16 +14,16 @@ async fn command(name: &str) -> Arc<WasmCommand> {
 }
 
 fn failed(code: &str, message: &str) -> Outcome {
-    Outcome::Failed { code: code.into(), message: message.into() }
+    Outcome::failed(code, message)
 }
 
 #[tokio::test]
 async fn capabilities_match_imports() {
     assert_eq!(command("run").await.capabilities(), [Capability::Shell, Capability::Script]);
-    assert_eq!(command("restart").await.capabilities(), [Capability::Nodetool, Capability::Shell]);
+    assert_eq!(command("restart").await.capabilities(), [Capability::Service]);
     assert_eq!(
         command("reboot").await.capabilities(),
-        [Capability::Nodetool, Capability::Shell, Capability::Script]
+        [Capability::Nodetool, Capability::Shell, Capability::Script, Capability::Service]
     );
     let behaves = support::load(&engine(GuestLimits::default()), "waits").await;
     assert_eq!(behaves.capabilities(), []);
@@ -65,6 +65,7 @@ async fn manifests_say_how_commands_are_guarded() {
     }
 }
 
+/// Journals hold these calls, and the host makes them: see `STUBS_VERSION` before you change one.
 #[tokio::test]
 async fn restart_drains_stops_starts_and_waits() {
     let calls = FakeCalls::new();

@@ -320,7 +320,7 @@ async fn check_command(language: &str, command: &Arc<WasmCommand>, table: &Value
     assert_eq!(*command.manifest(), manifest);
     let granted: Vec<String> =
         command.capabilities().iter().map(|one| format!("{one:?}")).collect();
-    assert_eq!(granted, ["Nodetool", "Shell"]);
+    assert_eq!(granted, ["Nodetool", "Service"]);
     check_runs(language, command, &table["command"]).await;
 }
 
@@ -336,7 +336,7 @@ async fn check_runs(language: &str, command: &Arc<WasmCommand>, cases: &Value) {
         let end = match command.run(input, Arc::<CaseHost>::clone(&host)).await {
             Outcome::Done(what) => json!({"status": "done", "summary": what}),
             Outcome::Skipped(why) => json!({"status": "skipped", "summary": why}),
-            Outcome::Failed { code, message } => json!({"code": code, "message": message}),
+            Outcome::Failed { code, message, .. } => json!({"code": code, "message": message}),
         };
         let expected: Vec<&str> = case["calls"]
             .as_array()
@@ -363,6 +363,9 @@ fn target(value: &Value) -> StrategyNode {
         phase: text(3),
         past_duration_ms: None,
         slack: Some(1),
+        version: None,
+        seed: None,
+        load_bytes: None,
     }
 }
 

@@ -6,6 +6,7 @@ mod fake;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod blocks;
 mod bundled;
 mod cached;
 mod frozen;
@@ -13,6 +14,7 @@ mod host_memory;
 mod hostile;
 mod jobs;
 mod languages;
+mod narrow_grants;
 mod repeat;
 mod replayed;
 mod scripts;

@@ -13,7 +13,8 @@ use quorate_contract::{
 };
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
-    CqlCall, Exit, HostCalls, LogLevel, ProgressCount, RunInput,
+    CqlCall, Exit, FileCall, FileOperation, FileResponse, HostCalls, LogLevel, PeerRead,
+    ProgressCount, RunInput, Secret,
 };
 use quorate_wasm::{WasmCommand, WasmEngine};
 use std::{
@@ -87,6 +88,7 @@ pub fn facts(state: &str) -> NodeFacts {
 pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
     RunInput {
         seed: 42,
+        counts_as_out: true,
         now_ms: 1_700_000_000_000,
         node: facts(state),
         context: RunContext {
@@ -100,6 +102,7 @@ pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
             target_index: 0,
             target_count: 1,
             created_ms: 0,
+            targets: None,
             new_hosts: Vec::new(),
         },
     }
@@ -135,6 +138,10 @@ pub struct FakeCalls {
     pub is_replay: AtomicBool,
     /// A wait for Cassandra to stop times out.
     pub never_stops: AtomicBool,
+    /// The content of every file, if the test gives one.
+    pub file: Mutex<Option<Secret>>,
+    /// The options of each write of that content.
+    pub writes: Mutex<Vec<quorate_contract::WriteOptions>>,
     lines: Mutex<Vec<String>>,
     began: Instant,
 }
@@ -166,6 +173,8 @@ impl FakeCalls {
             wake: Semaphore::new(0),
             is_replay: AtomicBool::new(false),
             never_stops: AtomicBool::new(false),
+            file: Mutex::default(),
+            writes: Mutex::default(),
             lines: Mutex::default(),
             began: Instant::now(),
         })
@@ -218,7 +227,7 @@ pub fn exited(code: i32, stdout: &str, stderr: &str) -> Result<ActionOutcome, Ca
 
 impl HostCalls for FakeCalls {
     fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
-        let ActionRequest { kind, stdin, env, timeout_ms, on_lost, internal: _ } = work;
+        let ActionRequest { kind, stdin, env, secrets, timeout_ms, on_lost, .. } = work;
         let mut line = match kind {
             ActionKind::Shell(argv) => format!("shell {argv:?}"),
             ActionKind::Nodetool(args) => format!("nodetool {args:?}"),
@@ -234,6 +243,7 @@ impl HostCalls for FakeCalls {
         if !env.is_empty() {
             line += &format!(" env={env:?}");
         }
+        line.extend(secrets.descriptions().map(|secret| format!(" {secret}")));
         if let Some(timeout_ms) = timeout_ms {
             line += &format!(" timeout={timeout_ms}");
         }
@@ -263,6 +273,28 @@ impl HostCalls for FakeCalls {
         self.record("topology".into());
         let topology = Topology { cluster: "test".into(), nodes: vec![facts("UN")] };
         Box::pin(std::future::ready(Ok(topology)))
+    }
+
+    fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
+        self.record(format!("files {} {:?}", call.path, call.limits));
+        let mut file = self.file.lock().unwrap();
+        if let (Some(old), FileOperation::Write(new, options)) = (&mut *file, call.operation) {
+            *old = new;
+            self.writes.lock().unwrap().push(options);
+        }
+        let facts = serde_json::from_value(serde_json::json!({
+            "sha256": "ab".repeat(32),
+            "path": call.path, "size": 0, "mode": "600", "modified-ms": 0, "replaceable": true,
+        }));
+        Box::pin(std::future::ready(Ok(FileResponse {
+            facts: facts.unwrap(),
+            content: file.clone(),
+        })))
+    }
+
+    fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
+        self.record(format!("peer-files {} {:?}", read.path, read.limits));
+        Box::pin(std::future::ready(Ok(Secret::new(""))))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {

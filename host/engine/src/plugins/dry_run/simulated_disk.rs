@@ -45,6 +45,12 @@ impl SimulatedDisk {
         Self { files, uploads }
     }
 
+    /// Creates an empty file unless the path has one.
+    pub(super) fn touch(&mut self, path: &str) {
+        let empty = SimulatedFile { bytes: Secret::new(""), mode: "644".into() };
+        self.files.entry(path.into()).or_insert(empty);
+    }
+
     /// Answers a file call as a node would. A simulated node has no variables, so a template stays
     /// as it is.
     pub(super) fn answer(&mut self, call: &FileCall) -> Result<FileResponse, CallError> {

@@ -50,9 +50,19 @@ pub fn command(
         cluster_change: None,
         optional_cql: false,
         optional_ring: false,
+        roles: None,
+        heal_through: None,
+        settings: Vec::new(),
+        help: Default::default(),
+        no_canary: None,
         report: false,
         permissions: Vec::new(),
         lighter_stages: Vec::new(),
+        nodetool_commands: Vec::new(),
+        tables: Vec::new(),
+        writable_tables: Vec::new(),
+        directories: Vec::new(),
+        writable_directories: Vec::new(),
     };
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
 }
@@ -60,6 +70,8 @@ pub fn command(
 /// Returns a shell action with these words.
 pub fn shell(words: &[&str]) -> ActionRequest {
     ActionRequest {
+        secrets: Default::default(),
+        block: None,
         kind: ActionKind::Shell(words.iter().map(|word| (*word).to_owned()).collect()),
         stdin: Vec::new(),
         env: Vec::new(),
@@ -75,7 +87,7 @@ pub fn run_true_once() -> Arc<dyn CommandHost> {
         Box::pin(async move {
             match effects.run_action(shell(&["true"])).await {
                 Ok(outcome) => Outcome::Done(outcome.exit.to_string()),
-                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+                Err(error) => Outcome::failed("act", error.to_string()),
             }
         })
     })

@@ -1,0 +1,138 @@
+//! The checks and procedures of `settings` and `settings-change`.
+use quorate_confedit::{Refusal, Yaml};
+use quorate_lifecycle::{
+    Paths, Release,
+    setting_access::{covers, is_plain_value, may_run_code, public_value},
+    setting_edits::{self, IDENTITY_KEYS, IRREVERSIBLE_KEYS, SettingEdit, UnknownKeys},
+    settings::{holds_secret, top},
+};
+use quorate_ports::CallError;
+use quorate_sdk::{Failure, Files, Host, Node, SettingValue, WriteOptions};
+
+/// The most keys in a manifest and in one edit. Each edit parses the file again.
+pub(super) const MAX_KEYS: usize = 50;
+const MAX_READ_KEYS: usize = 1_000;
+const MAX_KEY_BYTES: usize = 200;
+const MAX_VALUE_BYTES: usize = 4_096;
+
+fn check_key(key: &str) -> Result<(), String> {
+    if key.len() > MAX_KEY_BYTES {
+        return Err(format!("a key is longer than {MAX_KEY_BYTES} bytes"));
+    }
+    let looked_up = Yaml::parse("").and_then(|empty| empty.scalar(key).map(drop));
+    looked_up.map_err(|refusal| refusal.why)
+}
+
+/// Checks that a command may be granted this key.
+pub(super) fn check_editable(key: &str, has_full_shell: bool) -> Result<(), String> {
+    check_key(key)?;
+    if IDENTITY_KEYS.contains(&top(key)) {
+        Err(format!("{key} is part of a node's identity, and cannot be changed"))
+    } else if IRREVERSIBLE_KEYS.contains(&top(key)) {
+        Err(format!("a change of {key} cannot be undone; make it with `quorate configure`"))
+    } else if may_run_code(key) && !has_full_shell {
+        Err(format!(
+            "{key} is unknown, or can make Cassandra run code or use other files, so it needs \
+             `shell` without a list of programs, or `script`"
+        ))
+    } else {
+        Ok(())
+    }
+}
+
+/// The edits that a command may make.
+pub(crate) struct EditGrant {
+    pub(super) keys: Vec<String>,
+    pub(super) has_full_shell: bool,
+}
+
+impl EditGrant {
+    /// Checks a call of `edit`. An error never quotes a value.
+    pub(crate) fn check(&self, edits: &[SettingEdit]) -> Result<(), CallError> {
+        if edits.len() > MAX_KEYS {
+            return Err(CallError::Invalid(format!("an edit has more than {MAX_KEYS} keys")));
+        }
+        for (key, value) in edits {
+            check_key(key).map_err(CallError::Invalid)?;
+            if !self.keys.iter().any(|listed| covers(listed, key)) {
+                return Err(CallError::Denied(format!(
+                    "the plugin may not change {key}: add it to `settings` in its manifest"
+                )));
+            }
+            check_editable(key, self.has_full_shell).map_err(CallError::Denied)?;
+            let Some(value) = value else { continue };
+            let problem = |what: &str| format!("the value of {key} {what}");
+            if value.len() > MAX_VALUE_BYTES {
+                let what = format!("is longer than {MAX_VALUE_BYTES} bytes");
+                return Err(CallError::Invalid(problem(&what)));
+            }
+            if holds_secret(&format!("{key}: {value}")) {
+                return Err(CallError::Invalid(problem("is a password, which the log would show")));
+            }
+            if !self.has_full_shell && !is_plain_value(value) {
+                let what = "may have only letters, digits, spaces, quotes and _-+.,:/=[]";
+                return Err(CallError::Denied(problem(what)));
+            }
+        }
+        setting_edits::validate(edits).map_err(|failure| CallError::Invalid(failure.message))
+    }
+}
+
+/// Checks a call of `read`.
+pub(crate) fn check_read(keys: &[String]) -> Result<(), CallError> {
+    if keys.len() > MAX_READ_KEYS {
+        return Err(CallError::Invalid(format!("a read has more than {MAX_READ_KEYS} keys")));
+    }
+    keys.iter().try_for_each(|key| check_key(key).map_err(CallError::Invalid))
+}
+
+fn refused(paths: &Paths) -> impl Fn(Refusal) -> Failure {
+    move |refusal| Failure::new("refused", refusal.to_string()).because(&paths.yaml)
+}
+
+pub(crate) fn read<H: Host + Files>(
+    node: &Node<H>,
+    paths: &Paths,
+    keys: &[String],
+) -> Result<Vec<SettingValue>, Failure> {
+    let yaml = Yaml::parse(&paths.read_yaml(node)?.0).map_err(refused(paths))?;
+    Ok(keys.iter().map(|key| public_value(&yaml, key)).collect())
+}
+
+/// Replaces the file in one write, unless somebody has changed it since it was read. Returns
+/// `false` if it has these values already.
+pub(crate) fn edit<H: Host + Files>(
+    node: &Node<H>,
+    paths: &Paths,
+    edits: &[SettingEdit],
+) -> Result<bool, Failure> {
+    let (text, file) = paths.read_yaml(node)?;
+    let old = Yaml::parse(&text).map_err(refused(paths))?;
+    let mut new = old.clone();
+    let differences = setting_edits::apply(&mut new, edits).map_err(refused(paths))?;
+    if differences.is_empty() {
+        return Ok(false);
+    }
+    let warnings = match Release::of(node.facts()) {
+        Ok(release) => setting_edits::check_release(
+            &paths.yaml,
+            (&old, &new),
+            &release,
+            edits,
+            UnknownKeys::Refused,
+        )?,
+        Err(_) => vec!["cannot check the new settings: the node's version is unknown".into()],
+    };
+    warnings.iter().for_each(|warning| node.warn(warning));
+    // The digest in the name keeps the backups of several edits and attempts apart.
+    let digest = file.sha256.as_deref().unwrap_or_default();
+    let backup = format!("{}.quorate-{}-{digest:.8}", file.path, node.context().job);
+    let options = WriteOptions {
+        replaces: file.sha256,
+        backup: Some(backup.clone()),
+        ..WriteOptions::default()
+    };
+    node.host().write_atomic(&file.path, new.text().as_bytes(), &options)?;
+    node.info(&format!("{}; the old file is {backup}", differences.join(", ")));
+    Ok(true)
+}

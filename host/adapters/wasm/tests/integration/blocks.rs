@@ -1,0 +1,91 @@
+//! Tests of the building blocks and their grants. `bundled.rs` has the steps of a restart.
+use crate::support::{self, FakeCalls, engine, exited, input, run};
+use quorate_ports::{Outcome, RunInput, Secret};
+use quorate_wasm::GuestLimits;
+use serde_json::json;
+use std::sync::{Arc, atomic::Ordering};
+
+const YAML: &str = "concurrent_reads: 32 # kept\nread_request_timeout_in_ms: 5\n\
+    data_file_directories: [/d]\nclient_encryption_options:\n  keystore_password: hidden\n";
+
+/// Returns a node whose first action is the search for its paths.
+fn installed_node() -> Arc<FakeCalls> {
+    let calls = FakeCalls::answering([exited(0, "conf /c\nyaml /c/cassandra.yaml\n", "")]);
+    *calls.file.lock().unwrap() = Some(Secret::new(YAML));
+    calls
+}
+
+fn steps(steps: &[&str]) -> RunInput {
+    input("UN", json!({"step": steps, "service": "svc {verb}", "conf-dir": "/c"}))
+}
+
+/// Returns the result or the error code of each step.
+async fn results(input: RunInput, calls: &Arc<FakeCalls>) -> String {
+    let command = support::load(&engine(GuestLimits::default()), "blocks").await;
+    let end = run(&command, input, calls).await;
+    let Outcome::Done(summary) = end else { panic!("{end:?}") };
+    summary
+}
+
+#[tokio::test]
+async fn service_needs_a_node_that_counts_as_out() {
+    let calls = installed_node();
+    for is_replay in [true, false] {
+        calls.is_replay.store(is_replay, Ordering::SeqCst);
+        let available = RunInput { counts_as_out: false, ..steps(&["stop", "start"]) };
+        assert_eq!(results(available, &calls).await, "denied denied");
+    }
+    assert_eq!(calls.calls(), [""; 0]);
+
+    assert_eq!(results(steps(&["stop", "paths"]), &calls).await, r#"stopped Some(["/d"])"#);
+    let calls = calls.calls();
+    assert!(calls[0].ends_with(r#"["paths", "/c"] lost=Again"#), "the search comes first");
+    assert_eq!(calls[4], r#"shell ["svc", "stop"] lost=Again"#);
+    assert_eq!(calls.len(), 7, "{calls:?}");
+}
+
+#[tokio::test]
+async fn settings_withhold_secrets() {
+    let read = "read concurrent_reads;data_file_directories;num_tokens;client_encryption_options;\
+        client_encryption_options.keystore_password";
+    assert_eq!(
+        results(steps(&[read, "read *", "read"]), &installed_node()).await,
+        r#"[Text("32"), Items(["/d"]), Unset, Withheld, Withheld] invalid invalid"#
+    );
+}
+
+#[tokio::test]
+async fn only_listed_settings_change() {
+    let cases = [
+        ("edit concurrent_reads=64;concurrent_writes=64", "denied"),
+        ("edit concurrent_writes", "denied"),
+        ("edit audit_logging_options.archive_command=/bin/true", "denied"),
+        ("edit audit_logging_options={archive_command: /bin/true}", "denied"),
+        ("edit concurrent_reads=1\nauthenticator: Other", "denied"),
+        ("edit concurrent_reads=1\u{2028}authenticator: Other", "denied"),
+        ("edit concurrent_reads=!!java.lang.Integer 1", "denied"),
+        ("edit concurrent_reads=*other", "denied"),
+        ("edit concurrent_reads='open", "invalid"),
+        ("edit concurrent_reads=1;concurrent_reads=2", "invalid"),
+        ("edit concurrent_reads=64;start_rpc=true", "refused"),
+    ];
+    let calls = installed_node();
+    let codes = results(steps(&cases.map(|(step, _)| step)), &calls).await;
+    assert_eq!(codes, cases.map(|(_, code)| code).join(" "));
+    assert!(calls.writes.lock().unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn edit_is_one_conditional_write_with_a_backup() {
+    let (calls, edit) = (installed_node(), "edit concurrent_reads=64;read_request_timeout=9s");
+    assert_eq!(results(steps(&[edit, edit]), &calls).await, "true false");
+    let file = calls.file.lock().unwrap().clone().unwrap();
+    let text = String::from_utf8_lossy(file.expose());
+    assert!(text.contains("64 # kept\n") && text.contains("read_request_timeout: 9s"), "{text}");
+    assert!(text.contains("password: hidden") && !text.contains("_in_ms"), "{text}");
+    let writes = calls.writes.lock().unwrap();
+    let [write] = &writes[..] else { panic!("{writes:?}") };
+    assert_eq!(write.replaces, Some("ab".repeat(32)));
+    assert_eq!(write.backup.as_deref(), Some("/c/cassandra.yaml.quorate-j1-abababab"));
+    assert_eq!(calls.lines().iter().filter(|line| line.contains("32 -> 64")).count(), 1);
+}

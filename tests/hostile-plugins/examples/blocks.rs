@@ -1,0 +1,52 @@
+//! Calls the building blocks that `--step` names, in order, and returns their results or codes.
+use quorate_sdk::{
+    Arguments, Failure, Host, Impact, Manifest, Node, Outcome, ServiceControl, Settings,
+    SettingsChange,
+};
+
+#[derive(Arguments)]
+struct Flags {
+    /// stop, start, paths, `read KEY;KEY` or `edit KEY=VALUE;KEY`.
+    step: Vec<String>,
+}
+
+fn manifest() -> Manifest {
+    let settings =
+        ["concurrent_reads", "read_request_timeout", "start_rpc", "audit_logging_options.enabled"];
+    Manifest {
+        arguments: Flags::describe(),
+        impact: Impact::Down,
+        settings: settings.map(Into::into).into(),
+        ..hostile_plugins::manifest("blocks")
+    }
+}
+
+fn edit(word: &str) -> (&str, Option<&str>) {
+    word.split_once('=').map_or((word, None), |(key, value)| (key, Some(value)))
+}
+
+fn run<H: Host + ServiceControl + Settings + SettingsChange>(
+    node: &Node<H>,
+    flags: &Flags,
+) -> Result<Outcome, Failure> {
+    let (host, mut results) = (node.host(), Vec::new());
+    for step in &flags.step {
+        let (verb, rest) = step.split_once(' ').unwrap_or((step.as_str(), ""));
+        let words = rest.split(';');
+        let result = match verb {
+            "stop" => node.stop_cassandra().map(|()| "stopped".to_owned()),
+            "start" => node.start_cassandra().map(|()| "started".to_owned()),
+            "paths" => host.cassandra_paths().map(|paths| format!("{:?}", paths.data)),
+            "read" => {
+                host.read_settings(&Vec::from_iter(words)).map(|values| format!("{values:?}"))
+            }
+            _ => host
+                .edit_settings(&Vec::from_iter(words.map(edit)))
+                .map(|has_changed| has_changed.to_string()),
+        };
+        results.push(result.unwrap_or_else(|failure| failure.code));
+    }
+    Ok(Outcome::done(results.join(" ")))
+}
+
+quorate_sdk::export_command!(manifest: manifest, run: run);
