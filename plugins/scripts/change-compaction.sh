@@ -4,8 +4,13 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace of the table", "required": true}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Table to change", "required": true}
+# C* roles: none
+# C* group: sstables
+# C* position: 40
+# C* example: -c prod --keyspace-name shop --table orders --compaction-parameters-json '{"class": "LeveledCompactionStrategy"}' --jmxterm-jar-location /opt/jmxterm.jar
+# C* example: -c prod --keyspace-name shop --table orders --canary --compaction-parameters-json "$(cat twcs.json)" --jmxterm-jar-location /opt/jmxterm.jar
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace of the table", "required": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Table to change", "required": true, "roles": ["identifier"]}
 # C* argument: {"option": "--compaction-parameters-json", "name": "PARAMETERS", "description": "Options, such as {\"class\":\"LeveledCompactionStrategy\"}", "required": true}
 # C* argument: {"option": "--jmxterm-jar-location", "name": "JMXTERM_JAR", "description": "Path of the jmxterm jar on the nodes", "required": true}
 # C* argument: {"option": "--major-compaction-flags", "name": "FLAGS", "description": "Flags for nodetool compact, such as -s"}

@@ -4,9 +4,14 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
+# C* roles: none
 # C* needs-stable-ring: true
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
+# C* group: data
+# C* position: 90
+# C* example: -c prod
+# C* example: -c prod --keyspace-name shop --dc-filter dc1
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
 # C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
 
 . ./shared/common.sh

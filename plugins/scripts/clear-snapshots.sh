@@ -4,10 +4,15 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
+# C* roles: none
+# C* group: data
+# C* position: 70
+# C* example: -c prod --days 30 --dry-run
+# C* example: -c prod --days 30
 # C* argument: {"option": "--days", "name": "DAYS", "description": "Delete snapshots older than this many days", "default": "7"}
-# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'"}
-# C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no"}
-# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)"}
+# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'", "roles": ["identifier"]}
+# C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no", "roles": ["only-reads"]}
+# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)", "roles": ["conf-dir"]}
 
 . ./shared/common.sh
 . ./shared/data.sh

@@ -4,11 +4,16 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace to compact", "required": true}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
+# C* roles: none
+# C* group: sstables
+# C* position: 10
+# C* example: -c prod --keyspace-name shop --table orders
+# C* example: -c prod --keyspace-name shop --split-output
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace to compact", "required": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
 # C* argument: {"option": "--split-output", "name": "SPLIT_OUTPUT", "description": "Write several SSTables instead of one large one (STCS)", "default": "no"}
 # C* argument: {"option": "--check-space", "name": "CHECK_SPACE", "description": "Check the free disk space first", "default": "yes"}
-# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)"}
+# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)", "roles": ["conf-dir"]}
 
 . ./shared/common.sh
 . ./shared/data.sh

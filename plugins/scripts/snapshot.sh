@@ -4,10 +4,16 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--tag", "name": "TAG", "description": "Name of the snapshot", "required": true}
-# C* argument: {"option": "--ttl", "name": "TTL", "description": "Delete the snapshot after this time, such as 3d (needs Cassandra 4.1)"}
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
+# C* roles: none
+# C* group: data
+# C* position: 60
+# C* example: -c prod --tag before-change
+# C* example: -c prod --tag daily --keyspace-name shop --ttl 7d
+# C* no-canary: snapshots are taken on all nodes at once
+# C* argument: {"option": "--tag", "name": "TAG", "description": "Name of the snapshot", "required": true, "roles": ["identifier"]}
+# C* argument: {"option": "--ttl", "name": "TTL", "description": "Delete the snapshot after this time, such as 3d (needs Cassandra 4.1)", "roles": ["identifier"]}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
 
 . ./shared/common.sh
 

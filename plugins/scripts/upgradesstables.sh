@@ -4,8 +4,13 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
+# C* roles: none
+# C* group: sstables
+# C* position: 30
+# C* example: -c prod
+# C* example: -c prod --keyspace-name shop --include-all
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
 # C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
 # C* argument: {"option": "--include-all", "name": "INCLUDE_ALL", "description": "Also rewrite SSTables that have the current format", "default": "no"}
 

@@ -139,8 +139,14 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
             Err(error) => report(&error),
         }
     }
-    for own in all.iter_mut().filter(|own| hidden.iter().any(|it| it.name == own.name)) {
+    for own in &mut all {
+        let Some(bundled) = hidden.iter().find(|bundled| bundled.name == own.name) else {
+            continue;
+        };
         own.summary.push_str(OVERRIDE_NOTE);
+        if own.help.group.is_none() {
+            (own.help.group, own.help.position) = (bundled.help.group, bundled.help.position);
+        }
     }
     for own in all.iter_mut().filter(|own| ["serve", "shell"].contains(&own.name.as_str())) {
         own.summary.push_str(&format!(" (yours; quorate's is `quorate-{}`)", own.name));

@@ -14,9 +14,9 @@ use crate::{
     verbs::{completions, par},
 };
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Subcommand};
-use quorate_contract::Manifest;
+use quorate_contract::{ArgumentRole, Manifest};
 use quorate_engine::{AppliedDescription, EngineError};
-use quorate_spec::{ArgumentValue, Spec};
+use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 use std::{ffi::OsString, ops::ControlFlow, path::PathBuf};
 
 /// A command, with the flags that were given.
@@ -62,10 +62,12 @@ impl<'a> CommandCall<'a> {
     /// Reserves standard output for the command's answer, if it gives one.
     pub(crate) fn with_report_output(mut self) -> Self {
         let is_json = self.show.output == OutputFormat::Json;
-        let has_json = self.manifest.arguments.iter().any(|it| it.name == "json");
+        let roles = CommandRoles::of(self.manifest);
+        let json_flag = roles.argument(ArgumentRole::JsonOutput);
+        let has_json = json_flag.is_some();
         if self.manifest.report && !self.is_plan && !self.show.detach && (has_json || !is_json) {
-            if is_json {
-                self.spec.arguments.insert("json".into(), ArgumentValue::Flag(true));
+            if let Some(flag) = json_flag.filter(|_| is_json) {
+                self.spec.arguments.insert(flag.into(), ArgumentValue::Flag(true));
             }
             self.show.output = OutputFormat::Text;
             set_report_mode(true);
@@ -124,7 +126,9 @@ pub(crate) fn parse_or_report(
             completions::print_bytes(help::options_page(help::page_width()).as_bytes())
         }
         Ok(matches) => return Ok(ControlFlow::Continue(matches)),
-        Err(error) => report_clap_error(&error, tree, words, wants_json(words)),
+        Err(error) => {
+            report_clap_error(&error, tree, &commands.manifests, words, wants_json(words))
+        }
     };
     printed.map(ControlFlow::Break)
 }
@@ -220,16 +224,17 @@ pub(crate) fn with_commands(
 fn report_clap_error(
     refused: &clap::Error,
     mut tree: clap::Command,
+    manifests: &[Manifest],
     words: &[OsString],
     is_json: bool,
 ) -> Result<u8, EngineError> {
     use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand};
-    let (path, command) = help::find_command(&mut tree, words);
     let text = match refused.kind() {
         DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand => {
-            help::command_page(&path, command, help::page_width())
+            let (path, command) = help::find_command(&mut tree, words);
+            help::command_page(&path, command, manifests, help::page_width())
         }
-        _ => usage_errors::render(refused, command, words),
+        _ => help::usage_error(refused, &mut tree, manifests, words),
     };
     if !refused.use_stderr() {
         return completions::print_bytes(text.as_bytes());
@@ -250,8 +255,7 @@ fn parse_command_args(
 ) -> Result<(Spec, Passwords, DisplayArgs), EngineError> {
     let cstar = IgnoredCommandArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
     cstar.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
-    let unfit = manifest_flags::WITHOUT_CANARY.iter().find(|(unfit, _)| *unfit == name);
-    if let Some((_, why)) = unfit.filter(|_| matches.get_flag("canary")) {
+    if let Some(why) = command.no_canary.as_ref().filter(|_| matches.get_flag("canary")) {
         return Err(EngineError::usage(format!("`{name}` has no --canary: {why}")));
     }
     let (mut spec, passwords) = flags_to_spec::from_matches(command, matches)?;

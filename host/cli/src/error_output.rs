@@ -16,6 +16,8 @@ pub(crate) enum ExitStatus {
     Stopped = 4,
     /// The job started, and its result is unknown.
     Lost = 5,
+    /// The job completed, and its command reported findings.
+    Findings = 6,
 }
 
 /// Returns the exit status for an error.
@@ -82,6 +84,7 @@ pub(crate) fn json(error: &EngineError, now: u64) -> String {
         text: &message(error),
         at: &error.at,
         hint: &error.hints.join(INDENT),
+        argument: error.argument().map(|argument| argument.name.as_str()),
         exit_code: code as u8,
         nothing_touched: matches!(code, ExitStatus::Usage | ExitStatus::NotStarted),
     };

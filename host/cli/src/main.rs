@@ -159,6 +159,6 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Shell(args) => shell::run(None, args).await,
         Verb::Plugin(args) => plugin::plugin(args).await,
         Verb::Completions(args) => completions::completions(args, tree()),
-        Verb::Man(args) => man::man(&args, tree()),
+        Verb::Man(args) => man::man(&args, tree(), &plugins.manifests),
     }
 }

@@ -4,12 +4,16 @@ use crate::args::{
     JobArgs, LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs, OrderArgs, ProviderArgs, SshArgs,
     VariablesArgs, parse_duration,
 };
-use clap::{Arg, ArgAction, Args, Command};
-use quorate_contract::{Argument, ArgumentKind, ClusterChange, Manifest};
+use clap::{Arg, ArgAction, ArgGroup, Args, Command};
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
 use quorate_schedule::Policy;
+use quorate_spec::{CommandRoles, legacy_names};
 
 /// The heading of a command's own arguments.
 pub(crate) const OWN_HEADING: &str = "Command";
+
+/// The clap id of the group of a command's own arguments that take keyspaces.
+const KEYSPACES_ID: &str = "own keyspaces";
 
 /// The clap id of `create --file`.
 pub(crate) const DESCRIPTION_ID: &str = "cluster description";
@@ -29,16 +33,6 @@ const LATER_FLAGS: [&str; 10] = [
     "without",
 ];
 
-/// The bundled commands that `--canary` does not fit, each with the reason.
-pub(crate) const WITHOUT_CANARY: [(&str, &str); 6] = [
-    ("backup", "a backup takes its snapshots on all nodes at once"),
-    ("backups", "it changes no node"),
-    ("restore", "a restore is complete only with all nodes"),
-    ("snapshot", "snapshots are taken on all nodes at once"),
-    ("status", "it changes nothing"),
-    ("upgrade", "an upgrade always does one node first, and then pauses"),
-];
-
 /// Builds a command's subcommand: its own arguments and the flags that all commands have.
 pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let mut command = Command::new(manifest.name.clone()).version(manifest.version.clone());
@@ -53,7 +47,12 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     command = NodetoolArgs::augment_args(command);
     command = CqlArgs::augment_args(command);
     command = ProviderArgs::augment_args(command);
-    if !manifest.arguments.iter().any(|argument| argument.name.contains("machine")) {
+    let roles = CommandRoles::of(manifest);
+    if roles.argument(ArgumentRole::Keyspaces).is_some() {
+        let ids = roles.arguments(ArgumentRole::Keyspaces).map(arg_id);
+        command = command.group(ArgGroup::new(KEYSPACES_ID).multiple(true).args(ids));
+    }
+    if !uses_provider(manifest, &roles) {
         command = hide(command, &ProviderArgs::IDS);
     }
     command = LimitArgs::augment_args(command);
@@ -62,7 +61,7 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     command = NotifyArgs::augment_args(command);
     // Otherwise the doc comment of an argument group would become the command's description.
     command = DisplayArgs::augment_args(command).about(manifest.summary.clone()).long_about(None);
-    if WITHOUT_CANARY.iter().any(|(name, _)| *name == manifest.name) {
+    if manifest.no_canary.is_some() {
         command = hide(command, &["canary"]);
     }
     command = match manifest.cluster_change {
@@ -128,6 +127,18 @@ fn with_order_defaults(command: Command, manifest: &Manifest) -> Command {
             .help(with_default)
         })
     })
+}
+
+fn uses_provider(manifest: &Manifest, roles: &CommandRoles) -> bool {
+    roles.argument(ArgumentRole::NewMachines).is_some()
+        || roles.argument(ArgumentRole::DeletesMachines).is_some()
+        || !roles.is_declared && manifest.arguments.iter().any(legacy_names::suggests_provider)
+}
+
+/// Returns `true` if this argument of a command has the role `keyspaces`.
+pub(crate) fn takes_keyspace(command: &Command, arg: &Arg) -> bool {
+    let groups = command.get_groups().filter(|group| group.get_id() == KEYSPACES_ID);
+    groups.flat_map(ArgGroup::get_args).any(|id| id == arg.get_id())
 }
 
 /// Returns the clap id of a command's own argument. It never equals the id of a quorate flag.
@@ -210,6 +221,10 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     if let Some(default) = &argument.default {
         arg = arg.default_value(default.clone());
     }
+    if !argument.choices.is_empty() {
+        let is_explained = argument.choices.iter().all(|choice| argument.help.contains(choice));
+        arg = arg.value_parser(argument.choices.clone()).hide_possible_values(is_explained);
+    }
     match argument.kind {
         ArgumentKind::Flag => return arg.action(ArgAction::SetTrue),
         // Scripts have no switches: `--dry-run` stands for `--dry-run yes`.
@@ -238,10 +253,13 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     } else if argument.repeated {
         arg = arg.action(ArgAction::Append);
     }
-    arg
+    match &argument.value_name {
+        Some(name) => arg.value_name(name.clone()),
+        None => arg,
+    }
 }
 
-/// Returns the placeholder for the value of a text argument, going by the argument's name.
+/// Returns the placeholder of a text argument that declares none, from its name's last word.
 fn value_name(name: &str) -> &'static str {
     match name.rsplit('-').next().unwrap_or(name) {
         "command" | "service" | "upload" | "download" => "COMMAND",

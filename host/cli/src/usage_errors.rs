@@ -3,6 +3,8 @@ use clap::{
     Command,
     error::{ContextKind, ContextValue, ErrorKind},
 };
+use quorate_contract::{ArgumentRole, ClusterChange, Manifest};
+use quorate_spec::CommandRoles;
 use std::{borrow::Cow, ffi::OsString};
 
 /// Flags that operators know from other tools, each with the flags that they may mean here. The
@@ -18,13 +20,6 @@ const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
     (&["--parallel", "--concurrency"], &["max-concurrency"]),
     (&["--become"], &["sudo"]),
     (&["--check", "-n"], &["dry-run"]),
-];
-
-/// Other names of the topology changes, each with the command that makes it.
-const USUAL_COMMANDS: [(&[&str], &str); 3] = [
-    (&["add-node", "add-nodes", "bootstrap", "join"], "grow"),
-    (&["decommission"], "shrink"),
-    (&["replace-node"], "replace"),
 ];
 
 /// Joins `--jvm -Xmx8G` into one word, which clap would otherwise read as two flags. Other values
@@ -43,14 +38,20 @@ pub(crate) fn join_jvm_options(words: Vec<OsString>) -> Vec<OsString> {
     joined
 }
 
-/// Returns the text of a usage error of `command`.
-pub(crate) fn render(error: &clap::Error, command: &Command, words: &[OsString]) -> String {
+/// Returns the text of a usage error of `command`. `manifest` is `None` for a verb.
+pub(crate) fn render(
+    error: &clap::Error,
+    command: &Command,
+    manifest: Option<&Manifest>,
+    all: &[Manifest],
+    words: &[OsString],
+) -> String {
     let text = error.render().to_string();
     let hint = match error.get(ContextKind::InvalidArg) {
-        Some(ContextValue::String(flag)) if error.kind() == ErrorKind::UnknownArgument => {
-            unknown_flag_hint(flag, command, words)
-        }
-        _ => unknown_command_hint(error, command),
+        Some(ContextValue::String(flag)) if error.kind() == ErrorKind::UnknownArgument => manifest
+            .and_then(|manifest| declared_hint(flag, manifest, words))
+            .or_else(|| unknown_flag_hint(flag, command, words)),
+        _ => unknown_command_hint(error, command, all),
     };
     match hint {
         Some(hint) => format!("{}\n hint: {hint}\n", text.lines().next().unwrap_or_default()),
@@ -59,10 +60,32 @@ pub(crate) fn render(error: &clap::Error, command: &Command, words: &[OsString])
     }
 }
 
-fn unknown_command_hint(error: &clap::Error, parent: &Command) -> Option<String> {
+fn unknown_command_hint(error: &clap::Error, parent: &Command, all: &[Manifest]) -> Option<String> {
     let typed = error.get(ContextKind::InvalidSubcommand)?.to_string();
-    let (_, meant) = USUAL_COMMANDS.iter().find(|(names, _)| names.contains(&typed.as_str()))?;
+    let meant = &all.iter().find(|manifest| manifest.help.suggest_for.contains(&typed))?.name;
     parent.find_subcommand(meant).map(|_| format!("did you mean `{meant}`?"))
+}
+
+/// Returns the hint that a manifest has for an unknown flag or a stray word.
+fn declared_hint(word: &str, manifest: &Manifest, words: &[OsString]) -> Option<String> {
+    let hint_for = |mistake: &str| {
+        let mut hints = manifest.help.hints.iter();
+        let hint = hints.find(|hint| hint.words.iter().any(|known| known == mistake));
+        hint.map(|hint| hint.text.clone())
+    };
+    if word.starts_with('-') {
+        return hint_for(word);
+    }
+    match &words[..words.iter().rposition(|typed| typed == word)?] {
+        [.., name] if *name == *manifest.name => hint_for(word).or_else(|| {
+            let roles = CommandRoles::of(manifest);
+            let flag = roles.argument(ArgumentRole::SavedName);
+            let flag = flag.filter(|_| manifest.cluster_change == Some(ClusterChange::Create))?;
+            Some(format!("to name the new cluster, write --{flag} {word}"))
+        }),
+        [.., flag, _] => flag.to_str().filter(|flag| flag.starts_with("--")).and_then(hint_for),
+        _ => None,
+    }
 }
 
 fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Option<String> {
@@ -89,10 +112,6 @@ fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Optio
         ));
     }
     let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
-    let meant = match (command.get_name(), *meant) {
-        ("remove-dc" | "move-dc", [.., "dc-filter"]) => &["from"][..],
-        (_, meant) => meant,
-    };
     meant.iter().find(|long| find(long).is_some()).map(|long| format!("did you mean --{long}?"))
 }
 
@@ -101,21 +120,22 @@ fn stray_word_hint(word: &str, command: &Command, words: &[Cow<'_, str>]) -> Opt
     let at = words.iter().rposition(|typed| typed == word)?;
     let before = |distance: usize| Some(&*words[at.checked_sub(distance)?]);
     let has = |id: &str| command.get_arguments().any(|arg| arg.get_id() == id);
+    let has_trailing = command.get_arguments().any(|arg| arg.is_last_set()) && has("seed_host");
+    let takes_pair = |flag: &str| {
+        command.get_arguments().any(|arg| {
+            arg.get_long().is_some_and(|long| flag.strip_prefix("--") == Some(long))
+                && arg.get_value_names().is_some_and(|names| names == ["KEY=VALUE"])
+        })
+    };
     let hint = match (before(2), before(1)?) {
         (_, "--sudo") => "write the user with an equals sign: --sudo=USER",
-        (Some("--set"), _) => "write the value with an equals sign: --set KEY=VALUE",
-        (Some("--new-machines"), _) => "put the value in quotes: --new-machines '3 zones=a,b,c'",
-        (_, "create") if command.get_arguments().any(|arg| arg.get_long() == Some("name")) => {
-            return Some(format!("to name the new cluster, write --name {word}"));
+        (Some(flag), _) if takes_pair(flag) => {
+            return Some(format!("write the value with an equals sign: {flag} KEY=VALUE"));
         }
-        (_, "backup") if ["list", "show", "verify", "purge"].contains(&word) => {
-            return Some(format!("did you mean `quorate backups {word}`?"));
-        }
-        (_, "repair") if word == "status" => "did you mean `quorate repairs status`?",
-        (_, verb) if verb == command.get_name() && has("cluster") && !has("command argv") => {
+        (_, verb) if verb == command.get_name() && has("cluster") && !has_trailing => {
             "to select a saved cluster, write -c NAME"
         }
-        _ if has("command argv") => "write -- before the program to run, and -c before a cluster",
+        _ if has_trailing => "write -- before the program to run, and -c before a cluster",
         _ => return None,
     };
     Some(hint.into())

@@ -1,8 +1,14 @@
 //! The examples in help and man pages.
+use crate::{manifest_flags, usage_errors::join_jvm_options};
 use clap::Command;
+use quorate_contract::Manifest;
+use std::ffi::OsString;
 
-/// The examples of the verbs and bundled commands, without the program's name. Each belongs to the
-/// verb or subcommand with which it begins.
+/// The column after which an example continues on the next line.
+const MAX_COLUMNS: usize = 90;
+
+/// The examples of the verbs, without the program's name. Each belongs to the verb or subcommand
+/// with which it begins. The examples of a command are in its manifest.
 pub(super) const EXAMPLES: &[&str] = &[
     "demo",
     "demo --keep-running --dcs 1 --nodes 1",
@@ -30,86 +36,13 @@ pub(super) const EXAMPLES: &[&str] = &[
     "stress -c prod --remove",
     "plan restart -c prod",
     "plan upgrade -c prod --to 5.0.5 --install apt",
-    "status -c prod",
-    "status -c prod --keyspace-name shop",
-    "restart -c prod --dry-run",
-    "restart -c prod --canary",
-    "restart -c prod --service 'systemctl {verb} cassandra'",
-    "reboot -c prod --canary",
-    "reboot -c prod --dc-filter dc1 -j 2",
-    "configure -c prod --set concurrent_reads=64 --dry-run",
-    "configure -c prod --set concurrent_reads=64 --canary",
-    "configure -c prod --jvm -Xmx8G",
-    "upgrade -c prod --to 5.0.5 --install apt",
-    "upgrade -c prod --to 5.0.5 --install-script ./install.sh",
-    "run -c prod --impact none -- uptime",
-    "run -c prod --script ./patch.sh --canary",
     "par -c prod --impact none 'ping -c 1 {}'",
     "par -c prod --gate new-process './reboot-vm {}'",
-    "flatten -c prod --into /data/one --dry-run",
-    "flatten -c prod --into /data/one --canary",
-    "grow -c prod --new-host '10.0.0.4 rack=rack1' --dry-run",
-    "grow -c prod --new-hosts hosts.txt --install apt",
-    "shrink -c prod --node 10.0.0.4 --dry-run",
-    "shrink -c prod --node 10.0.0.4 --yes-through leave",
-    "replace -c prod --node 10.0.0.3 --new-host 10.0.0.9",
-    "replace -c prod --node 10.0.0.3 --yes-through join",
-    "replace -c prod --all --new-machine --delete-machines",
-    "remove-node -c prod --node 10.0.0.4 --dry-run",
-    "remove-node -c prod --node 10.0.0.4 --yes-through remove",
-    "assassinate -c prod --node 10.0.0.9",
-    "assassinate -c prod --node 10.0.0.9 --yes-through assassinate",
-    "seeds -c prod --dry-run",
-    "seeds -c prod --seed 10.0.0.1 --seed 10.0.0.2",
-    "create --name prod --new-hosts hosts.txt --sudo",
-    "create --file prod.toml --dry-run",
-    "delete -c test --dry-run",
-    "delete -c test --confirm test --delete-machines",
-    "add-dc -c prod --new-hosts dc2.txt --clients-are-local",
-    "add-dc -c prod --new-machines '3 dc=dc2' --clients-are-local",
-    "remove-dc -c prod --from dc1 --dry-run",
-    "remove-dc -c prod --from dc1 --delete-machines",
-    "move-dc -c prod --from dc1 --new-hosts dc2.txt --clients-are-local",
     "machines list -c prod",
     "machines list --job 2rwq --output json",
     "machines delete --job 2rwq",
     "repairs status -c prod",
     "repairs status -c prod --keyspace-name shop --output json",
-    "repair -c prod",
-    "repair -c prod --keyspace-name shop --intensity 0.5 --detach",
-    "backup -c prod --store s3://backups/cassandra --label nightly",
-    "backup -c prod --store file:///mnt/backups --keyspace-name shop --bandwidth off",
-    "backups list -c prod --store s3://backups/cassandra",
-    "backups verify -c prod --tag nightly-2rwq63lq",
-    "backups purge -c prod --keep-last 7 --keep-days 30",
-    "restore -c prod --tag nightly-2rwq63lq --keyspace-name shop",
-    "restore -c staging --from-cluster shop --tag nightly-2rwq63lq --stream",
-    "restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq --dry-run",
-    "restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq",
-    "restore-cluster --name shop --store s3://backups/cassandra \\\n    \
-     --tag nightly-2rwq63lq --new-hosts hosts --dry-run",
-    "restore-cluster --name shop --store s3://backups/cassandra \\\n    \
-     --tag nightly-2rwq63lq --new-hosts hosts",
-    "snapshot -c prod --tag before-change",
-    "snapshot -c prod --tag daily --keyspace-name shop --ttl 7d",
-    "clear-snapshots -c prod --days 30 --dry-run",
-    "clear-snapshots -c prod --days 30",
-    "scrub -c prod --keyspace-name shop --table orders",
-    "scrub -c prod --keyspace-name shop --table orders --mode offline",
-    "cleanup -c prod",
-    "cleanup -c prod --keyspace-name shop --dc-filter dc1",
-    "compact -c prod --keyspace-name shop --table orders",
-    "compact -c prod --keyspace-name shop --split-output",
-    "flush -c prod",
-    "flush -c prod --keyspace-name shop",
-    "upgradesstables -c prod",
-    "upgradesstables -c prod --keyspace-name shop --include-all",
-    "change-compaction -c prod --keyspace-name shop --table orders \\\n    \
-     --compaction-parameters-json '{\"class\": \"LeveledCompactionStrategy\"}' \\\n    \
-     --jmxterm-jar-location /opt/jmxterm.jar",
-    "change-compaction -c prod --keyspace-name shop --table orders --canary \\\n    \
-     --compaction-parameters-json \"$(cat twcs.json)\" \\\n    \
-     --jmxterm-jar-location /opt/jmxterm.jar",
     "jobs --since 7d --state failed",
     "jobs -c prod --command repair --limit 5",
     "jobs export last job.jsonl",
@@ -208,6 +141,9 @@ pub(super) const EXAMPLES: &[&str] = &[
     "plugin wrap ./drain-node.sh",
     "plugin push ./drain_node.wasm oci:registry.example/ops/drain-node:1.0",
     "plugin test ./drain_node.wasm",
+    "plugin test ./drain_node.wasm --topology nodes.toml",
+    "plugin try",
+    "plugin try ./drain-node --dcs 2 --keep-running",
     "plugin why last",
 ];
 
@@ -216,13 +152,19 @@ const FIRST_STEPS: [&str; 3] =
     ["demo", "cluster add prod --seed-host 10.0.0.1 --sudo", "restart -c prod --dry-run"];
 
 /// Returns up to three examples of `command`, which is typed as `verb`.
-pub(crate) fn examples(verb: &str, command: &Command) -> Vec<String> {
+pub(crate) fn examples(verb: &str, command: &Command, manifests: &[Manifest]) -> Vec<String> {
+    let manifest = manifests.iter().find(|manifest| manifest.name == verb);
+    if let Some(manifest) = manifest.filter(|manifest| !manifest.help.examples.is_empty()) {
+        let lines = manifest.help.examples.iter();
+        return lines.map(|arguments| wrap(&format!("quorate {verb} {arguments}"))).collect();
+    }
     let is_of_verb = |line: &&&str| format!("{line} ").starts_with(&format!("{verb} "));
     let mut lines: Vec<String> = match verb {
         "" => FIRST_STEPS.map(str::to_owned).into(),
+        _ if manifest.is_some() => Vec::new(),
         _ => EXAMPLES.iter().filter(is_of_verb).take(3).map(|line| (*line).to_owned()).collect(),
     };
-    // A script with a bundled command's name has other arguments.
+    // An example of `plan` may name a command that a script with other arguments overrides.
     let mut flags =
         lines.iter().flat_map(|line| line.split(' ')).filter_map(|it| it.strip_prefix("--"));
     let is_known = |flag: &str| {
@@ -240,4 +182,33 @@ pub(crate) fn examples(verb: &str, command: &Command) -> Vec<String> {
         ];
     }
     lines.iter().map(|line| format!("quorate {line}")).collect()
+}
+
+/// Breaks a long example before flags, but never within quotes.
+fn wrap(example: &str) -> String {
+    let mut pieces = example.split(" --");
+    let mut text = format!("  {}", pieces.next().unwrap_or_default());
+    for piece in pieces {
+        let line = format!("{} --{piece}", text.lines().next_back().unwrap_or_default());
+        let breaks = line.chars().count() > MAX_COLUMNS && shlex::split(&text).is_some();
+        text.extend([if breaks { " \\\n    --" } else { " --" }, piece]);
+    }
+    text.trim_start().to_owned()
+}
+
+/// Returns why one of a command's examples cannot run; `None` if all can.
+pub(crate) fn invalid_example(manifest: &Manifest) -> Option<String> {
+    manifest.help.examples.iter().find_map(|example| {
+        let Some(words) = shlex::split(example) else {
+            return Some(format!("its example `{example}` lacks a closing quote"));
+        };
+        let words = words.iter().take_while(|word| !["|", "<", ">"].contains(&word.as_str()));
+        let words = join_jvm_options(words.map(OsString::from).collect());
+        // A saved cluster may supply the required arguments.
+        let command =
+            manifest_flags::without_required_arguments(manifest_flags::subcommand(manifest));
+        let error = command.no_binary_name(true).try_get_matches_from(words).err()?.to_string();
+        let why = error.lines().next().unwrap_or_default().trim_start_matches("error: ");
+        Some(format!("its example `{example}` is invalid: {why}"))
+    })
 }

@@ -1,15 +1,15 @@
 //! Checks the help of every verb, and generates `docs/reference/flags.md`.
 use super::{examples::EXAMPLES, flag_table::long_flag_row, *};
-use crate::{
-    args::Cli, command_catalog::CommandCatalog, invoked_name::ProgramName, usage_errors,
-    with_commands,
-};
+use crate::{args::Cli, command_catalog::CommandCatalog, invoked_name::ProgramName, with_commands};
 use clap::CommandFactory;
 use std::{fmt::Write, fs, path::Path};
 
-fn tree() -> Command {
-    let manifests = quorate_engine::bundled_manifests().unwrap();
-    let commands = CommandCatalog { manifests, unusable: Vec::new() };
+fn bundled() -> Vec<Manifest> {
+    quorate_engine::bundled_manifests().unwrap()
+}
+
+fn tree_of(manifests: &[Manifest]) -> Command {
+    let commands = CommandCatalog { manifests: manifests.to_vec(), unusable: Vec::new() };
     let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
     tree.build();
     tree
@@ -25,10 +25,11 @@ fn walk<'a>(path: &[String], command: &'a Command) -> Vec<(Vec<String>, &'a Comm
 
 #[test]
 fn every_help_fits_one_screen() {
-    let tree = tree();
+    let manifests = bundled();
+    let tree = tree_of(&manifests);
     let mut faults = Vec::new();
     for (path, command) in walk(&[], &tree) {
-        let (name, page) = (path.join(" "), command_page(&path, command, 80));
+        let (name, page) = (path.join(" "), command_page(&path, command, &manifests, 80));
         if page.lines().count() > 60 {
             faults.push(format!("{name}: {} lines at 80 columns", page.lines().count()));
         }
@@ -46,26 +47,33 @@ fn every_help_fits_one_screen() {
 
 #[test]
 fn every_bundled_command_belongs_to_a_task() {
-    let page = command_page(&["quorate".into()], &tree(), 80);
+    let page = command_page(&["quorate".into()], &tree_of(&bundled()), &bundled(), 80);
     assert!(!page.contains("Your plugins"), "{page}");
 }
 
 #[test]
 fn server_verbs_exist_and_name_server_flag() {
-    let tree = tree();
+    let manifests = bundled();
+    let tree = tree_of(&manifests);
     for verb in SERVER_VERBS {
         let path = ["quorate".into(), verb.into()];
-        let page = command_page(&path, tree.find_subcommand(verb).unwrap(), 80);
+        let page = command_page(&path, tree.find_subcommand(verb).unwrap(), &manifests, 80);
         assert_eq!(page.contains(SERVER_NOTE), !["serve", "shell"].contains(&verb), "{page}");
     }
 }
 
 #[test]
 fn examples_parse_and_are_shown() {
-    let tree = tree();
-    let pages = walk(&[], &tree).into_iter().map(|(path, it)| command_page(&path, it, 80));
+    let manifests = bundled();
+    let tree = tree_of(&manifests);
+    let pages =
+        walk(&[], &tree).into_iter().map(|(path, it)| command_page(&path, it, &manifests, 80));
     let pages: String = pages.collect();
     let mut faults = Vec::new();
+    for manifest in &manifests {
+        assert!(!manifest.help.examples.is_empty(), "{}", manifest.name);
+        faults.extend(invalid_example(manifest));
+    }
     for example in EXAMPLES {
         let words = shlex::split(&format!("quorate {}", example.replace("\\\n", ""))).unwrap();
         let words = words.iter().take_while(|word| !["|", "<", ">"].contains(&word.as_str()));
@@ -78,6 +86,61 @@ fn examples_parse_and_are_shown() {
         }
     }
     assert_eq!(faults, [""; 0]);
+}
+
+/// Returns a bundled manifest as it is after `plugin add --as mine`.
+fn renamed(name: &str) -> Manifest {
+    let manifest = bundled().into_iter().find(|manifest| manifest.name == name).unwrap();
+    Manifest { name: "mine".into(), ..manifest }
+}
+
+#[test]
+fn renamed_command_has_the_same_help() {
+    let page = |manifest: Manifest| {
+        let path = ["quorate".into(), manifest.name.clone()];
+        let mut command = manifest_flags::subcommand(&manifest);
+        command.build();
+        command_page(&path, &command, &[manifest], 80).replace(" \\\n    ", " ")
+    };
+    for manifest in bundled() {
+        let call = format!(" quorate {} ", manifest.name);
+        let copy = page(Manifest { name: "mine".into(), ..manifest.clone() });
+        assert_eq!(copy, page(manifest).replace(&call, " quorate mine "));
+    }
+    assert!(
+        page(renamed("replace")).contains("\nAs in `quorate grow --help`:\n  --install-script")
+    );
+    assert!(!page(renamed("snapshot")).contains("--canary"));
+    let manifests = [renamed("grow")];
+    let top = command_page(&["quorate".into()], &tree_of(&manifests), &manifests, 80);
+    assert!(top.contains("delete clusters:\n  mine, machines\n"), "{top}");
+}
+
+#[test]
+fn renamed_command_has_the_same_hints() {
+    for (name, line, hint) in [
+        ("shrink", "quorate decommission", "did you mean `mine`?"),
+        ("remove-dc", "quorate plan mine --dc a", "did you mean --from?"),
+        ("repair", "quorate mine status", "`quorate repairs status`"),
+        ("create", "quorate mine prod", "write --name prod"),
+        ("grow", "quorate mine --new-machines 3 dc=a", "put the value in quotes"),
+    ] {
+        let (manifests, words) =
+            ([renamed(name)], Vec::from_iter(line.split(' ').map(OsString::from)));
+        let mut tree = tree_of(&manifests);
+        let error = tree.clone().try_get_matches_from(&words).unwrap_err();
+        let text = usage_error(&error, &mut tree, &manifests, &words);
+        assert!(text.contains(hint), "{text}");
+    }
+}
+
+#[test]
+fn rejects_example_that_cannot_run() {
+    let mut manifest = renamed("restart");
+    for example in ["mine -c prod", "-c prod --quickly", "-c 'prod"] {
+        manifest.help.examples = vec![example.into()];
+        assert!(invalid_example(&manifest).is_some_and(|why| why.contains(example)), "{example}");
+    }
 }
 
 fn markdown_table<'a>(flags: impl Iterator<Item = &'a Arg>) -> String {
@@ -103,7 +166,8 @@ fn flag_reference_is_current() {
         write!(page, "\n### {heading}\n{}", markdown_table(flags.iter())).unwrap();
     }
     page.push_str("\n## Commands\n");
-    let tree = tree();
+    let manifests = bundled();
+    let tree = tree_of(&manifests);
     let mut commands = walk(&[], &tree);
     commands.retain(|(path, _)| path.len() == 2 || path.len() > 2 && path[1] != "plan");
     commands.sort_by(|one, other| one.0.cmp(&other.0));

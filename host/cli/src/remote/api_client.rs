@@ -2,12 +2,15 @@
 use super::{
     connection_settings::{Credentials, ServerUrl},
     endpoints::{ANSWER_TIMEOUT, Endpoint, Endpoints},
+    received::Received,
 };
 use crate::ui::stdout_stderr::eprint_line;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_engine::EngineError;
+use quorate_rest::{Page, Problem};
 use quorate_store::new_nonce;
-use serde_json::Value;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::{Value, json};
 use std::{
     fmt::Display,
     sync::Arc,
@@ -85,10 +88,10 @@ fn repeat<T>(
 }
 
 /// Creates an error that gives this exit code.
-pub(crate) fn error_with_exit_code(code: Option<u64>, text: &str) -> EngineError {
+pub(crate) fn error_with_exit_code(code: u8, text: &str) -> EngineError {
     match code {
-        Some(2) => EngineError::usage(text),
-        Some(5) => EngineError::lost(text),
+        2 => EngineError::usage(text),
+        5 => EngineError::lost(text),
         _ => EngineError::unreadable(text),
     }
 }
@@ -134,23 +137,37 @@ fn read_json(url: &str, response: &mut Response<Body>) -> Result<Value, ApiError
     }
 }
 
+/// Reads a successful answer. If that fails, it is unknown what the server did.
+fn read_object<T: DeserializeOwned>(json: Value) -> Result<Received<T>, ApiError> {
+    Received::read(json).map_err(|error| ApiError {
+        code: None,
+        is_temporary: false,
+        error: Box::new(error),
+    })
+}
+
 fn problem(url: &str, mut response: Response<Body>) -> ApiError {
     let status = response.status();
     let is_temporary = matches!(status.as_u16(), 429 | 502..=504);
     let problem = read_json(url, &mut response).unwrap_or_default();
-    let text = |key: &str| problem[key].as_str().unwrap_or_default();
-    if text("code").is_empty() {
+    let Problem { code, detail, at, hint, argument, exit_code, .. } =
+        Problem::deserialize(&problem).unwrap_or_default();
+    if code.is_empty() {
         let cause = format!("HTTP status {status}, but not from quorate");
         return ApiError { is_temporary, ..no_answer(url, &cause) };
     }
-    let error = match text("code") {
-        "cluster-error" => EngineError::not_started(text("detail")),
-        _ => error_with_exit_code(problem["exit_code"].as_u64(), text("detail")),
+    let error = match code.as_str() {
+        "cluster-error" => EngineError::not_started(&detail),
+        _ => error_with_exit_code(exit_code, &detail),
+    };
+    let error = match argument {
+        Some(name) => error.for_argument(&name),
+        None => error,
     };
     ApiError {
-        code: Some(text("code").into()).filter(|code| code != "unknown-outcome"),
-        is_temporary: is_temporary || text("code") == "key-in-use",
-        error: Box::new(error.at(text("at")).hints(text("hint").lines())),
+        is_temporary: is_temporary || code == "key-in-use",
+        code: Some(code).filter(|code| code != "unknown-outcome"),
+        error: Box::new(error.at(at.unwrap_or_default()).hints(hint.lines())),
     }
 }
 
@@ -341,31 +358,59 @@ impl ApiClient {
         }
     }
 
-    pub(crate) fn get(&self, path: &str) -> Result<Value, ApiError> {
-        Ok(self.call("GET", path, &[], None)?.0)
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<Received<T>, ApiError> {
+        Ok(self.get_with_etag(path)?.0)
+    }
+
+    pub(crate) fn get_with_etag<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<(Received<T>, Option<String>), ApiError> {
+        let (json, etag) = self.call("GET", path, &[], None)?;
+        Ok((read_object(json)?, etag))
+    }
+
+    pub(crate) fn put<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: &impl Serialize,
+    ) -> Result<Received<T>, ApiError> {
+        read_object(self.call("PUT", path, headers, Some(&json!(body)))?.0)
     }
 
     /// Posts with a new idempotency key, so that a repeat changes nothing twice.
-    pub(crate) fn post(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
+    pub(crate) fn post<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<Received<T>, ApiError> {
         let random =
             || new_nonce().map(|nonce| nonce.0).map_err(|error| no_answer(&self.url, &error));
         let key = format!("{:016x}{:016x}", random()?, random()?);
-        Ok(self.call("POST", path, &[("idempotency-key", &key)], Some(body))?.0)
+        read_object(self.call("POST", path, &[("idempotency-key", &key)], Some(&json!(body)))?.0)
+    }
+
+    /// Returns the items of one page of a list, and the cursor of the next.
+    pub(crate) fn page<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<(Vec<Received<T>>, Option<String>), ApiError> {
+        let Page { items, next } = self.get::<Page>(path)?.into_object();
+        Ok((items.into_iter().map(read_object).collect::<Result<_, _>>()?, next))
     }
 
     /// Passes the items of a list to `each`, page by page, until it returns `false`.
-    pub(crate) fn for_each_item(
+    pub(crate) fn for_each_item<T: DeserializeOwned>(
         &self,
         path: &str,
-        mut each: impl FnMut(Value) -> bool,
+        mut each: impl FnMut(Received<T>) -> bool,
     ) -> Result<(), ApiError> {
         let mut cursor: Option<String> = None;
         loop {
-            let mut page = self.get(&with_query(path, cursor.map(|it| ("cursor", it))))?;
-            cursor = page["next"].as_str().map(str::to_owned);
-            let Value::Array(items) = page["items"].take() else {
-                return Err(no_answer(&self.url, &"it is not a list"));
-            };
+            let (items, next) =
+                self.page(&with_query(path, cursor.map(|text| ("cursor", text))))?;
+            cursor = next;
             if !items.into_iter().all(&mut each) || cursor.is_none() {
                 return Ok(());
             }
@@ -373,7 +418,10 @@ impl ApiClient {
     }
 
     /// Returns all items of a list.
-    pub(crate) fn list(&self, path: &str) -> Result<Vec<Value>, ApiError> {
+    pub(crate) fn list<T: DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<Vec<Received<T>>, ApiError> {
         let mut all = Vec::new();
         self.for_each_item(&with_query(path, [("limit", "1000".into())]), |item| {
             all.push(item);

@@ -3,19 +3,18 @@ use super::{
     api_client::ApiClient,
     clusters,
     commands::fetch_commands,
-    cql_requests, inspection, instructions,
+    cql_requests, inspection, instructions, plugins,
     requests::{self, ClusterTarget},
     run_tasks, server_verbs, task_list, task_reading,
 };
 use crate::{
-    args::{Cli, Verb},
+    args::{Cli, PluginVerb, Verb},
     command_catalog::{CommandCatalog, LOCAL_LATER_VERB},
     command_line::{self, CommandCall, first_word, with_commands},
     help,
     invoked_name::ProgramName,
     logging,
     ui::stdout_stderr::eprint_line,
-    usage_errors,
     verbs::par,
 };
 use clap::CommandFactory;
@@ -68,11 +67,15 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         Verb::Cancel(args) => instructions::cancel(client, &args).await,
         Verb::Set(args) => instructions::set(client, &args),
         Verb::Skip(args) => instructions::skip(client, &args),
+        Verb::Plugin(args) => match args.verb {
+            PluginVerb::List { output } => plugins::list(client, output),
+            PluginVerb::Why { job, output } => plugins::why(client, &job, output),
+            _ => Err(local_only(&format!("plugin {}", inner.unwrap_or_default()))),
+        },
         Verb::Server(verb) => {
             server_verbs::run(verb, client, &|words| parse_request(client, words)).await
         }
         Verb::CleanupJobs(_)
-        | Verb::Plugin(_)
         | Verb::Machines(_)
         | Verb::Demo(_)
         | Verb::Serve(_)
@@ -125,7 +128,7 @@ fn parse_request(
     commands.find(first_word(&line)).ok_or_else(no_command)?;
     let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
     let matches = command_line::parse(&tree, &line).map_err(|error| {
-        let text = usage_errors::render(&error, help::find_command(&mut tree, &line).1, &line);
+        let text = help::usage_error(&error, &mut tree, &commands.manifests, &line);
         EngineError::usage(text.trim_start_matches("error: ").trim_end())
     })?;
     let call = CommandCall::from_matches(&commands, &matches)?.ok_or_else(no_command)?;

@@ -14,7 +14,6 @@ use crate::{
     help,
     invoked_name::ProgramName,
     manifest_flags::without_required_arguments,
-    usage_errors,
 };
 use clap::{ArgMatches, Command, CommandFactory, error::ErrorKind};
 use quorate_engine::EngineError;
@@ -47,7 +46,11 @@ fn os_words(words: &[String]) -> Vec<OsString> {
 
 /// Parses a command line. Returns `None` if it only prints help. The child process checks for a
 /// command's required arguments, because the cluster may supply them.
-fn parse(tree: &Command, words: &[String]) -> Result<Option<ArgMatches>, EngineError> {
+fn parse(
+    tree: &Command,
+    commands: &CommandCatalog,
+    words: &[String],
+) -> Result<Option<ArgMatches>, EngineError> {
     use ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand, DisplayVersion};
     let words = os_words(words);
     match without_required_arguments(tree.clone()).try_get_matches_from(&words) {
@@ -56,8 +59,7 @@ fn parse(tree: &Command, words: &[String]) -> Result<Option<ArgMatches>, EngineE
             DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand | DisplayVersion => Ok(None),
             _ => {
                 let mut tree = tree.clone();
-                let text =
-                    usage_errors::render(&error, help::find_command(&mut tree, &words).1, &words);
+                let text = help::usage_error(&error, &mut tree, &commands.manifests, &words);
                 Err(EngineError::usage(text.trim_start_matches("error: ").trim_end()))
             }
         },
@@ -107,7 +109,7 @@ pub(super) fn prepare(
         },
     };
     let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
-    let Some(matches) = parse(&tree, &prepared.words)? else { return Ok(prepared) };
+    let Some(matches) = parse(&tree, &commands, &prepared.words)? else { return Ok(prepared) };
     let (call, selected) = (Call::new(&matches), prepared.selection.cluster.clone());
     if matches!(call.path[..], ["shell" | "quorate-shell"]) && !call.is_command(&commands) {
         return Err(EngineError::usage("you are already in the shell"));
@@ -130,8 +132,9 @@ pub(super) fn prepare(
     }
     let Effect::Change(mut subjects) = effect else { return Ok(prepared) };
     if call.path == ["schedule", "add"] {
-        let tree = with_commands(Cli::command(), ProgramName::Quorate, &lookup.commands()?);
-        let scheduled = parse(&tree, &call.texts("command"))?;
+        let commands = lookup.commands()?;
+        let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
+        let scheduled = parse(&tree, &commands, &call.texts("command"))?;
         subjects.extend(scheduled.iter().flat_map(|it| Call::new(it).targets(selected.as_deref())));
     }
     prepared.production = ProductionChange::find(&lookup, subjects)?;

@@ -69,7 +69,7 @@ pub(crate) fn confirmation(job: &JobId, kills: bool) -> String {
 /// Prints the state of each node whose command was killed.
 pub(crate) fn print_killed_nodes(view: &JobView) {
     for (node, run) in view.job.nodes().iter().filter(|(_, run)| run.phase == NodePhase::Failed) {
-        if let Some(Outcome::Failed { code, message }) = &run.outcome
+        if let Some(Outcome::Failed { code, message, .. }) = &run.outcome
             && code == "killed"
         {
             print_line(&format!("{}: {message}", view.key(*node)));

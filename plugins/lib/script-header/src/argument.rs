@@ -8,7 +8,8 @@ use alloc::{
 use quorate_contract::{Argument, ArgumentKind};
 use serde_json::{Map, Value};
 
-const MEMBERS: [&str; 5] = ["option", "name", "description", "required", "default"];
+const MEMBERS: [&str; 7] =
+    ["option", "name", "description", "required", "default", "roles", "choices"];
 
 /// Bytes of a text for `--help`.
 const MAX_LINE: usize = 900;
@@ -99,6 +100,8 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         Some(Value::Null) => "",
         _ => text("description")?,
     };
+    let list = |member: &str| members.get(member).cloned().unwrap_or(Value::Array(Vec::new()));
+    let invalid = |member, error| wrong(format!("{option}: invalid {member}: {error}"));
     let shown = Argument {
         name: name.into(),
         kind: ArgumentKind::Text,
@@ -114,6 +117,12 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         program: false,
         new_hosts: false,
         needs_approval: false,
+        heading: None,
+        value_name: None,
+        roles: serde_json::from_value(list("roles")).map_err(|error| invalid("roles", error))?,
+        choices: serde_json::from_value(list("choices"))
+            .map_err(|error| invalid("choices", error))?,
+        scheduled_default: None,
         conflicts: Vec::new(),
     };
     Ok(Given { line, variable: variable.into(), shown })

@@ -17,6 +17,7 @@ extern crate alloc;
 
 mod argument;
 mod head;
+mod help;
 mod lines;
 mod room;
 mod variable;

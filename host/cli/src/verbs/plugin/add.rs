@@ -2,10 +2,13 @@
 use super::{
     build::warn_if_stale,
     consent::{ConsentRequest, ConsentSubject},
-    describe, with_compile_message,
+    describe,
+    permission_lines::shell_scope_text,
+    with_compile_message,
 };
 use crate::{
-    args::AddArgs, command_catalog::is_verb_name, manifest_flags, ui::stdout_stderr::print_line,
+    args::AddArgs, command_catalog::is_verb_name, help::invalid_example, manifest_flags,
+    ui::stdout_stderr::print_line,
 };
 use quorate_contract::Permission;
 use quorate_engine::{
@@ -16,6 +19,25 @@ use std::path::Path;
 
 /// Installs a plugin. Returns the exit code.
 pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, EngineError> {
+    let (name, manifest) = install(plugins, args, |name| format!("install {name}")).await?;
+    print_line(&match manifest {
+        PluginManifest::Command(_) => {
+            format!("{name} is installed; run `quorate {name} --help` to see how to use it")
+        }
+        PluginManifest::Strategy(_) => {
+            format!("{name} is installed; use it with --strategy {name}")
+        }
+    });
+    Ok(0)
+}
+
+/// Shows what a plugin may do, asks the question, and installs the plugin. Returns its local name
+/// and its manifest.
+pub(super) async fn install(
+    plugins: &PluginManager,
+    args: &AddArgs,
+    question: fn(&PluginName) -> String,
+) -> Result<(PluginName, PluginManifest), EngineError> {
     let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
     let offer = plugins.fetch(&args.source, args.consent.signature.as_deref())?;
     warn_if_stale(Path::new(&args.source));
@@ -31,7 +53,8 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
     }
     check_name_is_free(plugins, &name, entry.kind)?;
     if let PluginManifest::Command(manifest) = &described
-        && let Some(why) = manifest_flags::argument_conflict(manifest)
+        && let Some(why) =
+            manifest_flags::argument_conflict(manifest).or_else(|| invalid_example(manifest))
     {
         return Err(
             EngineError::unreadable(format!("cannot install the plugin: {why}")).at(&offer.source)
@@ -47,17 +70,11 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
     }
     let mut wanted = Vec::from_iter(offer.capabilities.iter().map(|capability| capability.name()));
     wanted.extend(named_permissions(&entry.capabilities).into_iter().map(Permission::name));
-    let (runs, question) = (&describe::shell_scope_text(&entry), format!("install {name}"));
+    let (runs, question) = (&shell_scope_text(&entry), question(&name));
     ConsentRequest { wanted, runs, subject: ConsentSubject::Install, question }
         .obtain(&args.consent)?;
     plugins.add((&name, &entry), &offer, &described)?;
-    print_line(&match entry.kind {
-        ComponentKind::Command => {
-            format!("{name} is installed; run `quorate {name} --help` to see how to use it")
-        }
-        ComponentKind::Strategy => format!("{name} is installed; use it with --strategy {name}"),
-    });
-    Ok(0)
+    Ok((name, described))
 }
 
 fn check_name_is_free(

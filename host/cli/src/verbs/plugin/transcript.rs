@@ -1,7 +1,9 @@
 //! Renders the requests of a dry run as deterministic text.
 use quorate_contract::{Group, NodeFacts, Proposal};
 use quorate_engine::DryRunEvent;
-use quorate_journal::{ActionKind, ActionRequest, CallAnswer, CallRequest, Exit, LogLevel};
+use quorate_journal::{
+    ActionKind, ActionRequest, CallAnswer, CallRequest, DirectoryLimits, Exit, LogLevel,
+};
 use quorate_ports::{OnLost, Outcome};
 use quorate_spec::shell_quote;
 
@@ -17,8 +19,9 @@ pub(super) fn group_runs(runs: &[(NodeFacts, Vec<DryRunEvent>, Outcome)]) -> Vec
     for (node, entry, outcome) in runs {
         let mut lines: Vec<String> = entry.iter().flat_map(entry_lines).collect();
         lines.push(outcome_line(outcome));
-        let own =
-            |line: &String| line.replace(&node.key, "{node}").replace(&node.address, "{address}");
+        let own = |line: &String| {
+            replace_word(&replace_word(line, &node.key, "{node}"), &node.address, "{address}")
+        };
         let lines: Vec<String> = lines.iter().map(own).collect();
         match all.iter_mut().find(|group| group.lines == lines) {
             Some(group) => group.nodes.push(node.key.clone()),
@@ -26,6 +29,22 @@ pub(super) fn group_runs(runs: &[(NodeFacts, Vec<DryRunEvent>, Outcome)]) -> Vec
         }
     }
     all
+}
+
+/// Replaces a word, except where it is a part of a longer one: `node1` in `node12`.
+fn replace_word(line: &str, word: &str, replacement: &str) -> String {
+    let mut replaced = String::new();
+    let mut copied = 0;
+    for (start, _) in line.match_indices(word) {
+        let end = start + word.len();
+        let is_part = line[..start].ends_with(char::is_alphanumeric)
+            || line[end..].starts_with(char::is_alphanumeric);
+        if !is_part {
+            replaced.extend([&line[copied..start], replacement]);
+            copied = end;
+        }
+    }
+    replaced + &line[copied..]
 }
 
 /// Renders a strategy's proposal, one line for each group.
@@ -58,6 +77,7 @@ fn entry_lines(entry: &DryRunEvent) -> Vec<String> {
     match entry {
         DryRunEvent::Call(request) => call_lines(&request.0, &request.1),
         DryRunEvent::Log(level, text) => vec![log_line(*level, text)],
+        DryRunEvent::Value(json) => vec![format!("value {json}")],
         DryRunEvent::Progress(text, part) => {
             let part = part.map(|part| format!(" {part}")).unwrap_or_default();
             vec![format!("> {text}{part}")]
@@ -69,7 +89,7 @@ fn outcome_line(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Done(what) => format!("done: {what}"),
         Outcome::Skipped(why) => format!("skipped: {why}"),
-        Outcome::Failed { code, message } => format!("failed, {code}: {message}"),
+        Outcome::Failed { code, message, .. } => format!("failed, {code}: {message}"),
     }
 }
 
@@ -137,14 +157,16 @@ fn answer_suffix(answer: &CallAnswer) -> String {
 
 /// Renders an action. Returns the lines of its script, if any, and its own line.
 fn action_lines(work: &ActionRequest) -> (Vec<String>, String) {
-    let ActionRequest { kind, stdin, env, timeout_ms, on_lost, internal } = work;
+    let ActionRequest { kind, stdin, env, secrets, timeout_ms, on_lost, internal, block: _ } = work;
     let words =
         |words: &[String]| words.iter().map(|word| shell_quote(word)).collect::<Vec<_>>().join(" ");
     let (text, mut line) = match kind {
         ActionKind::Shell(argv) => (Vec::new(), format!("shell {}", words(argv))),
         ActionKind::Nodetool(args) => (Vec::new(), format!("nodetool {}", words(args))),
         // The component chooses none of the options of such an action.
-        ActionKind::Files(request) => return (Vec::new(), format!("files {}", words(request))),
+        ActionKind::Files(request) => {
+            return (Vec::new(), format!("files {}", words(&DirectoryLimits::strip(request))));
+        }
         ActionKind::Script { text, interpreter, args } => {
             let text = String::from_utf8_lossy(text);
             let text = text.lines().map(|line| format!("| {line}").trim_end().to_owned());
@@ -157,6 +179,7 @@ fn action_lines(work: &ActionRequest) -> (Vec<String>, String) {
     for (name, value) in env {
         line.push_str(&format!(", {name}={}", shell_quote(value)));
     }
+    line.extend(secrets.descriptions().map(|secret| format!(", {secret}")));
     if !stdin.is_empty() {
         line.push_str(&format!(", {} bytes of input", stdin.len()));
     }
@@ -182,6 +205,11 @@ mod tests {
     use quorate_journal::{ActionOutcome, CapturedOutput};
 
     #[test]
+    fn only_whole_keys_are_replaced() {
+        assert_eq!(replace_word("n1 n12 on1 /n1.db", "n1", "{}"), "{} n12 on1 /{}.db");
+    }
+
+    #[test]
     fn action_line_includes_all_options() {
         let work = ActionRequest {
             kind: ActionKind::Script {
@@ -191,6 +219,8 @@ mod tests {
             },
             stdin: b"in".to_vec(),
             env: vec![("DAYS".into(), "7".into())],
+            secrets: Default::default(),
+            block: None,
             timeout_ms: Some(500),
             on_lost: OnLost::Again,
             internal: false,

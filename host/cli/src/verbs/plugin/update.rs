@@ -2,11 +2,14 @@
 use super::{
     build::warn_if_stale,
     consent::{ConsentRequest, ConsentSubject},
-    describe, with_compile_message,
+    describe,
+    permission_lines::shell_scope_text,
+    with_compile_message,
 };
 use crate::{
     args::UpdateArgs,
     error_output,
+    help::invalid_example,
     invoked_name::with_invoked_name,
     manifest_flags,
     ui::stdout_stderr::{eprint_line, print_line},
@@ -63,9 +66,10 @@ async fn update_one(
         // remove the known signer.
         let same = match &new.signer {
             Some(signer) if old.signer.as_ref() != Some(signer) => {
-                let LockEntry { capabilities, programs, variables, program_arguments, .. } =
-                    old.clone();
-                LockEntry { capabilities, programs, variables, program_arguments, ..new }
+                let LockEntry {
+                    capabilities, programs, variables, program_arguments, scopes, ..
+                } = old.clone();
+                LockEntry { capabilities, programs, variables, program_arguments, scopes, ..new }
             }
             _ => LockEntry { source: new.source, ..old.clone() },
         };
@@ -109,7 +113,7 @@ async fn update_one(
         reasons.iter().chain(&changes).for_each(|what| print_line(&format!("  changed: {what}")));
     }
     let wanted = capabilities.iter().map(String::as_str).collect();
-    let (runs, question) = (&describe::shell_scope_text(&new), format!("update {name}"));
+    let (runs, question) = (&shell_scope_text(&new), format!("update {name}"));
     let subject = ConsentSubject::Changes(&changes);
     ConsentRequest { wanted, runs, subject, question }.obtain(&args.consent)?;
     plugins.replace(old, (name, &new), &offer, &described)?;
@@ -126,7 +130,7 @@ fn check_new_arguments(new: &Manifest, before: Option<&PluginManifest>) -> Resul
     };
     let arguments = new.arguments.iter().filter(|argument| !had(&argument.name));
     let added = Manifest { arguments: arguments.cloned().collect(), ..new.clone() };
-    match manifest_flags::argument_conflict(&added) {
+    match manifest_flags::argument_conflict(&added).or_else(|| invalid_example(new)) {
         None => Ok(()),
         Some(why) => Err(EngineError::unreadable(format!("cannot use the new version: {why}"))),
     }
