@@ -1,16 +1,23 @@
 //! What a component asks of a node, and how a run ends.
-use crate::is_default;
+use crate::{Remedy, is_default};
 use alloc::{collections::BTreeMap, string::String};
 use serde::{Deserialize, Serialize};
 
 /// What belongs to an action beside its program: the text `options` of `nodetool`, `shell` and
 /// `script`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct ActionOptions {
     /// Variables added to its environment.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
+    /// Variables that get the value of a secret argument, each given as the argument's handle.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub secret_env: BTreeMap<String, String>,
+    /// The handle of a secret argument whose value becomes the first line of standard input.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret_stdin: Option<String>,
     /// Its own time limit in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
@@ -28,6 +35,7 @@ pub struct ActionOptions {
 
 /// What to do when it can't be known whether an action ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum OnLost {
     /// The node fails.
@@ -43,11 +51,13 @@ pub enum OnLost {
 
 /// The member `extra` of an action that ended by itself. There is nothing in it yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct FinishedExtra {}
 
 /// The member `extra` of an error.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct ErrorExtra {
     /// After how many milliseconds the host gave up, where it did (`timed-out`).
@@ -62,6 +72,15 @@ pub struct ErrorExtra {
     /// The same of standard error.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub stderr: String,
+    /// The step that helps after a command's failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<Remedy>,
+    /// The name of the command's argument that is at fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub argument: Option<String>,
+    /// The value at fault, if that argument is repeated. Of `KEY=VALUE`, the key is enough.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
 }
 
 /// How a run ended well. What a newer component says besides is passed over: its work is done, and
@@ -75,8 +94,24 @@ pub enum Outcome {
     Skipped(String),
 }
 
-/// An [`Outcome`] as JSON has it.
+#[cfg(feature = "schema")]
+impl schemars::JsonSchema for Outcome {
+    fn schema_name() -> alloc::borrow::Cow<'static, str> {
+        "Outcome".into()
+    }
+
+    /// The document also has `notes`, which the host reads separately.
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let mut schema = Told::json_schema(generator);
+        let notes = generator.subschema_for::<alloc::vec::Vec<crate::ResultNote>>();
+        schema.ensure_object()["properties"]["notes"] = notes.into();
+        schema
+    }
+}
+
+/// The JSON document that a successful run returns.
 #[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Told {
     status: Status,
     #[serde(default)]
@@ -84,7 +119,9 @@ struct Told {
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", schemars(rename = "OutcomeStatus"))]
 enum Status {
     Done,
     Skipped,

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// The answer of `describe`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Manifest {
     /// The command's name, as typed: letters, digits, dashes and underscores.
@@ -103,6 +104,7 @@ pub struct Manifest {
 
 /// A change of a whole cluster, before or after which there is no ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ClusterChange {
     /// The job begins with new hosts alone. The argument with the role `saved-name` names it.
@@ -113,6 +115,7 @@ pub enum ClusterChange {
 
 /// What a command does to its node, and with that how it is guarded. The greater does more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Impact {
     /// The node serves as before; the strategy alone decides.
@@ -125,6 +128,7 @@ pub enum Impact {
 
 /// One argument of a command.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Argument {
     /// Its name: `--NAME` on the command line and the key in `RunContext::arguments`.
@@ -203,6 +207,7 @@ impl Argument {
 
 /// The type of an argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ArgumentKind {
     /// Any text.

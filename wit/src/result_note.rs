@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 ///
 /// Texts are short clauses in lower case. Equal texts are shown once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum ResultNote {
     /// The result is partial.
@@ -20,6 +21,11 @@ pub enum ResultNote {
         of: String,
         /// The size of the part, rounded up so that all parts reach [`ResultNote::WHOLE`].
         billionths: u32,
+    },
+    /// The job has made something that the operator needs later, such as a backup.
+    Product {
+        /// A clause that names it: `backed up as nightly-2rwq63lq`.
+        text: String,
     },
     /// The operator has more to do after the job.
     NextStep {
@@ -45,6 +51,11 @@ impl ResultNote {
         Self::Share { of: of.into(), billionths: floor + u32::from(f64::from(floor) < exact) }
     }
 
+    /// Names what the job has made.
+    pub fn product(text: impl Into<String>) -> Self {
+        Self::Product { text: text.into() }
+    }
+
     /// Names a step that must follow the job.
     pub fn next_step(text: impl Into<String>) -> Self {
         Self::NextStep { text: text.into() }
@@ -52,8 +63,10 @@ impl ResultNote {
 
     /// Returns the note's text, or the subject of a share.
     pub fn text(&self) -> &String {
-        let (Self::Partial { text } | Self::Share { of: text, .. } | Self::NextStep { text }) =
-            self;
+        let (Self::Partial { text }
+        | Self::Share { of: text, .. }
+        | Self::Product { text }
+        | Self::NextStep { text }) = self;
         text
     }
 }

@@ -1,6 +1,10 @@
 //! Every document of docs/contract.md is what its heading says.
 #![allow(clippy::unwrap_used)]
 
+// tests/Cargo.toml turns the feature on for the whole workspace.
+#[cfg(feature = "schema")]
+mod schema;
+
 use quorate_contract as contract;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -20,6 +24,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         let (name, text) = (part.lines().next().unwrap(), rest.split("```").next().unwrap());
         let written = match name {
             "Manifest" => again::<contract::Manifest>(text),
+            "CommandHelp" => again::<contract::CommandHelp>(text),
             "PlanContext" => again::<contract::PlanContext>(text),
             "PlanDocument" => again::<contract::PlanDocument>(text),
             "RingChange" => again::<contract::RingChange>(text),
@@ -56,7 +61,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 30);
+    assert_eq!(seen, 31);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

@@ -1,7 +1,7 @@
 //! The engine's error type: a kind, a message, a location and hints.
 use quorate_journal::FoldError;
-use quorate_ports::{ClusterError, CommandError, StoreError, TransportError};
-use quorate_spec::SpecError;
+use quorate_ports::{ArgumentFault, ClusterError, CommandError, StoreError, TransportError};
+use quorate_spec::{SpecError, legacy_names};
 use std::{fmt, sync::Arc};
 
 /// How far a request came before it failed.
@@ -64,14 +64,29 @@ pub struct EngineError {
     pub at: String,
     /// Possible fixes, one per line.
     pub hints: Vec<String>,
+    origin: Box<ErrorOrigin>,
+}
+
+/// The rare parts of an error. They are boxed to keep every `Result` small.
+#[derive(Clone, Debug, Default)]
+struct ErrorOrigin {
     source: Option<Arc<dyn std::error::Error + Send + Sync>>,
+    argument: Option<ArgumentFault>,
 }
 
 impl EngineError {
     fn new(kind: EngineErrorKind, message: impl fmt::Display) -> Self {
         let (message, at) = (message.to_string(), String::new());
         let code = EngineErrorCode::Other;
-        Self { kind, code, message, details: Vec::new(), at, hints: Vec::new(), source: None }
+        Self {
+            kind,
+            code,
+            message,
+            details: Vec::new(),
+            at,
+            hints: Vec::new(),
+            origin: Box::default(),
+        }
     }
 
     /// Creates an error for an invalid request.
@@ -92,6 +107,32 @@ impl EngineError {
     /// Creates an error for a started job whose outcome is unknown.
     pub fn lost(what: impl fmt::Display) -> Self {
         Self::new(EngineErrorKind::Lost, what)
+    }
+
+    /// Creates the error for a command that has refused to plan with its arguments.
+    pub(crate) fn plan_refused(CommandError { message, argument, .. }: CommandError) -> Self {
+        let mut error = Self::usage(&message);
+        error.origin.argument = argument.or_else(|| {
+            let (name, value) = legacy_names::argument_at_fault(&message)?;
+            Some(ArgumentFault { name: name.into(), value: value.map(str::to_owned) })
+        });
+        error
+    }
+
+    /// Sets how far the request came.
+    pub(crate) fn with_kind(self, kind: EngineErrorKind) -> Self {
+        Self { kind, ..self }
+    }
+
+    /// Names the command's argument that is at fault.
+    pub fn for_argument(mut self, name: &str) -> Self {
+        self.origin.argument = Some(ArgumentFault { name: name.into(), value: None });
+        self
+    }
+
+    /// Returns the command's argument that is at fault, if one is known.
+    pub fn argument(&self) -> Option<&ArgumentFault> {
+        self.origin.argument.as_ref()
     }
 
     /// Marks that earlier jobs of the request were started.
@@ -141,7 +182,7 @@ impl EngineError {
 
     /// Sets the underlying error.
     pub fn with_source(mut self, source: impl std::error::Error + Send + Sync + 'static) -> Self {
-        self.source = Some(Arc::new(source));
+        self.origin.source = Some(Arc::new(source));
         self
     }
 }
@@ -160,7 +201,7 @@ impl fmt::Display for EngineError {
 
 impl std::error::Error for EngineError {
     fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        self.source.as_ref().map(|source| &**source as &(dyn std::error::Error + 'static))
+        self.origin.source.as_ref().map(|source| &**source as &(dyn std::error::Error + 'static))
     }
 }
 

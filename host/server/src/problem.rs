@@ -3,8 +3,8 @@ use hyper::StatusCode;
 use quorate_engine::{EngineError, EngineErrorCode, EngineErrorKind};
 use quorate_fleet::{Leader, Refusal, RefusalKind, TaskError};
 use quorate_ports::StoreError;
+use quorate_rest as rest;
 use quorate_sql::SqlError;
-use serde_json::{Value, json};
 use std::fmt::Display;
 
 /// A failed request.
@@ -12,9 +12,11 @@ use std::fmt::Display;
 pub(crate) struct Problem {
     pub(crate) status: StatusCode,
     pub(crate) code: &'static str,
-    pub(crate) error: TaskError,
+    pub(crate) error: Box<TaskError>,
     /// The URL of the server that can answer the request.
     pub(crate) leader_url: Option<Box<str>>,
+    /// The failure of the jobs' store. A task keeps its turn if that is an outage.
+    pub(crate) cause: Option<Box<StoreError>>,
 }
 
 impl Problem {
@@ -27,9 +29,14 @@ impl Problem {
         let is_usage = matches!(status, StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY)
             || code == "unknown-cluster";
         let (text, hints) = (text.to_string(), vec![hint.to_owned()]);
-        let error =
-            TaskError { text, at: String::new(), hints, exit_code: if is_usage { 2 } else { 3 } };
-        Self { status, code, error, leader_url: None }
+        let error = TaskError {
+            text,
+            at: String::new(),
+            hints,
+            argument: None,
+            exit_code: if is_usage { 2 } else { 3 },
+        };
+        Self { status, code, error: Box::new(error), leader_url: None, cause: None }
     }
 
     /// Creates the error for a journal or a file of the server that cannot be used.
@@ -76,21 +83,22 @@ impl Problem {
         Self { status: StatusCode::UNPROCESSABLE_ENTITY, code: "invalid-request", ..error.into() }
     }
 
-    pub(crate) fn to_json(&self) -> Value {
-        let TaskError { text, at, hints, exit_code } = &self.error;
+    pub(crate) fn to_json(&self) -> rest::Problem {
+        let TaskError { text, at, hints, argument, exit_code } = &*self.error;
         let hint = match hints.is_empty() {
             true => "correct the request and send it again".into(),
             false => hints.join("\n"),
         };
-        json!({
-            "title": self.status.canonical_reason(),
-            "status": self.status.as_u16(),
-            "code": self.code,
-            "detail": text,
-            "at": (!at.is_empty()).then_some(at),
-            "hint": hint,
-            "exit_code": exit_code,
-        })
+        rest::Problem {
+            title: self.status.canonical_reason().unwrap_or_default().into(),
+            status: self.status.as_u16(),
+            code: self.code.into(),
+            detail: text.clone(),
+            at: (!at.is_empty()).then_some(at).cloned(),
+            hint,
+            argument: argument.clone(),
+            exit_code: *exit_code,
+        }
     }
 }
 
@@ -101,6 +109,7 @@ pub(crate) fn task_error(error: &EngineError) -> TaskError {
         text: error.message.clone() + &details.collect::<String>(),
         at: error.at.clone(),
         hints: error.hints.clone(),
+        argument: error.argument().map(|fault| fault.name.clone()),
         exit_code: match error.kind {
             EngineErrorKind::OthersStarted => 1,
             EngineErrorKind::Usage => 2,
@@ -150,13 +159,13 @@ impl From<EngineError> for Problem {
             | EngineErrorKind::OthersStarted
             | EngineErrorKind::Lost => (StatusCode::CONFLICT, "job-error"),
         };
-        Self { status, code, error: task_error(&error), leader_url: None }
+        Self { status, code, error: Box::new(task_error(&error)), leader_url: None, cause: None }
     }
 }
 
 impl From<StoreError> for Problem {
     fn from(error: StoreError) -> Self {
-        EngineError::from(error).into()
+        Self { cause: Some(Box::new(error.clone())), ..EngineError::from(error).into() }
     }
 }
 
@@ -167,7 +176,10 @@ impl From<SqlError> for Problem {
 }
 
 impl From<Problem> for EngineError {
-    fn from(Problem { error, .. }: Problem) -> Self {
+    fn from(Problem { error, cause, .. }: Problem) -> Self {
+        if let Some(cause) = cause {
+            return (*cause).into();
+        }
         let create = if error.exit_code == 2 { Self::usage } else { Self::not_started };
         create(error.text).at(error.at).hints(error.hints)
     }

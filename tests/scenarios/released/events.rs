@@ -8,7 +8,7 @@ use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, Transition};
 use quorate_views::{
     ErrorView, OutputLine, detached_json, dropped_lines_json, ended_json, error_json, event_json,
-    journal_status_json, not_started_json, notice_json, output_json, queued_json,
+    journal_status_json, not_started_json, notice_json, output_json, queued_json, report_json,
     stop_requested_json, waiting_json,
 };
 use serde_json::{Value, json};
@@ -49,7 +49,14 @@ fn other_events() -> Vec<Value> {
     let record = Record::Progress { node, text: "draining".into(), count: None };
     view.apply(&JournalEntry { at, record }).unwrap();
     let line = OutputLine { text: "a".into(), lossy: true, partial: true };
-    let error = ErrorView { text: "a", at: "b", hint: "c", exit_code: 3, nothing_touched: true };
+    let error = ErrorView {
+        text: "a",
+        at: "b",
+        hint: "c",
+        argument: None,
+        exit_code: 3,
+        nothing_touched: true,
+    };
     let created = |journal: &str| {
         let first = self::records(&golden(&format!("e8d04ec/journals/{journal}.jsonl"))).remove(0);
         event_json(&JobView::new(&first).unwrap(), &first, 0).unwrap()
@@ -75,8 +82,14 @@ fn other_events() -> Vec<Value> {
         error_json(at, &error),
         not_started_json(at, &["shop".into()]),
         dropped_lines_json(at, 1),
+        report_event(),
         queued_json(at, "a", "b", &json!({ "kind": "c", "task": "d", "text": "e", "until": null })),
     ]
+}
+
+fn report_event() -> Value {
+    let view = JobView::fold(&records(&golden("unreleased/journals/run-results.jsonl"))).unwrap();
+    report_json(&view, 0).unwrap()
 }
 
 #[test]

@@ -37,7 +37,12 @@ impl<E: Exports> LinkedComponent<E> {
         limits: GuestLimits,
         name: &str,
     ) -> Result<(Self, M), CommandError> {
-        let fail = |message| CommandError { kind: M::KIND, command: name.to_owned(), message };
+        let fail = |message| CommandError {
+            kind: M::KIND,
+            command: name.to_owned(),
+            message,
+            argument: None,
+        };
         let imports =
             CheckedImports::from_component(M::KIND, engine, &compiled.component).map_err(fail)?;
         let exports = v0_1::linker(engine, &imports)

@@ -4,14 +4,18 @@ use crate::{
     epoch_ticker::WithTicks,
     guest_error,
     guest_limits::{ExceededLimit, GuestLimits},
+    manifest_help::check_help,
+    manifest_roles::{check_roles, check_values},
     v0_1::type_conversion::is_variable_name,
 };
 use quorate_contract::{Argument, ArgumentKind, Manifest, StrategyManifest, wishes};
-use quorate_ports::ComponentKind;
+use quorate_ports::{ComponentKind, Scopes};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// An operator cannot be expected to review more programs than this.
 const MAX_PROGRAMS: usize = 50;
+/// The same for each other list of a manifest.
+const MAX_LIST_ENTRIES: usize = 50;
 
 /// The size limit of a manifest. quorate reads the manifests of all installed plugins at every
 /// start.
@@ -91,6 +95,7 @@ impl ComponentManifest for Manifest {
                 self.programs.len()
             ));
         }
+        check_scopes(&Scopes::of(self))?;
         for text in self.programs.iter().chain(&self.strategy).chain(&self.lighter_stages) {
             check_printable(text)?;
         }
@@ -99,8 +104,24 @@ impl ComponentManifest for Manifest {
         }
         check_minimum_host(self.minimum_host.as_deref())?;
         check_arguments(&self.arguments)?;
+        check_roles(self)?;
+        self.heal_through.as_deref().map_or(Ok(()), check_printable)?;
+        check_help(self)?;
         self.arguments.iter().try_for_each(|argument| check_default(argument, &self.programs))
     }
+}
+
+fn check_scopes(scopes: &Scopes) -> Result<(), String> {
+    for (scope, list) in scopes.lists() {
+        let count = list.len();
+        if count > MAX_LIST_ENTRIES {
+            return Err(format!(
+                "`{scope}` has too many entries ({count}, limit {MAX_LIST_ENTRIES})"
+            ));
+        }
+        list.iter().try_for_each(|entry| check_printable(entry))?;
+    }
+    scopes.validate().map_err(|error| error.to_string())
 }
 
 /// Rejects a default that would add a program. A default comes from the component, not from the
@@ -132,6 +153,14 @@ impl ComponentManifest for StrategyManifest {
         }
         if let Some(Argument { name, .. }) = self.arguments.iter().find(|it| it.secret) {
             return Err(format!("the argument '{name}' of a strategy cannot be `secret`"));
+        }
+        let is_of_command = |argument: &&Argument| {
+            !argument.roles.is_empty() || argument.scheduled_default.is_some()
+        };
+        if let Some(Argument { name, .. }) = self.arguments.iter().find(is_of_command) {
+            return Err(format!(
+                "the argument '{name}' of a strategy cannot have `roles` or a `scheduled-default`"
+            ));
         }
         match self.arguments.iter().find(|argument| argument.trailing) {
             Some(argument) => Err(format!(
@@ -200,6 +229,8 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
         return Err("has a name that is not a valid option name".into());
     }
     check_printable(&argument.help)?;
+    argument.scheduled_default.as_deref().map_or(Ok(()), check_printable)?;
+    check_values(argument)?;
     let default = argument.default.as_deref().unwrap_or_default();
     if default.split('\n').any(|line| crate::guest_error::printable(line, usize::MAX) != line) {
         return Err("has a default with unprintable characters".into());
@@ -368,6 +399,13 @@ mod tests {
             (json!({"minimum-host": "999.0.0"}), "needs quorate 999.0.0"),
             (json!({"new-key": 1}), "new-key"),
             (json!({"impact": "huge"}), "huge"),
+            (json!({"help": {"group": "mine"}}), "mine"),
+            (json!({"help": {"examples": vec!["-c a"; 4]}}), "too many entries (limit 3)"),
+            (json!({"help": {"examples": ["-c a\nrm b"]}}), "`examples` must be one printable"),
+            (json!({"help": {"hints": [{"words": ["a"], "text": "\u{1b}"}]}}), "`hints` must"),
+            (json!({"no-canary": "a".repeat(301)}), "1 to 300 characters"),
+            (json!({"a.value-name": ""}), "`value-name` must"),
+            (json!({"a.heading": "Rare", "a.positional": true}), "cannot have a heading"),
             (json!({"a.name": "b"}), "two arguments have the name 'b'"),
             (json!({"a.name": "--b"}), "not a valid option name"),
             (json!({"a.trailing": true}), "must also be `repeated`"),
@@ -383,6 +421,7 @@ mod tests {
             (json!({"variables": ["A, B"]}), "not a valid variable name"),
             (json!({"a.program": true, "a.tunable": true}), "cannot be a `program`"),
             (json!({"a.program": true, "a.kind": "file"}), "cannot be a `program`"),
+            (json!({"writable-directories": ["/a/.."]}), "in `writable-directories`"),
             (json!({"programs": ["ls"], "a.program": true, "a.default": "sh -c"}), "runs 'sh'"),
             (
                 json!({"programs": ["ls"], "a.program": true, "a.default": "ls x/sh",

@@ -21,6 +21,7 @@ pub(crate) fn parse_notes(outcome: &str) -> Vec<ResultNote> {
     let mut notes: Vec<ResultNote> = readable.take(MAX_NOTES).collect();
     for ResultNote::Partial { text }
     | ResultNote::Share { of: text, .. }
+    | ResultNote::Product { text }
     | ResultNote::NextStep { text } in &mut notes
     {
         *text = printable(&text.replace(['\n', '\t'], " "), MAX_TEXT_CHARS);

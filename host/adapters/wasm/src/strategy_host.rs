@@ -96,6 +96,7 @@ impl StrategyHost for WasmStrategy {
                 kind: StrategyManifest::KIND,
                 command: self.manifest.name.clone(),
                 message,
+                argument: None,
             });
             StrategyResponse { proposal, lines }
         }))

@@ -23,6 +23,7 @@ fn changes_after_rollback(task: &Task) -> Vec<TaskChange> {
                 text: "the database was rolled back, so this task may have run already".into(),
                 at: String::new(),
                 hints: vec![format!("if it is still needed: quorate continue {}", task.id)],
+                argument: None,
                 exit_code: 4,
             };
             vec![TaskChange::ended(TaskResult::Stopped, Some(error))]

@@ -2,6 +2,7 @@
 //!
 //! The server continues only what it has stopped or lost, and retries only what touched nothing.
 use crate::{
+    check::JobFindings,
     fleet::Fleet,
     record::Record,
     task::{Deferral, Task, TaskChange, TaskError, TaskResult},
@@ -45,7 +46,7 @@ pub enum StopReason {
 }
 
 /// The state of a job whose run has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobReport {
     /// The number of runs that the job has had.
     pub runs: u32,
@@ -63,6 +64,8 @@ pub struct JobReport {
     pub is_parkable: bool,
     /// A node is unavailable, or a staged change is half done.
     pub holds_queue: bool,
+    /// The job's findings, if it has any.
+    pub findings: Option<JobFindings>,
 }
 
 /// The end of one try of a task's job.
@@ -88,6 +91,7 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
         starts,
         is_parkable,
         holds_queue,
+        findings: _,
     } = report;
     let left = task.options.stop_after.map(|limit| limit.saturating_sub(starts));
     let is_own_stop = match stop_reason {
@@ -131,6 +135,7 @@ fn lasting_obstacle_error(task: &Task) -> TaskError {
             format!("find the cause with `quorate show {id}`"),
             format!("fix it, then run `quorate continue {id}`"),
         ],
+        argument: None,
         exit_code: 4,
     }
 }
@@ -180,7 +185,13 @@ impl Fleet {
         if let (RunOutcome::NewRisks(risks), None) = (&outcome, task.halt) {
             return vec![task.requeue_with_risks(risks.clone())];
         }
-        self.with_canary_effects(task, changes(task, outcome, now))
+        let mut records = Vec::new();
+        if let RunOutcome::Ended(report) = &outcome {
+            let is_complete = report.result == TaskResult::Done && !report.is_partial;
+            records = self.check_alarm_records(task, report.findings.clone(), is_complete, now);
+        }
+        records.extend(self.with_canary_effects(task, changes(task, outcome, now)));
+        records
     }
 
     /// Turns changes into records. If they end a canary badly, its followers stop too; an operator
@@ -200,6 +211,7 @@ impl Fleet {
                 ),
                 at: String::new(),
                 hints: vec![format!("to run it anyway: quorate continue {}", follower.id)],
+                argument: None,
                 exit_code: 4,
             };
             let change = TaskChange::ended(TaskResult::Stopped, Some(error));

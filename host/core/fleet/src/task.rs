@@ -24,6 +24,12 @@ pub struct Needs {
     pub is_disruptive: bool,
     /// The cluster's saved windows apply to it.
     pub affects_clients: bool,
+    /// Its command declares roles, so no name of an argument has a meaning.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub declares_roles: bool,
+    /// Its command declares that it never changes anything.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_reads: bool,
 }
 
 /// The place of a task in its life.
@@ -94,6 +100,9 @@ pub struct TaskError {
     pub at: String,
     /// Possible fixes.
     pub hints: Vec<String>,
+    /// The name of the command's argument that is at fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub argument: Option<String>,
     /// The exit code of a local run with this error.
     pub exit_code: u8,
 }

@@ -5,14 +5,17 @@
 //! to replay an interrupted run.
 
 mod action;
+mod action_secrets;
 mod action_usage;
 mod apply_amendments;
 mod backup_call;
 mod component_replacement;
 pub mod coverage;
 mod cql_call;
+mod directory_limits;
 mod due_notices;
 mod error;
+mod failure_remedy;
 mod held_nodes;
 mod host_call_records;
 mod job_view;
@@ -23,16 +26,21 @@ mod record;
 mod repair_call;
 mod result_notes;
 mod run_history;
+mod run_results;
+mod scopes;
 mod stream_state;
 mod sudo_service_correction;
 
 pub use action::{ActionId, BootId, Exit, Nonce};
-pub use action_usage::{ActionUsage, action_usage};
+pub use action_secrets::ActionSecrets;
+pub use action_usage::{ActionUsage, CallResult, CallStatus, UsageKind, UsedCall, action_usage};
 pub use backup_call::BackupCall;
 pub use component_replacement::{ComponentReplacement, ComponentRole};
 pub use cql_call::CqlCall;
+pub use directory_limits::DirectoryLimits;
 pub use due_notices::{DueNotice, NoticeState};
 pub use error::RecordError;
+pub use failure_remedy::remedy_of;
 pub use held_nodes::HoldCause;
 pub use host_call_records::{
     ActionKind, ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CapturedOutput,
@@ -42,8 +50,9 @@ pub use job_view::{ActionView, FoldError, JobMessage, JobView};
 pub use large_values::{Blob, RecordValue};
 pub use node_hosts::{Roster, update_hosts};
 pub use notice_record::{Notice, NoticeKind};
-pub use quorate_contract::ResultNote;
-pub use quorate_spec::{ExecutionSite, NotifySettings, check_job_id};
+pub use quorate_contract::{ArgumentRole, Remedy};
+pub use quorate_contract::{ReportItem, ResultNote, RunResult};
+pub use quorate_spec::{ExecutionSite, NotifySettings, check_job_id, legacy_names};
 pub use record::{
     ActionClose, ActionDetails, FORMAT, GrantRecord, JobCommand, JobDefinition, JournalEntry,
     LogLevel, NodeHost, OLDEST, REBOOTING_STATUS, Record, RunSettings, RunStart, StoredSpec,
@@ -52,5 +61,7 @@ pub use record::{
 pub use repair_call::RepairCall;
 pub use result_notes::ResultNotes;
 pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};
+pub use run_results::{JobValues, RunResults};
+pub use scopes::{Scope, ScopeError, Scopes};
 pub use stream_state::StreamState;
 pub use sudo_service_correction::Correction;

@@ -27,7 +27,9 @@ pub use clock::{Clock, UnixMs};
 pub use cluster::{
     Cluster, ClusterError, ClusterErrorKind, CommandLine, DiscoveredTopology, ReplicationOverrides,
 };
-pub use command::{CommandError, CommandHost, ComponentKind, HostCalls, RunInput, STUBS_VERSION};
+pub use command::{
+    ArgumentFault, CommandError, CommandHost, ComponentKind, HostCalls, RunInput, STUBS_VERSION,
+};
 pub use control::InstructionSource;
 pub use cql::{
     CQL_PASSWORD_VARIABLE, Cql, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode,
@@ -44,13 +46,14 @@ pub use provider::{MachineRequest, ProvidedMachine, Provider, ProviderError, Pro
 pub use quorate_contract::OnLost;
 pub use quorate_journal::coverage::TableSchema;
 pub use quorate_journal::{
-    ActionId, ActionKind, ActionOutcome, ActionRequest, BackupCall, BootId, CallError,
-    CapturedOutput, CqlCall, Exit, JobCall, LogLevel, MachineCall, NodeHost, Nonce, PastAction,
-    PeerRead, PeerScript, ProgressCount, RepairCall,
+    ActionId, ActionKind, ActionOutcome, ActionRequest, ActionSecrets, BackupCall, BootId,
+    CallError, CapturedOutput, CqlCall, DirectoryLimits, Exit, JobCall, JobValues, LogLevel,
+    MachineCall, NodeHost, Nonce, PastAction, PeerRead, PeerScript, ProgressCount, RepairCall,
+    Scope, Scopes,
 };
 pub use quorate_schedule::{
-    ClockSkew, DetachMethod, DirectoryPeer, Gauge, Instruction, IssuedInstruction, JobId,
-    LeaseHolder, LeaseResponse, LiveAction, NodeKey, Outcome, Probe, Reservation,
+    ClockSkew, DetachMethod, DirectoryPeer, FailureAdvice, Gauge, Instruction, IssuedInstruction,
+    JobId, LeaseHolder, LeaseResponse, LiveAction, NodeKey, Outcome, Probe, Reservation,
 };
 pub use receiver::{NoticeMessage, NoticeReceiver};
 pub use secret::{PrivateFile, Secret};

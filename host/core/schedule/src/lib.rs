@@ -86,7 +86,7 @@ pub use stage_selection::StageRun;
 pub use strategy_proposal::{CheckedProposal, NodeGroup};
 pub use transition::{IllegalTransition, Transition};
 pub use wave_lower_bound::{Bottleneck, WaveBound};
-pub use waves::WavePlan;
+pub use waves::{PlannedPause, WavePlan};
 pub use window::{InvalidWindow, Window};
 pub use window_forecast::{WindowFit, WindowForecast};
 pub use window_set::{Windows, ZonedTime};

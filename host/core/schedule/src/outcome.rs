@@ -2,6 +2,7 @@
 use crate::{LeaseHolder, NodePhase};
 use alloc::string::String;
 use core::fmt;
+use quorate_contract::Remedy;
 use serde::{Deserialize, Serialize};
 
 /// How a command ended on a node.
@@ -19,7 +20,27 @@ pub enum Outcome {
         code: String,
         /// What happened and, for a limit, how to raise it.
         message: String,
+        /// The component's advice.
+        #[serde(default, skip_serializing_if = "FailureAdvice::is_empty")]
+        advice: FailureAdvice,
     },
+}
+
+/// The data that a component attaches to a failure for the operator. The scheduler ignores it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailureAdvice {
+    /// The step that helps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<Remedy>,
+    /// The name of the command's argument that is at fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub argument: Option<String>,
+}
+
+impl FailureAdvice {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The codes with which the host aborts a run. The command has not reported the state of its node.
@@ -38,6 +59,12 @@ const ABORT_CODES: [&str; 11] = [
 ];
 
 impl Outcome {
+    /// Creates a failure without advice.
+    pub fn failed(code: impl Into<String>, message: impl Into<String>) -> Self {
+        let advice = FailureAdvice::default();
+        Self::Failed { code: code.into(), message: message.into(), advice }
+    }
+
     /// Whether the host ended the run, or doesn't know what one of its actions did.
     pub(crate) fn is_aborted(&self) -> bool {
         matches!(self, Self::Failed { code, .. } if ABORT_CODES.contains(&code.as_str()))

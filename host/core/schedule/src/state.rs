@@ -377,8 +377,7 @@ impl JobState {
                         NodePhase::Confirming => {
                             run.phase = NodePhase::Failed;
                             run.counts_as_failure = true;
-                            run.outcome =
-                                Some(Outcome::Failed { code: "left".into(), message: left });
+                            run.outcome = Some(Outcome::failed("left", left));
                         }
                         _ => {}
                     }
@@ -504,7 +503,7 @@ impl JobState {
                 run.phase = NodePhase::Failed;
                 run.ended_at.get_or_insert(at);
                 run.stays_out = true;
-                run.outcome = Some(Outcome::Failed { code: GIVEN_UP.into(), message });
+                run.outcome = Some(Outcome::failed(GIVEN_UP, message));
             }),
             // The `Job` holds the limits. The other instructions are followed by their own
             // transitions.

@@ -370,7 +370,7 @@ pub(crate) fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let run = &view.job.nodes()[&node];
     let out = health_suffix(view, run);
     match &run.outcome {
-        Some(Outcome::Failed { code, message }) => {
+        Some(Outcome::Failed { code, message, .. }) => {
             format!("{}{out}", failure_text(code, message))
         }
         _ => format!("{}{out}", event_lines::timeout_text(view, node, run)),

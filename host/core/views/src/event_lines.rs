@@ -96,6 +96,7 @@ pub(crate) fn event_text(
         | Record::BackupReported { .. }
         | Record::Repaired { .. }
         | Record::Noted { .. }
+        | Record::Returned { .. }
         | Record::Streams { .. }
         | Record::Observed { .. }
         | Record::Blob(_)
@@ -183,7 +184,7 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
             match outcome {
                 Outcome::Done(text) => some(node, format!("command finished{after}: {text}")),
                 Outcome::Skipped(text) => some(node, format!("skipped{after}: {text}")),
-                Outcome::Failed { code, message } => {
+                Outcome::Failed { code, message, .. } => {
                     some(node, format!("failed{after}: {}", failure_text(code, message)))
                 }
             }

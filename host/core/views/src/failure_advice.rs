@@ -1,6 +1,6 @@
 //! Says what to do next when a job has ended with failed nodes.
 use crate::rolled_back_nodes::all_rolled_back;
-use quorate_journal::JobView;
+use quorate_journal::{JobView, Remedy, remedy_of};
 use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, Outcome};
 
@@ -29,7 +29,11 @@ fn advice_to_create_again(view: &JobView) -> Option<String> {
 fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String> {
     let retry = format!("`quorate continue {job} --retry-failed`");
     let failures = retryable_failures(view);
-    let has_code = |wanted: &str| failures.iter().any(|(code, _)| *code == wanted);
+    let has_code = |wanted: &str| failures.iter().any(|failure| failure.code == wanted);
+    let with_remedy = |remedy| failures.iter().find(|failure| failure.remedy == Some(remedy));
+    let all_need = |remedy| {
+        !failures.is_empty() && failures.iter().all(|failure| failure.remedy == Some(remedy))
+    };
     if !view.lost_nodes().is_empty() {
         // The command may still run there.
         return vec![format!(
@@ -37,8 +41,8 @@ fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String
              --retry-lost`"
         )];
     }
-    if let Some((_, way_out)) = failures.iter().find(|(code, _)| *code == "no-retry") {
-        return vec![way_out.replace(char::is_control, " ")];
+    if let Some(failure) = with_remedy(Remedy::Manual) {
+        return vec![failure.message.replace(char::is_control, " ")];
     }
     if let Some(node) = node_lacking_data(view) {
         let key = view.key(node);
@@ -51,20 +55,17 @@ fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String
         // A retry would repeat the change that has just failed.
         return vec!["rolled back and healthy: correct the change, then start a new job".into()];
     }
-    if has_code("service") {
+    if failures.iter().any(|failure| failure.code == "service" && failure.remedy.is_none()) {
         return vec![format!(
             "the service command failed: run {retry} with the right --sudo or --service"
         )];
     }
     // If the arguments worked on another node, the failed ones may be at fault.
     let has_worked = view.job.in_phase(NodePhase::Done).next().is_some();
-    let blames_arguments = failures.iter().all(|(code, text)| is_wrong_argument(code, text));
-    if !failures.is_empty() && blames_arguments && !has_worked {
+    if all_need(Remedy::CorrectArgument) && !has_worked {
         return vec!["an argument is wrong: correct it, then start a new job".into()];
     }
-    // The command itself says so.
-    if !failures.is_empty() && failures.iter().all(|(_, text)| text.ends_with(": start a new job"))
-    {
+    if all_need(Remedy::NewJob) {
         return vec!["a retry cannot help: start a new job".into()];
     }
     let mut advice = Vec::new();
@@ -88,7 +89,9 @@ fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String
             "to run the rest and leave the failed nodes as they are: `quorate continue {job}`"
         ));
     }
-    if first_node.is_none() && (has_code("usage") || has_code("refused")) {
+    // Commands give the code `refused` both for arguments and for the state of a node.
+    let may_be_argument = with_remedy(Remedy::CorrectArgument).is_some() || has_code("refused");
+    if first_node.is_none() && may_be_argument {
         advice.push("to change an argument: start a new job".into());
     }
     advice
@@ -115,22 +118,25 @@ pub(crate) fn advice_for_blocked_runs(view: &JobView, job: &str) -> String {
     format!("to finish the blocked commands: {step}")
 }
 
-/// Returns the code and message of each failed node that `--retry-failed` would run. Both are empty
-/// for a node that timed out.
-fn retryable_failures(view: &JobView) -> Vec<(&str, &str)> {
+/// The failure of a node. It is empty for a node that timed out.
+#[derive(Default)]
+struct NodeFailure<'a> {
+    code: &'a str,
+    message: &'a str,
+    remedy: Option<Remedy>,
+}
+
+/// Returns the failure of each node that `--retry-failed` would run.
+fn retryable_failures(view: &JobView) -> Vec<NodeFailure<'_>> {
     let failed = view.job.in_phase(NodePhase::Failed).filter(|node| view.job.may_retry(*node));
     failed
         .map(|node| match &view.job.nodes()[&node].outcome {
-            Some(Outcome::Failed { code, message }) => (code.as_str(), message.as_str()),
-            _ => ("", ""),
+            Some(outcome @ Outcome::Failed { code, message, .. }) => {
+                NodeFailure { code, message, remedy: remedy_of(outcome) }
+            }
+            _ => NodeFailure::default(),
         })
         .collect()
-}
-
-/// Whether a failure blames the job's arguments, which a retry cannot change. The code `refused`
-/// alone does not: commands also give it for the state of a node.
-fn is_wrong_argument(code: &str, message: &str) -> bool {
-    code == "usage" || (code == "refused" && message.contains("start a new job"))
 }
 
 /// Returns a node of the current stage that may lack data. No round confirms it, however healthy it

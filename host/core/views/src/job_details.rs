@@ -9,6 +9,7 @@ use crate::{
     job_result::JobResult,
     job_summary::JobSummary,
     json_events::{gate_json, outcome_json},
+    plugin_report::report_items_json,
     rolled_back_nodes::health_suffix,
     stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
     time_format::{date_time, duration, timestamp},
@@ -60,6 +61,9 @@ fn header_text(view: &JobView, running: bool) -> String {
         position_suffix(view)
     );
     let result = JobResult::new(view, view.job.end());
+    if result.findings > 0 {
+        let _ = writeln!(text, "findings {}", result.findings);
+    }
     for reason in &result.partial {
         let _ = writeln!(text, "partial  {reason}");
     }
@@ -127,7 +131,7 @@ fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> St
     let topology = view.job.topology();
     let gate = || run.gate.as_ref().map(|gate| gate.text(topology)).unwrap_or_default();
     match (&run.outcome, run.phase) {
-        (Some(Outcome::Failed { code, message }), _) => {
+        (Some(Outcome::Failed { code, message, .. }), _) => {
             format!("{}{}", failure_text(code, message), health_suffix(view, run))
         }
         (None, NodePhase::Failed) => timeout_text(view, node, run),
@@ -157,6 +161,9 @@ pub fn job_json(view: &JobView, running: bool) -> Value {
         value["line"] = json!(line);
     }
     JobResult::new(view, view.job.end()).add_to(&mut value);
+    if let Some(items) = report_items_json(view) {
+        value["report"] = items;
+    }
     value["user"] = json!(view.definition.operator);
     value["percent"] = json!(reported_percent(view));
     if !view.job.policy().stages.is_empty() {

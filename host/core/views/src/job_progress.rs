@@ -7,7 +7,7 @@ use crate::{
     stage_text::{dropped_targets, phases, position_text, stopped_between_stages_parts},
     time_format::duration,
 };
-use quorate_journal::JobView;
+use quorate_journal::{JobView, ResultNote, legacy_names};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, NodePhase, Outcome, StageRun};
 use serde::{Deserialize, Serialize};
@@ -181,7 +181,10 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
     let time = duration(view.last_record_at.saturating_sub(view.created_at));
     let stages = view.job.policy().stages.len();
     let notes = JobResult::new(view, end);
-    let clauses = notes.partial_clause() + &product_text(view, end) + &notes.next_clause();
+    let clauses = notes.findings_clause()
+        + &notes.partial_clause()
+        + &product_text(view, end)
+        + &notes.next_clause();
     if stages > 0 && end == Some(&JobEnd::Completed) {
         let dropped = dropped_targets(view).len();
         let without = if dropped > 0 {
@@ -209,18 +212,19 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
     parts
 }
 
-/// Names what a completed job has made, such as a backup. Such a thing is named `LABEL-JOB`, and
-/// the nodes' results begin with a clause that has this name.
+/// Names what a completed job has made, such as a backup.
 fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
-    let suffix = format!("-{}", view.definition.job);
-    let mut clauses = view.job.nodes().values().filter_map(|run| match &run.outcome {
-        Some(Outcome::Done(text)) => text.split(": ").next(),
-        _ => None,
+    if end != Some(&JobEnd::Completed) {
+        return String::new();
+    }
+    let mut notes = view.notes.all(&view.job).map(|(_, note)| note);
+    let product = notes.find(|note| matches!(note, ResultNote::Product { .. }));
+    let clause = product.map(|note| note.text().as_str()).or_else(|| {
+        view.job.nodes().values().find_map(|run| match &run.outcome {
+            Some(Outcome::Done(summary)) => legacy_names::product(&view.definition.job.0, summary),
+            _ => None,
+        })
     });
-    // A path on one node is no product of the whole job.
-    let is_product = |word: &str| word.ends_with(&suffix) && !word.contains('/');
-    let clause = clauses.find(|clause| clause.split(' ').any(is_product));
-    let clause = clause.filter(|_| end == Some(&JobEnd::Completed));
     clause.map(|clause| format!("; {clause}")).unwrap_or_default()
 }
 

@@ -1,4 +1,5 @@
 //! Says whether the result of a completed job is partial, and what must follow the job.
+use crate::plural::counted;
 use quorate_journal::{JobView, ResultNote};
 use quorate_schedule::JobEnd;
 use serde_json::{Value, json};
@@ -31,26 +32,30 @@ pub struct JobResult {
     pub partial: Vec<String>,
     /// The steps that the operator must take next.
     pub next_steps: Vec<String>,
+    /// The number of findings, however the job has ended.
+    pub findings: usize,
 }
 
 impl JobResult {
     /// Sums up the notes of a job that has ended with `end`.
     pub fn new(view: &JobView, end: Option<&JobEnd>) -> Self {
+        let findings = view.results.findings().count();
         if end != Some(&JobEnd::Completed) {
-            return Self::default();
+            return Self { findings, ..Self::default() };
         }
         let (mut partial, mut next_steps) = (Vec::new(), Vec::new());
         for (_, note) in view.notes.all(&view.job) {
             match note {
                 ResultNote::Partial { text } => partial.push(text.clone()),
                 ResultNote::NextStep { text } => next_steps.push(text.clone()),
-                ResultNote::Share { .. } => {}
+                ResultNote::Share { .. } | ResultNote::Product { .. } => {}
             }
         }
         let shares = incomplete_shares(view).map(|(subject, sum)| share_text(subject, sum));
         Self {
             partial: distinct(shares.chain(skipped_text(view)).chain(partial)),
             next_steps: distinct(next_steps),
+            findings,
         }
     }
 
@@ -59,13 +64,24 @@ impl JobResult {
         clause("partial result", &self.partial)
     }
 
+    /// Returns the clause of the last line that counts the findings; empty if there are none.
+    pub(crate) fn findings_clause(&self) -> String {
+        match self.findings {
+            0 => String::new(),
+            count => format!("; {}", counted(count, "finding")),
+        }
+    }
+
     /// Returns the clause of the last line with the next steps; empty if there are none.
     pub(crate) fn next_clause(&self) -> String {
         clause("next", &self.next_steps)
     }
 
-    /// Adds the lists that are not empty to a JSON object.
+    /// Adds the members that are not empty to a JSON object.
     pub(crate) fn add_to(&self, object: &mut Value) {
+        if self.findings > 0 {
+            object["findings"] = json!(self.findings);
+        }
         for (key, texts) in [("partial", &self.partial), ("next_steps", &self.next_steps)] {
             if !texts.is_empty() {
                 object[key] = json!(texts);

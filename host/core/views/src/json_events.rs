@@ -6,12 +6,13 @@ use crate::{
     job_result::JobResult,
     output_line_splitter::OutputLine,
     plan::{guarantee_text, strategy_name},
+    plugin_report::report_items_json,
     stage_text::planned_json,
     time_format::timestamp,
     wait_explanations::reason_json,
 };
 use quorate_journal::{
-    ActionClose, ActionId, Exit, JobDefinition, JobView, JournalEntry, LogLevel, Record,
+    ActionClose, ActionId, Exit, JobDefinition, JobView, JournalEntry, LogLevel, Record, remedy_of,
 };
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{
@@ -72,6 +73,8 @@ pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
         }
         // Reported as progress, and a stall also as a warning.
         Record::Streams { .. } => None,
+        // A retry may replace it, so the whole report is one event at the end.
+        Record::Returned { .. } => None,
         // Its call is reported.
         Record::BackupReported { .. } | Record::Repaired { .. } | Record::Noted { .. } => None,
         // Reported through their consequences, and by `plugin why`.
@@ -226,6 +229,13 @@ pub fn waiting_json(view: &JobView, at: u64) -> Value {
     event(view, at, "waiting", None, json!({ "counts": counts_json(view) }))
 }
 
+/// Returns the event with the report of a job that has ended; `None` if it has no report.
+pub fn report_json(view: &JobView, at: u64) -> Option<Value> {
+    let mut value = event(view, at, "report", None, json!({}));
+    value["report"] = report_items_json(view)?;
+    Some(value)
+}
+
 /// Returns the last event of a job in this process.
 pub fn ended_json(view: &JobView, at: u64, end: Option<&JobEnd>, exit_code: u8) -> Value {
     let left = view.job.in_phase(NodePhase::Running).map(|node| {
@@ -273,6 +283,8 @@ pub struct ErrorView<'a> {
     pub at: &'a str,
     /// The suggested next step; may be empty.
     pub hint: &'a str,
+    /// The name of the command's argument that is at fault.
+    pub argument: Option<&'a str>,
     /// The exit code.
     pub exit_code: u8,
     /// Whether the call failed before it changed anything.
@@ -290,6 +302,7 @@ pub fn error_json(time: u64, error: &ErrorView<'_>) -> Value {
         "nothing_touched": error.nothing_touched,
     });
     set_if_some(&mut value, "at", Some(error.at).filter(|at| !at.is_empty()));
+    set_if_some(&mut value, "argument", error.argument);
     set_if_some(&mut value, "hint", Some(error.hint).filter(|hint| !hint.is_empty()));
     value
 }
@@ -422,8 +435,11 @@ pub(crate) fn outcome_json(outcome: &Outcome) -> Value {
     match outcome {
         Outcome::Done(text) => json!({ "outcome": "done", "text": text }),
         Outcome::Skipped(text) => json!({ "outcome": "skipped", "text": text }),
-        Outcome::Failed { code, message } => {
-            json!({ "outcome": "failed", "code": code, "text": message })
+        Outcome::Failed { code, message, advice } => {
+            let mut value = json!({ "outcome": "failed", "code": code, "text": message });
+            set_if_some(&mut value, "remedy", remedy_of(outcome).map(|remedy| json!(remedy)));
+            set_if_some(&mut value, "argument", advice.argument.as_deref());
+            value
         }
     }
 }

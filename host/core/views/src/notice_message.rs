@@ -1,7 +1,8 @@
 //! Renders the notices that a job sends to its receivers, as text and JSON.
 use crate::{
     counted, event_lines, failure_text::failure_text, job_progress::end_line,
-    job_result::JobResult, json_events::end_word, time_format::timestamp,
+    job_result::JobResult, json_events::end_word, plugin_report::quoted_findings,
+    time_format::timestamp,
 };
 use quorate_journal::{DueNotice, HoldCause, JobView, Notice, NoticeKind};
 use quorate_ring::NodeId;
@@ -21,7 +22,11 @@ pub fn notice_text(view: &JobView, due: &DueNotice, why: &str) -> String {
         NoticeKind::Failed => failed_text(view, &due.nodes),
         NoticeKind::Held if due.nodes.is_empty() => event_lines::journal_error_text(why),
         NoticeKind::Held => held_text(view, &due.nodes),
-        NoticeKind::Ended(end) => end_line(view, Some(end)),
+        NoticeKind::Ended(end) => {
+            let findings =
+                quoted_findings(view).into_iter().map(|text| format!("; finding: {text}"));
+            end_line(view, Some(end)) + &String::from_iter(findings)
+        }
         NoticeKind::Detached => format!("{}: {why}", end_line(view, None)),
     };
     let created = &view.definition;
@@ -80,7 +85,7 @@ fn failed_text(view: &JobView, nodes: &[NodeId]) -> String {
     let why = nodes.first().and_then(|node| {
         let run = view.job.nodes().get(node)?;
         Some(match &run.outcome {
-            Some(Outcome::Failed { code, message }) => failure_text(code, message),
+            Some(Outcome::Failed { code, message, .. }) => failure_text(code, message),
             _ => event_lines::timeout_text(view, *node, run),
         })
     });

@@ -1,14 +1,11 @@
 //! Recognises nodes whose command rolled its change back, as `configure` and `upgrade` do after a
 //! failed start.
-use quorate_journal::JobView;
-use quorate_schedule::{NodePhase, NodeRun, Outcome};
+use quorate_journal::{JobView, Remedy, remedy_of};
+use quorate_schedule::{NodePhase, NodeRun};
 
-/// Whether the command rolled its change back and then saw the node pass every gate. The code alone
-/// doesn't say so: `configure` also gives it to a node that serves and isn't healthy.
+/// Whether the command rolled its change back and then saw the node pass every gate.
 fn is_rolled_back(run: &NodeRun) -> bool {
-    let Some(Outcome::Failed { code, message }) = &run.outcome else { return false };
-    let state = message.split([':', ';']).next().unwrap_or_default();
-    code == "rolled-back" && state.ends_with(", healthy")
+    run.outcome.as_ref().and_then(remedy_of) == Some(Remedy::CorrectChange)
 }
 
 /// Whether a failed node is shown as still out. A failure ends a job before another round can

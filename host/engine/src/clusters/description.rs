@@ -5,8 +5,8 @@ use quorate_catalog::{
     CatalogError,
     clusters::{ClusterDescription, DescribedValue},
 };
-use quorate_contract::Manifest;
-use quorate_spec::{ArgumentValue, ClusterSelection, Spec};
+use quorate_contract::{ArgumentRole, Manifest};
+use quorate_spec::{ArgumentValue, ClusterSelection, CommandRoles, Spec};
 use std::{collections::BTreeSet, path::Path};
 
 /// The values that a request has taken from a description.
@@ -40,8 +40,9 @@ impl AppliedDescription {
         spec.cluster = own;
         spec.provider.settings = spec.provider.merged_settings();
         spec.provider.saved_settings.clear();
-        arguments.retain(|value| !is_overridden(value, manifest, spec));
-        check_hosts(&arguments, manifest)?;
+        let roles = &CommandRoles::of(manifest);
+        arguments.retain(|value| !is_overridden(value, manifest, roles, spec));
+        check_hosts(&arguments, manifest, roles)?;
         for DescribedValue { flag, text, .. } in arguments.iter().cloned() {
             let first = if text.is_some() {
                 ArgumentValue::Texts(Vec::new())
@@ -55,17 +56,14 @@ impl AppliedDescription {
         Ok(Self(arguments))
     }
 
-    /// Adds the line of the file to an error that begins with a flag from that line. The command
-    /// checks most values, and knows only flags.
+    /// Adds the line of the file to an error about an argument from that line. The command checks
+    /// most values, and knows only flags.
     pub fn locate(&self, error: EngineError) -> EngineError {
+        let Some(fault) = error.argument() else { return error };
         let is_meant = |DescribedValue { flag, text, .. }: &&DescribedValue| {
             let text = text.as_deref().unwrap_or_default();
-            let subject = match flag.as_str() {
-                "set" => format!("--set {}", key_of(text)),
-                "new-machines" => format!("--new-machines {text:?}"),
-                _ => format!("--{flag}"),
-            };
-            error.message.strip_prefix(&subject).is_some_and(|rest| rest.starts_with([' ', ':']))
+            *flag == fault.name
+                && fault.value.as_deref().is_none_or(|value| value == text || value == key_of(text))
         };
         match self.0.iter().find(is_meant) {
             Some(value) if error.at.is_empty() => error.at(&value.at),
@@ -74,9 +72,14 @@ impl AppliedDescription {
     }
 }
 
-fn is_overridden(value: &DescribedValue, manifest: &Manifest, spec: &Spec) -> bool {
-    if let ("set", Some(ArgumentValue::Texts(given))) =
-        (value.flag.as_str(), spec.arguments.get("set"))
+fn is_overridden(
+    value: &DescribedValue,
+    manifest: &Manifest,
+    roles: &CommandRoles,
+    spec: &Spec,
+) -> bool {
+    if roles.argument_has(&value.flag, ArgumentRole::Settings)
+        && let Some(ArgumentValue::Texts(given)) = spec.arguments.get(&value.flag)
     {
         return given.iter().any(|text| Some(key_of(text)) == value.text.as_deref().map(key_of));
     }
@@ -89,15 +92,46 @@ fn is_overridden(value: &DescribedValue, manifest: &Manifest, spec: &Spec) -> bo
 }
 
 /// Checks each host alone, so that an error has its line.
-fn check_hosts(values: &[DescribedValue], manifest: &Manifest) -> Result<(), EngineError> {
+fn check_hosts(
+    values: &[DescribedValue],
+    manifest: &Manifest,
+    roles: &CommandRoles,
+) -> Result<(), EngineError> {
     let mut addresses = BTreeSet::new();
-    for DescribedValue { flag, text, at } in values.iter().filter(|it| it.flag == "new-host") {
+    let is_host = |value: &&DescribedValue| roles.argument_has(&value.flag, ArgumentRole::NewHost);
+    for DescribedValue { flag, text, at } in values.iter().filter(is_host) {
         let invalid = |why: &str| EngineError::usage(format!("hosts: {why}")).at(at);
         let hosts = parse_new_hosts(manifest, &[(flag.clone(), text.clone().into())].into())
-            .map_err(|error| invalid(error.message.trim_start_matches("--new-host: ")))?;
+            .map_err(|error| invalid(error.message.trim_start_matches(&format!("--{flag}: "))))?;
         if let Some(twice) = hosts.iter().find(|host| !addresses.insert(host.address)) {
             return Err(invalid(&format!("{} is listed twice", twice.address)));
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_ports::{ArgumentFault, CommandError, ComponentKind};
+
+    #[test]
+    fn locates_declared_and_legacy_faults() {
+        let line = |text: &str, at: &str| DescribedValue {
+            flag: "set".into(),
+            text: Some(text.into()),
+            at: at.into(),
+        };
+        let description = AppliedDescription(vec![line("a=1", "f:1"), line("b=2", "f:2")]);
+        let locate = |message: &str, value: Option<&str>| {
+            let argument =
+                value.map(|value| ArgumentFault { name: "set".into(), value: Some(value.into()) });
+            let (kind, command) = (ComponentKind::Command, "make".into());
+            let refusal = CommandError { kind, command, message: message.into(), argument };
+            description.locate(EngineError::plan_refused(refusal)).at
+        };
+        assert_eq!(locate("too large", Some("b")), "f:2");
+        assert_eq!(locate("--set a: too large", Some("from_a_flag")), "");
+        assert_eq!(locate("--set b: too large", None), "f:2");
+    }
 }

@@ -120,7 +120,8 @@ pub(crate) fn explain_saved_flags(
     let Ok(Some(cluster)) = NamedCluster::selected_by(caller, || Ok(home.clone()), request) else {
         return error;
     };
-    let text = format!("{} {}", error.summary(), error.hints.join(" "));
+    let flag = error.argument().map(|fault| format!("--{}", fault.name)).unwrap_or_default();
+    let text = format!("{flag} {} {}", error.summary(), error.hints.join(" "));
     error.hints(cluster.saved.saved_flag_hints(request, &text))
 }
 

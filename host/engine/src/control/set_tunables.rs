@@ -3,6 +3,7 @@ use crate::{EngineError, Session, prepare::command_arguments};
 use quorate_contract::{Argument, PlanContext};
 use quorate_ports::JobId;
 use quorate_schedule::JobSetting;
+use quorate_spec::CommandRoles;
 
 impl Session {
     /// Parses `NAME=VALUE` texts into settings for a job. The job's own component validates all
@@ -14,7 +15,7 @@ impl Session {
         &self,
         job: &JobId,
         texts: &[String],
-        check: impl Fn(&Argument, &str) -> Result<(), EngineError>,
+        check: impl Fn(&CommandRoles, &Argument, &str) -> Result<(), EngineError>,
     ) -> Result<Vec<JobSetting>, EngineError> {
         if texts.is_empty() {
             return Ok(Vec::new());
@@ -37,13 +38,13 @@ impl Session {
                     "cannot set {name} in a `{command}` job; arguments that can be set: {names}"
                 )));
             };
-            check(argument, given)?;
+            check(&view.definition.command.roles(), argument, given)?;
             let value = command_arguments::parse_value(argument, given)?;
             all.insert(name.into(), value.clone());
             settings.push(JobSetting::Tunable { name: name.into(), value });
         }
         let context = PlanContext { arguments: all, ..PlanContext::default() };
-        command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
+        command.plan(context).await.map_err(EngineError::plan_refused)?;
         Ok(settings)
     }
 }

@@ -44,6 +44,7 @@ pub(crate) fn parse_new_hosts(
                     .iter()
                     .find(|it| is_text && it.new_hosts && it.kind == ArgumentKind::File);
                 return Err(EngineError::usage(what)
+                    .for_argument(&argument.name)
                     .causes(problems)
                     .hint(FORMAT_HINT)
                     .hints(file.map(|it| format!("for a file, use --{}", it.name))));

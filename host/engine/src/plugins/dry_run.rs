@@ -6,6 +6,8 @@ mod simulated_disk;
 mod simulated_nodes;
 mod simulated_ring;
 mod simulated_topology;
+#[cfg(test)]
+mod tests;
 
 pub use mock_cluster::{MockAnswers, MockCluster, MockDefaults};
 pub use node_run::DryRunEvent;

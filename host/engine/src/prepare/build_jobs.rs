@@ -1,7 +1,7 @@
 //! Builds one [`PreparedJob`] per cluster from a spec: targets, policy, command and warnings.
 //! Changes nothing on a node or in a journal.
 use crate::{
-    EngineError, Session,
+    EngineError, EngineErrorKind, Session,
     access::open_adapters::ClusterAccess,
     execute::notifier_setup,
     hosts::new_host_list::planned_machines,
@@ -23,6 +23,7 @@ use crate::{
         launch_request::LaunchRequest,
         policy::{self, ClusterPolicy},
         secret_arguments,
+        strategy_facts::read_strategy_facts,
         targets::{default_host, filter_data_centers, resolve_targets},
         upload_arguments,
     },
@@ -129,8 +130,12 @@ pub(crate) async fn prepare_jobs_from(
     };
     let cluster_change = request.command.manifest().cluster_change;
     let clusters = match cluster_change {
-        Some(ClusterChange::Create) => vec![cluster_changes::empty_cluster(&request.arguments)?],
-        None if request.is_ringless() => vec![cluster_changes::empty_cluster(&request.arguments)?],
+        Some(ClusterChange::Create) => {
+            vec![cluster_changes::empty_cluster(&request.roles, &request.arguments)?]
+        }
+        None if request.is_ringless() => {
+            vec![cluster_changes::empty_cluster(&request.roles, &request.arguments)?]
+        }
         Some(ClusterChange::Delete) | None => reader.read_clusters(seeds, named).await?,
     };
     check_data_centers(&clusters, &request.spec.targets.data_centers)?;
@@ -168,7 +173,8 @@ async fn prepare_job(
         }
         let context = resolved.plan_context(&found.topology);
         let nodes = context.nodes.clone();
-        let plan = request.plan_command(context).await.map_err(EngineError::not_started)?;
+        let plan = request.plan_command(context).await;
+        let plan = plan.map_err(|error| error.with_kind(EngineErrorKind::NotStarted))?;
         let machines = planned_machines(&plan)?;
         if machines.is_empty() || !new_hosts.is_empty() {
             break (resolved, nodes, plan);
@@ -185,7 +191,7 @@ async fn prepare_job(
         true => ringless_jobs::check_policy(&policy)?,
         false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
     }
-    ring_changes::check_changes(&found.topology, &policy, &targets)?;
+    ring_changes::check_changes(&found.topology, &policy, &targets, &request.roles)?;
     let cluster = found.topology.cluster.as_str();
     session.components.check_policies(&*request.command, component.as_ref(), cluster)?;
     let manifest = request.command.manifest();
@@ -218,9 +224,10 @@ async fn prepare_job(
         arguments: request.arguments.clone(),
         limits: parse_plugin_limits(&request.spec.limits.plugin)?.assignments(),
         summary: command_arguments::command_summary(request.command.manifest(), &request.spec),
+        roles: Some(request.roles.clone()),
         reports_backups: Some(may_report_backups(&permissions, manifest, &mut warnings)?),
     };
-    let created = JobDefinition {
+    let mut created = JobDefinition {
         format: FORMAT,
         spec: Some(StoredSpec::Known(Box::new(spec_to_store(
             &request.spec,
@@ -243,6 +250,9 @@ async fn prepare_job(
         operator: Some(session.caller.operator()),
     };
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
+    if let Some(strategy) = &strategy {
+        read_strategy_facts(access, &found.seed, &strategy.manifest().needs, &mut created).await?;
+    }
     let seed = found.seed.host;
     Ok(Some(PreparedJob {
         created,

@@ -5,8 +5,8 @@ use crate::{
     prepare::{secret_arguments, upload_arguments},
     session::input_files::InputFiles,
 };
-use quorate_contract::{Argument, ArgumentKind, Manifest};
-use quorate_spec::{ArgumentValue, ExecutionSite, Spec, parse_duration, shell_quote};
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, Manifest};
+use quorate_spec::{ArgumentValue, CommandRoles, ExecutionSite, Spec, parse_duration, shell_quote};
 use serde_json::Value;
 use std::{collections::BTreeMap, fs};
 
@@ -54,7 +54,7 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
             ArgumentValue::Flag(_) | ArgumentValue::Texts(_) => None,
         };
         if let Some(invalid) = invalid {
-            return Err(EngineError::usage(format!("--{name} {invalid}")));
+            return Err(EngineError::usage(format!("--{name} {invalid}")).for_argument(name));
         }
         let conflicts =
             |other: &&Argument| argument.conflicts.contains(&other.name) && is_given(spec, other);
@@ -64,7 +64,8 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
             return Err(EngineError::usage(format!(
                 "--{name} cannot be used with --{}",
                 other.name
-            )));
+            ))
+            .for_argument(name));
         }
     }
     if !spec.words.is_empty() && !manifest.arguments.iter().any(|argument| argument.trailing) {
@@ -101,10 +102,11 @@ pub(crate) fn parse_command_arguments(
             }
             let list =
                 InputFiles::default().read(&format!("--{}", argument.name), text.as_ref(), || None);
-            match list {
+            match list.map_err(|error| error.for_argument(&argument.name)) {
                 Ok(list) => Ok(Value::String(list.to_string())),
                 Err(error) if text.parse::<std::net::IpAddr>().is_ok() => {
-                    Err(error.hint("for one address, use --new-host"))
+                    let flag = CommandRoles::of(manifest).flag(ArgumentRole::NewHost);
+                    Err(error.hint(format!("for one address, use {flag}")))
                 }
                 Err(error) => Err(error),
             }
@@ -122,8 +124,10 @@ pub(crate) fn parse_command_arguments(
         };
         values.insert(argument.name.clone(), value);
     }
-    if let Some(line) = &spec.local_command_line {
-        values.insert("argv".into(), split_command_line(line)?);
+    if let Some(line) = &spec.local_command_line
+        && let Some(words) = manifest.arguments.iter().find(|argument| argument.trailing)
+    {
+        values.insert(words.name.clone(), split_command_line(line)?);
     }
     Ok(values)
 }
@@ -132,7 +136,12 @@ pub(crate) fn parse_command_arguments(
 const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 
 pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, EngineError> {
-    let invalid = |why: String| EngineError::usage(format!("--{}: {why}", argument.name));
+    let invalid = |why: String| {
+        EngineError::usage(format!("--{}: {why}", argument.name)).for_argument(&argument.name)
+    };
+    if !argument.choices.is_empty() && !argument.choices.iter().any(|choice| choice == text) {
+        return Err(invalid(format!("{text:?} is not one of {}", argument.choices.join(", "))));
+    }
     Ok(match argument.kind {
         ArgumentKind::Text if argument.secret => {
             secret_arguments::parse_reference(argument, text)?;
@@ -162,7 +171,7 @@ pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, Engi
 /// Names the invalid default and the cause.
 pub(crate) fn check_defaults(arguments: &[Argument]) -> Result<(), EngineError> {
     for argument in arguments {
-        if let Some(default) = &argument.default {
+        for default in argument.default.iter().chain(&argument.scheduled_default) {
             parse_value(argument, default).map_err(|error| {
                 let what = error.message;
                 EngineError::unreadable(format!(
@@ -294,6 +303,17 @@ fn split_command_line(line: &str) -> Result<Value, EngineError> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn value_must_be_one_of_the_choices() {
+        let mode = r#"{"name": "mode", "kind": "text", "help": "", "choices": ["a", "b"]}"#;
+        let mode = serde_json::from_str(mode).unwrap();
+        assert_eq!(parse_value(&mode, "b").unwrap(), "b");
+        assert_eq!(
+            parse_value(&mode, "c").unwrap_err().message,
+            "--mode: \"c\" is not one of a, b"
+        );
+    }
 
     #[test]
     fn strategy_argument_may_be_repeated() {

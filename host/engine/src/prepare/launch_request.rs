@@ -10,7 +10,6 @@ use crate::{
     hosts::new_host_list::{NewHost, parse_new_hosts},
     hosts::{ansible_inventory::connection_variables::LoginFlags, host_map::HostMap},
     machines::prepare_provider,
-    plugins::bundled_lookup,
     preflight::lease_check::LeaseSettings,
     prepare::{
         command_access::fit_to_command,
@@ -22,10 +21,10 @@ use crate::{
         upload_arguments,
     },
 };
-use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument, Stage};
+use quorate_contract::{ArgumentRole, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_nodetool::NodetoolCall;
-use quorate_ports::{CommandHost, ComponentKind, JobId};
-use quorate_spec::{ExecutionSite, Spec};
+use quorate_ports::{CommandHost, JobId};
+use quorate_spec::{CommandRoles, ExecutionSite, Spec};
 use serde_json::Value;
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
@@ -41,6 +40,7 @@ pub(crate) struct LaunchRequest {
     /// The hosts to run on; empty means all.
     pub(super) named_hosts: Vec<String>,
     pub(crate) command: Arc<dyn CommandHost>,
+    pub(super) roles: CommandRoles,
     pub(super) arguments: BTreeMap<String, Value>,
     /// The hosts that are to join the cluster.
     pub(super) new_hosts: Vec<NewHost>,
@@ -90,6 +90,7 @@ impl LaunchRequest {
             needs_lease: false,
             affects_clients: false,
             stages: Vec::new(),
+            roles: CommandRoles::of(command.manifest()),
             command,
             cluster,
             spec,
@@ -105,8 +106,7 @@ impl LaunchRequest {
         request.check_keyspace_flag()?;
         request.new_hosts = parse_new_hosts(request.command.manifest(), &request.arguments)?;
         // The cluster is not known yet.
-        let plan =
-            request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
+        let plan = request.plan_command(PlanContext::default()).await?;
         request.stages = request.validate_stages(plan)?;
         let draft = request.draft_policy(session, &request.stages).await?;
         request.needs_lease = draft.needs_lease();
@@ -128,27 +128,24 @@ impl LaunchRequest {
         self.command.manifest().optional_ring && !self.new_hosts.is_empty()
     }
 
-    /// Refuses `--keyspace` if the operator could mistake it for a limit on a bundled command's
-    /// work. For cstar's scripts the flag keeps its meaning.
+    /// Refuses `--keyspace` if the operator could mistake it for a limit on the command's work. For
+    /// commands without declared roles, such as cstar's scripts, the flag keeps its meaning.
     fn check_keyspace_flag(&self) -> Result<(), EngineError> {
-        const OWN: &str = "keyspace-name";
-        let Manifest { name, arguments, impact, .. } = self.command.manifest();
-        let has_own = arguments.iter().any(|argument| argument.name == OWN);
-        let misleads = !self.spec.guarantee.keyspaces.is_empty()
-            && !self.spec.arguments.contains_key(OWN)
-            && (has_own || *impact == Impact::None)
-            && bundled_lookup::by_digest(name, ComponentKind::Command, self.command.digest())
-                .is_some();
+        let Manifest { name, impact, .. } = self.command.manifest();
+        let own = Vec::from_iter(self.roles.arguments(ArgumentRole::Keyspaces));
+        let misleads = self.roles.is_declared
+            && !self.spec.guarantee.keyspaces.is_empty()
+            && !own.iter().any(|flag| self.spec.arguments.contains_key(*flag))
+            && (!own.is_empty() || *impact == Impact::None);
         if !misleads {
             return Ok(());
         }
         let what = format!(
             "--keyspace only limits the quorum check: `{name}` would still work on all keyspaces"
         );
-        Err(EngineError::usage(what).hint(if has_own {
-            "use --keyspace-name to work on one keyspace"
-        } else {
-            "remove --keyspace"
+        Err(EngineError::usage(what).hint(match own.first() {
+            Some(flag) => format!("use --{flag} to work on one keyspace"),
+            None => "remove --keyspace".into(),
         }))
     }
 
@@ -215,9 +212,12 @@ impl LaunchRequest {
     }
 
     /// Calls the command's `plan` with the request's arguments.
-    pub(super) async fn plan_command(&self, context: PlanContext) -> Result<PlanDocument, String> {
+    pub(super) async fn plan_command(
+        &self,
+        context: PlanContext,
+    ) -> Result<PlanDocument, EngineError> {
         let context = PlanContext { arguments: self.arguments.clone(), ..context };
-        self.command.plan(context).await.map_err(|error| error.message)
+        self.command.plan(context).await.map_err(EngineError::plan_refused)
     }
 
     pub(super) fn validate_stages(&self, plan: PlanDocument) -> Result<Vec<Stage>, EngineError> {

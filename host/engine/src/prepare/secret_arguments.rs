@@ -1,8 +1,12 @@
 //! A command's `secret` arguments. The spec holds a reference, the component gets a handle, and
 //! only the job's process has the value.
-use crate::{Caller, EngineError, access::passwords};
+use crate::{
+    Caller, EngineError,
+    access::{open_adapters::blocking, passwords},
+};
 use quorate_contract::{Argument, DEFAULT_PASSWORD, Manifest, RANDOM_PASSWORD};
 use quorate_ports::{CallError, Secret, StoreError};
+use quorate_runner::SecretValues;
 use quorate_spec::{ArgumentValue, SecretReference, Spec, split_at_secret_handle};
 use quorate_store::new_nonce;
 use std::collections::BTreeMap;
@@ -18,7 +22,9 @@ pub(crate) fn parse_reference(
     argument: &Argument,
     text: &str,
 ) -> Result<SecretReference, EngineError> {
-    text.parse().map_err(|why| EngineError::usage(format!("--{}: {why}", argument.name)))
+    text.parse().map_err(|why| {
+        EngineError::usage(format!("--{}: {why}", argument.name)).for_argument(&argument.name)
+    })
 }
 
 /// Returns the secret arguments that the spec gives.
@@ -46,7 +52,7 @@ pub(crate) fn make_absolute(manifest: &Manifest, spec: &mut Spec) -> Result<(), 
 }
 
 /// The values of a job's secret arguments, by handle. All are UTF-8.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct JobSecrets(BTreeMap<String, Secret>);
 
 impl JobSecrets {
@@ -59,11 +65,17 @@ impl JobSecrets {
         let mut secrets = Self::default();
         for (argument, reference) in references(manifest, spec)? {
             let known = caller.handover.argument_secret(&argument.name);
-            let value = known.map_or_else(|| read_value(&argument.name, &reference), Ok)?;
+            let value =
+                known.map_or_else(|| blocking(|| read_value(&argument.name, &reference)), Ok)?;
             caller.handover.set_argument_secret(&argument.name, &value);
             secrets.0.insert(handle(argument), value);
         }
         Ok(secrets)
+    }
+
+    /// Returns the values for the runner.
+    pub(crate) fn values(&self) -> SecretValues {
+        SecretValues(self.0.clone())
     }
 
     /// Returns the password behind a handle.
@@ -98,12 +110,15 @@ fn read_value(name: &str, reference: &SecretReference) -> Result<Secret, EngineE
     {
         let what = format!("--{name}: {} is not a regular file", path.display());
         return Err(EngineError::not_started(what)
+            .for_argument(name)
             .hint("`quorate continue` must read it again; instead of a pipe, use exec:COMMAND"));
     }
-    let value = passwords::read_reference(&format!("--{name}"), reference)?;
+    let value = passwords::read_reference(&format!("--{name}"), reference)
+        .map_err(|error| error.for_argument(name))?;
     match std::str::from_utf8(value.expose()).is_ok_and(|text| !text.contains('\0')) {
         true => Ok(value),
-        false => Err(EngineError::not_started(format!("--{name}: the password is not UTF-8 text"))),
+        false => Err(EngineError::not_started(format!("--{name}: the password is not UTF-8 text"))
+            .for_argument(name)),
     }
 }
 

@@ -108,8 +108,10 @@ pub(crate) fn make_absolute(manifest: &Manifest, spec: &mut Spec) -> Result<(), 
         };
         for text in texts {
             let local = split_local_path(text).0;
-            let wrong =
-                |why: &str| EngineError::usage(format!("--{}: {local}: {why}", argument.name));
+            let wrong = |why: &str| {
+                EngineError::usage(format!("--{}: {local}: {why}", argument.name))
+                    .for_argument(&argument.name)
+            };
             let whole = path::absolute(local).map_err(|error| wrong(&error.to_string()))?;
             let Some(whole) = whole.to_str().filter(|whole| !whole.contains(':')) else {
                 return Err(wrong(
@@ -162,9 +164,11 @@ pub(crate) fn reopen(
                 Ok(file) => Arc::new(file),
                 Err(why) => {
                     first_error.get_or_insert(
-                        EngineError::usage(format!("--{}: {why}", argument.name)).hint(format!(
-                            "put the original file (SHA-256 {sha256}) back at this path"
-                        )),
+                        EngineError::usage(format!("--{}: {why}", argument.name))
+                            .for_argument(&argument.name)
+                            .hint(format!(
+                                "put the original file (SHA-256 {sha256}) back at this path"
+                            )),
                     );
                     Arc::new(MissingUpload {
                         size: value["size"].as_u64().unwrap_or_default(),

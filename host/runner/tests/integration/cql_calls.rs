@@ -1,7 +1,7 @@
 //! A component's CQL statements: the journal, replays and admission.
 use crate::fake::{RunnerEnv, Trace, command};
 use quorate_contract::CqlRows;
-use quorate_journal::{action_usage, encode};
+use quorate_journal::{CallStatus, action_usage, encode};
 use quorate_ports::{BoxFuture, CallError, CqlCall, CqlNode, CqlStatements, Outcome};
 use quorate_ring::Topology;
 use quorate_runner::RetryOptions;
@@ -34,7 +34,7 @@ fn job() -> RunnerEnv {
                 for text in [QUERY, CHANGE] {
                     let call = CqlCall::new(text.into(), "{}", text == CHANGE).unwrap();
                     if let Err(error) = calls.cql(call).await {
-                        return Outcome::Failed { code: "cql".into(), message: error.to_string() };
+                        return Outcome::failed("cql", error.to_string());
                     }
                 }
             }
@@ -69,7 +69,11 @@ async fn only_unanswered_statement_is_sent_again() {
         assert_eq!(sent(&env), expected);
     }
     let usage = action_usage(&env.store.records.lock().unwrap()).unwrap();
-    let usage = Vec::from_iter(usage.iter().map(|it| (it.capability.unwrap(), it.times)));
+    let results =
+        Vec::from_iter(usage[1].results.iter().map(|result| (result.status, result.times)));
+    assert_eq!(results, [(CallStatus::Ok, 1), (CallStatus::Unknown, 2)]);
+    let usage =
+        Vec::from_iter(usage.iter().map(|used| (used.call.capability.unwrap(), used.times)));
     assert_eq!(usage, [("cql", 1), ("cql-change", 3)]);
 }
 

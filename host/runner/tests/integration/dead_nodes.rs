@@ -31,7 +31,7 @@ fn restart(
             if let Some(condition) = wait
                 && let Err(CallError::Other { code, message }) = calls.wait(condition, None).await
             {
-                return Outcome::Failed { code, message };
+                return Outcome::failed(code, message);
             }
             Outcome::Done(String::new())
         })

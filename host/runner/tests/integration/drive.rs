@@ -157,7 +157,7 @@ async fn health_wait_ends_only_when_healthy() {
         Box::pin(async move {
             match calls.wait(Condition::Healthy {}, Some(600_000)).await {
                 Ok(result) => Outcome::Done(format!("{}", result.waited_ms)),
-                Err(error) => Outcome::Failed { code: "wait".into(), message: error.to_string() },
+                Err(error) => Outcome::failed("wait", error.to_string()),
             }
         })
     });
@@ -187,7 +187,7 @@ async fn health_wait_honours_its_timeout() {
             assert!(
                 matches!(&end, Err(CallError::NotHealthy { limit_ms: 30_000, gate, .. }) if gate == "no-answer")
             );
-            Outcome::Failed { code: "wait".into(), message: "never healthy".into() }
+            Outcome::failed("wait", "never healthy")
         })
     });
     let env = RunnerEnv::new(2, Policy::default(), waiting);
@@ -207,7 +207,7 @@ async fn transport_error_fails_node_with_hint() {
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 1 }));
     let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let message = "10.0.0.1: refused (look at it)".to_owned();
-    let expected = Outcome::Failed { code: "act".into(), message };
+    let expected = Outcome::failed("act", message);
     assert_eq!(view.job.nodes()[&NodeId(0)].outcome, Some(expected));
     assert!(env.trace.starting_with("forget").is_empty());
 }
@@ -250,7 +250,7 @@ async fn lost_action_is_not_settled_by_another_call() {
     let run = &view.job.nodes()[&NodeId(0)];
     assert!(run.out && run.phase == NodePhase::Failed, "{run:?}");
     let message = "the result of a remote command is unknown; the plugin reported: both".to_owned();
-    assert_eq!(run.outcome, Some(Outcome::Failed { code: "lost".into(), message }));
+    assert_eq!(run.outcome, Some(Outcome::failed("lost", message)));
     let unsettled: Vec<_> = view.lost_actions().map(|(_, action)| action.id.seq).collect();
     assert_eq!(unsettled, [1], "the second call's first try was settled by its second");
 }
@@ -356,7 +356,7 @@ async fn secrets_reach_node_but_not_journal() {
             let work = ActionRequest { kind: drain, env: own, ..shell(&[]) };
             match calls.run_action(work).await {
                 Ok(outcome) => Outcome::Done(outcome.exit.to_string()),
-                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+                Err(error) => Outcome::failed("act", error.to_string()),
             }
         })
     });
@@ -404,7 +404,7 @@ async fn local_action_gets_node_variables_and_local_nodetool() {
             let work = ActionRequest { env: own, ..shell(&["ssh", "ann@{}", "id"]) };
             match calls.run_action(work).await {
                 Ok(_) => Outcome::Done(format!("drained: {drained}")),
-                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+                Err(error) => Outcome::failed("act", error.to_string()),
             }
         })
     });

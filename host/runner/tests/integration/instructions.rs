@@ -107,7 +107,7 @@ async fn retry_of_lost_node_terminates_old_action() {
                     Outcome::Done(String::new())
                 }
                 Ok(_) => Outcome::Done(String::new()),
-                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+                Err(error) => Outcome::failed("act", error.to_string()),
             }
         })
     });

@@ -498,7 +498,7 @@ async fn paused_job_reserves_lease_while_node_lacks_data() {
     env.deps.command = fake::command(|_, calls| {
         Box::pin(async move {
             calls.run_action(fake::shell(&["delete"])).await.unwrap();
-            Outcome::Failed { code: quorate_contract::STAYS_OUT.into(), message: String::new() }
+            Outcome::failed(quorate_contract::STAYS_OUT, "")
         })
     });
     let meanwhile = async {
@@ -522,7 +522,7 @@ async fn reservation_lasts_until_lease_is_regained() {
     env.deps.command = fake::command(|_, calls| {
         Box::pin(async move {
             calls.run_action(fake::shell(&["one"])).await.unwrap();
-            Outcome::Failed { code: "exit".into(), message: String::new() }
+            Outcome::failed("exit", "")
         })
     });
     let count = |prefix| env.trace.starting_with(prefix).len();

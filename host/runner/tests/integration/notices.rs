@@ -102,7 +102,7 @@ fn fails_and_ends(receivers: usize) -> Vec<JournalEntry> {
         NotifySettings { commands: vec!["x".into(); receivers], ..NotifySettings::default() };
     created.spec = Some(StoredSpec::Known(Box::new(spec)));
     let node = NodeId(0);
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     vec![
         JournalEntry { at: START_MS, record: Record::Created(Box::new(created)) },
         step(0, Transition::RunnerStarted { stop_after: None, same_run: false }),

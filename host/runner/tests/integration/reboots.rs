@@ -13,10 +13,8 @@ fn reboot_command() -> Arc<dyn CommandHost> {
             let reboot = ActionRequest { on_lost: OnLost::Expected, ..shell(&["reboot"]) };
             match calls.run_action(reboot).await {
                 Ok(outcome) if outcome.exit == Exit::Code(0) => Outcome::Done("back".into()),
-                Ok(outcome) => {
-                    Outcome::Failed { code: "exit".into(), message: outcome.exit.to_string() }
-                }
-                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+                Ok(outcome) => Outcome::failed("exit", outcome.exit.to_string()),
+                Err(error) => Outcome::failed("act", error.to_string()),
             }
         })
     })

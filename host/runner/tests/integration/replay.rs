@@ -187,7 +187,7 @@ fn command_running(programs: &'static [&'static str]) -> Arc<dyn CommandHost> {
                 match calls.run_action(shell(&[program])).await {
                     Ok(_) => {}
                     Err(error) => {
-                        return Outcome::Failed { code: "act".into(), message: error.to_string() };
+                        return Outcome::failed("act", error.to_string());
                     }
                 }
             }
@@ -211,7 +211,7 @@ async fn replay_with_other_or_fewer_calls_diverges() {
         assert_eq!(resumed.trace.starting_with("act ").len(), 0, "{programs:?}");
         let view = JobView::fold(resumed.store.records.lock().unwrap().iter()).unwrap();
         let run = &view.job.nodes()[&NodeId(0)];
-        let Some(Outcome::Failed { code, message }) = &run.outcome else { panic!("{run:?}") };
+        let Some(Outcome::Failed { code, message, .. }) = &run.outcome else { panic!("{run:?}") };
         assert_eq!(code, "diverged");
         assert!(message.contains(told), "{message}");
         assert!(run.out && run.stays_out && !view.lost_nodes().is_empty());
@@ -355,7 +355,7 @@ async fn lost_node_stays_out_while_others_finish() {
                     .await
                     .is_ok_and(|end| end.exit == Exit::Code(0))
                 {
-                    return Outcome::Failed { code: "act".into(), message: String::new() };
+                    return Outcome::failed("act", "");
                 }
                 calls.sleep(5_000).await;
                 calls.run_action(shell(&["two"])).await.unwrap();

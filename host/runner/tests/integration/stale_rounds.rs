@@ -139,7 +139,7 @@ async fn wait_timeout_and_sleep_run_during_suspension() {
             calls.sleep(3_600_000).await;
             let end = calls.wait(Condition::Healthy {}, Some(60_000)).await;
             assert!(matches!(end, Err(CallError::NotHealthy { limit_ms: 60_000, .. })), "{end:?}");
-            Outcome::Failed { code: "wait".into(), message: "never healthy".into() }
+            Outcome::failed("wait", "never healthy")
         })
     };
     let env = slow_job(command(run), Policy::default(), Duration::ZERO);

@@ -8,7 +8,7 @@ use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_fleet::{
     ArgumentInput, Cluster, Refusal, TaskError, TaskRequest, Token, needs_shell, takes_file,
 };
-use quorate_spec::SHARED_ARGUMENTS;
+use quorate_spec::CommandRoles;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -106,7 +106,7 @@ fn argument_label(argument: &Argument) -> String {
     if argument.trailing { argument.name.clone() } else { format!("--{}", argument.name) }
 }
 
-/// Links to the fields that an error is about: it begins with their name, or has their flag.
+/// Links to the fields that an error blames, and to those that it mentions.
 pub(super) fn links_to_fields(command: &Manifest, error: &TaskError) -> Markup {
     let text = format!("{}: {}", error.at, error.text).replace('_', "-");
     let flags = Vec::from_iter(text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
@@ -116,7 +116,9 @@ pub(super) fn links_to_fields(command: &Manifest, error: &TaskError) -> Markup {
     let fields = arguments.chain(options.map(|it| (it.0.to_owned(), it.2.to_owned())));
     let is_named = |(name, label): &(String, String)| {
         let key = name.trim_start_matches("arg:").replace('_', "-");
-        flags.contains(&&*format!("--{key}")) || subjects.iter().any(|it| *it == key || it == label)
+        error.argument.as_ref().is_some_and(|argument| *name == format!("arg:{argument}"))
+            || flags.contains(&&*format!("--{key}"))
+            || subjects.iter().any(|it| *it == key || it == label)
     };
     html! {
         @for (name, label) in fields.filter(is_named) {
@@ -198,43 +200,60 @@ pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fie
 }
 
 /// Returns the value that applies to an empty field: the cluster's, or else the manifest's.
-fn default_of(cluster: &Cluster, command: &Manifest, argument: &Argument) -> String {
-    let (spec, name) = (&cluster.spec, argument.name.as_str());
-    let shared = spec.settings.get(name).filter(|_| SHARED_ARGUMENTS.contains(&name));
-    let saved = spec.arguments.get(&command.name).and_then(|it| it.get(name)).or(shared);
+fn default_of(
+    cluster: &Cluster,
+    command: &Manifest,
+    roles: &CommandRoles,
+    argument: &Argument,
+) -> String {
+    let saved = cluster.spec.saved_argument(&command.name, roles, &argument.name);
     saved.map(|value| value.texts().join(" ")).or(argument.default.clone()).unwrap_or_default()
 }
 
-fn argument_field(argument: &Argument, default: &str, rights: &Token, form: &Fields) -> Markup {
+fn argument_field(
+    roles: &CommandRoles,
+    argument: &Argument,
+    default: &str,
+    rights: &Token,
+    form: &Fields,
+) -> Markup {
     let (name, is_list) = (field_name(argument), argument.repeated || argument.trailing);
-    let is_restricted = rights.check_shell(&argument.name).is_err()
-        && ["1", "yes"].iter().all(|value| needs_shell(argument, value));
+    let is_restricted = !argument.secret
+        && rights.check_shell(&argument.name).is_err()
+        && ["1", "yes"].iter().all(|value| needs_shell(roles, argument, value));
     let lacks_shell =
         is_restricted && (takes_file(argument) || argument.program || argument.trailing);
     let conflicts = format!("Not together with --{}", argument.conflicts.join(", --"));
+    let listed = format!("Any of {}", argument.choices.join(", "));
     let notes = [
         (true, argument.help.trim_end_matches('.')),
         (argument.kind == ArgumentKind::Duration, "Such as `90s` or `10m`"),
+        (is_list && !argument.choices.is_empty(), &listed),
         (is_list, "One per line"),
         (!argument.conflicts.is_empty(), &conflicts),
-        (argument.secret, "A server takes no secrets"),
+        (argument.secret, "`file:NAME` of a secret on the server, never the secret itself"),
         (lacks_shell, "It needs a token with --allow-shell"),
         (is_restricted && !lacks_shell, "Most values need a token with --allow-shell"),
     ];
     let notes = Vec::from_iter(notes.iter().filter(|it| it.0 && !it.1.is_empty()).map(|it| it.1));
+    let may_be_password = argument.secret && !form.text(&name).starts_with("file:");
     let input = Input {
         name: &name,
         label: &argument_label(argument),
         help: &notes.join(". "),
-        value: if argument.secret { "" } else { form.text(&name) },
-        placeholder: if argument.secret { "" } else { default },
+        value: if may_be_password { "" } else { form.text(&name) },
+        placeholder: if argument.secret { "file:NAME" } else { default },
         is_required: argument.required && default.is_empty(),
-        is_disabled: argument.secret || lacks_shell,
+        is_disabled: lacks_shell,
         form: None,
     };
+    let unset = if default.is_empty() { "not set".into() } else { format!("default: {default}") };
+    let choices = argument.choices.iter().map(|choice| (choice.as_str(), choice.as_str()));
+    let options = Vec::from_iter([("", unset.as_str())].into_iter().chain(choices));
     html! {
         @if argument.kind == ArgumentKind::Flag { (input.checkbox()) }
         @else if is_list { (input.lines()) }
+        @else if !argument.choices.is_empty() { (input.select(&options)) }
         @else { (input.text()) }
         @if takes_file(argument) && !input.is_disabled {
             input.upload type="file" data-field=(input.id()) hidden
@@ -266,10 +285,12 @@ pub(super) fn render_fields(
     rights: &Token,
     form: &Fields,
 ) -> Markup {
+    let roles = &CommandRoles::of(command);
     html! {
         .arguments {
             @for argument in &command.arguments {
-                (argument_field(argument, &default_of(cluster, command, argument), rights, form))
+                @let default = default_of(cluster, command, roles, argument);
+                (argument_field(roles, argument, &default, rights, form))
             }
             @if command.arguments.is_empty() {
                 p.muted { "This command has no arguments of its own." }
@@ -339,6 +360,30 @@ mod tests {
             let request = json!(read(&format!("{key}={value}")).unwrap());
             assert!(!request[*key].is_null(), "{key}");
         }
+    }
+
+    #[test]
+    fn links_to_the_argument_at_fault() {
+        let error = quorate_engine::EngineError::usage("too long").for_argument("note");
+        let links = links_to_fields(&manifest(), &Problem::from(error).error).into_string();
+        assert!(links.contains("--note") && !links.contains("--table"), "{links}");
+    }
+
+    #[test]
+    fn choices_are_a_list_that_any_operator_may_use() {
+        let argument = json!({"name": "depth", "kind": "text", "help": "", "choices": ["a", "b"]});
+        let argument = serde_json::from_value(argument).unwrap();
+        let token = json!({
+            "name": "ann", "digest": "", "role": "operator", "created_at": 0, "labels": {},
+            "commands": [], "allow_shell": false,
+        });
+        let (token, form) = (serde_json::from_value(token).unwrap(), Fields::parse(b"arg:depth=b"));
+        let page = argument_field(&CommandRoles::default(), &argument, "a", &token, &form).0;
+        assert!(
+            page.contains(r#"<option value="b" selected>"#) && page.contains("default: a"),
+            "{page}"
+        );
+        assert!(!page.contains("allow-shell"), "{page}");
     }
 
     #[test]

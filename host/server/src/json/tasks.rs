@@ -1,15 +1,22 @@
 //! A task as JSON, with the reason why it waits.
 use crate::state::State;
 use quorate_fleet::{Phase, Task, TaskError, TaskResult, Verdict, WaitReason};
-use quorate_views::{date_time, timestamp};
+use quorate_rest as rest;
+use quorate_views::{Timestamp, date_time};
 use serde_json::{Value, json};
 
-fn error_json(TaskError { text, at, hints, exit_code }: &TaskError) -> Value {
+fn error_json(TaskError { text, at, hints, argument, exit_code }: &TaskError) -> rest::TaskError {
     let at = (!at.is_empty()).then_some(at);
-    json!({ "text": text, "at": at, "hints": hints, "exit_code": exit_code })
+    rest::TaskError {
+        text: text.clone(),
+        at: at.cloned(),
+        hints: hints.clone(),
+        argument: argument.clone(),
+        exit_code: *exit_code,
+    }
 }
 
-fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
+fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> rest::Reason {
     let (mut other, mut until) = (None, None);
     let text = match reason {
         WaitReason::Approval(approval) => format!(
@@ -48,12 +55,18 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
         WaitReason::NoLeader(pool) => format!("no server leads pool {pool}"),
         WaitReason::ServerBusy => "the server is running its maximum number of tasks".into(),
     };
-    json!({ "kind": reason.kind(), "text": text, "task": other, "until": until.map(timestamp) })
+    rest::Reason {
+        kind: reason.kind().into(),
+        text,
+        task: other.map(ToString::to_string),
+        until: until.map(Timestamp::new),
+    }
 }
 
-fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
-    let own =
-        |kind: &str, text: &str| json!({ "kind": kind, "text": text, "task": null, "until": null });
+fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Option<rest::Reason> {
+    let own = |kind: &str, text: &str| {
+        Some(rest::Reason { kind: kind.into(), text: text.into(), task: None, until: None })
+    };
     if let Some(reason) = task.held.as_ref().filter(|_| task.phase == Phase::Running) {
         // Clients tell by the kind that a task is about to stop.
         let kind = match (task.halt, &task.parking) {
@@ -64,7 +77,7 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
         return own(kind, reason);
     }
     match verdict {
-        Verdict::Wait(reason) => reason_json(task, reason, now),
+        Verdict::Wait(reason) => Some(reason_json(task, reason, now)),
         Verdict::Start => own("starting", "about to begin"),
         Verdict::Run | Verdict::Park(_) if task.halt.is_some() => {
             own("stopping", "stopping after the running nodes finish")
@@ -75,19 +88,17 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
         Verdict::Park(reason @ (WaitReason::Suspended(_) | WaitReason::Window(_)))
             if task.must_finish =>
         {
-            let mut json = reason_json(task, reason, now);
-            let why = json["text"].as_str().unwrap_or_default();
+            let wait = reason_json(task, reason, now);
             let exception = "only a stopped node that waits for its replacement is finished";
-            json["text"] = json!(format!("it begins no further node: {why}; {exception}"));
-            json["kind"] = json!("not-parked");
-            json
+            let text = format!("it begins no further node: {}; {exception}", wait.text);
+            Some(rest::Reason { kind: "not-parked".into(), text, ..wait })
         }
         Verdict::Park(_) if task.must_finish => own(
             "not-parked",
             "not parked, because a node has failed or waits for its replacement, or the strategy \
              plans a pause",
         ),
-        Verdict::Run | Verdict::Park(_) => Value::Null,
+        Verdict::Run | Verdict::Park(_) => None,
         Verdict::Blocked => {
             let flag = if task.result == Some(TaskResult::Cancelled) { " --reopen" } else { "" };
             let text = format!(
@@ -101,36 +112,36 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
 }
 
 /// Returns a task without its job. `verdict` is `None` for one that has ended.
-pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) -> Value {
+pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) -> rest::Task {
     let error = task.error.as_ref().or(task.deferral.as_ref().map(|it| &it.error));
-    json!({
-        "id": task.id,
-        "cluster": task.cluster,
-        "command": task.request.command,
-        "line": task.request.command_line(),
-        "request": task.request,
-        "state": task.state(),
-        "result": task.result,
-        "reason": verdict.map(|verdict| verdict_json(task, verdict, now)),
-        "error": error.map(error_json),
-        "approval": task.pending_approval().map(|approval| json!({
-            "revision": task.revision(),
-            "requested_by": approval.requested_by,
-            "flags": approval.flags,
-        })),
-        "disruptive": task.needs.is_disruptive,
-        "front": task.is_front(),
-        "by": task.by,
-        "schedule": task.schedule,
-        "created": timestamp(task.created_at),
-        "started": task.started_at.map(timestamp),
-        "ended": task.ended_at.map(timestamp),
-        "job": null,
-    })
+    rest::Task {
+        id: task.id.clone(),
+        cluster: task.cluster.clone(),
+        command: task.request.command.clone(),
+        line: task.request.command_line(),
+        request: json!(task.request),
+        state: task.state().into(),
+        result: task.result.map(rest::word),
+        reason: verdict.and_then(|verdict| verdict_json(task, verdict, now)),
+        error: error.map(error_json),
+        approval: task.pending_approval().map(|approval| rest::Approval {
+            revision: task.revision(),
+            requested_by: approval.requested_by.clone(),
+            flags: approval.flags.clone(),
+        }),
+        disruptive: task.needs.is_disruptive,
+        front: task.is_front(),
+        by: task.by.clone(),
+        schedule: task.schedule.clone(),
+        created: Timestamp::new(task.created_at),
+        started: task.started_at.map(Timestamp::new),
+        ended: task.ended_at.map(Timestamp::new),
+        job: Value::Null,
+    }
 }
 
 /// Returns a task as the fleet has it now, with its reason. One that has ended has none.
-pub(crate) fn task_with_reason(state: &State, task: &Task) -> Value {
+pub(crate) fn task_with_reason(state: &State, task: &Task) -> rest::Task {
     let (fleet, now) = (state.fleet(), state.now());
     let queue = match task.phase {
         Phase::Ended => Vec::new(),

@@ -11,12 +11,14 @@ use wasmtime::{Store, component::InstancePre};
 pub(crate) struct GuestRefusal {
     pub(crate) code: String,
     pub(crate) message: String,
+    /// JSON `ErrorExtra`, or empty.
+    pub(crate) extra: String,
 }
 
 impl From<types::Error> for GuestRefusal {
     fn from(error: types::Error) -> Self {
-        let types::Error { code, message, extra: _ } = error;
-        Self { code, message }
+        let types::Error { code, message, extra } = error;
+        Self { code, message, extra }
     }
 }
 

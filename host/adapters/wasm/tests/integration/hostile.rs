@@ -38,7 +38,7 @@ async fn run_with_good_guest(name: &str) -> (String, String) {
     );
     let Outcome::Done(done) = good_end else { panic!("the good one: {good_end:?}") };
     assert!(done.starts_with("asked at "), "{done}");
-    let Outcome::Failed { code, message } = bad_end else { panic!("{name}: {bad_end:?}") };
+    let Outcome::Failed { code, message, .. } = bad_end else { panic!("{name}: {bad_end:?}") };
     assert!(message.contains("command misbehaves"), "{message}");
     assert!(!message.contains('\n'), "{message}");
     (code, message)
@@ -93,7 +93,7 @@ async fn total_request_size_is_limited() {
     let engine = engine(GuestLimits { journal_bytes: 60, ..limits() });
     let (command, calls) = (load(&engine, "misbehaves").await, FakeCalls::new());
     let end = run(&command, misbehaviour("acts"), &calls).await;
-    let Outcome::Failed { code, message } = &end else { panic!("{end:?}") };
+    let Outcome::Failed { code, message, .. } = &end else { panic!("{end:?}") };
     assert!(code == "action-limit" && message.contains("journal-bytes is 60 bytes"), "{message}");
     assert!((1..50).contains(&calls.calls().len()), "{:?}", calls.calls());
 }

@@ -67,7 +67,7 @@ async fn assert_fails_first_node_only(hostile: &str, code: &str) {
         let records = env.store.records.lock().unwrap();
         let view = JobView::fold(records.iter()).unwrap();
         let nodes = view.job.nodes();
-        let Some(Outcome::Failed { code: got, message }) = &nodes[&NodeId(0)].outcome else {
+        let Some(Outcome::Failed { code: got, message, .. }) = &nodes[&NodeId(0)].outcome else {
             panic!("{hostile}: {:?}", nodes[&NodeId(0)]);
         };
         assert_eq!(got, code, "{message}");

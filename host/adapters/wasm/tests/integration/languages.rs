@@ -4,13 +4,16 @@
 use crate::support::{clear_build_env, engine, exited, facts, input, resident_bytes};
 use quorate_contract::{
     Argument, ClusterChange, Condition, CqlRows, Group, Manifest, NodeFacts, NodeState,
-    PlanContext, StrategyManifest, StrategyNode, StrategyView, Topology, WaitResult,
+    PlanContext, RunResult, StrategyManifest, StrategyNode, StrategyView, Topology, WaitResult,
 };
+use quorate_journal::{JobValues, RunResults};
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
     CqlCall, FileCall, FileOperation, FileResponse, HostCalls, JobCall, LogLevel, Outcome,
     PeerRead, PeerScript, ProgressCount, Secret, StrategyHost,
 };
+use quorate_ring::NodeId;
+use quorate_schedule::{NodePhase, StageRun, Transition};
 use quorate_templates::{SdkUpdate, UpdateOptions};
 use quorate_wasm::{
     Capability, GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions, WasmStrategy,
@@ -85,6 +88,15 @@ fn replace_in(file: &Path, old: &str, new: &str) {
     fs::write(file, text.replace(old, new)).unwrap();
 }
 
+/// Replaces the template's import of `nodetool`. A Rust project has no world.
+fn set_imports(project: &Path, language: &str, interfaces: &str) {
+    if language != "rust" {
+        let line = |name: &str| format!("  import quorate:plugin/{name}@0.1.0;\n");
+        let lines: String = interfaces.split_whitespace().map(line).collect();
+        replace_in(&project.join("wit/world.wit"), &line("nodetool"), &lines);
+    }
+}
+
 /// Builds and loads the command of a project.
 async fn build_command(project: &Path, language: &str) -> Arc<WasmCommand> {
     run_successfully(project, &["./build.sh"]);
@@ -104,7 +116,10 @@ fn build_project(home: &Path, language: &str, kind: &str, tools: &str, tests: &[
         std::os::unix::fs::symlink(home.join("command").join(tools), project.join(tools)).unwrap();
     }
     match kind {
-        "odd" => copy_over(&project, &odd_plugins().join(language)),
+        "odd" => {
+            copy_over(&project, &odd_plugins().join(language));
+            set_imports(&project, language, "shell");
+        }
         _ => run_successfully(&project, tests),
     }
     let started = Instant::now();
@@ -119,6 +134,7 @@ struct CaseHost {
     answers: Mutex<VecDeque<Value>>,
     calls: Mutex<Vec<String>>,
     logged: Mutex<Vec<String>>,
+    result: Mutex<Value>,
     /// Waits for health never end.
     forever: bool,
     waiting: AtomicUsize,
@@ -131,6 +147,7 @@ impl CaseHost {
             answers: Mutex::new(answers),
             calls: Mutex::default(),
             logged: Mutex::default(),
+            result: Mutex::default(),
             forever: false,
             waiting: AtomicUsize::new(0),
         }
@@ -166,7 +183,11 @@ impl HostCalls for CaseHost {
             ActionKind::Files(words) => format!("files {}", words.join(" ")),
             ActionKind::Script { args, .. } => format!("script {}", args.join(" ")),
         };
-        let answer = self.answer(call + &limit);
+        let secrets = match work.secrets.is_empty() {
+            true => String::new(),
+            false => format!(" {}", json!(work.secrets)),
+        };
+        let answer = self.answer(call + &limit + &secrets);
         let bytes = |name: &str| answer[name].as_str().unwrap_or_default().as_bytes();
         let number = |name: &str| answer[name].as_u64();
         let captured = |name: &str| {
@@ -278,6 +299,25 @@ impl HostCalls for CaseHost {
         Box::pin(std::future::ready(self.try_answer(call).map(|answer| answer["result"].clone())))
     }
 
+    /// The earlier stage `read` has a node with each status. Only `n1` has a value.
+    fn job_values(&self) -> Arc<JobValues> {
+        let mut results = RunResults::default();
+        let next_stage = Transition::StageStarted { nodes: [].into() };
+        results.apply(&next_stage);
+        let value = Some(r#"{"free-bytes":"zä"}"#.into());
+        results.set(NodeId(1), RunResult { value, report: Vec::new() });
+        results.apply(&next_stage);
+        let phases = [NodePhase::Done, NodePhase::Skipped, NodePhase::Failed];
+        let read =
+            StageRun { nodes: (1..).map(NodeId).zip(phases).collect(), ..StageRun::default() };
+        let targets = (1..=4).map(|number| (NodeId(number), format!("n{number}")));
+        Arc::new(results.values(targets, [("read", &read)]))
+    }
+
+    fn set_result(&self, result: RunResult) {
+        *self.result.lock().unwrap() = json!(result);
+    }
+
     fn sleep(&self, ms: u64) -> BoxFuture<'_, ()> {
         self.answer(format!("sleep {ms}"));
         Box::pin(std::future::ready(()))
@@ -336,7 +376,12 @@ async fn check_runs(language: &str, command: &Arc<WasmCommand>, cases: &Value) {
         let end = match command.run(input, Arc::<CaseHost>::clone(&host)).await {
             Outcome::Done(what) => json!({"status": "done", "summary": what}),
             Outcome::Skipped(why) => json!({"status": "skipped", "summary": why}),
-            Outcome::Failed { code, message, .. } => json!({"code": code, "message": message}),
+            Outcome::Failed { code, message, advice } => {
+                if let Some(expected) = case.get("advice") {
+                    assert_eq!(json!(advice), *expected, "{}", case["case"]);
+                }
+                json!({"code": code, "message": message})
+            }
         };
         let expected: Vec<&str> = case["calls"]
             .as_array()
@@ -349,6 +394,7 @@ async fn check_runs(language: &str, command: &Arc<WasmCommand>, cases: &Value) {
         let answer = case.get(format!("answer in {language}")).unwrap_or(&case["answer"]);
         assert_eq!(end, *answer, "{}", case["case"]);
         assert_eq!(json!(*host.logged.lock().unwrap()), case["shown"], "{}", case["case"]);
+        assert_eq!(*host.result.lock().unwrap(), case["result"], "{}", case["case"]);
     }
 }
 
@@ -439,29 +485,31 @@ async fn check_interfaces(language: &str) {
     let project = home.path();
     create_project(project, language, "command", "interfaces");
     copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
-    if language != "rust" {
-        let world = project.join("wit/world.wit");
-        let imports = ["peer-files", "peer-script", "cql", "cql-change", "machines", "backups"]
-            .map(|name| format!("  import quorate:plugin/{name}@0.1.0;\n"));
-        replace_in(&world, "  import quorate:plugin/nodetool@0.1.0;\n", &imports.concat());
-        replace_in(&world, "plugin/shell@", "plugin/files@");
-    }
+    let imports = "shell files peer-files peer-script cql cql-change machines backups \
+        settings settings-change";
+    set_imports(project, language, imports);
     let command = build_command(project, language).await;
     let table = fs::read(templates().join("interface-cases.json")).unwrap();
     let table: Value = serde_json::from_slice(&table).unwrap();
     assert_eq!(
         command.capabilities(),
         [
+            Capability::Shell,
             Capability::Files,
             Capability::PeerScript,
             Capability::PeerFiles,
             Capability::Cql,
             Capability::CqlChange,
-            Capability::Machines
+            Capability::Machines,
+            Capability::Service,
+            Capability::Settings,
+            Capability::SettingsChange
         ]
     );
     let arguments: Vec<Argument> = serde_json::from_value(table["arguments"].clone()).unwrap();
-    assert_eq!(command.manifest().arguments, arguments);
+    // The host adds the arguments of the blocks.
+    assert_eq!(command.manifest().arguments[..arguments.len()], arguments);
+    assert_eq!(json!(command.manifest().help), table["help"]);
     let plan = command.plan(PlanContext::default()).await.unwrap();
     assert_eq!(json!(plan.stages), table["stages"]);
     let context = PlanContext { new_hosts: vec!["n4".into()], ..PlanContext::default() };
@@ -512,6 +560,7 @@ async fn renamed_go_module_with_reflection_builds() {
     let world = project.join("wit/world.wit");
     replace_in(&world, "  import quorate:plugin/replicas@0.1.0;\n", "");
     replace_in(&world, "plugin/tunables@", "plugin/script@");
+    replace_in(&world, "plugin/results@", "plugin/shell@");
     let reflection = r#"package main
         import ("io"; "text/template"; "example.org/hello/quorate")
         func init() { template.Must(template.New("").Parse("")).Execute(io.Discard, &quorate.Node{}) }"#;
@@ -520,7 +569,7 @@ async fn renamed_go_module_with_reflection_builds() {
     let command = build_command(project, "go").await;
     assert_eq!(
         command.capabilities(),
-        [Capability::Nodetool, Capability::Shell, Capability::Script]
+        [Capability::Nodetool, Capability::Shell, Capability::Script, Capability::Service]
     );
 }
 

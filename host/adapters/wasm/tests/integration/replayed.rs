@@ -99,7 +99,7 @@ async fn other_component_diverges_and_keeps_node_out() {
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
     let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let first = &view.job.nodes()[&NodeId(0)];
-    let Some(Outcome::Failed { code, message }) = &first.outcome else { panic!("{first:?}") };
+    let Some(Outcome::Failed { code, message, .. }) = &first.outcome else { panic!("{first:?}") };
     assert_eq!(code, "diverged");
     assert!(
         message.contains("`echo order [") && message.contains("is `echo root false` now"),

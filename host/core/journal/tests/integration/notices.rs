@@ -39,7 +39,7 @@ fn step(view: &mut JobView, at: u64, step: Transition) {
 fn fail_node(view: &mut JobView, at: u64, node: u32) {
     let node = NodeId(node);
     step(view, at, Transition::Started { node, attempt: 1, generation: None });
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     step(view, at, Transition::Ended { node, outcome });
 }
 
@@ -338,7 +338,7 @@ fn streaming_time_counts_for_no_other_hold() {
 fn stall_ends_with_its_run() {
     let (mut view, stall) = (streaming_job(), StreamState::Stalled("no byte".into()));
     streams(&mut view, START_MS, stall.clone());
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     step(&mut view, START_MS, Transition::Ended { node: NodeId(0), outcome });
     assert_eq!(view.notices.hold_cause(NodeId(0)), None);
     streams(&mut view, START_MS, stall);

@@ -25,6 +25,7 @@ fn created() -> JobDefinition {
 
 fn granted() -> GrantRecord {
     GrantRecord {
+        scopes: Default::default(),
         digest: "aa".into(),
         own_name: "clear-snapshots".into(),
         source: "/srv/clear.wasm".into(),
@@ -59,7 +60,7 @@ fn sample_journal() -> Vec<JournalEntry> {
         details: None,
     };
     let finished = |node, close| Record::Finished { action: action.clone(), node, close };
-    let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("exit", "exit status 1");
     let down = Some(NodeStatus::DOWN_NORMAL);
     let elsewhere = quorate_ring::Address([10, 9, 9, 9].into());
     let steps = [

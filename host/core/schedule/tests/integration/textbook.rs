@@ -317,7 +317,7 @@ fn one_transient_replica_of_three_leaves_one_full_one() {
 fn missing_failed_node_holds_its_neighbours() {
     let policy = Policy { max_failures: FailureBudget::Nodes(9), ..quorum() };
     let mut world = World::new(cluster("dc1 r1 1, dc1 r2 1, dc1 r3 1", "dc1=3"), policy);
-    let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
+    let outcome = Outcome::failed("exit", "exit status 1");
     world.set_behaviour(
         0,
         NodeBehaviour { outcome, up_after_ms: u64::MAX, ..NodeBehaviour::default() },

@@ -39,7 +39,7 @@ fn situation() -> (JobView, LiveStatus, Vec<String>) {
     let mut view = view(2);
     let node = NodeId;
     let done = |node| Transition::Ended { node, outcome: Outcome::Done("restarted".into()) };
-    let failed = Outcome::Failed { code: "stop".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("stop", "exit status 1");
     let status = Some(NodeStatus::DOWN_NORMAL);
     let keyspace = KeyspaceName::new("orders");
     let started = |node| Transition::Started { node, attempt: 1, generation: None };
@@ -229,7 +229,7 @@ fn lines_hide_probes_and_internal_codes() {
     assert_eq!(apply_record(&mut view, 1_000_000, record.clone()), None);
     let verbose = event_line(&view, &JournalEntry { at: 0, record }, 1).unwrap();
     assert_eq!(verbose, "00:00:00Z 10.0.0.0 `nodetool info` ended with exit status 1");
-    let outcome = Outcome::Failed { code: "exit".into(), message: "stop: exit status 3".into() };
+    let outcome = Outcome::failed("exit", "stop: exit status 3");
     let line = apply_step(&mut view, 1_000_600, Transition::Ended { node, outcome }).unwrap();
     assert!(line.ends_with(" failed after 0.6s: stop: exit status 3"), "{line}");
 }

@@ -1,9 +1,9 @@
 //! The advice that a job prints at its end.
 
 use quorate_fixtures::{ClusterFixture, created_record, view_of};
-use quorate_journal::{JobView, JournalEntry, Record};
+use quorate_journal::{JobView, JournalEntry, Record, Remedy, ResultNote};
 use quorate_ring::NodeId;
-use quorate_schedule::{JobEnd, Outcome, Policy, Transition};
+use quorate_schedule::{FailureAdvice, JobEnd, Outcome, Policy, Transition};
 use quorate_views::{end_line, end_paragraph, event_line, job_report};
 
 const NODE: NodeId = NodeId(0);
@@ -12,11 +12,14 @@ fn entry(step: Transition) -> JournalEntry {
     JournalEntry { at: 1_000, record: Record::Step(step) }
 }
 
-/// Returns a job whose first node has failed, with two nodes not begun.
 fn failed_with(code: &str, message: &str) -> JobView {
+    ended_with(Outcome::failed(code, message))
+}
+
+/// Returns a job whose first node has this outcome, with two nodes not begun.
+fn ended_with(outcome: Outcome) -> JobView {
     let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop_keyspace().topology();
     let mut view = view_of(created_record(topology, Policy::default()), 0);
-    let outcome = Outcome::Failed { code: code.into(), message: message.into() };
     for step in [
         Transition::Started { node: NODE, attempt: 1, generation: None },
         Transition::Ended { node: NODE, outcome },
@@ -84,4 +87,30 @@ fn first_passed_health_check_is_logged_only_if_verbose() {
     let healthy = entry(Transition::Healthy { node: NODE });
     assert_eq!(event_line(&view, &healthy, 0), None);
     assert!(event_line(&view, &healthy, 1).unwrap().ends_with("health checks pass"));
+}
+
+#[test]
+fn declared_remedy_wins_over_code_and_words() {
+    for (remedy, expected) in [
+        (Remedy::Retry, "; to retry the failed nodes"),
+        (Remedy::NewJob, "; a retry cannot help"),
+        (Remedy::CorrectArgument, "; an argument is wrong"),
+        (Remedy::CorrectChange, "; rolled back and healthy"),
+        (Remedy::Manual, "; call us"),
+    ] {
+        let advice = FailureAdvice { remedy: Some(remedy), argument: None };
+        let message = "call us: start a new job".into();
+        let view = ended_with(Outcome::Failed { code: "service".into(), message, advice });
+        let line = end_line(&view, view.job.end());
+        assert!(line.contains(expected), "{line}");
+    }
+}
+
+#[test]
+fn last_line_names_the_declared_product() {
+    let mut view = ended_with(Outcome::Done("done".into()));
+    let record = Record::Noted { node: NODE, notes: vec![ResultNote::product("saved as a7")] };
+    view.apply(&JournalEntry { at: 1_000, record }).unwrap();
+    assert!(end_line(&view, Some(&JobEnd::Completed)).ends_with("; saved as a7"));
+    assert!(!end_line(&view, view.job.end()).contains("a7"));
 }

@@ -13,7 +13,7 @@ use quorate_schedule::{
 use quorate_views::{
     ErrorView, OutputLine, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     event_line, job_json, jobs_json, journal_status_json, not_started_json, output_json,
-    queued_json, stop_requested_json, waiting_json,
+    queued_json, report_json, stop_requested_json, waiting_json,
 };
 use serde_json::Value;
 use std::{
@@ -196,6 +196,7 @@ fn other_records() -> Vec<Record> {
             | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Noted { .. }
+            | Record::Returned { .. }
             | Record::Streams { .. }
             | Record::Log { .. }
             | Record::NodeLocated { .. }
@@ -245,6 +246,7 @@ fn examples() -> BTreeMap<String, Value> {
         text: "10.0.0.1: Connection refused",
         at: "",
         hint: "is an SSH server running there?",
+        argument: None,
         exit_code: 3,
         nothing_touched: true,
     };
@@ -255,6 +257,11 @@ fn examples() -> BTreeMap<String, Value> {
         serde_json::json!({"kind": "behind", "text": text, "task": "2rwq61aa", "until": null});
     events.push(queued_json(at, "2rwq63lq", "prod", &reason));
     events.push(dropped_lines_json(at, 1200));
+    let table = serde_json::json!({"columns": ["NODE", "VALUE"], "rows": [["10.0.0.1", "64"]]});
+    let result =
+        serde_json::json!({"report": [{"table": table}, {"finding": "the values differ"}]});
+    view.results.set(NODE, serde_json::from_value(result).unwrap());
+    events.extend(report_json(&view, at));
     events.extend(stage_events());
     let mut examples = BTreeMap::new();
     for event in events {
@@ -269,7 +276,7 @@ fn stage_events() -> Vec<Value> {
     let stages = serde_json::json!([{"name": "check", "impact": "none"}, {"name": "roll", "soak-ms": 60_000}]);
     created.policy = quorate_fixtures::with_stages(Policy::default(), stages);
     let mut view = quorate_fixtures::view_of(*created, START);
-    let outcome = Outcome::Failed { code: "exit".into(), message: String::new() };
+    let outcome = Outcome::failed("exit", "");
     let found =
         serde_json::json!({"found": {"name": "shop-1", "id": "i-0a1", "address": "10.0.0.0"}});
     let steps = [

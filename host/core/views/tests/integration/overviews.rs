@@ -44,7 +44,7 @@ fn arcs_agree_with_the_shares_of_the_ring() {
 fn periods_cover_every_attempt_and_other_outages() {
     let mut view = view_of(created_record(cluster().topology(), Policy::default()), 0);
     let (node, other, mut periods) = (NodeId(0), NodeId(5), NodePeriods::default());
-    let failed = Outcome::Failed { code: "stop".into(), message: String::new() };
+    let failed = Outcome::failed("stop", "");
     let observed = |nodes: &[NodeId]| Transition::RoundObserved {
         not_up: nodes.iter().map(|node| (*node, Some(NodeStatus::DOWN_NORMAL))).collect(),
         down: nodes.iter().copied().collect(),

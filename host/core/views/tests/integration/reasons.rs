@@ -62,7 +62,7 @@ fn situations() -> Vec<Situation> {
         ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1, dc2 r1 1, dc2 r2 1, dc2 r3 1")
             .keyspace("shop", "dc1=3 dc2=3")
     };
-    let failed = Outcome::Failed { code: "stop".into(), message: "exit status 1".into() };
+    let failed = Outcome::failed("stop", "exit status 1");
     let failed = Transition::Ended { node: NodeId(0), outcome: failed };
     let mut over_all = quorum();
     over_all.guarantee.level = Consistency::Quorum;
@@ -296,7 +296,7 @@ fn plans_show_guarantee_and_limit() {
 }
 
 #[test]
-fn plan_names_strategy_component() {
+fn plan_names_strategy_component_and_its_pauses() {
     let cluster = ClusterFixture::new("dc1 r1 2, dc1 r2 2");
     let policy = policy(Strategy::Component);
     let mut created = quorate_fixtures::created_record(cluster.topology(), policy.clone());
@@ -305,10 +305,15 @@ fn plan_names_strategy_component() {
         version: "1".into(),
         digest: "00".into(),
         arguments: BTreeMap::new(),
+        seeds: None,
+        loads: Default::default(),
     });
     let guard = Guard::new(&created.topology, &policy);
-    let nodes =
-        |ids: [u32; 2]| NodeGroup { nodes: ids.map(NodeId).to_vec(), ..NodeGroup::default() };
+    let nodes = |ids: [u32; 2]| NodeGroup {
+        nodes: ids.map(NodeId).to_vec(),
+        max_out: None,
+        pause_after: true,
+    };
     let groups = vec![nodes([0, 1]), nodes([2, 3])];
     let (waves, _) =
         WavePlan::for_groups(&created.topology, &guard, &policy, &created.targets, groups);
@@ -321,6 +326,10 @@ fn plan_names_strategy_component() {
     };
     assert!(view.text().contains("strategy rack"), "{}", view.text());
     assert_eq!(waves.waves.len(), 2);
+    let text = view.text();
+    assert!(text.contains("pauses   the strategy stops the job after 2 nodes\n"), "{text}");
+    assert!(text.contains("until you continue it\n\nwave 2"), "{text}");
+    assert_eq!(view.json()["pauses"]["after_nodes"].to_string(), "[2]", "none after the last");
 }
 
 #[test]

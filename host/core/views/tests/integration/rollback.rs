@@ -11,7 +11,7 @@ const NODE: NodeId = NodeId(0);
 fn ended_with(message: &str) -> JobView {
     let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop_keyspace().topology();
     let mut view = view_of(created_record(topology, Policy::default()), 0);
-    let outcome = Outcome::Failed { code: "rolled-back".into(), message: message.into() };
+    let outcome = Outcome::failed("rolled-back", message);
     for step in [
         Transition::Started { node: NODE, attempt: 1, generation: None },
         Transition::Ended { node: NODE, outcome },

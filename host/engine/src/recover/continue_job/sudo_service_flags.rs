@@ -1,7 +1,7 @@
 //! `continue --sudo` and `continue --service`.
 use super::ContinueRequest;
 use crate::{EngineError, Session, access::stored_spec::stored_spec, prepare::command_arguments};
-use quorate_contract::PlanContext;
+use quorate_contract::{Argument, ArgumentRole, PlanContext};
 use quorate_journal::{Correction, ExecutionSite, JobView, Record};
 use quorate_runner::RecoveryPlan;
 use quorate_spec::ArgumentValue;
@@ -21,7 +21,7 @@ pub(super) async fn correction_records(
     // Values that the job has already are no correction, so the same line can be typed again.
     let sudo = (request.sudo.clone())
         .filter(|sudo| spec.is_none_or(|spec| spec.login.sudo.as_ref() != Some(sudo)));
-    let before = created.command.arguments.get("service").and_then(|value| value.as_str());
+    let before = created.service();
     let service = request.service.clone().filter(|service| before != Some(service));
     if sudo.is_none() && service.is_none() {
         return Ok(Vec::new());
@@ -52,15 +52,19 @@ pub(super) async fn correction_records(
     if let Some(service) = &service {
         let command = session.components.load_job_command(created).await?;
         let manifest = command.manifest();
-        let Some(argument) = manifest.arguments.iter().find(|it| it.name == "service") else {
+        let roles = created.command.roles();
+        let is_service =
+            |argument: &&Argument| roles.argument_has(&argument.name, ArgumentRole::Service);
+        let Some(argument) = manifest.arguments.iter().find(is_service) else {
             return Err(EngineError::usage(format!("`{}` takes no --service", manifest.name)));
         };
         let mut values = created.command.arguments.clone();
-        values.insert("service".into(), command_arguments::parse_value(argument, service)?);
+        values.insert(argument.name.clone(), command_arguments::parse_value(argument, service)?);
         let context = PlanContext { arguments: values, ..PlanContext::default() };
-        command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
+        command.plan(context).await.map_err(EngineError::plan_refused)?;
         if let Some(mut spec) = spec.cloned() {
-            spec.arguments.insert("service".into(), ArgumentValue::Texts(vec![service.clone()]));
+            spec.arguments
+                .insert(argument.name.clone(), ArgumentValue::Texts(vec![service.clone()]));
             summary = command_arguments::command_summary(manifest, &spec);
         }
     }

@@ -124,7 +124,7 @@ pub fn command(program: TestProgram) -> Arc<dyn CommandHost> {
         Box::pin(async move {
             match run(program, input, calls).await {
                 Ok(()) => Outcome::Done(String::new()),
-                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+                Err(error) => Outcome::failed("act", error.to_string()),
             }
         })
     })

@@ -99,7 +99,7 @@ pub fn command(kind: Kind, polls_health: bool) -> Arc<dyn CommandHost> {
             let code = if risks_data { STAYS_OUT } else { "exit" };
             match result {
                 Ok(_) => Outcome::Done(String::new()),
-                Err(message) => Outcome::Failed { code: code.into(), message },
+                Err(message) => Outcome::failed(code, message),
             }
         })
     })
