@@ -1,6 +1,6 @@
 //! A plugin's CQL statements and secret arguments, from its flags to the nodes' ports.
 #[path = "../../host/adapters/wasm/tests/support/guests.rs"]
-mod guests;
+pub(crate) mod guests;
 
 use crate::{
     cql_logins::{PASSWORD, authority, with_login, with_tls, write_private_file},
@@ -67,7 +67,9 @@ async fn secret_reaches_only_cassandra() {
     let output = assert_calls(&env, &flags, &calls).await;
     assert!(env.sim.can_log_in("bob", SECRET));
     let why = env.run_cli(&["plugin", "why", &output.job_id()]).await.code(0);
-    why.assert_stdout("PASSWORD = {quorate:secret:secret}");
+    why.assert_stdout("PASSWORD = {quorate:secret:secret}")
+        .assert_stdout("as bob")
+        .assert_stdout("quorate refused 3 calls");
     let literal = env.run_job("statements", &["--secret", SECRET]).await.code(2);
     let literal = literal.assert_stderr("not the password itself");
     for password in ["zäh", "hunter2"] {

@@ -4,6 +4,7 @@
 
 mod board;
 mod board_symbols;
+mod call_report;
 mod cluster_warnings;
 mod colour;
 mod column_layout;
@@ -23,12 +24,16 @@ mod job_progress;
 mod job_result;
 mod job_summary;
 mod json_events;
+mod json_time;
 mod node_periods;
 mod notice_message;
 mod output_line_splitter;
 mod plan;
 mod plan_settings;
+mod plugin_list;
+mod plugin_report;
 mod plural;
+mod repair_report;
 mod repair_status;
 mod ring_change_text;
 mod ring_overview;
@@ -45,6 +50,7 @@ mod wait_explanations;
 pub use board::{Board, LiveStatus, board_summary};
 pub use board_symbols::{NodeCell, node_cell};
 
+pub use call_report::{CallReport, ReportedCall, ReportedCommand, ReportedGrant};
 pub use cluster_warnings::{findings, transient_findings};
 pub use colour::Palette;
 pub use column_layout::table;
@@ -64,14 +70,18 @@ pub use job_result::{DONE_PARTIALLY, JobResult, has_partial_result, listed_state
 pub use job_summary::JobSummary;
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
-    journal_status_json, not_started_json, output_json, queued_json, request_event_json,
-    stop_requested_json, waiting_json,
+    journal_status_json, not_started_json, output_json, queued_json, report_json,
+    request_event_json, stop_requested_json, waiting_json,
 };
+pub use json_time::Timestamp;
 pub use node_periods::{NodePeriods, Period, PeriodKind};
 pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
+pub use plugin_list::{PluginList, PluginSummary};
+pub use plugin_report::{PluginReport, quoted_findings};
 pub use plural::counted;
+pub use repair_report::{LastBackup, RepairReport, TableRepairs};
 pub use repair_status::{RepairStatus, gc_grace_text, repair_remarks};
 pub use ring_change_text::if_stopped_line;
 pub use ring_overview::{

@@ -1,115 +1,149 @@
-//! `plugin why`: lists a job's actions, the capability of each, and who granted it.
+//! `plugin why`: lists a job's calls with their results, and who allowed them.
 use super::describe;
 use crate::{
     args::{DisplayArgs, OutputFormat},
-    terminal_client::{Passwords, open_components, open_session},
+    terminal_client::{Passwords, open_session},
     ui::stdout_stderr::print_line,
 };
-use quorate_engine::EngineError;
-use quorate_journal::{ActionUsage, GrantRecord, JobCommand, JobView, action_usage};
-use quorate_ports::ComponentKind;
+use quorate_engine::{Capability, EngineError};
+use quorate_journal::{CallResult, CallStatus};
 use quorate_spec::shell_quote;
-use quorate_views::{counted, timestamp};
-use serde_json::{Value, json};
+use quorate_views::{CallReport, ReportedCall, ReportedCommand, counted};
+use serde_json::json;
 
 /// The maximum number of nodes that are named. More are only counted.
 const MAX_NAMED_NODES: usize = 3;
 
-/// Prints the capabilities that a job used. Returns the exit code.
+/// Prints the calls of a job on this machine. Returns the exit code.
 pub(crate) async fn why(job: &str, output: OutputFormat) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(job).await?;
     let view = session.view(&job).await?;
-    let records = session.store.read(&job).await?;
-    let all = action_usage(&records).map_err(|error| EngineError::unreadable(error).at(&job))?;
-    let JobCommand { name, version, digest, .. } = &view.definition.command;
-    let granted = view.grants.iter().find(|granted| granted.digest == *digest);
-    if output == OutputFormat::Json {
-        let actions: Vec<Value> = all.iter().map(|used| usage_json(&view, used)).collect();
-        print_line(
-            &json!({
-                "format": 1,
-                "job": job.0,
-                "command": { "name": name, "version": version, "sha256": digest },
-                "plugin": granted.map(|granted| granted_json(&view.definition.command, granted)),
-                "actions": actions,
-            })
-            .to_string(),
-        );
-        return Ok(0);
-    }
-    print_line(&format!("job {job}: {name} {version}, SHA-256 {digest}"));
-    print_line(&match granted {
-        Some(GrantRecord { capabilities, installed_by, installed_at, .. }) => {
-            format!(
-                "plugin {name}, {}",
-                describe::grant_text(installed_by, capabilities, *installed_at)
-            )
-        }
-        None if open_components()?.is_bundled(name, ComponentKind::Command, digest) => {
-            "built-in command: needs no grant".into()
-        }
-        None => "script: needs no grant".into(),
-    });
-    if all.is_empty() {
-        print_line("nothing ran on any node");
-    }
-    all.iter().for_each(|used| print_line(&usage_line(&view, used)));
+    print_call_report(&session.call_report(&view).await?, output);
     Ok(0)
 }
 
-/// Renders the job's plugin, as it was when the job started, as JSON.
-fn granted_json(command: &JobCommand, granted: &GrantRecord) -> Value {
-    json!({
-        "name": command.name,
-        "own_name": granted.own_name,
-        "kind": ComponentKind::Command.to_string(),
-        "version": command.version,
-        "source": granted.source,
-        "sha256": granted.digest,
-        "capabilities": granted.capabilities,
-        "programs": granted.programs,
-        "variables": granted.variables,
-        "program_arguments": granted.program_arguments,
-        "signer": granted.signer,
-        "by": granted.installed_by,
-        "at": timestamp(granted.installed_at),
-    })
+/// Prints a report as text or as JSON.
+pub(crate) fn print_call_report(report: &CallReport, output: OutputFormat) {
+    match output {
+        OutputFormat::Json => print_line(&json!(report).to_string()),
+        OutputFormat::Text => {
+            // A plugin's text must not pass for a line of its own.
+            for line in report_lines(report) {
+                print_line(&line.replace(char::is_control, " "));
+            }
+        }
+    }
 }
 
-fn usage_line(view: &JobView, used: &ActionUsage) -> String {
-    let words: Vec<String> = used.argv.iter().map(|word| shell_quote(word)).collect();
-    let script = used.script.as_ref().map(|text| {
-        let first = text.lines().find(|line| !line.trim().is_empty() && !line.starts_with("#!"));
-        format!(
-            "{} ({})",
-            shell_quote(first.unwrap_or_default()),
-            counted(text.lines().count(), "line")
-        )
-    });
-    let what: Vec<String> = script.into_iter().chain(words).collect();
-    let nodes = match used.nodes.len() {
-        0..=MAX_NAMED_NODES => {
-            let names: Vec<String> =
-                used.nodes.iter().map(|node| view.key(*node).to_string()).collect();
-            names.join(", ")
+fn report_lines(report: &CallReport) -> Vec<String> {
+    let ReportedCommand { name, version, sha256, bundled } = &report.command;
+    let mut lines = vec![format!("job {}: {name} {version}, SHA-256 {sha256}", report.job)];
+    lines.push(match &report.plugin {
+        Some(grant) => {
+            let granted = describe::grant_text(&grant.by, &grant.capabilities, grant.at_ms);
+            format!("plugin {name}, {granted}")
         }
+        None if *bundled => "built-in command: needs no grant".into(),
+        None => "script: needs no grant".into(),
+    });
+    for (scope, list) in report.plugin.iter().flat_map(|grant| grant.scopes.lists()) {
+        let entries = if list.is_empty() { "none" } else { &describe::join_names(list) };
+        lines.push(format!("  {scope}: {entries}"));
+    }
+    if report.actions.is_empty() {
+        lines.push("nothing ran on any node".into());
+    }
+    for call in &report.actions {
+        lines.extend(call_lines(
+            call.capability.as_deref().unwrap_or("?"),
+            &action_text(call),
+            call,
+        ));
+    }
+    for (label, calls) in [("reported", &report.reports), ("refused", &report.refusals)] {
+        lines.extend(calls.iter().flat_map(|call| call_lines(label, &call.argv.join(" "), call)));
+    }
+    if report.refused > 0 {
+        lines.push(format!("quorate refused {}", counted(report.refused, "call")));
+    }
+    lines
+}
+
+fn action_text(call: &ReportedCall) -> String {
+    let script = call.script.as_ref().map(|text| {
+        let first = text.lines().find(|line| !line.trim().is_empty() && !line.starts_with("#!"));
+        let length = counted(text.lines().count(), "line");
+        format!("{} ({length})", shell_quote(first.unwrap_or_default()))
+    });
+    let words = call.argv.iter().map(|word| shell_quote(word));
+    let mut text = Vec::from_iter(script.into_iter().chain(words)).join(" ");
+    let is_used = |capability: &Capability| call.capability.as_deref() == Some(capability.name());
+    if [Capability::Cql, Capability::CqlChange].iter().any(is_used) {
+        let login = call.login.as_deref().map_or_else(|| "the job's login".into(), shell_quote);
+        text += &format!("  as {login}");
+    }
+    text.extend(call.block.iter().map(|block| format!("  for {block}")));
+    if !call.secrets.is_empty() {
+        text += &format!("  with {}", call.secrets.join(", "));
+    }
+    text
+}
+
+/// Returns one line for a call that always succeeded, and otherwise one more for each result.
+fn call_lines(label: &str, text: &str, call: &ReportedCall) -> Vec<String> {
+    let nodes = match call.nodes.len() {
+        0..=MAX_NAMED_NODES => call.nodes.join(", "),
         many => counted(many, "node"),
     };
-    let times = match used.times == used.nodes.len() {
-        true => String::new(),
-        false => format!(", {} times", used.times),
-    };
-    format!("{:<9} {}  on {nodes}{times}", used.capability.unwrap_or("?"), what.join(" "))
+    let mut line = format!("{label:<9} {text}  on {nodes}");
+    if call.times != call.nodes.len() {
+        line += &format!(", {} times", call.times);
+    }
+    if call.results.iter().all(|result| result.status == CallStatus::Ok) {
+        return vec![line + ": ok"];
+    }
+    [line].into_iter().chain(call.results.iter().map(result_line)).collect()
 }
 
-fn usage_json(view: &JobView, used: &ActionUsage) -> Value {
-    let nodes: Vec<String> = used.nodes.iter().map(|node| view.key(*node).to_string()).collect();
-    json!({
-        "capability": used.capability,
-        "argv": used.argv,
-        "script": used.script,
-        "nodes": nodes,
-        "times": used.times,
-    })
+fn result_line(CallResult { status, message, times }: &CallResult) -> String {
+    let status = match status {
+        CallStatus::Ok => "ok",
+        CallStatus::Failed => "failed",
+        CallStatus::Refused => "refused",
+        CallStatus::Unknown => "unknown",
+    };
+    let separator = if message.is_empty() { "" } else { ": " };
+    format!("{:<9} {times} {status}{separator}{message}", "")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_journal::{JobView, decode};
+
+    #[test]
+    fn report_has_results_logins_reports_and_refusals() {
+        let journal =
+            include_str!("../../../../../tests/golden/unreleased/journals/narrow-grants.jsonl");
+        let records = Vec::from_iter(journal.lines().map(|line| decode(line).unwrap()));
+        let report = CallReport::new(&JobView::fold(&records).unwrap(), &records, false).unwrap();
+        let lines = report_lines(&serde_json::from_value(json!(report)).unwrap());
+        let text = Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace())).join(" ");
+        for expected in [
+            "tables: k writable-tables: none",
+            "shell keytool with KEY={quorate:secret:key}, {quorate:secret:key} as input on",
+            "service drain for service.stop on 192.0.2.1 1 failed: not found",
+            "peer-files read /srv/a on 192.0.2.2 1 refused: leads out",
+            "'DROP ROLE a' as the job's login on 192.0.2.1 1 failed: unauthorized",
+            "'DROP ROLE a' as cassandra with {quorate:default-password} on 192.0.2.1: ok",
+            "machines stop 192.0.2.2 on 192.0.2.1 1 refused: it is up",
+            "reported full repair of ranges of k, tables t on 192.0.2.1, 2 times: ok",
+            "reported complete backup on",
+            "refused cql.query on 192.0.2.1, 2 times 2 refused: not listed",
+            "quorate refused 5 calls",
+        ] {
+            assert!(text.contains(expected), "{expected}: {lines:#?}");
+        }
+    }
 }

@@ -80,8 +80,8 @@ fn action_usage_groups_equal_actions_across_nodes() {
     let usage_lines = |records: &[JournalEntry]| -> Vec<String> {
         let line = |used: &ActionUsage| {
             assert_eq!(used.nodes, nodes());
-            let capability = used.capability.unwrap_or("?");
-            format!("{}x {capability} {}", used.times, used.argv.join(" "))
+            let capability = used.call.capability.unwrap_or("?");
+            format!("{}x {capability} {}", used.times, used.call.argv.join(" "))
         };
         action_usage(records).unwrap().iter().map(line).collect()
     };
