@@ -36,6 +36,11 @@ use std::time::Duration;
 /// `#[argument(program)]` is a command line, whose first word `shell` may run.
 /// `#[argument(new_hosts)]` lists hosts that are to join the cluster; they become targets.
 /// `#[argument(secret)]` is a password, of which the command gets only a handle for CQL calls.
+///
+/// `#[argument(role = Identifier)]` adds an [`ArgumentRole`](crate::ArgumentRole), and
+/// `#[argument(choice = "a", choice = "b")]` lists the only values. `scheduled_default = "…"` is
+/// the default in a server's schedules, and `needs_approval` asks for a second operator there.
+/// `#[argument(heading = "Tuning", value_name = "DIR")]` lay the flag out in `--help`.
 pub trait Arguments: Sized {
     /// For the manifest.
     fn describe() -> Vec<Argument>;
@@ -127,7 +132,8 @@ macro_rules! single {
 
             fn read(args: &Args, name: &str) -> Result<Self, Failure> {
                 let value = <Option<$type> as ArgumentValue>::read(args, name)?;
-                value.ok_or_else(|| Failure::usage(format!("--{name} is missing")))
+                let missing = || Failure::usage(format!("--{name} is missing")).for_argument(name);
+                value.ok_or_else(missing)
             }
         }
     )*};
@@ -143,7 +149,7 @@ single! {
 }
 
 fn whole<T: TryFrom<i64>>(number: i64, name: &str) -> Result<T, Failure> {
-    let wrong = |_| Failure::usage(format!("--{name} {number} is out of range"));
+    let wrong = |_| Failure::usage(format!("--{name} {number} is out of range")).for_argument(name);
     number.try_into().map_err(wrong)
 }
 
@@ -210,6 +216,31 @@ mod tests {
     }
 
     #[test]
+    fn attributes_declare_roles_and_choices() {
+        #[derive(quorate_sdk_derive::Arguments)]
+        struct Declared {
+            /// A mode.
+            #[argument(choice = "fast", choice = "full", scheduled_default = "fast")]
+            mode: String,
+            /// A keyspace.
+            #[argument(role = Identifier, role = Keyspaces, needs_approval)]
+            only: Option<String>,
+            /// A service.
+            unit: crate::ServiceCommand,
+        }
+        use crate::ArgumentRole::{Identifier, Keyspaces, Service};
+        let [mode, only, unit] = &Declared::describe()[..] else { panic!("three arguments") };
+        assert_eq!(mode.choices, ["fast", "full"]);
+        assert_eq!(mode.scheduled_default.as_deref(), Some("fast"));
+        assert!(only.roles == [Identifier, Keyspaces] && only.needs_approval);
+        assert_eq!(unit.roles, [Service]);
+        let read =
+            Declared::read(&args([("mode", json!("full")), ("unit", json!("sv {verb}"))])).unwrap();
+        assert_eq!((read.mode.as_str(), read.only), ("full", None));
+        assert_eq!(read.unit.argv("stop"), ["sv", "stop"]);
+    }
+
+    #[test]
     fn values_are_read_into_fields() {
         let given = args([
             ("text", json!("x")),
@@ -226,7 +257,7 @@ mod tests {
         assert_eq!(all.limit, Some(Duration::from_millis(1500)));
         assert!(all.list.is_none() && all.words.is_empty());
         let missing = All::read(&args([("at-most", json!(2))])).unwrap_err();
-        assert_eq!(missing, Failure::usage("--text is missing"));
+        assert_eq!(missing, Failure::usage("--text is missing").for_argument("text"));
         let wrong = All::read(&args([("text", json!("x")), ("at-most", json!(-1))])).unwrap_err();
         assert_eq!(wrong.message, "--at-most -1 is out of range");
     }

@@ -1,6 +1,6 @@
 //! How a run fails.
 use core::fmt;
-use quorate_contract::ErrorExtra;
+use quorate_contract::{ErrorExtra, Remedy};
 
 /// A run that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -9,8 +9,7 @@ pub struct Failure {
     pub code: String,
     /// For people.
     pub message: String,
-    /// What belongs to one that the host tells: the end of what an action had printed, and after
-    /// how long the host gave up.
+    /// The remedy and the argument at fault, or the details of a failed call to the host.
     pub extra: Box<ErrorExtra>,
 }
 
@@ -23,6 +22,33 @@ impl Failure {
     /// The arguments make no sense: code `usage`.
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new("usage", message)
+    }
+
+    /// Creates the failure for a stage that the command cannot run: code `unknown-stage`.
+    pub fn unknown_stage(name: &str) -> Self {
+        Self::new("unknown-stage", format!("the command has no code for the stage '{name}'"))
+            .with_remedy(Remedy::NewJob)
+    }
+
+    /// Sets the step that the host advises at the end of the job.
+    #[must_use]
+    pub fn with_remedy(mut self, remedy: Remedy) -> Self {
+        self.extra.remedy = Some(remedy);
+        self
+    }
+
+    /// Names the argument at fault, so that the host can show where its value came from.
+    #[must_use]
+    pub fn for_argument(mut self, name: &str) -> Self {
+        self.extra.argument = Some(name.into());
+        self
+    }
+
+    /// Names the value of a repeated argument that is at fault. Of `KEY=VALUE`, the key is enough.
+    #[must_use]
+    pub fn for_value(mut self, name: &str, value: &str) -> Self {
+        self.extra.value = Some(value.into());
+        self.for_argument(name)
     }
 
     /// The same failure with words in front of its message.

@@ -7,8 +7,9 @@ use quorate_membership::{
     MembershipHost, cleanup, dead::check_also_dead, endpoint::Endpoint, flags, nodes, start_block,
 };
 use quorate_sdk::{
-    Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts, NodeFactsExt, Outcome,
-    Permission, PlanContext, PlanDocument, ResultNote, RingChange, Select, Stage,
+    Args, Arguments, ChangeKind, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node,
+    NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, ResultNote,
+    RingChange, Select, Stage, Stages,
 };
 
 /// The most nodes from which a ghost is assassinated again.
@@ -17,8 +18,10 @@ const MAX_RETRIES: u32 = 5;
 #[derive(Arguments)]
 struct AssassinateOptions {
     /// Address of the endpoint.
+    #[argument(role = Identifier)]
     node: String,
     /// For a node that still owns data: its host id, as confirmation.
+    #[argument(role = Identifier, role = AcceptDataLoss)]
     accept_data_loss: Option<String>,
 }
 
@@ -37,8 +40,15 @@ pub fn manifest() -> Manifest {
             .map(Into::into)
             .into(),
         permissions: vec![Permission::ChangeRing],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("assassinate", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod --node 10.0.0.9", "-c prod --node 10.0.0.9 --yes-through assassinate"];
+    CommandHelp::new(HelpGroup::Clusters, 60, &examples)
 }
 
 /// Plans the stages `check`, `assassinate` and `verify`. A member also has `cleanup` and
@@ -128,7 +138,9 @@ fn dead_member<'a>(
             (Some(_), Some(_)) => "check the address, or leave out --accept-data-loss",
             (None, _) => "give the IP address that `nodetool gossipinfo` shows",
         };
-        return Err(Failure::usage(format!("--node {name} is not in the ring: {fix}")));
+        return Err(
+            Failure::usage(format!("--node {name} is not in the ring: {fix}")).for_argument("node")
+        );
     };
     let address = &member.address;
     let id = member.host_id.as_ref().unwrap_or(address);
@@ -143,6 +155,18 @@ fn dead_member<'a>(
         return Ok(Some(member));
     };
     Err(Failure::new("refused", message))
+}
+
+/// The stages that the plan can have.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum AssassinateStage {
+    Check,
+    Cleanup,
+    BlockOld,
+    Assassinate,
+    Survey,
+    Retry,
+    Verify,
 }
 
 /// Runs one node's part of a stage.
@@ -160,16 +184,18 @@ pub fn run<H: MembershipHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fa
     };
     let member = member.as_ref();
     let address = Endpoint::parse(member.map_or(&options.node, |it| &it.address)).to_string();
-    let stage = node.context().stage.as_str();
-    if stage == "assassinate" && !args.texts("also-dead")?.is_empty() {
+    let stage = node.stage::<AssassinateStage>()?;
+    if stage == AssassinateStage::Assassinate && !args.texts("also-dead")?.is_empty() {
         check_also_dead(node, args, &node.host().topology()?.nodes)?;
     }
     match stage {
-        "assassinate" | "retry" => steps::assassinate(node, args, &address, member),
-        start_block::STAGE => start_block::block_dead(node, args),
-        cleanup::STAGE => dead_cleanup::clean(node, args),
-        "survey" => steps::survey(node, &address),
-        "verify" => steps::verify(node, &address),
-        _ => check::run(node, args, &address, member),
+        AssassinateStage::Assassinate | AssassinateStage::Retry => {
+            steps::assassinate(node, args, &address, member)
+        }
+        AssassinateStage::BlockOld => start_block::block_dead(node, args),
+        AssassinateStage::Cleanup => dead_cleanup::clean(node, args),
+        AssassinateStage::Survey => steps::survey(node, &address),
+        AssassinateStage::Verify => steps::verify(node, &address),
+        AssassinateStage::Check => check::run(node, args, &address, member),
     }
 }

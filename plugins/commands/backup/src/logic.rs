@@ -11,8 +11,22 @@ use quorate_lifecycle::{DirectorySettings, Paths, check_tag};
 use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, BackupReport, Backups, Cql, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
-    Script, Shell,
+    ResultNote, Script, Shell, Stages,
 };
+
+/// The stages of a backup with Medusa.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum MedusaStage {
+    Snapshot,
+    Medusa,
+}
+
+/// The stages in which a node puts its part into a store.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum PartStage {
+    Snapshot,
+    Upload,
+}
 
 /// Runs one stage on one node.
 ///
@@ -39,8 +53,10 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backup
         node.host().report_backups(&BackupReport::Made { complete })?;
     }
     match method {
-        Method::Medusa if stage == "snapshot" => medusa::take_snapshot(node, &tag),
-        Method::Medusa => medusa::upload(node, &tag),
+        Method::Medusa => match node.stage()? {
+            MedusaStage::Snapshot => medusa::take_snapshot(node, &tag),
+            MedusaStage::Medusa => medusa::upload(node, &tag),
+        },
         Method::Command(command) => run_with_command(node, args, tag, command),
         Method::Store(store) => {
             run_with_store(&store.open(node, &node.context().cluster), args, tag)
@@ -89,7 +105,10 @@ fn run_with_command<H: Host + Nodetool + Replicas + Script + Files + Backups>(
         }),
         // Jobs that were planned before `upload` cleared the snapshot have this stage.
         "clear" => {
-            snapshot.clear().map(|()| Outcome::done(format!("backed up as {}", snapshot.tag)))
+            snapshot.clear()?;
+            let product = format!("backed up as {}", snapshot.tag);
+            node.note(ResultNote::product(&product));
+            Ok(Outcome::done(product))
         }
         other => Err(Failure::usage(format!("backup has no stage '{other}'"))),
     }
@@ -108,15 +127,17 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups
                 if stage == "upload" { differential::finish_node(store, &tag, None)? } else { "" };
             Ok(Outcome::done(format!("the node is joining, and has no part in {tag}{end}")))
         }
-        stage => {
+        _ => {
             let (snapshot, settings) = find_snapshot(node, args, tag)?;
             let (part, is_full) = (NodeUpload { store, snapshot }, args.flag("full")?);
-            match stage {
-                "snapshot" => {
+            match node.stage()? {
+                PartStage::Snapshot => {
                     clear_old_snapshots(&part.snapshot, Some(store));
                     part.take_snapshot(&scope, &settings)
                 }
-                _ => part.snapshot.upload_and_clear(NodeSnapshot::remove, || part.upload(is_full)),
+                PartStage::Upload => {
+                    part.snapshot.upload_and_clear(NodeSnapshot::remove, || part.upload(is_full))
+                }
             }
         }
     }

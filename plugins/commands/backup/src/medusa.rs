@@ -3,7 +3,8 @@ use quorate_backup_store::job_of_tag;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::answer;
 use quorate_sdk::{
-    Backups, Failure, Host, JobState, NODETOOL_CALL, Node, Nodetool, Outcome, Script, Shell,
+    Backups, Failure, Host, JobState, NODETOOL_CALL, Node, Nodetool, Outcome, ResultNote, Script,
+    Shell,
 };
 
 const USE_SNAPSHOT: &str = "--use-existing-snapshot";
@@ -75,5 +76,7 @@ pub(crate) fn upload<H: Host + Nodetool + Shell>(
             node.warn(&format!("the snapshot medusa-{tag} may remain"));
         }
     })?;
-    Ok(Outcome::done(format!("backed up with medusa as {tag}")))
+    let product = format!("backed up with medusa as {tag}");
+    node.note(ResultNote::product(&product));
+    Ok(Outcome::done(product))
 }

@@ -1,7 +1,7 @@
 //! Takes and clears the snapshot of one node.
 use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
 use quorate_node_data::{BackupManifest, Origin, Transfer, answer, step};
-use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, Script};
+use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script};
 
 pub(crate) const SCRIPT: &str = include_str!("backup.sh");
 
@@ -81,7 +81,9 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
         clear(self).map_err(|failure| {
             failure.because(format!("{tag} was uploaded, but its snapshot was not cleared"))
         })?;
-        Ok(Outcome::done(format!("backed up as {tag}: {summary}")))
+        let product = format!("backed up as {tag}");
+        self.node.note(ResultNote::product(&product));
+        Ok(Outcome::done(format!("{product}: {summary}")))
     }
 
     pub(crate) fn clear(&self) -> Result<(), Failure> {

@@ -6,7 +6,8 @@ use quorate_node_data::Transfer;
 use quorate_sdk::{
     AfterFailure, Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, ResultNote, Stage, argument,
+    ArgumentRole, CommandHelp, CommandRole, Failure, HelpGroup, Impact, Manifest, Permission,
+    PlanContext, PlanDocument, ResultNote, Stage, UsageHint, argument,
 };
 use std::collections::BTreeSet;
 
@@ -36,10 +37,12 @@ pub fn manifest() -> Manifest {
         Argument {
             default: Some(DEFAULT_LABEL.into()),
             ..argument("label", Text, "Prefix of the backup's tag; the job id follows it")
+                .with_role(ArgumentRole::Identifier)
         },
         excluding(
             &["upload", "tool", "keyspace-name", "table"],
-            argument("list", Flag, "List the backups of --upload; for --store, see `backups`"),
+            argument("list", Flag, "List the backups of --upload; for --store, see `backups`")
+                .with_role(ArgumentRole::OnlyReads),
         ),
     ];
     Manifest {
@@ -48,12 +51,28 @@ pub fn manifest() -> Manifest {
         programs: vec!["medusa".into()],
         optional_cql: true,
         permissions: vec![Permission::ReportBackups],
+        help: help(),
+        no_canary: Some("a backup takes its snapshots on all nodes at once".into()),
+        roles: Some(vec![CommandRole::Backup]),
         ..quorate_sdk::manifest(
             "backup",
             env!("CARGO_PKG_VERSION"),
             "Take a snapshot of every node and upload it",
             Impact::Load,
         )
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --store s3://backups/cassandra --label nightly",
+        "-c prod --store file:///mnt/backups --keyspace-name shop --bandwidth off",
+    ];
+    let hint =
+        |word: &str| UsageHint::new(&[word], format!("did you mean `quorate backups {word}`?"));
+    CommandHelp {
+        hints: ["list", "show", "verify", "purge"].map(hint).into(),
+        ..CommandHelp::new(HelpGroup::Data, 30, &examples)
     }
 }
 
@@ -140,7 +159,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             vec![snapshot, bounded("upload", summary)]
         }
         Method::Store(_) if label(&args)?.len() > MAX_STORE_LABEL_BYTES => {
-            return Err(Failure::usage("--label can have at most 64 characters"));
+            return Err(
+                Failure::usage("--label can have at most 64 characters").for_argument("label")
+            );
         }
         Method::Store(_) => {
             let begin = Stage::at_once("begin", "Save the schema and the ring in the store");

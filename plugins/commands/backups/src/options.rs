@@ -5,16 +5,18 @@ use quorate_lifecycle::{Paths, check_tag};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Integer, Text},
-    Failure, argument,
+    ArgumentRole, Failure, argument,
 };
 
 const DAY_MS: u64 = 86_400_000;
 const DEFAULT_KEEP_INCOMPLETE_DAYS: u64 = 7;
 
 pub(crate) fn arguments() -> Vec<Argument> {
-    let action = argument("action", Text, "list, show, verify or purge");
+    let action =
+        argument("action", Text, "list, show, verify or purge").with_role(ArgumentRole::Identifier);
     let tag =
-        argument("tag", Text, "The backup to show or verify (default: the newest), or to purge");
+        argument("tag", Text, "The backup to show or verify (default: the newest), or to purge")
+            .with_role(ArgumentRole::Identifier);
     let keep =
         |name, help| Argument { conflicts: vec!["tag".into()], ..argument(name, Integer, help) };
     let on_host =
@@ -41,9 +43,11 @@ pub(crate) fn arguments() -> Vec<Argument> {
             "cluster-name",
             Text,
             "Cassandra's cluster_name in the store (default: the ring's)",
-        ),
+        )
+        .with_role(ArgumentRole::ClusterName),
         Argument { new_hosts: true, ..on_host },
-        argument("json", Flag, "Print JSON; the same as --output json"),
+        argument("json", Flag, "Print JSON; the same as --output json")
+            .with_role(ArgumentRole::JsonOutput),
     ]
 }
 
@@ -109,7 +113,8 @@ impl<'a> Options<'a> {
             ("allow-last", "purge"),
         ] {
             if args.flag(flag)? && args.text("action")? != Some(owner) {
-                return Err(Failure::usage(format!("--{flag} is only for `backups {owner}`")));
+                return Err(Failure::usage(format!("--{flag} is only for `backups {owner}`"))
+                    .for_argument(flag));
             }
         }
         if cluster_name == Some("") || cluster_name.is_none() && args.text("on-host")?.is_some() {
@@ -124,7 +129,7 @@ impl<'a> Options<'a> {
 fn read_retention(args: &Args) -> Result<PurgeTarget<'_>, Failure> {
     let number = |flag: &str, min: i64| match args.integer(flag)? {
         Some(value) if value < min => {
-            Err(Failure::usage(format!("--{flag} must be at least {min}")))
+            Err(Failure::usage(format!("--{flag} must be at least {min}")).for_argument(flag))
         }
         value => Ok(value.map(i64::unsigned_abs)),
     };

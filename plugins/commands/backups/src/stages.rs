@@ -4,8 +4,9 @@ use crate::{
     purge, report, verify,
 };
 use quorate_sdk::{
-    AfterFailure, Args, Backups, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt,
-    Nodetool, Outcome, Permission, PlanContext, PlanDocument, Script, Select, Stage,
+    AfterFailure, Args, Backups, CommandHelp, Failure, Files, HelpGroup, Host, Impact, Manifest,
+    Node, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Script, Select,
+    Stage,
 };
 use std::collections::BTreeSet;
 
@@ -21,8 +22,20 @@ pub fn manifest() -> Manifest {
         optional_ring: true,
         report: true,
         permissions: vec![Permission::ReportBackups],
+        help: help(),
+        no_canary: Some("it changes no node".into()),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("backups", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "list -c prod --store s3://backups/cassandra",
+        "verify -c prod --tag nightly-2rwq63lq",
+        "purge -c prod --keep-last 7 --keep-days 30",
+    ];
+    CommandHelp::new(HelpGroup::Data, 40, &examples)
 }
 
 /// Returns the keys of the nodes that divide the work, or `None` for all targets. Any node reaches

@@ -32,12 +32,14 @@ impl JmxSetter {
             let known = SETTERS.map(|row| row.0).join(", ");
             return Err(Failure::usage(format!(
                 "--apply jmx cannot set {key}; it supports {known}"
-            )));
+            ))
+            .for_argument("apply"));
         };
         // YAML would read 010 as 8.
         let is_decimal = |text: &&str| text.parse::<u32>().is_ok_and(|n| n.to_string() == *text);
         let number = value.strip_suffix(unit).filter(is_decimal).ok_or_else(|| {
             Failure::usage(format!("--apply jmx needs a whole number for {key}, like 64{unit}"))
+                .for_argument("apply")
         })?;
         let args = args.split(' ').chain([number]).map(Into::into).collect();
         Ok(Self { key, has_unit: !unit.is_empty(), args })

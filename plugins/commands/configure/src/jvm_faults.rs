@@ -5,7 +5,7 @@ use crate::{
 };
 use quorate_confedit::jvm;
 use quorate_lifecycle::Paths;
-use quorate_sdk::{Failure, Files};
+use quorate_sdk::{Failure, Files, Remedy};
 
 const UNLOCK_EXPERIMENTAL: &str = "-XX:+UnlockExperimentalVMOptions";
 const UNLOCK_DIAGNOSTIC: &str = "-XX:+UnlockDiagnosticVMOptions";
@@ -71,7 +71,7 @@ pub(crate) fn check(
         Some(text) => {
             let hint = "start a new job with the corrected options, or with";
             let why = format!("Cassandra would not start: {text} ({hint} --{SKIP_JVM_CHECK})");
-            Err(Failure::new("refused", why))
+            Err(Failure::new("refused", why).with_remedy(Remedy::CorrectArgument))
         }
         None => Ok(warnings),
     }

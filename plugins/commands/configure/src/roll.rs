@@ -1,7 +1,7 @@
 //! Applies a change to one node: writes, restarts, and rolls back if the node doesn't come up.
 use crate::{change::FileChangeSet, request::ConfigureRequest, uploads};
 use quorate_lifecycle::{Paths, Process, Started, try_start};
-use quorate_sdk::{Failure, Files, Host, Node, Nodetool, Outcome, Script, Shell};
+use quorate_sdk::{Failure, Files, Host, Node, Nodetool, Outcome, Remedy, Script, Shell};
 
 /// Gates whose failure is the node's fault even if it believes that it serves: its peers don't see
 /// it, clients don't reach it, or it started as another node.
@@ -83,7 +83,8 @@ impl<H: Host + Files + Nodetool + Script + Shell> NodeRollout<'_, H> {
         }
         self.request.service.halt(self.node).map_err(context)?;
         let Started::Not(again) = self.start().map_err(context)? else {
-            return Err(Failure::new("rolled-back", format!("rolled back, healthy: {cause}")));
+            return Err(Failure::new("rolled-back", format!("rolled back, healthy: {cause}"))
+                .with_remedy(Remedy::CorrectChange));
         };
         let (code, state) = match !is_node_fault(&again) && self.serves().map_err(context)? {
             true => ("rolled-back", "rolled back, serving but not healthy"),

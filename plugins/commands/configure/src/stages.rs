@@ -9,8 +9,8 @@ use crate::{
 };
 use quorate_lifecycle::{Paths, Release, settings, start_limit_ms};
 use quorate_sdk::{
-    Args, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost, Outcome,
-    PlanContext, PlanDocument, Script, Select, Shell, Stage,
+    Args, CommandHelp, Failure, Files, HelpGroup, Host, Impact, Manifest, Node, NodeFactsExt,
+    Nodetool, OnLost, Outcome, PlanContext, PlanDocument, Script, Select, Shell, Stage,
 };
 
 const CHECK: &str = "check";
@@ -22,6 +22,8 @@ pub fn manifest() -> Manifest {
         arguments: request::arguments(),
         lighter_stages: vec![CHECK.into()],
         programs: vec!["date".into(), "service".into()],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(
             "configure",
             env!("CARGO_PKG_VERSION"),
@@ -29,6 +31,15 @@ pub fn manifest() -> Manifest {
             Impact::Down,
         )
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --set concurrent_reads=64 --dry-run",
+        "-c prod --set concurrent_reads=64 --canary",
+        "-c prod --jvm -Xmx8G",
+    ];
+    CommandHelp::new(HelpGroup::Nodes, 30, &examples)
 }
 
 /// Plans to check every node, then change one node alone, then the rest. A dry run only checks.

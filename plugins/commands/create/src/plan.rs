@@ -6,8 +6,9 @@ use quorate_membership::{
     nodes::select,
 };
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts,
-    Permission, PlanContext, PlanDocument, RingChange, Stage, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, ChangeKind, ClusterChange, CommandHelp, Failure,
+    HelpGroup, Impact, Manifest, NodeFacts, Permission, PlanContext, PlanDocument, RingChange,
+    Stage, argument,
 };
 
 const WHILE_CLOSED: &str = "the nodes that run serve no client on the network. Do not open them by \
@@ -18,16 +19,23 @@ const WHILE_OPENING: &str =
 /// Returns the manifest of `create`.
 pub fn manifest() -> Manifest {
     use ArgumentKind::{Flag, Integer, Text};
-    let name = argument("name", Text, "Name under which the cluster is saved, for --cluster");
-    let admin = argument("admin", Text, "Name of the superuser role");
+    let name = argument("name", Text, "Name under which the cluster is saved, for --cluster")
+        .with_role(ArgumentRole::SavedName);
+    let admin =
+        argument("admin", Text, "Name of the superuser role").with_role(ArgumentRole::Admin);
     let password = "Its password: file:PATH, env:NAME or exec:COMMAND (default: a new file)";
-    let no_auth = argument("no-auth", Flag, "Let clients connect without a login");
+    let no_auth = argument("no-auth", Flag, "Let clients connect without a login")
+        .with_role(ArgumentRole::NoAuth);
     let mut arguments = vec![
         Argument { required: true, ..name },
-        argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)"),
+        argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
+            .with_role(ArgumentRole::ClusterName),
         argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4"),
         Argument { default: Some("admin".into()), ..admin },
-        Argument { secret: true, ..argument("admin-password-from", Text, password) },
+        Argument {
+            secret: true,
+            ..argument("admin-password-from", Text, password).with_role(ArgumentRole::AdminPassword)
+        },
         Argument { conflicts: vec!["admin-password-from".into()], ..no_auth },
         argument(
             "seeds-per-dc",
@@ -61,7 +69,17 @@ pub fn manifest() -> Manifest {
         lighter_stages: lighter_stages.map(Into::into).into(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::DefaultLogin],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("create", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["--name prod --new-hosts hosts.txt --sudo", "--file prod.toml --dry-run"];
+    CommandHelp {
+        hints: vec![machines::quoting_hint()],
+        ..CommandHelp::new(HelpGroup::Clusters, 10, &examples)
     }
 }
 
@@ -144,7 +162,8 @@ fn ring_stages(hosts: &[&NodeFacts]) -> [Stage; 10] {
 fn check_arguments(args: &Args) -> Result<(), Failure> {
     new_cluster::check_name(args, "admin")?;
     if args.text("admin")? == Some(DEFAULT_ROLE) {
-        return Err(Failure::usage("--admin needs another name: the role cassandra gets locked"));
+        return Err(Failure::usage("--admin needs another name: the role cassandra gets locked")
+            .for_argument("admin"));
     }
     seeds_per_dc(args)?;
     new_cluster::check_arguments(args)
@@ -152,7 +171,9 @@ fn check_arguments(args: &Args) -> Result<(), Failure> {
 
 pub(crate) fn seeds_per_dc(args: &Args) -> Result<Option<usize>, Failure> {
     match args.integer("seeds-per-dc")? {
-        Some(..1) => Err(Failure::usage("--seeds-per-dc must be at least 1")),
+        Some(..1) => {
+            Err(Failure::usage("--seeds-per-dc must be at least 1").for_argument("seeds-per-dc"))
+        }
         count => Ok(count.map(|count| usize::try_from(count).unwrap_or(usize::MAX))),
     }
 }

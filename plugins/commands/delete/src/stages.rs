@@ -4,8 +4,8 @@ use quorate_bootstrap::BootstrapHost;
 use quorate_lifecycle::Paths;
 use quorate_membership::{clients, machines, nodes, start_block};
 use quorate_sdk::{
-    Args, ArgumentKind, ClusterChange, Failure, Impact, Machines, Manifest, Node, Outcome,
-    PlanContext, PlanDocument, Select, Stage, argument,
+    Args, ArgumentKind, ArgumentRole, ClusterChange, CommandHelp, Failure, HelpGroup, Impact,
+    Machines, Manifest, Node, Outcome, PlanContext, PlanDocument, Select, Stage, argument,
 };
 use quorate_service::Service;
 
@@ -15,10 +15,13 @@ pub fn manifest() -> Manifest {
     let summary = "Stop a whole cluster for good, and rename or remove its data";
     Manifest {
         arguments: vec![
-            argument("confirm", ArgumentKind::Text, "The cluster's name (asked for on a terminal)"),
-            argument("purge", ArgumentKind::Flag, "Remove the renamed data, with all snapshots"),
-            machines::delete_machines_flag(),
-            clients::ignore_flag(),
+            argument("confirm", ArgumentKind::Text, "The cluster's name (asked for on a terminal)")
+                .with_role(ArgumentRole::Confirmation),
+            argument("purge", ArgumentKind::Flag, "Remove the renamed data, with all snapshots")
+                .with_role(ArgumentRole::PurgesData)
+                .with_role(ArgumentRole::NeverSaved),
+            machines::delete_machines_flag().with_role(ArgumentRole::NeverSaved),
+            clients::ignore_flag().with_role(ArgumentRole::NeverSaved),
             Service::argument(),
             Paths::argument(),
         ],
@@ -26,8 +29,15 @@ pub fn manifest() -> Manifest {
         cluster_change: Some(ClusterChange::Delete),
         lighter_stages: stages.map(Into::into).into(),
         programs: vec!["service".into(), "systemctl".into()],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("delete", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c test --dry-run", "-c test --confirm test --delete-machines"];
+    CommandHelp::new(HelpGroup::Clusters, 130, &examples)
 }
 
 /// Plans the stages that can be undone, and then those that remove data.

@@ -33,6 +33,7 @@ impl DataLayout {
                     "--into {into} is not one of the data directories: {}",
                     directories.join(", ")
                 ))
+                .for_argument("into")
             })?;
             directories[..=index].rotate_right(1);
         }

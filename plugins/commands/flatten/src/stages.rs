@@ -1,8 +1,8 @@
 //! The arguments and the stages of `flatten`.
 use quorate_lifecycle::Paths;
 use quorate_sdk::{
-    Args, ArgumentKind, Failure, Impact, Manifest, PlanContext, PlanDocument, Select, Stage,
-    argument,
+    Args, ArgumentKind, CommandHelp, Failure, HelpGroup, Impact, Manifest, PlanContext,
+    PlanDocument, Select, Stage, argument,
 };
 use quorate_service::Service;
 
@@ -26,6 +26,8 @@ pub fn manifest() -> Manifest {
         lighter_stages: vec!["check".into()],
         gates: vec!["new-process".into()],
         programs: vec!["service".into()],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(
             "flatten",
             env!("CARGO_PKG_VERSION"),
@@ -33,6 +35,11 @@ pub fn manifest() -> Manifest {
             Impact::Down,
         )
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod --into /data/one --dry-run", "-c prod --into /data/one --canary"];
+    CommandHelp::new(HelpGroup::Nodes, 70, &examples)
 }
 
 /// Plans the stages `check` and `flatten`.
@@ -44,7 +51,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Service::read(&args)?;
     Paths::check(&args)?;
     if args.text("into")?.is_some_and(|into| !into.starts_with('/')) {
-        return Err(Failure::usage("--into takes an absolute path"));
+        return Err(Failure::usage("--into takes an absolute path").for_argument("into"));
     }
     let stages = vec![
         Stage::at_once("check", "Check free space and file name conflicts"),

@@ -8,8 +8,9 @@ use quorate_membership::{
 };
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, ChangeKind, Failure, Impact, Machines, Manifest, Node, NodeFacts,
-    Outcome, PeerFiles, Permission, PlanContext, PlanDocument, Stage, argument,
+    Args, Argument, ArgumentKind, ChangeKind, CommandHelp, Failure, HelpGroup, Impact, Machines,
+    Manifest, Node, NodeFacts, Outcome, PeerFiles, Permission, PlanContext, PlanDocument, Stage,
+    Stages, argument,
 };
 
 /// Returns the manifest of `grow`.
@@ -34,7 +35,21 @@ pub fn manifest() -> Manifest {
             .into(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("grow", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --new-host '10.0.0.4 rack=rack1' --dry-run",
+        "-c prod --new-hosts hosts.txt --install apt",
+    ];
+    CommandHelp {
+        suggest_for: ["add-node", "add-nodes", "bootstrap", "join"].map(Into::into).into(),
+        hints: vec![machines::quoting_hint()],
+        ..CommandHelp::new(HelpGroup::Clusters, 20, &examples)
     }
 }
 
@@ -97,6 +112,18 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument { stages })
 }
 
+/// The stages that the plan can have.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum GrowStage {
+    Machines,
+    Check,
+    Install,
+    Configure,
+    Join,
+    Seeds,
+    Cleanup,
+}
+
 /// Runs one node's part of a stage.
 ///
 /// # Errors
@@ -106,12 +133,14 @@ pub fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let nodes = || node.host().topology().map(|topology| topology.nodes);
-    match node.context().stage.as_str() {
-        machines::CREATE => machines::run(node),
-        "join" => join(node, args, &nodes()?),
-        "seeds" => seeds::update(node, args, &nodes()?, &seeds::Rule::Spread { per_dc: None }),
-        "cleanup" => cleanup::run(node),
-        _ => {
+    match node.stage()? {
+        GrowStage::Machines => machines::run(node),
+        GrowStage::Join => join(node, args, &nodes()?),
+        GrowStage::Seeds => {
+            seeds::update(node, args, &nodes()?, &seeds::Rule::Spread { per_dc: None })
+        }
+        GrowStage::Cleanup => cleanup::run(node),
+        GrowStage::Check | GrowStage::Install | GrowStage::Configure => {
             let all = nodes()?;
             earlier_joins::check(node, args, &all)?;
             prepare::run(node, args, &all, None)

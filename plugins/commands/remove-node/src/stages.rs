@@ -5,13 +5,15 @@ use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, cleanup, disk, flags, nodes, seeds, start_block, text};
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
-    AfterFailure, Args, Arguments, ChangeKind, Failure, Impact, Manifest, Node, NodeFacts,
-    NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, ResultNote, RingChange, Stage,
+    AfterFailure, Args, Arguments, ChangeKind, CommandHelp, Failure, HelpGroup, Impact, Manifest,
+    Node, NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, ResultNote,
+    RingChange, Stage, Stages,
 };
 
 #[derive(Arguments)]
 struct RemoveOptions {
     /// Dead node to remove (address or host id).
+    #[argument(role = Identifier)]
     node: String,
     /// Do not repair afterwards; reads may miss rows until you do.
     no_repair: bool,
@@ -37,8 +39,16 @@ pub fn manifest() -> Manifest {
             .map(Into::into)
             .into(),
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("remove-node", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples =
+        ["-c prod --node 10.0.0.4 --dry-run", "-c prod --node 10.0.0.4 --yes-through remove"];
+    CommandHelp::new(HelpGroup::Clusters, 50, &examples)
 }
 
 /// Plans the stages `check`, `seeds`, `cleanup`, `block-old`, `remove` and `repair`.
@@ -55,7 +65,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         return Err(Failure::usage(
             "--also-dead needs --no-repair, because a repair needs all replicas: repair when the \
              last dead node is gone",
-        ));
+        )
+        .for_argument("also-dead"));
     }
     let dead = (!all.is_empty()).then(|| dead_node(all, &options.node)).transpose()?;
     let coordinator = dead.map_or(nodes::select([]), |dead| nodes::coordinator(all, dead));
@@ -121,6 +132,16 @@ fn dead_node<'a>(all: &'a [NodeFacts], name: &str) -> Result<&'a NodeFacts, Fail
     Ok(node)
 }
 
+/// The stages before the repair, which need the dead node.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum RemoveStage {
+    Check,
+    Seeds,
+    Cleanup,
+    BlockOld,
+    Remove,
+}
+
 /// Runs one node's part of a stage.
 ///
 /// # Errors
@@ -135,16 +156,16 @@ pub fn run<H: MembershipHost + SegmentHost>(
     }
     let all = node.host().topology()?.nodes;
     let dead = nodes::resolve(&all, "node", &options.node)?;
-    match stage {
-        cleanup::STAGE => dead_cleanup::clean(node, args),
-        "seeds" => seeds::run_removal(node, args, &all, &[dead]),
-        start_block::STAGE => start_block::block_dead(node, args),
-        "remove" => {
+    match node.stage()? {
+        RemoveStage::Cleanup => dead_cleanup::clean(node, args),
+        RemoveStage::Seeds => seeds::run_removal(node, args, &all, &[dead]),
+        RemoveStage::BlockOld => start_block::block_dead(node, args),
+        RemoveStage::Remove => {
             disk::check_receivers(node, args, &all, dead, options.disk_margin)?;
             remove::run(node, args, &all, dead)?;
             let todo = if options.no_repair { "; now run `quorate repair`" } else { "" };
             Ok(Outcome::done(format!("removed {}{todo}", dead.address)))
         }
-        _ => check::run(node, args, &all, dead, options.disk_margin),
+        RemoveStage::Check => check::run(node, args, &all, dead, options.disk_margin),
     }
 }

@@ -6,8 +6,8 @@ use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Machines, Manifest, Node, Outcome, PeerFiles, Permission, PlanContext,
-    PlanDocument, argument,
+    ArgumentRole, CommandHelp, Failure, HelpGroup, Impact, Machines, Manifest, Node, Outcome,
+    PeerFiles, Permission, PlanContext, PlanDocument, argument,
 };
 
 /// Returns the manifest of `replace`.
@@ -16,17 +16,28 @@ pub fn manifest() -> Manifest {
         conflicts: others.iter().map(|&name| name.into()).collect(),
         ..argument
     };
-    let except = argument("except", Text, "With --all: keep this node (address or host id)");
+    let except = argument("except", Text, "With --all: keep this node (address or host id)")
+        .with_role(ArgumentRole::Identifier);
     let unrepaired =
-        argument("no-repair-first", Flag, "With --all: stop nodes unrepaired; may lose writes");
+        argument("no-repair-first", Flag, "With --all: do not repair old nodes; may lose writes");
     let mut arguments = vec![
-        argument("node", Text, "The dead node: its address or host id"),
+        argument("node", Text, "The dead node: its address or host id")
+            .with_role(ArgumentRole::Identifier)
+            .with_role(ArgumentRole::DeadNode),
         excluding(
             &["node", "no-repair", "also-dead", "assume-stopped"],
             argument("all", Flag, "Move every node to a new host, one at a time"),
         ),
-        excluding(&["node"], argument("only-dc", Text, "With --all: only this data center")),
-        excluding(&["node"], argument("only-rack", Text, "With --all: only this rack")),
+        excluding(
+            &["node"],
+            argument("only-dc", Text, "With --all: only this data center")
+                .with_role(ArgumentRole::Identifier),
+        ),
+        excluding(
+            &["node"],
+            argument("only-rack", Text, "With --all: only this rack")
+                .with_role(ArgumentRole::Identifier),
+        ),
         excluding(&["node"], Argument { repeated: true, ..except }),
         excluding(&["node"], Argument { needs_approval: true, ..unrepaired }),
         excluding(
@@ -35,7 +46,7 @@ pub fn manifest() -> Manifest {
         ),
         excluding(&["no-repair"], machines::delete_machines_flag()),
     ];
-    arguments.extend(prepare::arguments());
+    arguments.extend(prepare::brief_arguments());
     arguments.extend([
         argument("no-repair", Flag, "At another address, leave the repair to you"),
         flags::also_dead(),
@@ -54,7 +65,22 @@ pub fn manifest() -> Manifest {
         lighter_stages: on_hosts.into_iter().chain(at_provider).map(Into::into).collect(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
+        help: help(),
+        roles: Some(Vec::new()),
+        heal_through: Some("join".into()),
         ..quorate_sdk::manifest("replace", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --node 10.0.0.3 --new-host 10.0.0.9",
+        "-c prod --node 10.0.0.3 --yes-through join",
+        "-c prod --all --new-machine --delete-machines",
+    ];
+    CommandHelp {
+        suggest_for: vec!["replace-node".into()],
+        ..CommandHelp::new(HelpGroup::Clusters, 40, &examples)
     }
 }
 
@@ -70,7 +96,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     for flag in ["all", "delete-machines"] {
         if args.flag(flag)? && !has_new_host {
             let message = format!("--{flag} needs --new-machine, --new-hosts or --new-host");
-            return Err(Failure::usage(message));
+            return Err(Failure::usage(message).for_argument(flag));
         }
     }
     match (args.flag("all")?, args.text("node")?) {

@@ -5,7 +5,7 @@ use quorate_membership::{machines, nodes, seeds, start_block};
 use quorate_repair::embedded::SegmentHost;
 use quorate_sdk::{
     Args, Failure, Machines, Node, NodeFacts, NodeFactsExt, Outcome, PeerFiles, PlanContext,
-    PlanDocument, Stage,
+    PlanDocument, Stage, Stages,
 };
 
 const CONSEQUENCE: &str =
@@ -25,12 +25,14 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
         return Err(Failure::usage(
             "--no-repair needs a new host: at its own address, a node misses all writes while it \
              streams",
-        ));
+        )
+        .for_argument("no-repair"));
     }
     let uses_provider = args.flag("new-machine")? || args.flag("delete-machines")?;
     let is_in_place = dead.is_some() && host == dead;
     if uses_provider && is_in_place {
-        return Err(Failure::usage("--delete-machines needs a new host at another address"));
+        return Err(Failure::usage("--delete-machines needs a new host at another address")
+            .for_argument("delete-machines"));
     }
     let mut stages = prepare::stages(args, &nodes::select(host))?;
     let configure = stages.len() - 1;
@@ -139,15 +141,31 @@ fn choose_host<'a>(
     let mut new = context.nodes.iter().filter(|it| context.new_hosts.contains(&it.key));
     match (new.next(), new.next()) {
         (Some(host), None) if host.key == dead.key => {
-            Err(Failure::usage("--node must name the dead member, not the new host"))
+            Err(Failure::usage("--node must name the dead member, not the new host")
+                .for_argument("node"))
         }
         (Some(host), None) => Ok(host),
         (None, _) if !prepare::lists_hosts(args)? && args.text("new-hosts")?.is_some() => {
-            Err(Failure::usage("--new-hosts lists no host; omit it to keep the node's address"))
+            Err(Failure::usage("--new-hosts lists no host; omit it to keep the node's address")
+                .for_argument("new-hosts"))
         }
         (None, _) => Ok(dead),
         (Some(_), Some(_)) => Err(Failure::usage("replace takes one new host")),
     }
+}
+
+/// The stages that need the ring.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum ReplaceStage {
+    FindMachines,
+    Check,
+    Seeds,
+    Install,
+    BlockOld,
+    PowerOff,
+    Configure,
+    Join,
+    SeedsAgain,
 }
 
 pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
@@ -159,20 +177,24 @@ pub(crate) fn run<H: BootstrapHost + PeerFiles + Machines + SegmentHost>(
     }
     let nodes = node.host().topology()?.nodes;
     let dead = || find_dead(&nodes, args);
-    match node.context().stage.as_str() {
-        "seeds" | "seeds-again" if node.context().new_hosts.is_empty() => {
+    match node.stage()? {
+        ReplaceStage::Seeds | ReplaceStage::SeedsAgain if node.context().new_hosts.is_empty() => {
             temporary_seed::run(node, args, &nodes, dead()?)
         }
-        "seeds" => seeds::update(node, args, &nodes, &seeds::Rule::Without(&[dead()?])),
-        "seeds-again" => seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None }),
-        machines::FIND => {
+        ReplaceStage::Seeds => seeds::update(node, args, &nodes, &seeds::Rule::Without(&[dead()?])),
+        ReplaceStage::SeedsAgain => {
+            seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None })
+        }
+        ReplaceStage::FindMachines => {
             old_machine::check_dead(node, args, dead()?)?;
             machines::find_dead(node, dead()?, args.flag("delete-machines")?)
         }
-        start_block::STAGE => old_machine::block_start(node, args),
-        "power-off" => old_machine::power_off(node, args, dead()?),
-        "join" => join::run(node, args, &nodes, dead()?),
-        _ => prepare::run(node, args, &nodes, Some(dead()?)),
+        ReplaceStage::BlockOld => old_machine::block_start(node, args),
+        ReplaceStage::PowerOff => old_machine::power_off(node, args, dead()?),
+        ReplaceStage::Join => join::run(node, args, &nodes, dead()?),
+        ReplaceStage::Check | ReplaceStage::Install | ReplaceStage::Configure => {
+            prepare::run(node, args, &nodes, Some(dead()?))
+        }
     }
 }
 

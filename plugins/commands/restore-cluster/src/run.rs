@@ -7,10 +7,25 @@ use quorate_membership::{machines, seeds};
 use quorate_node_data::Identity;
 use quorate_sdk::{
     Args, Backups, Condition, Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Healthy,
-    Machines, Node, NodeFacts, Outcome,
+    Machines, Node, NodeFacts, Outcome, Stages,
 };
 
 const HEALTH_TIMEOUT_MS: u64 = 600_000;
+
+/// The stages after the creation of machines.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum RestoreStage {
+    Match,
+    Check,
+    Install,
+    Configure,
+    Download,
+    First,
+    Join,
+    Seeds,
+    Open,
+    Verify,
+}
 
 /// Runs one host's part of a stage.
 ///
@@ -26,19 +41,21 @@ pub fn run<H: BootstrapHost + Cql + Machines + Backups>(
     }
     let nodes = node.host().topology()?.nodes;
     let hosts = join_order(&nodes, &context.new_hosts);
-    match context.stage.as_str() {
-        "check" | "install" | "configure" => {
+    match node.stage()? {
+        RestoreStage::Check | RestoreStage::Install | RestoreStage::Configure => {
             // These steps also read flags that only `create` declares.
             new_cluster::prepare(node, &Args::new(context.arguments.clone()), &hosts)
         }
-        "seeds" => seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None }),
-        "open" if context.left_out > 0 => Err(Failure::new(
+        RestoreStage::Seeds => {
+            seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None })
+        }
+        RestoreStage::Open if context.left_out > 0 => Err(Failure::new(
             "refused",
             "a host was skipped, so other nodes own its tokens without its rows: start over",
         )),
-        "open" => restored::open(node, args).map(|()| Outcome::done("serves clients")),
-        "first" | "join" => start(node, args),
-        _ => {
+        RestoreStage::Open => restored::open(node, args).map(|()| Outcome::done("serves clients")),
+        RestoreStage::First | RestoreStage::Join => start(node, args),
+        RestoreStage::Match | RestoreStage::Download | RestoreStage::Verify => {
             let cluster = args.text("from-cluster")?.unwrap_or(&context.cluster);
             let store = StoreOptions::require(args)?.open(node, cluster);
             let backup = store.find(tag(args)?)?;
@@ -69,8 +86,8 @@ fn start<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failu
         manifest.storage_mode.as_deref(),
     )?;
     restored::check_closed(&own, &source.manifest.origin.identity.tokens)?;
-    let goal = match node.context().stage.as_str() {
-        "first" => Condition::Mode { is: "NORMAL".into() },
+    let goal = match node.stage()? {
+        RestoreStage::First => Condition::Mode { is: "NORMAL".into() },
         _ => Condition::Healthy {},
     };
     restored::start(node, args, &own, &goal)?;
@@ -103,13 +120,13 @@ struct HostRestore<'a, H> {
 impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
     fn run(&self) -> Result<Outcome, Failure> {
         let (node, NodeSource { part, manifest, .. }) = (self.node, &self.source);
-        if node.context().stage == "match" {
+        if node.stage::<RestoreStage>()? == RestoreStage::Match {
             return self.check();
         }
         let own = prepare::find_installation(node, self.args)?;
         let files = NodeFiles::new(node, own.data_directories()?);
         let tokens = &manifest.origin.identity.tokens;
-        if node.context().stage == "verify" {
+        if node.stage::<RestoreStage>()? == RestoreStage::Verify {
             self.verify(tokens)?;
             files.clean_up()?;
             let (tag, old) = (&manifest.tag, &part.address);

@@ -9,8 +9,8 @@ use quorate_membership::{
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    ChangeKind, ClusterChange, Failure, Impact, Manifest, NodeFacts, Permission, PlanContext,
-    PlanDocument, ResultNote, RingChange, Stage, argument,
+    ArgumentRole, ChangeKind, ClusterChange, CommandHelp, Failure, HelpGroup, Impact, Manifest,
+    NodeFacts, Permission, PlanContext, PlanDocument, ResultNote, RingChange, Stage, argument,
 };
 
 const WHILE_CLOSED: &str = "the nodes that run serve no client, and lack the rows of the other \
@@ -20,16 +20,20 @@ const WHILE_CLOSED: &str = "the nodes that run serve no client, and lack the row
 pub fn manifest() -> Manifest {
     let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
     let mut arguments = vec![
-        required("name", "Name under which the cluster is saved, for --cluster"),
-        required("tag", "Tag of the backup; see `quorate backups list`"),
+        required("name", "Name under which the cluster is saved, for --cluster")
+            .with_role(ArgumentRole::SavedName),
+        required("tag", "Tag of the backup; see `quorate backups list`")
+            .with_role(ArgumentRole::Identifier),
     ];
     arguments.extend(StoreOptions::arguments("off"));
     let [_, set] = new_dc::arguments();
     arguments.extend([
-        argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)"),
+        argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
+            .with_role(ArgumentRole::ClusterName),
         argument("from-cluster", Text, "The backup's cluster_name, if it is another one"),
         argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4"),
-        argument("no-auth", Flag, "Let clients connect without a login"),
+        argument("no-auth", Flag, "Let clients connect without a login")
+            .with_role(ArgumentRole::NoAuth),
         set,
         machines::new_machines_flag(),
     ]);
@@ -49,7 +53,21 @@ pub fn manifest() -> Manifest {
             Permission::DefaultLogin,
             Permission::ReportBackups,
         ],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("restore-cluster", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "--name shop --store s3://backups/cassandra --tag nightly-2rwq63lq \
+         --new-hosts hosts --dry-run",
+        "--name shop --store s3://backups/cassandra --tag nightly-2rwq63lq --new-hosts hosts",
+    ];
+    CommandHelp {
+        hints: vec![machines::quoting_hint()],
+        ..CommandHelp::new(HelpGroup::Clusters, 120, &examples)
     }
 }
 

@@ -14,8 +14,17 @@ use quorate_lifecycle::{DirectorySettings, Paths, StartLimit, StartLimits};
 use quorate_membership::{counters::find_missing_replica, start_block};
 use quorate_node_data::predecessors;
 use quorate_repair::embedded::forget_segments;
-use quorate_sdk::{Args, Backups, Failure, Node, Outcome, ResultNote, STAYS_OUT};
+use quorate_sdk::{Args, Backups, Failure, Node, Outcome, ResultNote, STAYS_OUT, Stages};
 use quorate_service::Service;
+
+/// The stages that the plan can have.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum RestoreStage {
+    Check,
+    Download,
+    Install,
+    Clear,
+}
 
 /// Runs one stage.
 ///
@@ -23,16 +32,16 @@ use quorate_service::Service;
 /// The step that failed. No stage before `install` changes the node's data.
 pub fn run<H: RestoreHost + Backups>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let result = run_stage(node, args);
-    match node.context().stage.as_str() {
-        "install" => result.map_err(|failure| match failure.code.as_str() {
+    match node.stage()? {
+        RestoreStage::Install => result.map_err(|failure| match failure.code.as_str() {
             STAYS_OUT => failure,
             _ => keep_out_on_retry(node, failure),
         }),
-        "check" | "download" => {
+        RestoreStage::Check | RestoreStage::Download => {
             let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
             result.inspect_err(|failure| store.report_damage_after(failure))
         }
-        _ => result,
+        RestoreStage::Clear => result,
     }
 }
 
@@ -41,8 +50,8 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     let files = NodeFiles::new(node, own.data_directories()?);
     let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
     let restore = NodeRestore { node, args, own, files, store: &store };
-    match node.context().stage.as_str() {
-        "check" => {
+    match node.stage()? {
+        RestoreStage::Check => {
             let source = own_source(&store, args)?;
             restore.check(&source)?;
             if let Some(loss) =
@@ -53,13 +62,13 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("the backup has this node's host id and tokens"))
         }
-        "download" => {
+        RestoreStage::Download => {
             restored::create_directories(node, &restore.own)?;
             restore.files.download(&store, &own_source(&store, args)?, true)?;
             Ok(Outcome::done("all checksums match"))
         }
-        "install" => restore.install(),
-        _ => {
+        RestoreStage::Install => restore.install(),
+        RestoreStage::Clear => {
             restore.files.clean_up()?;
             Ok(Outcome::done(format!("restored from {}", tag(args)?)))
         }

@@ -5,14 +5,15 @@ use quorate_repair::embedded;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, NodeFactsExt, Permission, PlanContext, PlanDocument, Stage,
-    argument,
+    ArgumentRole, CommandHelp, Failure, HelpGroup, Impact, Manifest, NodeFactsExt, Permission,
+    PlanContext, PlanDocument, Stage, argument,
 };
 use quorate_service::Service;
 
 /// Returns the manifest of `restore-node`.
 pub fn manifest() -> Manifest {
-    let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`");
+    let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`")
+        .with_role(ArgumentRole::Identifier);
     let mut arguments = vec![Argument { required: true, ..tag }];
     arguments.extend(StoreOptions::arguments("off"));
     let risky = |name, help| Argument { needs_approval: true, ..argument(name, Flag, help) };
@@ -31,8 +32,18 @@ pub fn manifest() -> Manifest {
         optional_cql: true,
         programs: vec!["service".into()],
         permissions: vec![Permission::ReportBackups, Permission::ReportRepairs],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --host 10.0.0.3 --tag nightly-2rwq63lq --dry-run",
+        "-c prod --host 10.0.0.3 --tag nightly-2rwq63lq",
+    ];
+    CommandHelp::new(HelpGroup::Clusters, 110, &examples)
 }
 
 pub(crate) fn tag(args: &Args) -> Result<&str, Failure> {

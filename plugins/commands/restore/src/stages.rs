@@ -7,8 +7,8 @@ use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    Failure, Impact, Manifest, Permission, PlanContext, PlanDocument, ResultNote, Select, Stage,
-    StreamKind, Streams, argument,
+    ArgumentRole, CommandHelp, Failure, HelpGroup, Impact, Manifest, Permission, PlanContext,
+    PlanDocument, Remedy, ResultNote, Select, Stage, StreamKind, Streams, argument,
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
@@ -24,7 +24,8 @@ const MERGE_WARNING: &str = "The backup is merged with the live data: newer writ
 pub fn manifest() -> Manifest {
     let excluding = |other: &str, argument| Argument { conflicts: vec![other.into()], ..argument };
     let [store, bandwidth] = StoreOptions::arguments("off");
-    let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`");
+    let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`")
+        .with_role(ArgumentRole::Identifier);
     let download =
         "Command that copies $REMOTE_DIR to $LOCAL_DIR on the node; logged, so use no secrets";
     let stream = argument("stream", Flag, "Stream the rows into a ring with any tokens and size");
@@ -35,9 +36,11 @@ pub fn manifest() -> Manifest {
         argument("download", Text, download),
         excluding("download", stream),
         argument("roles", Flag, "With --stream: also restore the roles and their permissions"),
-        argument("source-dc", Text, "With --stream: load only the nodes of this data center"),
+        argument("source-dc", Text, "With --stream: load only the nodes of this data center")
+            .with_role(ArgumentRole::Identifier),
         argument("accept-incomplete", Flag, "With --stream: accept a backup that lacks nodes"),
-        argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)"),
+        argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)")
+            .with_choices(&["sstableloader", "jmx"]),
         flags::stall_after(),
         argument("other-host-ids", Flag, "Accept a backup from another node with the same tokens"),
         Argument {
@@ -54,6 +57,9 @@ pub fn manifest() -> Manifest {
             .into(),
         optional_cql: true,
         permissions: vec![Permission::NodetoolFiles, Permission::ReportBackups],
+        help: help(),
+        no_canary: Some("a restore is complete only with all nodes".into()),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(
             "restore",
             env!("CARGO_PKG_VERSION"),
@@ -61,6 +67,14 @@ pub fn manifest() -> Manifest {
             Impact::Load,
         )
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --tag nightly-2rwq63lq --keyspace-name shop",
+        "-c staging --from-cluster shop --tag nightly-2rwq63lq --stream",
+    ];
+    CommandHelp::new(HelpGroup::Data, 50, &examples)
 }
 
 /// The place that the backup comes from.
@@ -91,7 +105,9 @@ impl<'a> RestoreOptions<'a> {
         let stream = StreamOptions::read(args)?;
         let source = match StoreOptions::read(args)? {
             Some(store) => Source::Store(store),
-            None if stream.is_some() => return Err(Failure::usage("--stream needs --store")),
+            None if stream.is_some() => {
+                return Err(Failure::usage("--stream needs --store").for_argument("stream"));
+            }
             None => {
                 let neither = |_| Failure::usage("restore needs --store or --download");
                 let command = needed("download").map_err(neither)?;
@@ -142,6 +158,7 @@ impl<'a> RestoreOptions<'a> {
         };
         let why = "the ring has changed since the backup";
         Failure::new("ring", format!("{why}: {advice}. Do not skip or truncate: start a new job"))
+            .with_remedy(Remedy::NewJob)
     }
 }
 
@@ -169,7 +186,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         return Ok(PlanDocument { stages: stream_stages(&transfer, stall_ms) });
     }
     if stall_ms.is_some() {
-        return Err(Failure::usage("--stall-after needs --stream"));
+        return Err(Failure::usage("--stall-after needs --stream").for_argument("stall-after"));
     }
     let (targets, nodes) = (context.targets.len(), context.nodes.len());
     let mut stages = vec![

@@ -14,7 +14,7 @@ use quorate_membership::endpoint::Endpoint;
 use quorate_node_data::{answer, step};
 use quorate_sdk::{
     Args, Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Nodetool, Outcome, Replicas,
-    ResultNote, Script,
+    ResultNote, Script, Stages,
 };
 
 /// Cassandra's own keyspaces, except that of the roles.
@@ -39,7 +39,9 @@ impl<'a> StreamOptions<'a> {
             loader: args.text("loader")?,
         };
         if options.loader.is_some_and(|name| !["sstableloader", "jmx"].contains(&name)) {
-            return Err(Failure::usage("--loader must be sstableloader or jmx"));
+            return Err(
+                Failure::usage("--loader must be sstableloader or jmx").for_argument("loader")
+            );
         }
         let has_any =
             options.has_roles || options.source_dc.is_some() || options.accepts_incomplete;
@@ -51,6 +53,14 @@ impl<'a> StreamOptions<'a> {
             false => Ok(None),
         }
     }
+}
+
+/// The stages in which a node works on its share of the backup.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum ShareStage {
+    Check,
+    Tables,
+    Load,
 }
 
 /// One node's work in a streamed restore.
@@ -88,10 +98,12 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         if parts.is_empty() {
             return Ok(Outcome::done("the other nodes load all parts of the backup"));
         }
-        match context.stage.as_str() {
-            "check" => self.check(&parts),
-            "tables" => self.check_tables().and_then(|()| self.check_schemas(&backup, &parts[0])),
-            _ => self.load(&parts),
+        match self.store.node().stage()? {
+            ShareStage::Check => self.check(&parts),
+            ShareStage::Tables => {
+                self.check_tables().and_then(|()| self.check_schemas(&backup, &parts[0]))
+            }
+            ShareStage::Load => self.load(&parts),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Runs a command line, program or script on one node.
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Host, Impact, Manifest, Node, Outcome, PlanContext,
-    PlanDocument, Script, Shell, argument,
+    Args, Argument, ArgumentKind, CommandHelp, Failure, HelpGroup, Host, Impact, Manifest, Node,
+    Outcome, PlanContext, PlanDocument, Script, Shell, argument,
 };
 
 /// Returns the manifest of `run`.
@@ -34,6 +34,8 @@ pub fn manifest() -> Manifest {
             },
         ],
         programs: vec!["sh".into()],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(
             "run",
             env!("CARGO_PKG_VERSION"),
@@ -41,6 +43,11 @@ pub fn manifest() -> Manifest {
             Impact::Down,
         )
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod --impact none -- uptime", "-c prod --script ./patch.sh --canary"];
+    CommandHelp { shows_impact: true, ..CommandHelp::new(HelpGroup::Nodes, 50, &examples) }
 }
 
 /// The program or script to run.
@@ -56,7 +63,7 @@ fn parse_invocation(args: &Args) -> Result<Invocation<'_>, Failure> {
     let interpreter = args.text("interpreter")?;
     let argv = args.texts("argv")?;
     if interpreter.is_some() && script.is_none() {
-        return Err(Failure::usage("--interpreter needs --script"));
+        return Err(Failure::usage("--interpreter needs --script").for_argument("interpreter"));
     }
     match (command, script) {
         (Some(_), Some(_)) => Err(Failure::usage("give either --command or --script, not both")),
@@ -64,7 +71,7 @@ fn parse_invocation(args: &Args) -> Result<Invocation<'_>, Failure> {
             Err(Failure::usage("give either --command or a program after --, not both"))
         }
         (Some(command), None) if command.trim().is_empty() => {
-            Err(Failure::usage("--command is empty"))
+            Err(Failure::usage("--command is empty").for_argument("command"))
         }
         (Some(command), None) => {
             Ok(Invocation::Argv(vec!["sh".into(), "-c".into(), command.into()]))

@@ -16,10 +16,13 @@ pub(crate) struct ScrubOptions {
     /// online, offline (stops Cassandra), delete (moves SSTables away), or replace (the whole
     /// node).
     #[argument(default = "online")]
+    #[argument(choice = "online", choice = "offline", choice = "delete", choice = "replace")]
     mode: String,
     /// Keyspace of the table (required, except in mode replace).
+    #[argument(role = Identifier, role = Keyspaces)]
     keyspace_name: Option<String>,
     /// Table to scrub (required, except in mode replace).
+    #[argument(role = Identifier)]
     table: Option<String>,
     /// Also drop damaged counter partitions (modes online and offline).
     pub(crate) skip_corrupted: bool,
@@ -28,13 +31,16 @@ pub(crate) struct ScrubOptions {
     /// In mode offline, check each value against its type (slow).
     pub(crate) validate: bool,
     /// Heap of sstablescrub in mode offline (default: 256M).
+    #[argument(role = Identifier)]
     pub(crate) heap: Option<String>,
     /// In mode delete, select the SSTable with this file name.
+    #[argument(role = Identifier)]
     pub(crate) sstable: Vec<String>,
     /// In mode delete, select all SSTables of the table.
     #[argument(conflicts = "sstable")]
     pub(crate) all_sstables: bool,
     /// In mode replace, the node: its address or host id.
+    #[argument(role = Identifier)]
     node: Option<String>,
     /// Fail if a node is not healthy this long after startup.
     wait_timeout: Option<Duration>,
@@ -46,7 +52,10 @@ impl ScrubOptions {
         let mode = options.mode()?;
         let replaces = mode == ScrubMode::Replace;
         if !replaces {
-            let missing = |flag| Failure::usage(format!("--mode {} needs --{flag}", options.mode));
+            let missing = |flag| {
+                Failure::usage(format!("--mode {} needs --{flag}", options.mode))
+                    .for_argument("mode")
+            };
             check_keyspace(
                 options.keyspace_name.as_ref().ok_or_else(|| missing("keyspace-name"))?,
             )?;
@@ -76,14 +85,17 @@ impl ScrubOptions {
                 return Err(Failure::usage(format!(
                     "--{flag} cannot be used with --mode {}",
                     options.mode
-                )));
+                ))
+                .for_argument(flag));
             }
         }
         if let Some(heap) = options.heap.as_ref().filter(|heap| !is_heap_size(heap)) {
-            return Err(Failure::usage(format!("--heap {heap} isn't a size such as 512M or 4G")));
+            return Err(Failure::usage(format!("--heap {heap} isn't a size such as 512M or 4G"))
+                .for_argument("heap"));
         }
         if mode == ScrubMode::Delete && is_named == options.all_sstables {
-            return Err(Failure::usage("--mode delete needs either --sstable or --all-sstables"));
+            return Err(Failure::usage("--mode delete needs either --sstable or --all-sstables")
+                .for_argument("mode"));
         }
         Ok(options)
     }
@@ -94,14 +106,15 @@ impl ScrubOptions {
             "offline" => Ok(ScrubMode::Offline),
             "delete" => Ok(ScrubMode::Delete),
             "replace" => Ok(ScrubMode::Replace),
-            _ => Err(Failure::usage("--mode must be online, offline, delete or replace")),
+            _ => Err(Failure::usage("--mode must be online, offline, delete or replace")
+                .for_argument("mode")),
         }
     }
 
     pub(crate) fn node(&self) -> Result<&str, Failure> {
         let usage = "--mode replace needs --node instead of --host: it also edits the seed lists \
                      of the other nodes";
-        self.node.as_deref().ok_or_else(|| Failure::usage(usage))
+        self.node.as_deref().ok_or_else(|| Failure::usage(usage).for_argument("mode"))
     }
 
     /// Returns the keyspace; empty in the mode `replace`.
@@ -130,6 +143,7 @@ impl ScrubOptions {
             Failure::usage(format!(
                 "--sstable {path} is not an SSTable file of {table}, such as nb-12-big-Data.db"
             ))
+            .for_argument("sstable")
         };
         self.sstable.iter().map(|path| self.stem(path).ok_or_else(|| wrong(path))).collect()
     }

@@ -10,8 +10,8 @@ use quorate_lifecycle::Paths;
 use quorate_membership::flags;
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
-    Args, Arguments, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext,
-    PlanDocument, Stage,
+    Args, Arguments, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
+    PlanContext, PlanDocument, Stage, Stages,
 };
 use quorate_service::{Service, check_may_start};
 
@@ -29,8 +29,18 @@ pub fn manifest() -> Manifest {
         lighter_stages: ["check", "online", "seeds", "seeds-again"].map(Into::into).into(),
         programs: vec!["service".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("scrub", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --keyspace-name shop --table orders",
+        "-c prod --keyspace-name shop --table orders --mode offline",
+    ];
+    CommandHelp::new(HelpGroup::Data, 80, &examples)
 }
 
 /// Plans one stage with the name of the mode, preceded by `check` if the mode stops nodes.
@@ -46,7 +56,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     if !options.sstable.is_empty() && context.targets.len() > 1 {
         return Err(Failure::usage(
             "--sstable needs exactly one --host: the same name means a different file on each node",
-        ));
+        )
+        .for_argument("sstable"));
     }
     let check = Stage::at_once("check", "Check the table's files and the required tools");
     let stages = match options.mode()? {
@@ -98,6 +109,18 @@ fn repairing_stage(name: &str, summary: &str) -> Stage {
     }
 }
 
+/// The stages that the plan can have.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum ScrubStage {
+    Check,
+    Online,
+    Offline,
+    Delete,
+    Seeds,
+    Replace,
+    SeedsAgain,
+}
+
 /// One node's part of a stage.
 ///
 /// # Errors
@@ -113,17 +136,17 @@ pub fn run<H: BootstrapHost + SegmentHost>(
             _ => quorate_bootstrap::keep_out_on_retry(node, failure),
         })?;
     }
-    match (options.mode()?, node.context().stage.as_str()) {
-        (ScrubMode::Online, _) => rewrite::online(node, &options),
-        (ScrubMode::Offline, "check") => {
+    match (options.mode()?, node.stage()?) {
+        (_, ScrubStage::Online) => rewrite::online(node, &options),
+        (ScrubMode::Offline, ScrubStage::Check) => {
             let table = TableFiles::find(node, args, &options)?;
             rewrite::needs_repair(node, &table, &options)?;
             table.query("tool")?;
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("found the table and sstablescrub"))
         }
-        (ScrubMode::Offline, _) => rewrite::offline(node, args, &options),
-        (ScrubMode::Delete, "check") => {
+        (_, ScrubStage::Offline) => rewrite::offline(node, args, &options),
+        (ScrubMode::Delete, ScrubStage::Check) => {
             delete::check_sources(node, &options)?;
             let table = TableFiles::find(node, args, &options)?;
             table.query("names")?;
@@ -131,7 +154,11 @@ pub fn run<H: BootstrapHost + SegmentHost>(
             delete::can_start_closed(node, &table, &options)?;
             Ok(Outcome::done("found the files, and all other nodes are up"))
         }
-        (ScrubMode::Replace, _) => replace::run(node, args, options.node()?),
-        (ScrubMode::Delete, _) => delete::run(node, args, &options),
+        (ScrubMode::Online, ScrubStage::Check) => Err(Failure::unknown_stage("check")),
+        (ScrubMode::Replace, ScrubStage::Check)
+        | (_, ScrubStage::Seeds | ScrubStage::Replace | ScrubStage::SeedsAgain) => {
+            replace::run(node, args, options.node()?)
+        }
+        (_, ScrubStage::Delete) => delete::run(node, args, &options),
     }
 }

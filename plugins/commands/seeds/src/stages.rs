@@ -6,18 +6,20 @@ use quorate_membership::{
     text,
 };
 use quorate_sdk::{
-    Args, Arguments, Failure, Files, Host, Impact, Manifest, Node, NodeFacts, NodeFactsExt,
-    Nodetool, Outcome, PlanContext, PlanDocument, Script, Stage,
+    Args, Arguments, CommandHelp, Failure, Files, HelpGroup, Host, Impact, Manifest, Node,
+    NodeFacts, NodeFactsExt, Nodetool, Outcome, PlanContext, PlanDocument, Script, Stage, Stages,
 };
 
 #[derive(Arguments)]
 struct SeedsOptions {
     /// Make exactly these nodes the seeds (address or host id).
+    #[argument(role = Identifier, role = ChoosesSeeds)]
     seed: Vec<String>,
     /// Seeds in each data center (default: one per rack, up to 3).
-    #[argument(conflicts = "seed")]
+    #[argument(conflicts = "seed", role = ChoosesSeeds)]
     per_dc: Option<u32>,
     /// Show each node's present and new list, and change nothing.
+    #[argument(role = OnlyReads)]
     dry_run: bool,
 }
 
@@ -27,8 +29,15 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: [SeedsOptions::describe(), vec![Paths::argument()]].concat(),
         dc_parallel: true,
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("seeds", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod --dry-run", "-c prod --seed 10.0.0.1 --seed 10.0.0.2"];
+    CommandHelp::new(HelpGroup::Clusters, 70, &examples)
 }
 
 /// Plans to check all nodes that are up, and then to change them. A dry run only checks.
@@ -41,7 +50,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Paths::check(&args)?;
     nodes::require_all_targets(context)?;
     if options.per_dc == Some(0) {
-        return Err(Failure::usage("--per-dc must be 1 or more"));
+        return Err(Failure::usage("--per-dc must be 1 or more").for_argument("per-dc"));
     }
     if !context.nodes.is_empty() && !options.seed.is_empty() {
         check_seeds(&context.nodes, &nodes::resolve_all(&context.nodes, "seed", &options.seed)?)?;
@@ -81,6 +90,13 @@ fn check_seeds(nodes: &[NodeFacts], seeds: &[&NodeFacts]) -> Result<(), Failure>
     Ok(())
 }
 
+/// The stages that the plan can have.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum SeedsStage {
+    Check,
+    Seeds,
+}
+
 /// Checks or changes the list of one node.
 ///
 /// # Errors
@@ -96,8 +112,8 @@ pub fn run<H: Host + Script + Files + Nodetool>(
         true => Rule::Spread { per_dc: options.per_dc.map(|count| count as usize) },
         false => Rule::Exactly(&named),
     };
-    match node.context().stage.as_str() {
-        "check" => seeds::preview(node, args, &all, &rule),
-        _ => seeds::update_and_reload(node, args, &all, &rule),
+    match node.stage()? {
+        SeedsStage::Check => seeds::preview(node, args, &all, &rule),
+        SeedsStage::Seeds => seeds::update_and_reload(node, args, &all, &rule),
     }
 }

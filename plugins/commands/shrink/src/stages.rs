@@ -4,14 +4,16 @@ use quorate_departure as departure;
 use quorate_lifecycle::Paths;
 use quorate_membership::{MembershipHost, cleanup, disk, flags, machines, nodes, seeds, text};
 use quorate_sdk::{
-    Args, Argument, Arguments, ChangeKind, Cql, CqlChange, Failure, Impact, Machines, Manifest,
-    Node, NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext, PlanDocument, Shell, Stage,
+    Args, Argument, Arguments, ChangeKind, CommandHelp, Cql, CqlChange, Failure, HelpGroup, Impact,
+    Machines, Manifest, Node, NodeFacts, NodeFactsExt, Outcome, Permission, PlanContext,
+    PlanDocument, Shell, Stage, Stages,
 };
 use quorate_service::Service;
 
 #[derive(Arguments)]
 struct ShrinkOptions {
     /// Node to decommission (address or host id).
+    #[argument(role = Identifier)]
     node: Vec<String>,
     /// Free space that other nodes need, in percent of the leaving load.
     #[argument(default = "100")]
@@ -45,7 +47,18 @@ pub fn manifest() -> Manifest {
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing],
         optional_cql: true,
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("shrink", env!("CARGO_PKG_VERSION"), summary, Impact::Load)
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples =
+        ["-c prod --node 10.0.0.4 --dry-run", "-c prod --node 10.0.0.4 --yes-through leave"];
+    CommandHelp {
+        suggest_for: vec!["decommission".into()],
+        ..CommandHelp::new(HelpGroup::Clusters, 30, &examples)
     }
 }
 
@@ -99,7 +112,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// Finds the nodes of `--node`. Returns none if the ring has not been read yet.
 fn leavers<'a>(all: &'a [NodeFacts], names: &[String]) -> Result<Vec<&'a NodeFacts>, Failure> {
     if names.is_empty() {
-        return Err(Failure::usage("--node is missing"));
+        return Err(Failure::usage("--node is missing").for_argument("node"));
     }
     if all.is_empty() {
         return Ok(Vec::new());
@@ -127,6 +140,16 @@ fn put_running_first(leavers: &mut [&NodeFacts]) {
     }
 }
 
+/// The stages that need the ring.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum ShrinkStage {
+    Check,
+    Seeds,
+    Cleanup,
+    Leave,
+    Stop,
+}
+
 /// Runs one node's part of a stage.
 ///
 /// # Errors
@@ -142,10 +165,10 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
     let all = node.host().topology()?.nodes;
     let mut leavers = nodes::resolve_all(&all, "node", &options.node)?;
     put_running_first(&mut leavers);
-    match stage {
-        "stop" => departure::stop(node, args, &all, &leavers),
-        cleanup::STAGE => departure::clean_receiver(node, &leavers),
-        "leave" => {
+    match node.stage()? {
+        ShrinkStage::Stop => departure::stop(node, args, &all, &leavers),
+        ShrinkStage::Cleanup => departure::clean_receiver(node, &leavers),
+        ShrinkStage::Leave => {
             if node.context().attempt > 1 && !args.flag("no-cleanup")? {
                 departure::check_retry(node)?;
             }
@@ -153,13 +176,13 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
             let left = departure::leave_with_cql(node, &all, &leavers)?;
             departure::check_announcement(node, args).map(|()| left)
         }
-        "seeds" => seeds::run_removal(node, args, &all, &leavers),
-        _ if nodes::contains(&leavers, node.facts()) => {
+        ShrinkStage::Seeds => seeds::run_removal(node, args, &all, &leavers),
+        ShrinkStage::Check if nodes::contains(&leavers, node.facts()) => {
             check::disk(node, args, &leavers, options.disk_margin)?;
             departure::check_transfers(node)?;
             departure::check_leaver(node, args, &all, &leavers)
         }
-        _ => {
+        ShrinkStage::Check => {
             if cleanup::departure_stage(args, &all, &leavers)?.is_some() {
                 departure::check_receiver(node)?;
             }

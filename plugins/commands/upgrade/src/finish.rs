@@ -6,7 +6,7 @@ use crate::{
 };
 use quorate_lifecycle::{Paths, Process, Release, Started, try_start};
 use quorate_sdk::{
-    Condition, Failure, Node, NodeFacts, NodeFactsExt, OnLost, Outcome, WriteOptions,
+    Condition, Failure, Node, NodeFacts, NodeFactsExt, OnLost, Outcome, Remedy, WriteOptions,
 };
 
 /// How long the nodes get to agree on a schema.
@@ -113,7 +113,11 @@ pub(crate) fn upgrade_sstables(
 /// A node that was skipped may have the old release, or the mode before the last.
 fn require_every_target(node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
     let what = "this stage needs every node, but the job has skipped some: start a new job";
-    if node.context().left_out == 0 { Ok(()) } else { Err(Failure::new("not-ready", what)) }
+    if node.context().left_out == 0 {
+        Ok(())
+    } else {
+        Err(Failure::new("not-ready", what).with_remedy(Remedy::NewJob))
+    }
 }
 
 /// Days may have passed since `settle`, in which somebody has taken this node back, or another.
@@ -123,7 +127,7 @@ fn require_release(node: &Node<impl UpgradeHost>, options: &UpgradeOptions) -> R
     if let Some(other) = nodes.iter().find(|one| one.key != node.facts().key && differs(one)) {
         let what =
             format!("{} doesn't run {} any more: start a new job", other.address, options.to);
-        return Err(Failure::new("mixed", what));
+        return Err(Failure::new("mixed", what).with_remedy(Remedy::NewJob));
     }
     if differs(node.facts()) { server::require_release(node, &options.to) } else { Ok(()) }
 }

@@ -9,7 +9,7 @@ use crate::{
     yaml,
 };
 use quorate_lifecycle::{Started, try_start};
-use quorate_sdk::{Failure, Node, Outcome};
+use quorate_sdk::{Failure, Node, Outcome, Remedy};
 
 /// The gates whose failure means that the node didn't come up. With any other, the node serves or
 /// can't be observed, and the old release would fix nothing.
@@ -129,6 +129,7 @@ fn roll_back(
         .and_then(|()| rollback::revert(node, options, record));
     let mut failure = end.err().unwrap_or_else(|| {
         Failure::new("rolled-back", format!("rolled back to {}, healthy", record.from))
+            .with_remedy(Remedy::CorrectChange)
     });
     failure.message += &format!("; the upgrade failed: {cause}");
     failure

@@ -5,7 +5,7 @@ use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Duration, Flag, Integer, Text},
-    Failure, argument,
+    ArgumentRole, Failure, argument,
 };
 use quorate_service::Service;
 
@@ -39,7 +39,8 @@ impl<'a> UpgradeOptions<'a> {
             default: Some(default.into()),
             ..argument(name, kind, help)
         };
-        let to = argument("to", Text, "Cassandra version to install, such as 5.0.4");
+        let to = argument("to", Text, "Cassandra version to install, such as 5.0.4")
+            .with_role(ArgumentRole::Identifier);
         let from_snapshot = argument(
             "from-snapshot",
             Flag,
@@ -66,7 +67,8 @@ impl<'a> UpgradeOptions<'a> {
                 "storage-mode",
                 Text,
                 "Then set storage_compatibility_mode to UPGRADING or NONE",
-            ),
+            )
+            .with_role(ArgumentRole::Identifier),
             argument("sstables", Flag, "Then rewrite SSTables in the new format (irreversible)"),
             preset("sstable-jobs", Integer, "2", "SSTables to rewrite at once per node"),
             preset("soak-time", Duration, "24h", "Wait before --storage-mode or --sstables"),
@@ -80,13 +82,16 @@ impl<'a> UpgradeOptions<'a> {
     pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
         Paths::check(args)?;
         let to = Release::parse(args.text("to")?.unwrap_or_default())
-            .map_err(|failure| Failure::usage(format!("--to: {failure}")))?;
+            .map_err(|failure| Failure::usage(format!("--to: {failure}")).for_argument("to"))?;
         matrix::line_info(&to)?;
         let storage_mode = match args.text("storage-mode")? {
             None => 0,
-            Some(mode) => (1..STORAGE_MODES.len())
-                .find(|&index| STORAGE_MODES[index] == mode)
-                .ok_or(Failure::usage("--storage-mode takes UPGRADING or NONE"))?,
+            Some(mode) => {
+                (1..STORAGE_MODES.len()).find(|&index| STORAGE_MODES[index] == mode).ok_or(
+                    Failure::usage("--storage-mode takes UPGRADING or NONE")
+                        .for_argument("storage-mode"),
+                )?
+            }
         };
         let options = Self {
             args,
@@ -101,17 +106,18 @@ impl<'a> UpgradeOptions<'a> {
             storage_mode,
             sstables: args.flag("sstables")?,
         };
-        Err(Failure::usage(if storage_mode > 0 && !options.to.has_storage_mode() {
-            "--storage-mode needs Cassandra 5.0"
+        let (flag, why) = if storage_mode > 0 && !options.to.has_storage_mode() {
+            ("storage-mode", "--storage-mode needs Cassandra 5.0")
         } else if options.back && options.is_irreversible() {
-            "--back cannot be used with --storage-mode or --sstables"
+            ("back", "--back cannot be used with --storage-mode or --sstables")
         } else if options.limit_ms == 0 {
-            "--roll-back-after must be more than 0"
+            ("roll-back-after", "--roll-back-after must be more than 0")
         } else if args.integer("sstable-jobs")?.is_some_and(|jobs| jobs < 1) {
-            "--sstable-jobs must be 1 or more"
+            ("sstable-jobs", "--sstable-jobs must be 1 or more")
         } else {
             return Ok(options);
-        }))
+        };
+        Err(Failure::usage(why).for_argument(flag))
     }
 
     /// Returns whether an irreversible stage is requested.

@@ -8,8 +8,8 @@ use crate::{
 use quorate_lifecycle::Release;
 use quorate_repair::embedded;
 use quorate_sdk::{
-    Args, Failure, Impact, Manifest, Node, Outcome, Permission, PlanContext, PlanDocument,
-    STAYS_OUT, Select, Stage,
+    Args, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
+    PlanContext, PlanDocument, STAYS_OUT, Select, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -20,6 +20,9 @@ pub fn manifest() -> Manifest {
         permissions: vec![Permission::ReportRepairs],
         lighter_stages: ["check", "fetch", "snapshot", "settle", "sstables"].map(Into::into).into(),
         programs: vec!["date".into(), "service".into()],
+        help: help(),
+        no_canary: Some("an upgrade always does one node first, and then pauses".into()),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(
             "upgrade",
             env!("CARGO_PKG_VERSION"),
@@ -27,6 +30,12 @@ pub fn manifest() -> Manifest {
             Impact::Down,
         )
     }
+}
+
+fn help() -> CommandHelp {
+    let examples =
+        ["-c prod --to 5.0.5 --install apt", "-c prod --to 5.0.5 --install-script ./install.sh"];
+    CommandHelp::new(HelpGroup::Nodes, 40, &examples)
 }
 
 /// The stages that the arguments ask for.

@@ -5,7 +5,7 @@ use crate::{
 };
 use quorate_node_data::{answer, step};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Call, Failure, Files, Host, Node, Script, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Call, Failure, Files, Host, Node, Script, argument,
 };
 use serde::Serialize;
 
@@ -27,10 +27,11 @@ impl StoreOptions {
         let store = "s3://BUCKET/PREFIX, gs://…, azure://…, file:///DIR, or rclone's REMOTE:PATH";
         let limit = "Bytes per second on each node for --store, such as 50M, or off";
         [
-            argument("store", ArgumentKind::Text, store),
+            argument("store", ArgumentKind::Text, store).with_role(ArgumentRole::Store),
             Argument {
                 default: Some(bandwidth.into()),
                 ..argument("bandwidth", ArgumentKind::Text, limit)
+                    .with_role(ArgumentRole::Identifier)
             },
         ]
     }
@@ -44,7 +45,7 @@ impl StoreOptions {
         let number = bandwidth.strip_suffix(['K', 'M', 'G']).filter(|it| !it.starts_with('+'));
         if bandwidth != "off" && !number.is_some_and(|it| it.parse().is_ok_and(|n: u32| n > 0)) {
             let why = "--bandwidth takes a whole number with K, M or G, such as 50M, or off";
-            return Err(Failure::usage(why));
+            return Err(Failure::usage(why).for_argument("bandwidth"));
         }
         let url = args.text("store")?.map(StoreUrl::parse).transpose()?;
         Ok(url.map(|url| Self { url, bandwidth: bandwidth.into() }))
@@ -56,7 +57,7 @@ impl StoreOptions {
     /// `--store` is missing, or a value is invalid (code `usage`).
     pub fn require(args: &Args) -> Result<Self, Failure> {
         let why = "--store is missing; `quorate cluster set NAME --store URL` saves it";
-        Self::read(args)?.ok_or_else(|| Failure::usage(why))
+        Self::read(args)?.ok_or_else(|| Failure::usage(why).for_argument("store"))
     }
 
     /// Returns the backups of `cluster` in this store, as the run's node reaches them.

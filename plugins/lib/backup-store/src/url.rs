@@ -23,7 +23,7 @@ pub(crate) struct StoreUrl {
 impl StoreUrl {
     /// Parses a URL. No error quotes it, since a refused URL may hold a password.
     pub(crate) fn parse(url: &str) -> Result<Self, Failure> {
-        let invalid = |why: &str| Failure::usage(format!("--store {why}"));
+        let invalid = |why: &str| Failure::usage(format!("--store {why}")).for_argument("store");
         let unknown = || invalid(&format!("must be {FORMS}"));
         if url.len() > MAX_BYTES || url.contains(char::is_control) || url.trim() != url {
             return Err(invalid("must be one line of at most 500 bytes, without outer spaces"));

@@ -33,18 +33,20 @@ impl DcSettings {
         let given = args.integer("num-tokens")?;
         let count = given.unwrap_or(DEFAULT_TOKENS);
         if !(1..=MAX_TOKENS).contains(&count) {
-            return Err(Failure::usage(format!("--num-tokens must be from 1 to {MAX_TOKENS}")));
+            return Err(Failure::usage(format!("--num-tokens must be from 1 to {MAX_TOKENS}"))
+                .for_argument("num-tokens"));
         }
         let mut values: Vec<(String, String)> = Vec::new();
         for text in args.texts("set")? {
             if settings::holds_secret(&text) {
                 let why = "--set takes no passwords, because the journal stores its values";
-                return Err(Failure::usage(why));
+                return Err(Failure::usage(why).for_value("set", &text));
             }
-            let (key, value) = text
-                .split_once('=')
-                .ok_or_else(|| Failure::usage(format!("--set {text}: expected KEY=VALUE")))?;
-            let refuse = |why: &str| Failure::usage(format!("--set {key}: {why}"));
+            let (key, value) = text.split_once('=').ok_or_else(|| {
+                Failure::usage(format!("--set {text}: expected KEY=VALUE")).for_value("set", &text)
+            })?;
+            let refuse =
+                |why: &str| Failure::usage(format!("--set {key}: {why}")).for_value("set", key);
             Yaml::parse("").and_then(|mut it| it.set(key, value)).map_err(|it| refuse(&it.why))?;
             reserved(key, value).map_or(Ok(()), |why| Err(refuse(why)))?;
             let names = settings::other_names(key);
@@ -64,7 +66,7 @@ impl DcSettings {
     /// Refuses `--set` for a top-level key.
     pub(crate) fn forbid(&self, key: &str, why: &str) -> Result<(), Failure> {
         match self.values.iter().any(|(name, _)| settings::top(name) == key) {
-            true => Err(Failure::usage(format!("--set {key}: {why}"))),
+            true => Err(Failure::usage(format!("--set {key}: {why}")).for_value("set", key)),
             false => Ok(()),
         }
     }
@@ -78,7 +80,8 @@ impl DcSettings {
                 let advice = settings::advice(key, release.line());
                 Err(Failure::usage(format!(
                     "--set: Cassandra {release} has no setting {key}{advice}"
-                )))
+                ))
+                .for_value("set", key))
             },
         )
     }

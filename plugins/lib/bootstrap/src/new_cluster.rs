@@ -12,6 +12,7 @@ use crate::{
     installation::{
         Installation, MUST_STOP, in_file, old_data_problems, read_own, refuse_problems,
     },
+    new_host::PrepareStage,
     preflight::{Preflight, installed_releases, installed_releases_on},
     prepare::{self, find_installation},
     restored,
@@ -45,7 +46,7 @@ pub fn check_name(args: &Args, flag: &str) -> Result<(), Failure> {
     let is_bad = |it: &str| it.is_empty() || it.trim() != it || it.contains(char::is_control);
     if args.text(flag)?.is_some_and(is_bad) {
         let why = format!("--{flag} takes one line of text, without spaces at its ends");
-        return Err(Failure::usage(why));
+        return Err(Failure::usage(why).for_argument(flag));
     }
     Ok(())
 }
@@ -90,10 +91,10 @@ pub fn prepare(
 ) -> Result<Outcome, Failure> {
     let first = hosts.first().ok_or_else(|| Failure::usage("the job has no hosts"))?;
     let host = StockHost { node, args, hosts, first, installer: Installer::read(args)? };
-    match node.context().stage.as_str() {
-        "check" => host.check(),
-        "install" => host.install(),
-        _ => host.configure(),
+    match node.stage()? {
+        PrepareStage::Check => host.check(),
+        PrepareStage::Install => host.install(),
+        PrepareStage::Configure => host.configure(),
     }
 }
 

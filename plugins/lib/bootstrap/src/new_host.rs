@@ -21,8 +21,16 @@ use quorate_membership::{
     endpoint::{Endpoint, same},
     nodes, seeds, start_block,
 };
-use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, PeerFiles};
+use quorate_sdk::{Args, Failure, Node, NodeFacts, Outcome, PeerFiles, Stages};
 use quorate_service::Service;
+
+/// The stages that prepare a host.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+pub(crate) enum PrepareStage {
+    Check,
+    Install,
+    Configure,
+}
 
 pub(crate) struct NewHost<'a, H> {
     node: &'a Node<H>,
@@ -66,10 +74,10 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
     }
 
     pub(crate) fn run_stage(&self) -> Result<Outcome, Failure> {
-        match self.node.context().stage.as_str() {
-            "check" => self.check(self.dead),
-            "install" => self.install(),
-            _ => self.configure(),
+        match self.node.stage()? {
+            PrepareStage::Check => self.check(self.dead),
+            PrepareStage::Install => self.install(),
+            PrepareStage::Configure => self.configure(),
         }
     }
 

@@ -11,8 +11,8 @@ use quorate_install::Installer;
 use quorate_lifecycle::Paths;
 use quorate_membership::{gossip, nodes};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Node, NodeFacts, Outcome, PeerFiles, Select, Stage,
-    argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Failure, Node, NodeFacts, Outcome, PeerFiles,
+    Select, Stage, argument,
 };
 use quorate_service::Service;
 use std::collections::BTreeMap;
@@ -21,7 +21,8 @@ use std::collections::BTreeMap;
 pub fn arguments() -> Vec<Argument> {
     use ArgumentKind::{File, Text};
     let file = "File with a line per host: ADDRESS [dc=NAME] [rack=NAME] [ssh=DESTINATION]";
-    let line = argument("new-host", Text, "One such line, instead of a file");
+    let line = argument("new-host", Text, "One such line, instead of a file")
+        .with_role(ArgumentRole::NewHost);
     let mut all = vec![
         Argument { new_hosts: true, ..argument("new-hosts", File, file) },
         Argument { new_hosts: true, repeated: true, ..line },
@@ -33,8 +34,20 @@ pub fn arguments() -> Vec<Argument> {
     }));
     all.push(argument("keep-config", ArgumentKind::Flag, "Keep each host's own configuration"));
     let ignore = "Only warn if this check fails: clock, config, disk, java, network or version";
-    let ignore = Argument { repeated: true, ..argument("ignore-check", Text, ignore) };
+    let ignore =
+        Argument { repeated: true, needs_approval: true, ..argument("ignore-check", Text, ignore) };
     all.extend([ignore, Service::argument(), Paths::argument()]);
+    all
+}
+
+/// Returns [`arguments`] for a command whose help has no room to describe the install.
+pub fn brief_arguments() -> Vec<Argument> {
+    let (mut all, install) = (arguments(), Installer::arguments());
+    for flag in &mut all {
+        if flag.name == "keep-config" || install.iter().any(|other| other.name == flag.name) {
+            flag.heading = Some("As in `quorate grow --help`".into());
+        }
+    }
     all
 }
 
@@ -59,7 +72,8 @@ pub fn check_arguments(args: &Args) -> Result<(), Failure> {
     Paths::check(args)?;
     if args.texts("ignore-check")?.iter().any(|name| !OPTIONAL_CHECKS.contains(&name.as_str())) {
         let names = OPTIONAL_CHECKS.join(", ");
-        return Err(Failure::usage(format!("--ignore-check takes one of {names}")));
+        return Err(Failure::usage(format!("--ignore-check takes one of {names}"))
+            .for_argument("ignore-check"));
     }
     let installer = Installer::read(args)?;
     if installer.fetches() {

@@ -10,8 +10,8 @@ use crate::{
 use options::Addition;
 use quorate_membership::machines::{self, Placement};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Manifest, Node, Outcome, PeerFiles, PlanContext,
-    PlanDocument, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, CommandHelp, Failure, HelpGroup, Manifest, Node,
+    Outcome, PeerFiles, PlanContext, PlanDocument, argument,
 };
 use steps::AddSteps;
 
@@ -20,10 +20,25 @@ pub fn manifest() -> Manifest {
     let from = "Data center to copy configuration and data from (default: the only one)";
     let finish = "Fill and open this data center, whose nodes an earlier job has added";
     let conflicts = ["new-hosts", "new-host", "new-machines", "set"].map(Into::into).into();
-    let mut arguments = vec![argument("from", ArgumentKind::Text, from)];
+    let mut arguments =
+        vec![argument("from", ArgumentKind::Text, from).with_role(ArgumentRole::Identifier)];
     arguments.extend(options::arguments());
-    arguments.push(Argument { conflicts, ..argument("finish", ArgumentKind::Text, finish) });
-    planning::manifest("add-dc", "Add a data center", arguments, &stages::LIGHTER)
+    arguments.push(Argument {
+        conflicts,
+        ..argument("finish", ArgumentKind::Text, finish).with_role(ArgumentRole::Identifier)
+    });
+    planning::manifest("add-dc", "Add a data center", arguments, &stages::LIGHTER, help())
+}
+
+fn help() -> CommandHelp {
+    let examples = [
+        "-c prod --new-hosts dc2.txt --clients-are-local",
+        "-c prod --new-machines '3 dc=dc2' --clients-are-local",
+    ];
+    CommandHelp {
+        hints: vec![machines::quoting_hint()],
+        ..CommandHelp::new(HelpGroup::Clusters, 80, &examples)
+    }
 }
 
 /// Plans the checks, the joins, the rebuild, the repair and the opening.

@@ -3,8 +3,8 @@ use crate::factors;
 use quorate_lifecycle::check_repairable;
 use quorate_membership::{flags, nodes, text};
 use quorate_sdk::{
-    Args, Argument, ChangeKind, Failure, Impact, Manifest, NodeFacts, Permission, PlanContext,
-    RingChange, Select, Stage,
+    Args, Argument, ChangeKind, CommandHelp, Failure, Impact, Manifest, NodeFacts, Permission,
+    PlanContext, RingChange, Select, Stage, UsageHint,
 };
 
 /// Creates a manifest. Of two arguments with one name, the first counts.
@@ -13,6 +13,7 @@ pub(crate) fn manifest(
     summary: &str,
     own: Vec<Argument>,
     lighter: &[&str],
+    help: CommandHelp,
 ) -> Manifest {
     let mut arguments: Vec<Argument> = Vec::new();
     let shared = [flags::keep_seeds(), flags::stall_after()];
@@ -27,8 +28,15 @@ pub(crate) fn manifest(
         lighter_stages: ["nodes", "keyspaces"].iter().chain(lighter).map(|&it| it.into()).collect(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
+        help,
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest(name, env!("CARGO_PKG_VERSION"), summary, Impact::Load)
     }
+}
+
+/// Returns the hint for the flags with which other tools name a data center.
+pub(crate) fn from_hint() -> UsageHint {
+    UsageHint::new(&["--dc", "--datacenter", "--data-center"], "did you mean --from?")
 }
 
 /// Returns the nodes that were in the ring before the job.
@@ -61,7 +69,8 @@ pub(crate) fn check_exists(flag: &str, center: &str, nodes: &[&NodeFacts]) -> Re
         return Ok(());
     }
     let choices = centers.join(", ");
-    Err(Failure::usage(format!("--{flag} {center}: no such data center; choose from: {choices}")))
+    Err(Failure::usage(format!("--{flag} {center}: no such data center; choose from: {choices}"))
+        .for_argument(flag))
 }
 
 /// Plans the stages that can refuse the job. `closed` is the data center that cannot answer CQL.

@@ -1,13 +1,18 @@
 //! The command `move-dc`: `add-dc`, a pause for moving the clients, and `remove-dc`.
 use crate::{
-    add::{self, options::Addition, steps::AddSteps},
+    add::{
+        self,
+        options::Addition,
+        steps::{AddStage, AddSteps},
+    },
     cluster::{Cluster, DataCenterHost},
     factors, planning,
     remove::{self, stages::Removal, steps::RemoveSteps},
 };
 use quorate_membership::machines::{self, Placement};
 use quorate_sdk::{
-    Args, Failure, Manifest, Node, Outcome, PeerFiles, PlanContext, PlanDocument, Stage,
+    Args, CommandHelp, Failure, HelpGroup, Manifest, Node, Outcome, PeerFiles, PlanContext,
+    PlanDocument, Stage, Stages,
 };
 
 /// Returns the manifest of `move-dc`.
@@ -16,7 +21,15 @@ pub fn manifest() -> Manifest {
     arguments.splice(1..1, add::options::arguments());
     let lighter = [&add::stages::LIGHTER[..], &["recheck"], &remove::stages::LIGHTER].concat();
     let summary = "Move a data center to new nodes, to change num_tokens";
-    planning::manifest("move-dc", summary, arguments, &lighter)
+    planning::manifest("move-dc", summary, arguments, &lighter, help())
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod --from dc1 --new-hosts dc2.txt --clients-are-local"];
+    CommandHelp {
+        hints: vec![machines::quoting_hint(), planning::from_hint()],
+        ..CommandHelp::new(HelpGroup::Clusters, 90, &examples)
+    }
 }
 
 /// Plans the checks of both halves, and then the halves.
@@ -59,13 +72,13 @@ pub fn run<H: DataCenterHost + PeerFiles>(node: &Node<H>, args: &Args) -> Result
     // An operator who has chosen a factor expects it.
     let chosen = adding.addition.chosen.iter().filter(|it| it.1 > 0).map(|it| it.0.clone());
     let removing = RemoveSteps::new(&cluster, chosen.collect())?;
-    match stage {
-        "nodes" => removing.check_node().and_then(|()| adding.run()),
-        "keyspaces" => adding.check_keyspaces(&|extended| {
+    match AddStage::from_name(stage) {
+        Some(AddStage::Nodes) => removing.check_node().and_then(|()| adding.run()),
+        Some(AddStage::Keyspaces) => adding.check_keyspaces(&|extended| {
             let sizes = factors::sizes(&Vec::from_iter(&cluster.nodes));
             factors::decide(extended, &|it| removing.reduce(it, &sizes)).map(drop)
         }),
-        _ if stage == "join" || add::stages::LIGHTER.contains(&stage) => adding.run(),
-        _ => removing.run(),
+        Some(_) => adding.run(),
+        None => removing.run(),
     }
 }

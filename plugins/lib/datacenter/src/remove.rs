@@ -8,13 +8,29 @@ use crate::{
     planning,
 };
 use quorate_membership::machines;
-use quorate_sdk::{Args, Failure, Manifest, Node, Outcome, PlanContext, PlanDocument};
+use quorate_sdk::{
+    Args, CommandHelp, Failure, HelpGroup, Manifest, Node, Outcome, PlanContext, PlanDocument,
+};
 use stages::Removal;
 use steps::RemoveSteps;
 
 /// Returns the manifest of `remove-dc`.
 pub fn manifest() -> Manifest {
-    planning::manifest("remove-dc", "Remove a data center", stages::arguments(), &stages::LIGHTER)
+    planning::manifest(
+        "remove-dc",
+        "Remove a data center",
+        stages::arguments(),
+        &stages::LIGHTER,
+        help(),
+    )
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod --from dc1 --dry-run", "-c prod --from dc1 --delete-machines"];
+    CommandHelp {
+        hints: vec![planning::from_hint()],
+        ..CommandHelp::new(HelpGroup::Clusters, 100, &examples)
+    }
 }
 
 /// Plans the checks, the final repair, the change of the keyspaces and the leaves.

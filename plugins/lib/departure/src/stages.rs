@@ -26,7 +26,8 @@ pub fn check_arguments(args: &Args) -> Result<(), Failure> {
         return Err(Failure::usage(
             "--wipe cannot be used with --keep-seeds: a wiped node that is its own seed would join \
              without data at its next start",
-        ));
+        )
+        .for_argument("wipe"));
     }
     Ok(())
 }

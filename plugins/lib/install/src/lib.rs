@@ -71,38 +71,41 @@ impl<'a> Installer<'a> {
         let is_digest = |text: &str| {
             text.len() == 64 && text.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'))
         };
-        Err(Failure::usage(match &method {
-            _ if other.is_some() => METHOD_USAGE,
-            _ if !link.starts_with('/') => "--link takes an absolute path",
+        let (flag, why) = match &method {
+            _ if other.is_some() => return Err(Failure::usage(METHOD_USAGE)),
+            _ if !link.starts_with('/') => ("link", "--link takes an absolute path"),
             Some(InstallMethod::Package(tool)) if !["apt", "dnf"].contains(tool) => {
-                "--install takes apt or dnf"
+                ("install", "--install takes apt or dnf")
             }
             Some(InstallMethod::Upload(file)) if file.rest.is_some() => {
-                "--tarball takes a file name without a colon"
+                ("tarball", "--tarball takes a file name without a colon")
             }
             Some(InstallMethod::Upload(file))
                 if sha256.is_some_and(|given| given != file.sha256) =>
             {
-                "the checksum of --tarball does not match --sha256"
+                ("tarball", "the checksum of --tarball does not match --sha256")
             }
-            Some(InstallMethod::Url { sha256, .. }) if !is_digest(sha256) => {
-                "--tarball-url needs --sha256 with 64 hexadecimal digits in lower case"
-            }
-            Some(InstallMethod::Url { url, .. }) if url.contains(['@', '?']) => {
+            Some(InstallMethod::Url { sha256, .. }) if !is_digest(sha256) => (
+                "tarball-url",
+                "--tarball-url needs --sha256 with 64 hexadecimal digits in lower case",
+            ),
+            Some(InstallMethod::Url { url, .. }) if url.contains(['@', '?']) => (
+                "tarball-url",
                 "--tarball-url must not contain a login or a query, because the journal stores it; \
-                 use ~/.netrc on the nodes, or --tarball"
-            }
+                 use ~/.netrc on the nodes, or --tarball",
+            ),
             None | Some(InstallMethod::Script(_) | InstallMethod::Package(_))
                 if sha256.is_some() =>
             {
-                "--sha256 needs --tarball or --tarball-url"
+                ("sha256", "--sha256 needs --tarball or --tarball-url")
             }
             _ => {
                 let fetch_script = args.text("fetch-script")?;
                 let config_script = args.text("config-script")?;
                 return Ok(Self { method, link, fetch_script, config_script });
             }
-        }))
+        };
+        Err(Failure::usage(why).for_argument(flag))
     }
 
     /// Fails if no install method is given. A job needs one only if a node changes releases.

@@ -2,25 +2,41 @@
 use crate::nodes;
 use quorate_lifecycle::check_keyspace;
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, ChangeKind, Failure, PlanContext, RingChange, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, ChangeKind, Failure, PlanContext, RingChange,
+    argument,
 };
 
 /// Describes `--also-dead`.
 pub fn also_dead() -> Argument {
     let help = "Proceed although this other node is down too";
-    Argument { repeated: true, ..argument("also-dead", ArgumentKind::Text, help) }
+    Argument {
+        repeated: true,
+        ..argument("also-dead", ArgumentKind::Text, help)
+            .with_role(ArgumentRole::Identifier)
+            .with_role(ArgumentRole::AlsoDead)
+    }
 }
 
 /// Describes `--accept-loss`.
 pub fn accept_loss() -> Argument {
     let help = "Let this keyspace lose ranges that have no live replica";
-    Argument { repeated: true, ..argument("accept-loss", ArgumentKind::Text, help) }
+    Argument {
+        repeated: true,
+        ..argument("accept-loss", ArgumentKind::Text, help)
+            .with_role(ArgumentRole::Identifier)
+            .with_role(ArgumentRole::AcceptLoss)
+    }
 }
 
 /// Describes `--accept-fewer-replicas` of a command that removes a dead node.
 pub fn accept_fewer_replicas() -> Argument {
     let help = "Let this keyspace have fewer nodes than replicas";
-    Argument { repeated: true, ..argument("accept-fewer-replicas", ArgumentKind::Text, help) }
+    Argument {
+        repeated: true,
+        ..argument("accept-fewer-replicas", ArgumentKind::Text, help)
+            .with_role(ArgumentRole::Identifier)
+            .with_role(ArgumentRole::AcceptFewerReplicas)
+    }
 }
 
 /// Returns the keyspaces of `--accept-fewer-replicas`.
@@ -36,6 +52,7 @@ pub fn fewer_replicas(args: &Args) -> Result<Vec<String>, Failure> {
 /// Describes `--allow-rack-change`.
 pub fn allow_rack_change() -> Argument {
     argument("allow-rack-change", ArgumentKind::Flag, "Allow the number of racks to change")
+        .with_role(ArgumentRole::AllowRackChange)
 }
 
 /// Describes `--stall-after`.
@@ -50,7 +67,9 @@ pub fn stall_after() -> Argument {
 /// Code `usage`: the value is invalid.
 pub fn stall_ms(args: &Args) -> Result<Option<u64>, Failure> {
     match args.duration_ms("stall-after")? {
-        Some(0) => Err(Failure::usage("--stall-after must be longer than 0")),
+        Some(0) => {
+            Err(Failure::usage("--stall-after must be longer than 0").for_argument("stall-after"))
+        }
         stall_ms => Ok(stall_ms),
     }
 }
@@ -63,7 +82,7 @@ pub fn keep_seeds() -> Argument {
 /// Describes `--assume-stopped`.
 pub fn assume_stopped() -> Argument {
     let help = "Proceed if the dead node's machine answers but cannot be checked";
-    argument("assume-stopped", ArgumentKind::Flag, help)
+    Argument { needs_approval: true, ..argument("assume-stopped", ArgumentKind::Flag, help) }
 }
 
 /// Creates a change with the exceptions that the flags allow. The caller sets `dead`.

@@ -7,8 +7,8 @@ pub use placement::Placement;
 
 use crate::{nodes, probe};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Host, Machine, Machines, NewMachine, Node, NodeFacts,
-    Outcome, PeerScript, PlanContext, PlanDocument, Select, Stage, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Failure, Host, Machine, Machines, NewMachine, Node,
+    NodeFacts, Outcome, PeerScript, PlanContext, PlanDocument, Select, Stage, UsageHint, argument,
 };
 
 /// The name of [`create_stage`].
@@ -26,14 +26,19 @@ pub fn new_machines_flag() -> Argument {
     Argument {
         repeated: true,
         conflicts: vec!["new-hosts".into(), "new-host".into()],
-        ..argument("new-machines", ArgumentKind::Text, help)
+        ..argument("new-machines", ArgumentKind::Text, help).with_role(ArgumentRole::NewMachines)
     }
+}
+
+/// Returns the hint for a value of `--new-machines` that the shell has split.
+pub fn quoting_hint() -> UsageHint {
+    UsageHint::new(&["--new-machines"], "put the value in quotes: --new-machines '3 zones=a,b,c'")
 }
 
 /// Describes `--delete-machines`.
 pub fn delete_machines_flag() -> Argument {
     let help = "Afterwards, have the provider delete the machines of the removed nodes";
-    argument("delete-machines", ArgumentKind::Flag, help)
+    argument("delete-machines", ArgumentKind::Flag, help).with_role(ArgumentRole::DeletesMachines)
 }
 
 /// Returns `true` if `--new-machines` is given.

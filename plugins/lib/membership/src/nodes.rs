@@ -24,6 +24,7 @@ pub fn resolve<'a>(
             "--{flag} {name} is not in the ring: give one address or host id that `nodetool \
              status` shows, and repeat the flag for more"
         ))
+        .for_argument(flag)
     })
 }
 
@@ -46,7 +47,9 @@ pub fn resolve_all<'a>(
     for name in names {
         let node = resolve(nodes, flag, name)?;
         if contains(&found, node) {
-            return Err(Failure::usage(format!("--{flag} names {} twice", node.address)));
+            return Err(
+                Failure::usage(format!("--{flag} names {} twice", node.address)).for_argument(flag)
+            );
         }
         found.push(node);
     }

@@ -1,6 +1,6 @@
 //! The arguments that say which tables travel, and on how many nodes at a time.
 use quorate_lifecycle::{Paths, check_keyspace, check_table};
-use quorate_sdk::{Args, Argument, ArgumentKind, Failure, argument};
+use quorate_sdk::{Args, Argument, ArgumentKind, ArgumentRole, Failure, argument};
 
 const NODES: i64 = 2;
 
@@ -21,8 +21,12 @@ impl Transfer {
         let list =
             |name, help| Argument { repeated: true, ..argument(name, ArgumentKind::Text, help) };
         vec![
-            list("keyspace-name", keyspace_help),
-            list("table", "Only this table (needs exactly one --keyspace-name)"),
+            list("keyspace-name", keyspace_help)
+                .with_role(ArgumentRole::Identifier)
+                .with_role(ArgumentRole::Keyspaces),
+            list("table", "Only this table (needs exactly one --keyspace-name)")
+                .with_role(ArgumentRole::Identifier)
+                .with_role(ArgumentRole::NarrowsScope),
             Argument {
                 default: Some(NODES.to_string()),
                 ..argument(
@@ -46,7 +50,8 @@ impl Transfer {
             Some(variable) => Err(Failure::usage(format!(
                 "--{name} does not contain ${variable}: put the command in single quotes, so that \
                  your shell does not expand the variable"
-            ))),
+            ))
+            .for_argument(name)),
             None => Ok(()),
         }
     }
@@ -60,12 +65,15 @@ impl Transfer {
         let keyspaces = names(args.texts("keyspace-name")?, check_keyspace)?;
         let tables = names(args.texts("table")?, check_table)?;
         if !tables.is_empty() && keyspaces.len() != 1 {
-            return Err(Failure::usage("--table needs exactly one --keyspace-name"));
+            return Err(
+                Failure::usage("--table needs exactly one --keyspace-name").for_argument("table")
+            );
         }
         let tables = tables.iter().map(|table| format!("{}.{table}", keyspaces[0])).collect();
         match u32::try_from(args.integer("transfers")?.unwrap_or(NODES)) {
             Ok(nodes @ 1..) => Ok(Self { keyspaces, tables, nodes }),
-            _ => Err(Failure::usage("--transfers takes a number of nodes, 1 or more")),
+            _ => Err(Failure::usage("--transfers takes a number of nodes, 1 or more")
+                .for_argument("transfers")),
         }
     }
 }

@@ -8,19 +8,24 @@ use std::{collections::BTreeMap, time::Duration};
 #[derive(Arguments)]
 pub(crate) struct RepairScope {
     /// Keyspace to repair (default: all replicated ones).
+    #[argument(role = Identifier, role = Keyspaces)]
     pub(crate) keyspace_name: Vec<String>,
     /// Only this table (needs exactly one --keyspace-name).
+    #[argument(role = Identifier)]
     pub(crate) table: Vec<String>,
     /// Leave out this TABLE or KEYSPACE.TABLE.
-    #[argument(conflicts = "table")]
+    #[argument(conflicts = "table", role = Identifier)]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).
+    #[argument(scheduled_default = "true")]
     skip_twcs: bool,
     /// Repair those tables too; overrides --skip-twcs.
     include_twcs: bool,
     /// Repair only among the replicas in this data center.
+    #[argument(role = Identifier)]
     pub(crate) in_dc: Option<String>,
     /// Approximate amount of data in a segment, such as 500M (default: 1G).
+    #[argument(role = Identifier)]
     pub(crate) segment_size: Option<String>,
     /// Approximate number of segments per node and keyspace, whatever their size.
     pub(crate) segments: Option<u32>,
@@ -43,7 +48,9 @@ impl RepairScope {
         scope.keyspace_name.iter().try_for_each(|name| check_keyspace(name))?;
         scope.table.iter().try_for_each(|name| check_table(name))?;
         if !scope.table.is_empty() && scope.keyspace_name.len() != 1 {
-            return Err(Failure::usage("--table needs exactly one --keyspace-name"));
+            return Err(
+                Failure::usage("--table needs exactly one --keyspace-name").for_argument("table")
+            );
         }
         for name in &scope.exclude_table {
             let (keyspace, table) = name.split_once('.').unzip();
@@ -53,11 +60,13 @@ impl RepairScope {
             let why = "Cassandra marks data as repaired only if all replicas take part";
             return Err(Failure::usage(format!(
                 "--incremental cannot be used with --in-dc: {why}"
-            )));
+            ))
+            .for_argument("incremental"));
         }
         scope.segment_bytes()?;
         if scope.segments.is_some_and(|count| !(1..=10_000).contains(&count)) {
-            return Err(Failure::usage("--segments must be a number from 1 to 10000"));
+            return Err(Failure::usage("--segments must be a number from 1 to 10000")
+                .for_argument("segments"));
         }
         Ok(scope)
     }
@@ -74,6 +83,7 @@ impl RepairScope {
         });
         bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
             Failure::usage("--segment-size must be a whole number with M or G, such as 500M")
+                .for_argument("segment-size")
         })
     }
 }
@@ -82,7 +92,7 @@ impl RepairScope {
 #[derive(Arguments)]
 pub(crate) struct RepairPace {
     /// Fraction of time spent repairing, 0.01 to 1; the rest is pauses.
-    #[argument(default = "0.9", tunable)]
+    #[argument(default = "0.9", tunable, role = Identifier)]
     intensity: String,
     /// Wait while a replica has more than N pending compactions.
     #[argument(default = "20", tunable)]
@@ -97,7 +107,7 @@ pub(crate) struct RepairPace {
     #[argument(default = "3h", tunable)]
     hung_after: Duration,
     /// How replicas validate: parallel, dc (one per DC), sequential.
-    #[argument(default = "parallel", tunable)]
+    #[argument(default = "parallel", tunable, role = Identifier)]
     parallelism: String,
     /// Tables to repair at once, 1 to 4.
     #[argument(default = "1", tunable)]
@@ -127,10 +137,13 @@ impl RepairPace {
         pace.rest_ms(0)?;
         pace.nodetool_options()?;
         if pace.segment_timeout.is_zero() {
-            return Err(Failure::usage("--segment-timeout can't be 0"));
+            return Err(
+                Failure::usage("--segment-timeout can't be 0").for_argument("segment-timeout")
+            );
         }
         if args.flag("incremental")? && pace.parallelism != "parallel" {
-            return Err(Failure::usage("--incremental needs --parallelism parallel"));
+            return Err(Failure::usage("--incremental needs --parallelism parallel")
+                .for_argument("incremental"));
         }
         Ok(pace)
     }
@@ -138,8 +151,9 @@ impl RepairPace {
     /// The pause after a repair of this length, by Reaper's formula.
     pub(crate) fn rest_ms(&self, took_ms: u64) -> Result<u64, Failure> {
         let share = self.intensity.parse().ok().filter(|it: &f64| (0.01..=1.0).contains(it));
-        let share =
-            share.ok_or_else(|| Failure::usage("--intensity must be a number from 0.01 to 1"))?;
+        let share = share.ok_or_else(|| {
+            Failure::usage("--intensity must be a number from 0.01 to 1").for_argument("intensity")
+        })?;
         Ok((took_ms as f64 / share - took_ms as f64).round() as u64)
     }
 
@@ -149,12 +163,18 @@ impl RepairPace {
             "parallel" => vec![],
             "dc" => vec!["-dcpar".into()],
             "sequential" => vec!["-seq".into()],
-            _ => return Err(Failure::usage("--parallelism must be parallel, dc or sequential")),
+            _ => {
+                return Err(Failure::usage("--parallelism must be parallel, dc or sequential")
+                    .for_argument("parallelism"));
+            }
         };
         match self.job_threads {
             1 => {}
             2..=4 => words.extend(["-j".into(), self.job_threads.to_string()]),
-            _ => return Err(Failure::usage("--job-threads must be a number from 1 to 4")),
+            _ => {
+                return Err(Failure::usage("--job-threads must be a number from 1 to 4")
+                    .for_argument("job-threads"));
+            }
         }
         Ok(words)
     }

@@ -4,7 +4,7 @@ use crate::{
     repairer::{OUTDATED, RunPart, SegmentRepairer, counted},
     segments::{self, KeyspaceWork},
 };
-use quorate_sdk::{Failure, Host, Nodetool, Outcome, Repairs, Replicas, Tunables};
+use quorate_sdk::{Failure, Host, Nodetool, Outcome, Remedy, Repairs, Replicas, Tunables};
 use std::{collections::BTreeSet, rc::Rc};
 
 /// Ends a run whose work never ends, for example because the ring keeps changing.
@@ -68,5 +68,6 @@ fn stranded_failure(job: &str, keyspaces: &[&str], retry: &BTreeSet<String>) -> 
          {hint}",
         keyspaces.join(", ")
     );
-    Failure::new("incomplete", message)
+    let remedy = if retry.is_empty() { Remedy::NewJob } else { Remedy::Retry };
+    Failure::new("incomplete", message).with_remedy(remedy)
 }

@@ -9,9 +9,10 @@ use crate::{
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_membership::{nodes, repair::down_replicas};
 use quorate_sdk::{
-    AfterFailure, Args, ArgumentKind, Arguments, Condition, Cql, Failure, Host, Impact, Keyspace,
-    Manifest, Node, NodeFacts, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext,
-    PlanDocument, Repairs, Replicas, ResultNote, Script, Select, Stage, Tunables, argument,
+    AfterFailure, Args, ArgumentKind, ArgumentRole, Arguments, CommandHelp, Condition, Cql,
+    Failure, HelpGroup, Host, Impact, Keyspace, Manifest, Node, NodeFacts, NodeFactsExt, Nodetool,
+    Outcome, Permission, PlanContext, PlanDocument, Repairs, Replicas, ResultNote, Script, Select,
+    Stage, Tunables, UsageHint, argument,
 };
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -24,13 +25,24 @@ impl<H: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables> RepairHo
 pub fn manifest() -> Manifest {
     let summary = "Repair all data, in small token ranges";
     let node =
-        argument("node", ArgumentKind::Text, "Repair all ranges of one node (address or id)");
+        argument("node", ArgumentKind::Text, "Repair all ranges of one node (address or id)")
+            .with_role(ArgumentRole::Identifier);
     Manifest {
         arguments: [vec![node], RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
         optional_cql: true,
         permissions: vec![Permission::ReportRepairs],
+        help: help(),
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("repair", env!("CARGO_PKG_VERSION"), summary, Impact::None)
+    }
+}
+
+fn help() -> CommandHelp {
+    let examples = ["-c prod", "-c prod --keyspace-name shop --intensity 0.5 --detach"];
+    CommandHelp {
+        hints: vec![UsageHint::new(&["status"], "did you mean `quorate repairs status`?")],
+        ..CommandHelp::new(HelpGroup::Data, 10, &examples)
     }
 }
 
@@ -67,7 +79,7 @@ fn one_node_stage(
     scope: &RepairScope,
     name: &str,
 ) -> Result<Stage, Failure> {
-    let usage = |why| Failure::usage(format!("--node {name} {why}"));
+    let usage = |why| Failure::usage(format!("--node {name} {why}")).for_argument("node");
     let node = nodes::find(&context.nodes, name).ok_or_else(|| {
         usage("is not in the ring: give an address or host id that `nodetool status` shows")
     })?;
@@ -100,7 +112,8 @@ fn primary_ranges_stage(context: &PlanContext, scope: &RepairScope) -> Result<St
         (0, _, Some(center)) if !context.nodes.is_empty() => {
             return Err(Failure::usage(format!(
                 "--in-dc {center}: no target is in this data center"
-            )));
+            ))
+            .for_argument("in-dc"));
         }
         (some, all, _) if some < all => {
             note = ResultNote::partial(format!(

@@ -1,4 +1,6 @@
-//! `#[derive(Arguments)]`: see `quorate_sdk::Arguments`.
+//! The derive macros of `quorate_sdk::Arguments` and `quorate_sdk::Stages`.
+mod stages;
+
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::{
@@ -11,6 +13,13 @@ use syn::{
 pub fn arguments(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     let input = syn::parse_macro_input!(input as DeriveInput);
     expand(&input).unwrap_or_else(|error| error.to_compile_error()).into()
+}
+
+/// Makes a command's stages of an enum's variants.
+#[proc_macro_derive(Stages, attributes(stage))]
+pub fn stages(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    let input = syn::parse_macro_input!(input as DeriveInput);
+    stages::expand(&input).unwrap_or_else(|error| error.to_compile_error()).into()
 }
 
 fn expand(input: &DeriveInput) -> Result<TokenStream> {
@@ -58,6 +67,23 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
             } else if is("conflicts") {
                 let value: LitStr = meta.value()?.parse()?;
                 changes.push(quote! { argument.conflicts.push(#value.into()); });
+            } else if is("role") {
+                let role: syn::Ident = meta.value()?.parse()?;
+                changes.push(quote! { argument.roles.push(::quorate_sdk::ArgumentRole::#role); });
+            } else if is("choice") {
+                let value: LitStr = meta.value()?.parse()?;
+                changes.push(quote! { argument.choices.push(#value.into()); });
+            } else if is("scheduled_default") {
+                let value: LitStr = meta.value()?.parse()?;
+                changes.push(quote! { argument.scheduled_default = Some(#value.into()); });
+            } else if is("needs_approval") {
+                changes.push(quote! { argument.needs_approval = true; });
+            } else if is("heading") {
+                let value: LitStr = meta.value()?.parse()?;
+                changes.push(quote! { argument.heading = Some(#value.into()); });
+            } else if is("value_name") {
+                let value: LitStr = meta.value()?.parse()?;
+                changes.push(quote! { argument.value_name = Some(#value.into()); });
             } else if is("file") {
                 changes.push(quote! { argument.kind = ::quorate_sdk::ArgumentKind::File; });
             } else if is("trailing") {
@@ -71,8 +97,9 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
             } else if is("secret") {
                 changes.push(quote! { argument.secret = true; });
             } else {
-                let known = "expected default, conflicts, file, new_hosts, program, secret, \
-                             trailing or tunable";
+                let known = "expected role, choice, scheduled_default, needs_approval, \
+                             default, conflicts, file, new_hosts, program, secret, \
+                             trailing, tunable, heading or value_name";
                 return Err(meta.error(known));
             }
             Ok(())

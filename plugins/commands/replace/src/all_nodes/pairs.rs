@@ -30,7 +30,7 @@ pub(super) fn old_nodes<'a>(
     let kept = resolve_all(nodes, "except", &args.texts("except")?)?;
     old.retain(|node| !contains(&kept, node));
     if old.is_empty() {
-        return Err(Failure::usage("--except leaves no node to replace"));
+        return Err(Failure::usage("--except leaves no node to replace").for_argument("except"));
     }
     Ok(racks_in_turn(old))
 }
@@ -48,7 +48,7 @@ fn narrow(
     }
     if !names.contains(&wanted) {
         let message = format!("--{flag} {wanted:?} matches no node; choose {}", names.join(", "));
-        return Err(Failure::usage(message));
+        return Err(Failure::usage(message).for_argument(flag));
     }
     nodes.retain(|node| name_of(node) == wanted);
     Ok(())
@@ -96,6 +96,7 @@ pub(super) fn require_match(old: &[&NodeFacts], new: &[&NodeFacts]) -> Result<()
         racks => Err(Failure::usage(format!(
             "--all needs one new host for each node, in the same rack: {racks}. To replace only a \
              part, use --only-dc, --only-rack or --except"
-        ))),
+        ))
+        .for_argument("all")),
     }
 }

@@ -75,7 +75,8 @@ fn check_old_nodes(old: &[&NodeFacts], racks: usize, per_node: usize) -> Result<
             "--all would replace {} nodes, but the {MAX_STAGES} stages of a job allow {max_nodes}: \
              replace one part at a time with --only-dc, --only-rack or --except",
             old.len()
-        )));
+        ))
+        .for_argument("all"));
     }
     Ok(())
 }

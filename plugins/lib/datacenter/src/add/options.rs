@@ -3,18 +3,24 @@ use crate::{factors::sizes, planning, replication::AUTH};
 use quorate_bootstrap::{new_dc, prepare};
 use quorate_lifecycle::{Line, Release, check_keyspace};
 use quorate_membership::machines;
-use quorate_sdk::{Args, Argument, ArgumentKind, Failure, NodeFacts, PlanContext, argument};
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, ArgumentRole, Failure, NodeFacts, PlanContext, argument,
+};
 
 pub(crate) fn arguments() -> Vec<Argument> {
     let local = "Confirm that all clients name their data center and use LOCAL_ levels";
     let factor = "KEYSPACE=N: replicas in the new data center, 0 for none (default: as in --from)";
     let mut all = vec![
         argument("clients-are-local", ArgumentKind::Flag, local),
-        Argument { repeated: true, ..argument("replication", ArgumentKind::Text, factor) },
+        Argument {
+            repeated: true,
+            ..argument("replication", ArgumentKind::Text, factor)
+                .with_role(ArgumentRole::ReplicationFactor)
+        },
     ];
     all.extend(new_dc::arguments());
     all.push(machines::new_machines_flag());
-    all.extend(prepare::arguments());
+    all.extend(prepare::brief_arguments());
     all
 }
 
@@ -78,7 +84,7 @@ impl Addition {
             (Some(source), _) | (None, &[source]) => source.to_owned(),
             (None, all) => {
                 let message = format!("--from is missing; choose from: {}", all.join(", "));
-                return Err(Failure::usage(message));
+                return Err(Failure::usage(message).for_argument("from"));
             }
         };
         Ok(Self { center, source, chosen: chosen_factors(args)? })
@@ -107,7 +113,9 @@ fn new_center(args: &Args, nodes: &[NodeFacts], new_hosts: &[String]) -> Result<
 fn chosen_factors(args: &Args) -> Result<Vec<(String, usize)>, Failure> {
     let mut chosen: Vec<(String, usize)> = Vec::new();
     for text in args.texts("replication")? {
-        let invalid = |why| Failure::usage(format!("--replication {text}: {why}"));
+        let invalid = |why| {
+            Failure::usage(format!("--replication {text}: {why}")).for_argument("replication")
+        };
         let pair = text.split_once('=').and_then(|(name, n)| Some((name, n.parse().ok()?)));
         let (name, factor) = pair.ok_or_else(|| invalid("expected KEYSPACE=NUMBER"))?;
         check_keyspace(name)?;

@@ -12,12 +12,32 @@ use quorate_bootstrap::{ENV_FILE, Installation, edit_file, new_dc, prepare};
 use quorate_confedit::env;
 use quorate_lifecycle::{Line, Release};
 use quorate_membership::{machines, seeds};
-use quorate_sdk::{Args, Failure, NodeFacts, Outcome, PeerFiles};
+use quorate_sdk::{Args, Failure, NodeFacts, Outcome, PeerFiles, Stages};
 
 /// Marks the line in cassandra-env.sh. It is not the job's id, since another job may remove it.
 const ENV_MARK: &str = "add-dc";
 const VERIFIED: &str = "verified";
 const SEED_RULE: seeds::Rule = seeds::Rule::Spread { per_dc: None };
+
+/// The stages that add a data center on existing machines.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+pub(crate) enum AddStage {
+    Nodes,
+    Keyspaces,
+    Check,
+    Install,
+    Configure,
+    SystemKeyspaces,
+    Join,
+    Replicate,
+    Rebuild,
+    Repair,
+    LateReplicate,
+    LateRepair,
+    Verify,
+    Open,
+    Seeds,
+}
 
 pub(crate) struct AddSteps<'a, H> {
     cluster: &'a Cluster<'a, H>,
@@ -35,26 +55,28 @@ impl<'a, H: DataCenterHost + PeerFiles> AddSteps<'a, H> {
     pub(crate) fn run(&self) -> Result<Outcome, Failure> {
         let (cluster, Cluster { node, args, nodes }) = (self.cluster, self.cluster);
         let members = cluster.members();
-        match node.context().stage.as_str() {
-            "nodes" => self.check_node(),
-            "keyspaces" => self.check_keyspaces(&|_| Ok(())),
-            "configure" => self.configure(),
-            "system-keyspaces" => {
+        match node.stage()? {
+            AddStage::Nodes => self.check_node(),
+            AddStage::Keyspaces => self.check_keyspaces(&|_| Ok(())),
+            AddStage::Configure => self.configure(),
+            AddStage::SystemKeyspaces => {
                 let (keyspaces, has_logins) = (self.keyspaces()?, self.has_logins()?);
                 cluster.alter(&keyspaces, &|it| self.before_joins(it, has_logins))
             }
-            "join" => new_dc::join(node, args, nodes),
-            "replicate" | "late-replicate" => self.replicate(),
-            "rebuild" => self.rebuild(),
-            "repair" | "late-repair" => self.repair().run(),
-            "verify" => {
+            AddStage::Join => new_dc::join(node, args, nodes),
+            AddStage::Replicate | AddStage::LateReplicate => self.replicate(),
+            AddStage::Rebuild => self.rebuild(),
+            AddStage::Repair | AddStage::LateRepair => self.repair().run(),
+            AddStage::Verify => {
                 self.check_repaired(&members)?;
                 WorkRecord::append(node, VERIFIED)?;
                 Ok(Outcome::done("all ranges are repaired"))
             }
-            "open" => self.open(),
-            "seeds" => seeds::update(node, args, nodes, &SEED_RULE),
-            _ => new_dc::prepare(node, args, nodes, &self.addition.source),
+            AddStage::Open => self.open(),
+            AddStage::Seeds => seeds::update(node, args, nodes, &SEED_RULE),
+            AddStage::Check | AddStage::Install => {
+                new_dc::prepare(node, args, nodes, &self.addition.source)
+            }
         }
     }
 
@@ -95,7 +117,8 @@ impl<'a, H: DataCenterHost + PeerFiles> AddSteps<'a, H> {
         let (old, has_logins) = (self.keyspaces()?, self.has_logins()?);
         for (name, _) in &self.addition.chosen {
             if old.iter().all(|it| it.keyspace != *name) {
-                return Err(Failure::usage(format!("--replication: keyspace {name} not found")));
+                return Err(Failure::usage(format!("--replication: keyspace {name} not found"))
+                    .for_argument("replication"));
             }
         }
         let sizes = factors::sizes(&Vec::from_iter(&self.cluster.nodes));

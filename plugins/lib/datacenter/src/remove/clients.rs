@@ -21,7 +21,7 @@ pub(crate) struct ClientOptions {
     #[argument(default = "10m", tunable)]
     quiet_time: Duration,
     /// Clients that may still be connected: none, idle or all.
-    #[argument(default = "none", tunable)]
+    #[argument(default = "none", tunable, role = Identifier, needs_approval)]
     allow_clients: String,
 }
 
@@ -30,7 +30,8 @@ impl ClientOptions {
         let options = Self::read(args)?;
         match options.allow_clients.as_str() {
             "none" | "idle" | "all" => Ok(options),
-            _ => Err(Failure::usage("--allow-clients must be none, idle or all")),
+            _ => Err(Failure::usage("--allow-clients must be none, idle or all")
+                .for_argument("allow-clients")),
         }
     }
 }

@@ -4,8 +4,8 @@ use crate::planning::{change, check_exists, each, guarded, once, repair};
 use quorate_lifecycle::{Paths, check_keyspace};
 use quorate_membership::{machines, nodes};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Arguments, ChangeKind, Failure, NodeFacts, PlanContext, Select,
-    Stage, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Arguments, ChangeKind, Failure, NodeFacts,
+    PlanContext, Select, Stage, argument,
 };
 use quorate_service::Service;
 
@@ -23,9 +23,12 @@ pub(crate) const LIGHTER: [&str; 9] = [
 ];
 
 pub(crate) fn arguments() -> Vec<Argument> {
-    let from = argument("from", ArgumentKind::Text, "Data center that leaves the cluster");
+    let from = argument("from", ArgumentKind::Text, "Data center that leaves the cluster")
+        .with_role(ArgumentRole::Identifier);
     let fewer = "Let this keyspace keep fewer replicas than the leaving data center has";
-    let fewer = argument("accept-fewer-replicas", ArgumentKind::Text, fewer);
+    let fewer = argument("accept-fewer-replicas", ArgumentKind::Text, fewer)
+        .with_role(ArgumentRole::Identifier)
+        .with_role(ArgumentRole::AcceptFewerReplicas);
     let mut all = vec![Argument { required: true, ..from }];
     all.extend(ClientOptions::describe());
     all.extend([
@@ -39,7 +42,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
 }
 
 pub(crate) fn leaving_center(args: &Args) -> Result<&str, Failure> {
-    args.text("from")?.ok_or_else(|| Failure::usage("--from is missing"))
+    args.text("from")?.ok_or_else(|| Failure::usage("--from is missing").for_argument("from"))
 }
 
 /// The data center that a job removes.

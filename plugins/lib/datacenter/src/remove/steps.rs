@@ -9,7 +9,23 @@ use crate::{
 use quorate_bootstrap::edit_yaml;
 use quorate_lifecycle::Paths;
 use quorate_membership::{seeds, text};
-use quorate_sdk::{Failure, NodeFacts, OnLost, Outcome};
+use quorate_sdk::{Failure, NodeFacts, OnLost, Outcome, Stages};
+
+/// The stages that remove a data center, without those of its machines.
+#[derive(Clone, Copy, PartialEq, Eq, Stages)]
+enum RemoveStage {
+    Nodes,
+    Keyspaces,
+    Recheck,
+    Clients,
+    Close,
+    FinalRepair,
+    RemoveSeeds,
+    DropReplicas,
+    Leave,
+    SystemAuth,
+    Stop,
+}
 
 pub(crate) struct RemoveSteps<'a, H> {
     cluster: &'a Cluster<'a, H>,
@@ -32,22 +48,21 @@ impl<'a, H: DataCenterHost> RemoveSteps<'a, H> {
 
     pub(crate) fn run(&self) -> Result<Outcome, Failure> {
         let (Cluster { node, args, nodes }, leavers) = (self.cluster, &self.leavers);
-        match node.context().stage.as_str() {
-            "nodes" => {
+        match node.stage()? {
+            RemoveStage::Nodes => {
                 self.check_node()?;
                 quorate_repair::embedded::check_node(node)?;
                 Ok(Outcome::done("found no problem"))
             }
-            "keyspaces" | "recheck" => self.check_keyspaces(),
-            "clients" => clients::check_twice(self.cluster),
-            "close" => self.close(),
-            "final-repair" => self.repair().run(),
-            "remove-seeds" => seeds::run_removal(node, args, nodes, leavers),
-            "drop-replicas" => self.drop_replicas(),
-            "leave" => quorate_departure::leave_closed(node, nodes, leavers),
-            "system-auth" => self.forget_center(),
-            "stop" => quorate_departure::stop(node, args, nodes, leavers),
-            other => Err(Failure::new("invalid", format!("unknown stage {other}"))),
+            RemoveStage::Keyspaces | RemoveStage::Recheck => self.check_keyspaces(),
+            RemoveStage::Clients => clients::check_twice(self.cluster),
+            RemoveStage::Close => self.close(),
+            RemoveStage::FinalRepair => self.repair().run(),
+            RemoveStage::RemoveSeeds => seeds::run_removal(node, args, nodes, leavers),
+            RemoveStage::DropReplicas => self.drop_replicas(),
+            RemoveStage::Leave => quorate_departure::leave_closed(node, nodes, leavers),
+            RemoveStage::SystemAuth => self.forget_center(),
+            RemoveStage::Stop => quorate_departure::stop(node, args, nodes, leavers),
         }
     }
 

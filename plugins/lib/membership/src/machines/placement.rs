@@ -27,14 +27,18 @@ pub(super) struct MachineGroup {
 pub(super) fn parse(values: &[String], placement: Placement) -> Result<Vec<MachineGroup>, Failure> {
     let mut groups = Vec::new();
     for value in values {
-        let invalid = |why| Failure::usage(format!("--new-machines {value:?}: {why}"));
+        let invalid = |why| {
+            Failure::usage(format!("--new-machines {value:?}: {why}"))
+                .for_value("new-machines", value)
+        };
         groups.push(parse_group(value, placement).map_err(invalid)?);
     }
     match groups.iter().map(|group| group.count).sum() {
         0..=MAX_MACHINES => Ok(groups),
         total => Err(Failure::usage(format!(
             "--new-machines asks for {total} machines, but a job creates at most {MAX_MACHINES}"
-        ))),
+        ))
+        .for_argument("new-machines")),
     }
 }
 
@@ -120,7 +124,8 @@ fn existing_center<'a>(named: Option<&'a str>, centers: &[&'a str]) -> Result<&'
         (None, _) => "choose a data center with dc=NAME".into(),
     };
     let centers = centers.join(", ");
-    Err(Failure::usage(format!("--new-machines: {problem} (the cluster has {centers})")))
+    Err(Failure::usage(format!("--new-machines: {problem} (the cluster has {centers})"))
+        .for_argument("new-machines"))
 }
 
 #[cfg(test)]

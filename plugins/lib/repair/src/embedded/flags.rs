@@ -23,7 +23,10 @@ pub fn arguments() -> Vec<Argument> {
     let mut all = RepairScope::describe();
     all.extend(RepairPace::describe());
     all.retain(|flag| !UNFIT_FLAGS.contains(&flag.name.as_str()));
-    all.iter_mut().for_each(|flag| flag.help.insert_str(0, "Repair: "));
+    for flag in &mut all {
+        flag.help.insert_str(0, "Repair: ");
+        flag.heading = Some("As in `quorate repair --help`".into());
+    }
     all
 }
 
