@@ -3,7 +3,6 @@
 //! A blob is `DIGEST/content`. `DIGEST/as/NAME` is a hard link under the name that a request gave.
 use crate::{problem::Problem, state::State};
 use quorate_fleet::{BlobReference, Fleet, Refusal, TaskRequest};
-use quorate_ports::StoreError;
 use quorate_store::SharedFile;
 use std::{
     fs::{self, File},
@@ -47,10 +46,7 @@ fn references(request: &TaskRequest) -> impl Iterator<Item = BlobReference<'_>> 
 }
 
 /// Brings the blobs of a request from the shared database to this server.
-pub(crate) async fn fetch<E>(state: &State, request: &TaskRequest) -> Result<(), E>
-where
-    E: From<Problem> + From<StoreError>,
-{
+pub(crate) async fn fetch(state: &State, request: &TaskRequest) -> Result<(), Problem> {
     let Some(store) = state.session.shared_store() else { return Ok(()) };
     let blobs = &state.directories.blobs;
     for blob in Vec::from_iter(references(request)) {

@@ -2,7 +2,7 @@
 //! arrives and again when it begins, because a plugin may have been updated in between.
 use super::clients::ServerClient;
 use crate::{files::blobs, problem::Problem, state::State, store::digest::sha256_hex};
-use quorate_contract::{Argument, ArgumentKind, Manifest};
+use quorate_contract::{Argument, ArgumentKind, CommandRole, Manifest};
 use quorate_engine::{JobPreview, Session};
 use quorate_fleet::{
     BlobReference, Cluster, Needs, Refusal, Role, TaskRequest, Token, check_runs_on_server,
@@ -10,7 +10,7 @@ use quorate_fleet::{
 };
 use quorate_journal::JobDefinition;
 use quorate_schedule::Strategy;
-use quorate_spec::{ArgumentValue, ClusterSpec, SHARED_ARGUMENTS, Spec};
+use quorate_spec::{ArgumentValue, ClusterSpec, CommandRoles, Spec};
 use quorate_views::PlanView;
 use serde_json::json;
 use std::{collections::BTreeSet, sync::Arc};
@@ -23,10 +23,8 @@ pub(crate) fn check_saved_arguments(
     cluster: &ClusterSpec,
     command: &Manifest,
 ) -> Result<(), Refusal> {
-    let is_saved = |name: &str| {
-        SHARED_ARGUMENTS.contains(&name) && cluster.settings.contains_key(name)
-            || cluster.arguments.get(&command.name).is_some_and(|saved| saved.contains_key(name))
-    };
+    let roles = CommandRoles::of(command);
+    let is_saved = |name: &str| cluster.saved_argument(&command.name, &roles, name).is_some();
     match command.arguments.iter().find(|it| takes_file(it) && is_saved(&it.name)) {
         None => Ok(()),
         Some(argument) => {
@@ -41,19 +39,15 @@ pub(crate) fn check_saved_arguments(
 fn resolve_value(
     state: &State,
     caller: Option<&Token>,
+    roles: &CommandRoles,
     argument: &Argument,
     text: &mut String,
 ) -> Result<(), Problem> {
     let name = &argument.name;
-    if argument.secret {
-        return Err(Refusal::invalid(name, "a server reads no secret that a request names")
-            .with_hint("run the command with --server none")
-            .into());
-    }
     if text.contains('\0') {
         return Err(Refusal::invalid(name, "an argument cannot contain a NUL character").into());
     }
-    if needs_shell(argument, text) {
+    if needs_shell(roles, argument, text) {
         caller.map_or(Ok(()), |caller| caller.check_shell(name))?;
     }
     if !takes_file(argument) {
@@ -70,6 +64,37 @@ fn resolve_value(
         (_, None) => path.display().to_string(),
     };
     Ok(())
+}
+
+/// Turns `file:NAME` into a reference to a file that the server's owner has put aside for this
+/// command on this cluster. No request reaches any other secret. No error quotes the text, which
+/// may be a password.
+fn secret_reference(
+    state: &State,
+    cluster: &Cluster,
+    command: &Manifest,
+    argument: &Argument,
+    text: &str,
+) -> Result<String, Refusal> {
+    let directory = format!("arguments/{}/{}", cluster.name, command.name);
+    let refusal = |why: &str| {
+        Refusal::invalid(&argument.name, why).with_hint(format!(
+            "give file:NAME, where NAME is a file in secrets/{directory} on the server"
+        ))
+    };
+    let is_plain = |name: &&str| {
+        name.starts_with(|first: char| first.is_ascii_alphanumeric())
+            && name.chars().all(|sign| sign.is_ascii_alphanumeric() || "._-".contains(sign))
+    };
+    let Some(name) = text.strip_prefix("file:").filter(is_plain) else {
+        return Err(refusal("a server takes a secret only as the name of one of its files"));
+    };
+    let name = format!("{directory}/{name}");
+    // Only the leader needs the file. It builds the spec again when the task begins.
+    if state.leads(cluster) {
+        state.directories.secret(&name).map_err(|why| refusal(&why))?;
+    }
+    Ok(format!("file:{}", state.directories.secrets.join(name).display()))
 }
 
 /// Refuses a strategy's argument that names a file.
@@ -105,15 +130,21 @@ pub(crate) async fn build(
     let manifest = command.manifest();
     check_runs_on_server(manifest)?;
     check_saved_arguments(&cluster.spec, manifest)?;
-    blobs::fetch::<Problem>(state, request).await?;
+    blobs::fetch(state, request).await?;
     check_strategy(&state.session, &spec, manifest).await?;
+    let roles = &CommandRoles::of(manifest);
     for argument in &manifest.arguments {
         let texts = match spec.arguments.get_mut(&argument.name) {
             _ if argument.trailing => &mut spec.words,
             Some(ArgumentValue::Texts(texts)) => texts,
             Some(ArgumentValue::Flag(_)) | None => continue,
         };
-        texts.iter_mut().try_for_each(|text| resolve_value(state, caller, argument, text))?;
+        for text in texts {
+            match argument.secret {
+                true => *text = secret_reference(state, cluster, manifest, argument, text)?,
+                false => resolve_value(state, caller, roles, argument, text)?,
+            }
+        }
     }
     Ok(spec)
 }
@@ -133,16 +164,19 @@ pub(crate) async fn check(
         let hint = "remove this --gate, or ask an admin";
         return Err(Refusal::forbidden("admin-needed", message, hint).into());
     }
-    Ok(Needs { is_disruptive: checked.needs_lease, affects_clients: checked.affects_clients })
+    let roles = CommandRoles::of(&manifest(state, request).await?);
+    Ok(Needs {
+        is_disruptive: checked.needs_lease,
+        affects_clients: checked.affects_clients,
+        declares_roles: roles.is_declared,
+        only_reads: roles.has(CommandRole::OnlyReads),
+    })
 }
 
-/// Returns the flags of a request for which its command declares that they need an approval.
-pub(crate) async fn declared_risks(
-    state: &State,
-    request: &TaskRequest,
-) -> Result<Vec<String>, Problem> {
+/// Returns the manifest of a request's command.
+pub(crate) async fn manifest(state: &State, request: &TaskRequest) -> Result<Manifest, Problem> {
     let loaded = state.session.components.load_command(&request.command, &[]).await;
-    Ok(request.declared_risks(loaded.map_err(Problem::rejected)?.manifest()))
+    Ok(loaded.map_err(Problem::rejected)?.manifest().clone())
 }
 
 /// Returns the risks that a job's plan accepts, and that its request does not show.
@@ -159,8 +193,9 @@ pub(crate) fn planned_risks(
                     || node.host_id.as_ref().is_some_and(|id| id.to_string() == name)
             })
     };
+    let roles = &job.command.roles();
     let changes = job.policy.stages.iter().filter_map(|stage| stage.planned.change.as_ref());
-    changes.flat_map(|change| request.planned_risks(cluster, change, is_same_node)).collect()
+    changes.flat_map(|change| request.planned_risks(cluster, roles, change, is_same_node)).collect()
 }
 
 /// Reads the cluster, and returns what a spec would do there.

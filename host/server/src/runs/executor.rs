@@ -24,7 +24,7 @@ use quorate_fleet::{Cluster, Fleet, RefusalCause, RunOutcome, Task};
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
-use quorate_spec::{ArgumentValue, LeaseOptions};
+use quorate_spec::LeaseOptions;
 use std::{
     sync::{Arc, OnceLock},
     time::{Duration, Instant},
@@ -43,7 +43,7 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
     // A task of its own, so that a panic ends only this try.
     let outcome = tokio::spawn(attempt.run(stop)).await;
     let outcome =
-        outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error, None));
+        outcome.unwrap_or_else(|_| RunOutcome::Interrupted(*Problem::internal().error, None));
     state.live.reload_history(&task.cluster, None);
     let store = state.session.shared_store();
     let is_rolled_back = store.is_some_and(|it| it.take_rollback(&JobId(task.id.clone())));
@@ -155,7 +155,6 @@ impl Attempt {
         let client = ServerClient::new(state, &task.by, &cluster)
             .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
         state.session.fetch_host_keys(&cluster.spec).await?;
-        blobs::fetch::<EngineError>(state, &task.request).await?;
         let (shared, id) = (state.clone(), task.id.clone());
         let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {
             shared.log(&format!("task {id}: {line}"));
@@ -169,13 +168,14 @@ impl Attempt {
     fn plan_check(&self, cluster: &Cluster) -> PlanCheck {
         let (task, saved, found) =
             (self.task.clone(), cluster.spec.clone(), self.new_risks.clone());
+        let known = task.weakenings(cluster).into_iter().collect();
         Box::new(move |command, job| {
             let mut risks = specs::planned_risks(&saved, &task.request, job);
             risks.extend(task.request.declared_risks(command));
-            if risks.is_subset(&task.risks) {
+            if risks.is_subset(&known) {
                 return Ok(());
             }
-            found.get_or_init(|| risks.difference(&task.risks).cloned().collect());
+            found.get_or_init(|| risks.difference(&known).cloned().collect());
             Err(EngineError::not_started("the plan needs an approval"))
         })
     }
@@ -201,9 +201,9 @@ impl Attempt {
         let (session, cluster) = self.open_session(stop).await?;
         let mut spec = specs::build(state, None, &cluster, &task.request).await?;
         spec.job = Some(job.0.clone());
-        if task.schedule.is_some() && spec.command == "repair" {
-            // A routine repair would disturb the time windows of such tables.
-            spec.arguments.entry("skip-twcs".into()).or_insert(ArgumentValue::Flag(true));
+        if task.schedule.is_some() {
+            let command = specs::manifest(state, &task.request).await?;
+            spec.arguments.extend(task.request.scheduled_defaults(&cluster.spec, &command));
         }
         spec.lease = self.lease_options();
         spec.order.stop_after = task.options.stop_after;
@@ -228,6 +228,7 @@ impl Attempt {
             Box::pin(crate::monitors::healing::confirm(&self.state, &self.task)).await?;
         }
         let (session, _) = self.open_session(stop).await?;
+        blobs::fetch(&self.state, &self.task.request).await?;
         let (job, options) = (self.job.0.clone(), self.task.options.clone());
         let common = ContinueRequest {
             job,
@@ -276,8 +277,11 @@ mod tests {
     fn task_keeps_its_turn_if_the_store_fails_before_its_first_run() {
         let outage = StoreError::Unavailable { path: "state".into(), message: "no answer".into() };
         for error in [outage, StoreError::OwnershipLost(JobId("a".into()))] {
-            let outcome = outcome_without_end(&error.into(), None, StopRequest::Continue);
-            assert!(matches!(outcome, RunOutcome::Interrupted(_, None)), "{outcome:?}");
+            // The download of a request's files fails with a `Problem`.
+            for error in [EngineError::from(error.clone()), Problem::from(error).into()] {
+                let outcome = outcome_without_end(&error, None, StopRequest::Continue);
+                assert!(matches!(outcome, RunOutcome::Interrupted(_, None)), "{outcome:?}");
+            }
         }
     }
 }
