@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 /// A permission that the host checks at the call or in the plan. A manifest asks for it, or the
 /// operator grants it to an installed plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Permission {
@@ -16,10 +17,18 @@ pub enum Permission {
     DefaultLogin,
     /// Make nodetool calls that read, move or delete files in a directory of the plugin's choice.
     NodetoolFiles,
+    /// Give the values of secret arguments to programs and scripts on nodes.
+    RemoteSecrets,
     /// Add repairs to the cluster's history.
     ReportRepairs,
     /// Add backups, purges and damage to the cluster's history.
     ReportBackups,
+    /// Take plain words from a server's operators who have no `--allow-shell`.
+    OperatorArguments,
+    /// Count as a command that only reads.
+    SkipConfirmation,
+    /// Name the flags by which the operator allows an exception from the topology check.
+    ExceptionFlags,
 }
 
 impl Permission {
@@ -29,8 +38,12 @@ impl Permission {
         Self::OverrideRingChecks,
         Self::DefaultLogin,
         Self::NodetoolFiles,
+        Self::RemoteSecrets,
         Self::ReportRepairs,
         Self::ReportBackups,
+        Self::OperatorArguments,
+        Self::SkipConfirmation,
+        Self::ExceptionFlags,
     ];
 
     /// Returns its name in manifests, grants and policies.
@@ -40,8 +53,12 @@ impl Permission {
             Self::OverrideRingChecks => "override-ring-checks",
             Self::DefaultLogin => "default-login",
             Self::NodetoolFiles => "nodetool-files",
+            Self::RemoteSecrets => "remote-secrets",
             Self::ReportRepairs => "report-repairs",
             Self::ReportBackups => "report-backups",
+            Self::OperatorArguments => "operator-arguments",
+            Self::SkipConfirmation => "skip-confirmation",
+            Self::ExceptionFlags => "exception-flags",
         }
     }
 
@@ -63,9 +80,22 @@ impl Permission {
             Self::NodetoolFiles => {
                 "make Cassandra read, write, move or delete files in any directory"
             }
+            Self::RemoteSecrets => {
+                "give its secret arguments to its programs and scripts, which can store them, \
+                 send them anywhere or reveal them to the plugin"
+            }
             Self::ReportRepairs => "record data as repaired, which defers the repair alarm",
             Self::ReportBackups => {
                 "record backups as complete, purged or damaged, which decides the backup alarm"
+            }
+            Self::OperatorArguments => {
+                "take names from a server's operators who have no --allow-shell"
+            }
+            Self::SkipConfirmation => {
+                "count as read-only, so that the shell runs it without a question"
+            }
+            Self::ExceptionFlags => {
+                "take its own flags as your consent to an unsafe change of the ring"
             }
         }
     }

@@ -18,6 +18,7 @@ use crate::{
     prepare::build_jobs::{PreparedJob, prepare_jobs, prepare_jobs_from},
     prepare::cluster_changes::check_confirmation,
     prepare::launch_request::{LaunchRequest, id_taken_error},
+    prepare::secret_arguments::JobSecrets,
     session::append_with_retries,
 };
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record};
@@ -55,11 +56,11 @@ impl Session {
         let request = LaunchRequest::new(self, spec).await?;
         request.check_id_is_free(self).await?;
         notifier_setup::check_receivers(&request.spec.notify)?;
-        begin_creation(self, &request.spec).await?;
+        begin_creation(self, &request.spec, request.command.manifest()).await?;
         let provider = open_provider(self, &request.spec)?;
         let access = request.open_access(self)?;
-        let statements =
-            job_cql::open_statements(&self.caller, &access, &*request.command, &request.spec)?;
+        let secrets = JobSecrets::read(&self.caller, request.command.manifest(), &request.spec)?;
+        let statements = job_cql::open_statements(&access, &*request.command, &secrets);
         let mut prepared = prepare_jobs(&request, self, &access).await?;
         let in_parallel = request.clusters_in_parallel() && prepared.len() > 1;
         if in_parallel {
@@ -69,7 +70,7 @@ impl Session {
             job_cql::expect_closed_ports(&access, &job.created.policy);
             let JobDefinition { policy, command, topology, .. } = &job.created;
             if policy.cluster_change() == Some(ClusterChange::Delete) {
-                check_confirmation(&request.spec, &command.arguments, topology)?;
+                check_confirmation(&request.spec, command, topology)?;
             }
             run_preflight(&request, self, &access, job).await?;
         }
@@ -80,6 +81,7 @@ impl Session {
             session: self,
             access: &access,
             statements,
+            secrets,
         };
         match in_parallel {
             true => launcher.execute_in_parallel(prepared).await,
@@ -173,6 +175,7 @@ struct ClusterLauncher<'a> {
     session: &'a Session,
     access: &'a ClusterAccess,
     statements: Option<Arc<dyn CqlStatements>>,
+    secrets: JobSecrets,
     provider: Option<Arc<dyn Provider>>,
 }
 
@@ -363,6 +366,7 @@ impl ClusterLauncher<'_> {
             lease_settings: self.request.lease_settings(),
             provider: self.provider.clone(),
             statements: self.statements.clone(),
+            secrets: self.secrets.values(),
             uploads: self.request.uploads.clone(),
         }
     }

@@ -4,4 +4,5 @@
 pub(crate) mod local_command_env;
 pub(crate) mod output_capture;
 pub(crate) mod output_storage;
+pub(crate) mod secret_values;
 pub(crate) mod upload_content;

@@ -239,6 +239,19 @@ impl Call<'_> {
         self
     }
 
+    /// Sets a variable to a secret. `handle` is the value of a `secret` argument. Needs
+    /// [`Permission::RemoteSecrets`](crate::Permission::RemoteSecrets).
+    pub fn secret_env(mut self, name: impl Into<String>, handle: impl Into<String>) -> Self {
+        self.request.options.secret_env.insert(name.into(), handle.into());
+        self
+    }
+
+    /// Sends a secret as the first line of standard input. See [`Call::secret_env`].
+    pub fn secret_stdin(mut self, handle: impl Into<String>) -> Self {
+        self.request.options.secret_stdin = Some(handle.into());
+        self
+    }
+
     /// Limits its time in milliseconds.
     pub fn timeout_ms(mut self, timeout_ms: Option<u64>) -> Self {
         self.request.options.timeout_ms = timeout_ms;

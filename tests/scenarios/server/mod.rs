@@ -9,6 +9,7 @@ mod cql_verbs;
 mod demo;
 mod partial_results;
 mod ring_changes;
+mod secret_arguments;
 mod task_control;
 
 use crate::{

@@ -1,25 +1,20 @@
 //! Sets up a job's use of CQL: the statements of its command, and polls of nodes without CQL.
 use crate::{
-    Caller, EngineError,
-    access::open_adapters::{ClusterAccess, blocking},
-    cql_requests::job_statements::JobStatements,
+    access::open_adapters::ClusterAccess, cql_requests::job_statements::JobStatements,
     prepare::secret_arguments::JobSecrets,
 };
 use quorate_ports::{CommandHost, CqlStatements};
 use quorate_schedule::Policy;
-use quorate_spec::Spec;
 use std::sync::Arc;
 
-/// Reads the command's secrets, and returns the port for its statements; `None` if it runs none.
+/// Returns the port for the command's statements; `None` if it runs none.
 pub(crate) fn open_statements(
-    caller: &Caller,
     access: &ClusterAccess,
     command: &dyn CommandHost,
-    spec: &Spec,
-) -> Result<Option<Arc<dyn CqlStatements>>, EngineError> {
-    let Some(cql) = access.cql.clone().filter(|_| command.uses_cql()) else { return Ok(None) };
-    let secrets = blocking(|| JobSecrets::read(caller, command.manifest(), spec))?;
-    Ok(Some(Arc::new(JobStatements { cql, secrets })))
+    secrets: &JobSecrets,
+) -> Option<Arc<dyn CqlStatements>> {
+    let cql = access.cql.clone().filter(|_| command.uses_cql())?;
+    Some(Arc::new(JobStatements { cql, secrets: secrets.clone() }))
 }
 
 /// Lets the polls of a job that closes CQL ports use nodetool for those nodes.

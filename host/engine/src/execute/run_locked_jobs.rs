@@ -13,8 +13,8 @@ use quorate_ports::{
     StoreError, StrategyHost, Transport,
 };
 use quorate_runner::{
-    LeaseConfig, NotifierEvent, RecoveryPlan, RunnerDeps, RunnerError, RunnerEvent, StopRequest,
-    Uploads, drive,
+    LeaseConfig, NotifierEvent, RecoveryPlan, RunnerDeps, RunnerError, RunnerEvent, SecretValues,
+    StopRequest, Uploads, drive,
 };
 use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
@@ -48,6 +48,7 @@ pub(crate) struct JobExecutor<'a> {
     pub(crate) lease_settings: LeaseSettings,
     pub(crate) provider: Option<Arc<dyn Provider>>,
     pub(crate) statements: Option<Arc<dyn CqlStatements>>,
+    pub(crate) secrets: SecretValues,
     pub(crate) uploads: Uploads,
 }
 
@@ -187,6 +188,7 @@ impl JobExecutor<'_> {
             variables,
             backup_history: Some(Arc::new(SessionHistory(self.session.clone()))),
             statements: self.statements.clone(),
+            secrets: self.secrets.clone(),
             uploads: self.uploads.clone(),
             lease_config,
             provider: self.provider.clone(),

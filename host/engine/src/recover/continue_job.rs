@@ -21,7 +21,10 @@ use crate::{
     machines::open_provider,
     plugins::check_job_plugins,
     preflight::lease_check::LeaseSettings,
-    prepare::{command_access::fit_to_command, host_variables::NodeVariables, upload_arguments},
+    prepare::{
+        command_access::fit_to_command, host_variables::NodeVariables,
+        secret_arguments::JobSecrets, upload_arguments,
+    },
     recover::{
         pending_records::PendingRecords,
         refresh_addresses::{NodeSearch, NodeSearchResult, carry_over_locations},
@@ -207,6 +210,7 @@ impl Session {
             recovery,
             lease_settings,
             statements: ready.statements,
+            secrets: ready.secrets.values(),
             provider: ready.provider,
             uploads,
         };
@@ -423,10 +427,11 @@ impl Session {
         let access = access.map_or_else(|| self.open_job_access(request, &current), Ok)?;
         let access = fit_to_command(access, &*command)?;
         job_cql::expect_closed_ports(&access, view.job.policy());
-        let statements = match stored_spec(&current)? {
-            Some(spec) => job_cql::open_statements(&self.caller, &access, &*command, spec)?,
-            None => None,
+        let secrets = match stored_spec(&current)? {
+            Some(spec) => JobSecrets::read(&self.caller, command.manifest(), spec)?,
+            None => JobSecrets::default(),
         };
+        let statements = job_cql::open_statements(&access, &*command, &secrets);
         // A named cluster gives the file again, unless the process before has passed its text on.
         let saved =
             stored_spec(&current)?.filter(|spec| spec.cluster.is_some() && !request.same_run);
@@ -480,6 +485,7 @@ impl Session {
             uploads,
             access,
             statements,
+            secrets,
             terms,
             preempted,
         })))
@@ -541,6 +547,7 @@ struct RecoveredJob {
     uploads: quorate_runner::Uploads,
     access: ClusterAccess,
     statements: Option<Arc<dyn CqlStatements>>,
+    secrets: JobSecrets,
     terms: LeaseSettings,
     /// The lease holders that this job preempts.
     preempted: Vec<PreemptedHolder>,

@@ -1,6 +1,9 @@
 //! Routes the output of a running action: to disk, to live watchers, and its head and tail to the
 //! component.
-use crate::{action_io::output_storage::RunOutputs, journal_writer::RunnerEvent};
+use crate::{
+    action_io::{output_storage::RunOutputs, secret_values::OutputMask},
+    journal_writer::RunnerEvent,
+};
 use quorate_journal::REBOOTING_STATUS;
 use quorate_ports::{
     ActionListener, ActionRequest, CapturedOutput, NodeOutput, OnLost, OutputStream,
@@ -31,6 +34,7 @@ pub(crate) struct ActionObserver<'a> {
     /// The last status reported for a node that the action reboots.
     reboot_status: Mutex<&'static str>,
     captures: Mutex<[StreamCapture; 2]>,
+    masks: Mutex<[OutputMask; 2]>,
     /// Notified once the node has acknowledged the action.
     pub(crate) claimed: Notify,
 }
@@ -42,6 +46,7 @@ impl<'a> ActionObserver<'a> {
         events: &'a UnboundedSender<RunnerEvent>,
         output: &'a dyn NodeOutput,
         work: &ActionRequest,
+        mask: OutputMask,
     ) -> Self {
         let (goes_down, internal) = (work.on_lost == OnLost::Expected, work.internal);
         let (reboot_status, captures, claimed) =
@@ -55,6 +60,7 @@ impl<'a> ActionObserver<'a> {
             internal,
             reboot_status,
             captures,
+            masks: Mutex::new([mask.clone(), mask]),
             claimed,
         }
     }
@@ -72,26 +78,49 @@ impl<'a> ActionObserver<'a> {
 
     /// Returns the captured standard output and standard error.
     pub(crate) fn finish(self) -> [CapturedOutput; 2] {
+        let rests = self.masks().each_mut().map(OutputMask::finish);
+        let streams = [OutputStream::Stdout, OutputStream::Stderr].into_iter().zip(rests);
+        for (stream, rest) in streams.filter(|(_, rest)| !rest.is_empty()) {
+            // The transport has ended, so nobody offers these bytes again.
+            if let Err(error) = self.output.append(stream, &rest) {
+                self.outputs.report_resumed(format!("cannot save the end of the output: {error}"));
+            }
+            self.pass_on(stream, &rest);
+        }
         self.captures
             .into_inner()
             .unwrap_or_else(PoisonError::into_inner)
             .map(StreamCapture::finish)
     }
-}
 
-impl ActionListener for ActionObserver<'_> {
-    fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String> {
-        let written = self.outputs.track_write(self.output.append(stream, bytes));
-        written.map_err(|error| error.to_string())?;
+    fn masks(&self) -> MutexGuard<'_, [OutputMask; 2]> {
+        self.masks.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Gives masked output to the component and to live watchers.
+    fn pass_on(&self, stream: OutputStream, bytes: &[u8]) {
         let mut captures = self.captures.lock().unwrap_or_else(PoisonError::into_inner);
         captures[usize::from(stream == OutputStream::Stderr)].add(bytes);
         if self.internal {
-            return Ok(());
+            return;
         }
         // Only the end of a large chunk is displayed, so 200 MB must not queue up for the watchers.
         let skipped = bytes.len().saturating_sub(MAX_LIVE_BYTES);
         let (node, bytes) = (self.node, bytes[skipped..].to_vec());
         let _ = self.events.send(RunnerEvent::Output { node, stream, skipped, bytes });
+    }
+}
+
+impl ActionListener for ActionObserver<'_> {
+    fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String> {
+        let index = usize::from(stream == OutputStream::Stderr);
+        // After a failed write the same bytes come again, so the mask must not have seen them.
+        let mut mask = self.masks()[index].clone();
+        let bytes = &mask.push(bytes);
+        let written = self.outputs.track_write(self.output.append(stream, bytes));
+        written.map_err(|error| error.to_string())?;
+        self.masks()[index] = mask;
+        self.pass_on(stream, bytes);
         Ok(())
     }
 

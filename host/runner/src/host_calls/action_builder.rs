@@ -3,7 +3,7 @@ use super::{
     action_command_line::action_program, action_digest::action_digest, node_access::NodeAccess,
     state::ActionSlot,
 };
-use crate::action_io::local_command_env::NodeVariables;
+use crate::action_io::{local_command_env::NodeVariables, secret_values::SecretValues};
 use quorate_contract::NodeFacts;
 use quorate_ports::{
     Action, ActionId, ActionKind, ActionRequest, Cluster, Fence, JobId, NodeHost, Nonce, OnLost,
@@ -22,6 +22,7 @@ pub(crate) struct ActionBuilder {
     pub(crate) fence: Option<Fence>,
     /// The node's own variables, for every action.
     pub(crate) variables: Vec<(String, String)>,
+    pub(crate) secrets: SecretValues,
     /// The facts passed to actions that run on this machine. `None`: they run on the node.
     pub(crate) local_facts: Option<NodeFacts>,
     pub(crate) cluster_name: String,
@@ -65,7 +66,8 @@ impl ActionBuilder {
             // Jobs without a nonce share their directory with other jobs of the same id.
             known_actions: known.filter(|_| self.nonce.is_some()),
         };
-        action.digest = action_digest(&action, &self.variables, self.mark);
+        action.digest = action_digest(&action, &self.variables, &work.secrets, self.mark);
+        self.secrets.fill_in(&work.secrets, &mut action);
         // Put the node's own variables first, so that the command's override them.
         action.env.splice(..0, self.variables.iter().cloned());
         action
@@ -87,6 +89,9 @@ impl ActionBuilder {
     ) -> Option<&'static str> {
         let on_node = self.local_facts.is_none() || cluster.runs_locally();
         match &work.kind {
+            _ if !self.secrets.has_all(&work.secrets) => {
+                Some("secret-env or secret-stdin names a secret argument that was not given")
+            }
             _ if work.on_lost == OnLost::Expected && self.local_facts.is_some() => Some(
                 "cannot run a command that reboots: it would run on this machine, not on the \
                      node",

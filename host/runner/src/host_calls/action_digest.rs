@@ -1,5 +1,5 @@
 //! The digest that identifies an action's content, and the summary that names it for display.
-use quorate_ports::{Action, ActionKind, Nonce, Program};
+use quorate_ports::{Action, ActionKind, ActionSecrets, Nonce, Program};
 use sha2::{Digest, Sha256};
 
 /// Returns the SHA-256 of everything that defines the action, except possible secrets: a password
@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 pub(super) fn action_digest(
     action: &Action,
     variables: &[(String, String)],
+    secrets: &ActionSecrets,
     copy_nonce: Option<Nonce>,
 ) -> String {
     let mut hash = Sha256::new();
@@ -34,6 +35,7 @@ pub(super) fn action_digest(
     }
     variables.iter().for_each(|(name, _)| part(name.as_bytes()));
     action.private_files.iter().for_each(|file| part(file.name.as_bytes()));
+    secrets.descriptions().for_each(|handle| part(handle.as_bytes()));
     copy_nonce.iter().for_each(|copy_nonce| part(copy_nonce.to_string().as_bytes()));
     format!("{:x}", hash.finalize())
 }

@@ -296,6 +296,7 @@ impl ActionRunner {
             &self.log.journal.events,
             &**output,
             work,
+            self.builder.secrets.mask(&work.secrets),
         )
     }
 

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! HOME/secrets/              keys, known_hosts and passwords; REST cannot write here
+//! HOME/secrets/arguments/    the values of secret arguments, in CLUSTER/COMMAND/
 //! HOME/server/server.db      the journal, unless it is in PostgreSQL
 //! HOME/server/database.json  in that case, which database has it
 //! HOME/server/admin-token    the first token
