@@ -14,14 +14,15 @@ use crate::{
 use quorate_confedit::{Refusal, Yaml};
 use quorate_lifecycle::Release;
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Node, NodeFacts, OnLost, Outcome, PeerFiles, Select,
-    Stage, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Failure, Node, NodeFacts, OnLost, Outcome,
+    PeerFiles, Select, Stage, argument,
 };
 
 /// Describes `--num-tokens` and `--set`.
 pub fn arguments() -> [Argument; 2] {
     let count = argument("num-tokens", ArgumentKind::Integer, "Tokens of each new node");
-    let set = argument("set", ArgumentKind::Text, "KEY=VALUE for the new nodes' cassandra.yaml");
+    let set = argument("set", ArgumentKind::Text, "KEY=VALUE for the new nodes' cassandra.yaml")
+        .with_role(ArgumentRole::Settings);
     [
         Argument { default: Some(DEFAULT_TOKENS.to_string()), ..count },
         Argument { repeated: true, ..set },
