@@ -3,15 +3,16 @@ use crate::workspace::DependencyGraph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 32] = [
+const RULES: [(&str, &[&str]); 33] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["contract", "ring"]),
-    ("spec", &["ring", "schedule"]),
+    ("spec", &["contract", "ring", "schedule"]),
     ("journal", &["contract", "ring", "schedule", "spec"]),
     ("views", &["journal", "ring", "schedule"]),
     ("ports", &["contract", "journal", "ring", "schedule"]),
     ("fleet", &["contract", "ring", "schedule", "spec"]),
+    ("rest", &["fleet", "spec", "views"]),
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),
     ("cql", &["ports", "ring", "tls"]),
@@ -46,8 +47,8 @@ const RULES: [(&str, &[&str]); 32] = [
     (
         "server",
         &[
-            "contract", "engine", "fleet", "journal", "notify", "ports", "ring", "schedule",
-            "spec", "sql", "store", "tls", "views",
+            "contract", "engine", "fleet", "journal", "notify", "ports", "rest", "ring",
+            "schedule", "spec", "sql", "store", "tls", "views",
         ],
     ),
     // A client of the engine: no runner, and no component.
@@ -59,6 +60,7 @@ const RULES: [(&str, &[&str]); 32] = [
             "fleet",
             "journal",
             "ports",
+            "rest",
             "ring",
             "schedule",
             "server",

@@ -2,7 +2,7 @@
 use crate::workspace::{DependencyGraph, member_folders, root};
 use std::fs;
 
-const PURE: [&str; 8] = [
+const PURE: [&str; 9] = [
     "quorate-contract",
     "quorate-ring",
     "quorate-schedule",
@@ -11,14 +11,16 @@ const PURE: [&str; 8] = [
     "quorate-views",
     "quorate-ports",
     "quorate-fleet",
+    "quorate-rest",
 ];
 
 /// Other people's crates that may be linked into a pure one: data in, data out. Read a crate before
 /// you add it: no files, no sockets, no threads, no clock, no environment.
-const DATA_ONLY: [&str; 14] = [
+const DATA_ONLY: [&str; 17] = [
     // Without its default features, which bring chrono and the clock.
     "croner",
     "data-encoding",
+    "dyn-clone",
     "itoa",
     // Without its feature `std`, which brings the clock and the zones of the machine.
     "jiff",
@@ -27,6 +29,8 @@ const DATA_ONLY: [&str; 14] = [
     // Cargo lists it for jiff, which links it with the feature `logging` only.
     "log",
     "memchr",
+    "ref-cast",
+    "schemars",
     "serde",
     "serde_core",
     "serde_json",

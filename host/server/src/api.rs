@@ -11,11 +11,13 @@ mod idempotency;
 mod inspection;
 mod job_details;
 mod openapi;
+mod plugins;
 mod query;
 mod queues;
 mod route;
 mod routes;
 mod schedules;
+mod schemas;
 mod servers;
 mod task_control;
 mod task_stream;
@@ -261,7 +263,7 @@ impl Api {
         let payload = match (route.input, body) {
             (_, RequestBody::Json(bytes)) => Payload::Json(bytes),
             (Input::Nothing, _) => Payload::Json(Vec::new()),
-            (Input::Json(_), RequestBody::Incoming(body)) => {
+            (Input::Json(_) | Input::OptionalJson(_), RequestBody::Incoming(body)) => {
                 Payload::Json(BodyReader::read_all(body).await?)
             }
             (Input::Bytes, RequestBody::Incoming(body)) => Payload::Stream(Some(body).into()),

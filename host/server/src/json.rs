@@ -1,4 +1,4 @@
-//! The JSON of the API's objects. `api/schemas.json` describes each.
+//! Builds the API's objects from the server's state.
 mod audience;
 mod events;
 pub(crate) mod findings;
@@ -15,20 +15,21 @@ use crate::{
     live::{coverage_snapshot::CoverageSnapshot, lock},
     state::State,
 };
-use quorate_fleet::{Cluster, ClusterNode, Schedule, Suspension, Token};
-use quorate_views::timestamp;
-use serde_json::{Value, json};
+use quorate_fleet::{CheckAlarm, Cluster, ClusterNode, Schedule, Suspension, Token};
+use quorate_rest as rest;
+use quorate_views::Timestamp;
+use serde_json::json;
 
-pub(crate) fn suspension_json(suspension: &Suspension) -> Value {
+pub(crate) fn suspension_json(suspension: &Suspension) -> rest::Suspension {
     let Suspension { reason, by, since, until, allow, let_finish } = suspension;
-    json!({
-        "reason": reason,
-        "by": by,
-        "since": timestamp(*since),
-        "until": timestamp(*until),
-        "allow": allow,
-        "let_finish": let_finish,
-    })
+    rest::Suspension {
+        reason: reason.clone(),
+        by: by.clone(),
+        since: Timestamp::new(*since),
+        until: Timestamp::new(*until),
+        allow: allow.clone(),
+        let_finish: *let_finish,
+    }
 }
 
 /// Returns the worst state of a cluster's nodes; `None` before the first probes.
@@ -36,94 +37,113 @@ fn worst_state(cluster: &Cluster) -> Option<&'static str> {
     cluster.health.values().map(|health| health.state).min().map(|state| state.as_str())
 }
 
-pub(crate) fn cluster_json(cluster: &Cluster) -> Value {
-    let node = |node: &ClusterNode| json!({"host_id": node.host_id, "address": node.address});
-    json!({
-        "name": cluster.name,
-        "settings": cluster.spec.settings,
-        "arguments": cluster.spec.arguments,
-        "labels": cluster.spec.labels,
-        "cluster_name": cluster.cassandra_name,
-        "nodes": cluster.nodes.iter().map(node).collect::<Vec<_>>(),
-        "health": worst_state(cluster),
-        "suspension": cluster.suspension.as_ref().map(suspension_json),
-    })
+fn check_alarm_json(alarm: &CheckAlarm) -> rest::CheckAlarm {
+    rest::CheckAlarm {
+        check: alarm.check.command_line(),
+        task: alarm.task.clone(),
+        reported: Timestamp::new(alarm.reported_at),
+        findings: alarm.findings.count,
+        texts: alarm.findings.texts.clone(),
+    }
 }
 
-pub(crate) fn health_json(state: &State, cluster: &Cluster, is_blind: bool) -> Value {
+pub(crate) fn cluster_json(cluster: &Cluster) -> rest::Cluster {
+    let node = |node: &ClusterNode| rest::Node {
+        host_id: node.host_id.clone(),
+        address: node.address.clone(),
+    };
+    rest::Cluster {
+        name: cluster.name.clone(),
+        settings: json!(cluster.spec.settings),
+        arguments: json!(cluster.spec.arguments),
+        labels: Some(cluster.spec.labels.clone()),
+        cluster_name: cluster.cassandra_name.clone(),
+        nodes: cluster.nodes.iter().map(node).collect(),
+        health: worst_state(cluster).map(String::from),
+        check_alarms: Vec::from_iter(cluster.check_alarms.iter().map(check_alarm_json)),
+        suspension: cluster.suspension.as_ref().map(suspension_json),
+    }
+}
+
+pub(crate) fn health_json(state: &State, cluster: &Cluster, is_blind: bool) -> rest::Health {
     let probes = lock(&state.live.probes).get(&cluster.name).cloned().unwrap_or_default();
     let node = |node: &ClusterNode| {
         let (health, probe) = (cluster.health.get(&node.address), probes.get(&node.address));
-        json!({
-            "address": node.address,
-            "host_id": node.host_id,
-            "data_center": probe.and_then(|it| it.data_center.as_ref()),
-            "rack": probe.and_then(|it| it.rack.as_ref()),
-            "state": health.map(|it| it.state.as_str()),
-            "since": health.map(|it| it.since).map(timestamp),
-            "problem": health.and_then(|it| it.problem.as_ref()),
-            "expected": health.is_some_and(|it| it.is_expected),
-            "alarm": cluster.alarm.contains(&node.address),
-            "probed": probe.map(|it| it.at).map(timestamp),
-            "latency_ms": probe.and_then(|it| it.latency).map(|it| it.as_micros() as f64 / 1000.0),
-        })
+        rest::NodeHealth {
+            address: node.address.clone(),
+            host_id: node.host_id.clone(),
+            data_center: probe.and_then(|probe| probe.data_center.clone()),
+            rack: probe.and_then(|probe| probe.rack.clone()),
+            state: health.map(|health| health.state.as_str().into()),
+            since: health.map(|health| health.since).map(Timestamp::new),
+            problem: health.and_then(|health| health.problem.clone()),
+            expected: health.is_some_and(|health| health.is_expected),
+            alarm: cluster.alarm.contains(&node.address),
+            probed: probe.map(|probe| probe.at).map(Timestamp::new),
+            latency_ms: probe
+                .and_then(|probe| probe.latency)
+                .map(|time| time.as_micros() as f64 / 1000.0),
+        }
     };
     let ring = state.live.ring(&cluster.name);
     let keyspaces = ring.iter().flat_map(|ring| &ring.overview.keyspaces).map(|it| &it.name);
-    json!({
-        "cluster": cluster.name,
-        "keyspaces": keyspaces.collect::<Vec<_>>(),
-        "state": worst_state(cluster),
-        "blind": is_blind,
-        "problem": lock(&state.live.ring_errors).get(&cluster.name),
-        "nodes": cluster.nodes.iter().map(node).collect::<Vec<_>>(),
-    })
+    rest::Health {
+        cluster: cluster.name.clone(),
+        keyspaces: keyspaces.cloned().collect(),
+        state: worst_state(cluster).map(String::from),
+        blind: is_blind,
+        problem: lock(&state.live.ring_errors).get(&cluster.name).cloned(),
+        nodes: cluster.nodes.iter().map(node).collect(),
+    }
 }
 
-pub(crate) fn coverage_json(cluster: &Cluster, coverage: &CoverageSnapshot) -> Value {
-    let mut json = coverage.status.json(&cluster.name);
-    json["backup_deadline"] = json!(coverage.backup_deadline.map(timestamp));
-    json["backup_overdue"] = json!(coverage.is_backup_overdue());
-    json
+pub(crate) fn coverage_json(cluster: &Cluster, coverage: &CoverageSnapshot) -> rest::Coverage {
+    rest::Coverage {
+        repairs: coverage.status.report(&cluster.name),
+        backup_deadline: coverage.backup_deadline.map(Timestamp::new),
+        backup_overdue: coverage.is_backup_overdue(),
+    }
 }
 
-pub(crate) fn schedule_json(schedule: &Schedule) -> Value {
+pub(crate) fn schedule_json(schedule: &Schedule) -> rest::Schedule {
     const NEXT_RUNS: usize = 5;
     let timing = schedule.timing();
     let local_time = |at: u64| timing.as_ref()?.local_time(at);
     let next_runs = Vec::from_iter(schedule.next_runs().take(NEXT_RUNS).filter_map(local_time));
     let next = schedule.next_run().filter(|_| !schedule.spec.paused);
     let last = schedule.last_task.as_ref();
-    json!({
-        "name": schedule.name,
-        "definition": schedule.spec,
-        "line": schedule.spec.request.command_line(),
-        "by": schedule.by,
-        "created": timestamp(schedule.created_at),
-        "next_run": next.map(timestamp),
-        "next_run_local": next_runs.first(),
-        "next_runs_local": next_runs,
-        "cron_warning": schedule.cron_warning(),
-        "last_task": last.map(|(task, _)| task),
-        "last_result": last.map(|(_, result)| result.as_str()),
-        "last_is_partial": schedule.is_last_partial,
-        "last_success": schedule.last_success.map(timestamp),
-        "overdue_from": schedule.deadline_at().map(timestamp),
-        "overdue": schedule.is_overdue,
-    })
+    rest::Schedule {
+        name: schedule.name.clone(),
+        definition: schedule.spec.clone().into(),
+        line: schedule.spec.request.command_line(),
+        by: schedule.by.clone(),
+        created: Timestamp::new(schedule.created_at),
+        next_run: next.map(Timestamp::new),
+        next_run_local: next_runs.first().cloned(),
+        next_runs_local: next_runs,
+        cron_warning: schedule.cron_warning(),
+        last_task: last.map(|(task, _)| task.clone()),
+        last_result: last.map(|(_, result)| result.as_str().into()),
+        last_is_partial: schedule.is_last_partial,
+        last_success: schedule.last_success.map(Timestamp::new),
+        overdue_from: schedule.deadline_at().map(Timestamp::new),
+        overdue: schedule.is_overdue,
+    }
 }
 
-pub(crate) fn token_json(token: &Token) -> Value {
-    json!({
-        "name": token.name,
-        "role": token.role,
-        "labels": token.labels,
-        "commands": token.commands,
-        "allow_shell": token.allow_shell || token.is_full_admin(),
-        "allow_cql": token.check_cql(false).is_ok(),
-        "allow_stress": token.check_stress().is_ok(),
-        "certificate": token.certificate,
-        "created": timestamp(token.created_at),
-        "expires": token.expires_at.map(timestamp),
-    })
+pub(crate) fn token_json(token: &Token) -> rest::Token {
+    rest::Token {
+        name: token.name.clone(),
+        role: token.role.as_str().into(),
+        labels: token.labels.clone(),
+        commands: token.commands.clone(),
+        allow_shell: token.allow_shell || token.is_full_admin(),
+        allow_cql: token.check_cql(false).is_ok(),
+        allow_stress: token.check_stress().is_ok(),
+        certificate: token.certificate.clone(),
+        created: Timestamp::new(token.created_at),
+        expires: token.expires_at.map(Timestamp::new),
+        secret: None,
+        server_version: None,
+    }
 }

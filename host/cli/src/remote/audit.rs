@@ -2,10 +2,12 @@
 //! state that follows from it.
 use super::{
     api_client::ApiClient,
-    listing::{cell, elements, print_as, titled_table},
+    listing::{cell, print_as, titled_table},
+    received::Received,
 };
 use crate::args::{AuditArgs, AuditVerb, ChainHead, FormatArg};
 use quorate_engine::EngineError;
+use quorate_rest::{AuditEntry, StateCheck};
 use quorate_server::chain_hash;
 use serde_json::{Value, json};
 
@@ -26,31 +28,33 @@ pub(super) fn run(args: AuditArgs, client: &ApiClient) -> Result<u8, EngineError
 }
 
 /// Returns the newest entries, oldest first.
-fn newest_entries(client: &ApiClient, limit: u64) -> Result<Vec<Value>, EngineError> {
-    let tail = client.get("/audit?tail=true&limit=1")?;
-    let newest = elements(&tail["items"]).last().and_then(|it| it["seq"].as_u64()).unwrap_or(0);
+fn newest_entries(
+    client: &ApiClient,
+    limit: u64,
+) -> Result<Vec<Received<AuditEntry>>, EngineError> {
+    let (tail, _) = client.page::<AuditEntry>("/audit?tail=true&limit=1")?;
+    let newest = tail.last().map_or(0, |entry| entry.seq);
     let (mut after, mut entries) = (newest.saturating_sub(limit), Vec::new());
     while after < newest {
         let size = PAGE_SIZE.min(newest - after);
-        let page = client.get(&format!("/audit?limit={size}&cursor={after}"))?;
-        let items = elements(&page["items"]);
+        let (items, _) =
+            client.page::<AuditEntry>(&format!("/audit?limit={size}&cursor={after}"))?;
         // A damaged log may have gaps.
-        after = items.last().and_then(|it| it["seq"].as_u64()).unwrap_or(newest).max(after + 1);
-        entries.extend_from_slice(items);
+        after = items.last().map_or(newest, |entry| entry.seq).max(after + 1);
+        entries.extend(items);
     }
     Ok(entries)
 }
 
-fn list_text(entries: &[Value]) -> String {
-    let row = |entry: &Value| {
-        let [time, by, cluster, text] =
-            ["time", "by", "cluster", "text"].map(|key| cell(&entry["event"][key]));
-        let to_the_second = time.split('.').next().unwrap_or_default().replace('T', " ");
-        let text = match entry["event"] {
-            Value::Null => "cannot read this entry; run `quorate audit verify`".into(),
-            _ => text,
+fn list_text(entries: &[Received<AuditEntry>]) -> String {
+    let row = |entry: &Received<AuditEntry>| {
+        let seq = entry.seq.to_string();
+        let Some(event) = &entry.event else {
+            let text = "cannot read this entry; run `quorate audit verify`";
+            return [seq.as_str(), "-", "-", "-", text].map(String::from);
         };
-        [cell(&entry["seq"]), to_the_second, by, cluster, text]
+        let to_the_second = event.time.0.split('.').next().unwrap_or_default().replace('T', " ");
+        [seq, cell(&to_the_second), cell(&event.by), cell(&event.cluster), cell(&event.text)]
     };
     titled_table(["SEQ", "TIME (UTC)", "BY", "CLUSTER", "EVENT"], entries.iter().map(row))
 }
@@ -74,12 +78,12 @@ struct ChainCheck {
 
 impl ChainCheck {
     /// Checks the next entry. Returns `false` if it is bad.
-    fn add(&mut self, entry: &Value) -> bool {
-        let (seq, body) = (self.head.seq + 1, entry["body"].as_str().unwrap_or_default());
+    fn add(&mut self, entry: &AuditEntry) -> bool {
+        let (seq, body) = (self.head.seq + 1, &entry.body);
         let hash = chain_hash(&self.head.hash, body);
-        let why = if entry["seq"] != seq {
+        let why = if entry.seq != seq {
             "it is missing or out of order"
-        } else if entry["hash"] != hash {
+        } else if entry.hash != hash {
             "its hash does not match its content and the previous entry"
         } else if !serde_json::from_str::<Value>(body).is_ok_and(|body| body["seq"] == seq) {
             "its content does not have this number"
@@ -111,8 +115,8 @@ impl ChainCheck {
 /// Returns the parts of the server's state that do not follow from its log; `None` if the server is
 /// too old to tell.
 fn state_differences(client: &ApiClient) -> Result<Option<Vec<String>>, EngineError> {
-    match client.get("/audit/state") {
-        Ok(check) => Ok(Some(elements(&check["differences"]).iter().map(cell).collect())),
+    match client.get::<StateCheck>("/audit/state") {
+        Ok(check) => Ok(Some(check.differences.iter().map(cell).collect())),
         Err(failure) if failure.code.as_deref() == Some("unknown-path") => Ok(None),
         Err(failure) => Err(failure.into()),
     }
@@ -137,7 +141,9 @@ fn verify(
     format: FormatArg,
 ) -> Result<u8, EngineError> {
     let mut check = ChainCheck { required, ..ChainCheck::default() };
-    client.for_each_item(&format!("/audit?limit={PAGE_SIZE}"), |entry| check.add(&entry))?;
+    client.for_each_item::<AuditEntry>(&format!("/audit?limit={PAGE_SIZE}"), |entry| {
+        check.add(&entry)
+    })?;
     match check.finish() {
         Ok(ChainHead { seq, hash }) => {
             let differences = state_differences(client)?;
@@ -171,20 +177,21 @@ fn verify(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::remote::received::received;
 
     /// Builds a correctly hashed log whose bodies have these numbers and this text.
-    fn log(numbers: &[u64], text: &str) -> Vec<Value> {
+    fn log(numbers: &[u64], text: &str) -> Vec<AuditEntry> {
         let mut hash = String::new();
         let entry = |(seq, number): (u64, &u64)| {
             let body = json!({ "seq": number, "record": text }).to_string();
             hash = chain_hash(&hash, &body);
-            json!({ "seq": seq, "hash": hash, "body": body })
+            AuditEntry { seq, hash: hash.clone(), body, event: None }
         };
         (1..).zip(numbers).map(entry).collect()
     }
 
     /// Returns the head, or the number of the first bad entry.
-    fn check(entries: &[Value], required: Option<&ChainHead>) -> Result<ChainHead, u64> {
+    fn check(entries: &[AuditEntry], required: Option<&ChainHead>) -> Result<ChainHead, u64> {
         let mut check = ChainCheck { required: required.cloned(), ..ChainCheck::default() };
         let _ = entries.iter().all(|entry| check.add(entry));
         check.finish().map_err(|bad| bad.seq)
@@ -193,9 +200,9 @@ mod tests {
     #[test]
     fn names_first_changed_missing_or_renumbered_entry() {
         let good = log(&[1, 2, 3], "a");
-        assert_eq!(check(&good, None), Ok(ChainHead { seq: 3, hash: cell(&good[2]["hash"]) }));
+        assert_eq!(check(&good, None), Ok(ChainHead { seq: 3, hash: good[2].hash.clone() }));
         let mut changed = good.clone();
-        changed[1]["body"] = log(&[1, 2], "b")[1]["body"].clone();
+        changed[1].body = log(&[1, 2], "b")[1].body.clone();
         assert_eq!(check(&changed, None), Err(2));
         assert_eq!(check(&[good[0].clone(), good[2].clone()], None), Err(2));
         assert_eq!(check(&good[1..], None), Err(1));
@@ -217,7 +224,7 @@ mod tests {
     fn list_keeps_one_line_for_each_entry() {
         let event = json!({ "time": "2031-03-02T04:05:06.007Z", "by": "ops", "text": "a\nb" });
         assert_eq!(
-            list_text(&[json!({ "seq": 1, "event": event }), json!({ "seq": 2 })]),
+            list_text(&[json!({ "seq": 1, "event": event }), json!({ "seq": 2 })].map(received)),
             "SEQ  TIME (UTC)           BY   CLUSTER  EVENT\n\
              1    2031-03-02 04:05:06  ops  -        a b\n\
              2    -                    -    -        cannot read this entry; run `quorate audit verify`"

@@ -3,6 +3,8 @@ use super::{
     api_client::{ApiClient, ApiError, encoded},
     cluster_edit::edited,
     commands::fetch_commands,
+    listing::{cell, time_cell},
+    received::Received,
 };
 use crate::{
     args::{ClusterEditArgs, ClusterVerb, OutputFormat},
@@ -12,21 +14,18 @@ use crate::{
 };
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_fleet::DEFAULT_POOL;
+use quorate_rest::{Cluster, Health, NodeHealth, Suspension};
 use quorate_spec::{ClusterSpec, check_cluster_name};
-use quorate_views::{counted, date_time, parse_date_time, table};
+use quorate_views::{counted, table};
 use serde_json::{Value, json};
 
 fn path(name: &str) -> String {
     format!("/clusters/{}", encoded(name))
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
 /// Returns a cluster and its ETag.
-fn read(client: &ApiClient, name: &str) -> Result<(Value, String), ApiError> {
-    let (cluster, etag) = client.call("GET", &path(name), &[], None)?;
+fn read(client: &ApiClient, name: &str) -> Result<(Received<Cluster>, String), ApiError> {
+    let (cluster, etag) = client.get_with_etag(&path(name))?;
     Ok((cluster, etag.unwrap_or_default()))
 }
 
@@ -40,7 +39,7 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
         ClusterVerb::Add { replace, edit, .. } => add(client, &edit, replace)?,
         ClusterVerb::Set { unset, accept_new_ring, edit } => {
             let (old, etag) = read(client, &edit.name)?;
-            let parts = ["settings", "arguments", "labels"].map(|key| (key, old[key].clone()));
+            let parts = ["settings", "arguments", "labels"].map(|key| (key, old.json[key].clone()));
             let old = serde_json::from_value(parts.into_iter().collect()).map_err(|error| {
                 EngineError::unreadable(format!("cannot read cluster {}: {error}", edit.name))
             })?;
@@ -50,10 +49,13 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
         ClusterVerb::List { output } => list(&client.list("/clusters")?, output),
         ClusterVerb::Show { name, output } => {
             let mut cluster = read(client, &name)?.0;
-            cluster["probes"] = client.get(&format!("{}/health", path(&name)))?;
+            let probes: Received<Health> = client.get(&format!("{}/health", path(&name)))?;
             match output {
-                OutputFormat::Json => print_line(&cluster.to_string()),
-                OutputFormat::Text => show(&cluster),
+                OutputFormat::Json => {
+                    cluster.json["probes"] = probes.json;
+                    print_line(&cluster.json.to_string());
+                }
+                OutputFormat::Text => show(&cluster, &probes),
             }
         }
         ClusterVerb::Remove { name, .. } => {
@@ -98,7 +100,7 @@ fn save(
 ) -> Result<(), EngineError> {
     let path =
         format!("{}?check={}&accept_new_ring={is_new_ring}", path(&edit.name), !edit.no_check);
-    let (saved, _) = client.call("PUT", &path, &[precondition], Some(&json!(spec)))?;
+    let saved: Received<Cluster> = client.put(&path, &[precondition], spec)?;
     if !edit.no_check {
         print_line(&format!("connected to {}", ring_text(&saved)));
     }
@@ -106,24 +108,15 @@ fn save(
     Ok(())
 }
 
-fn ring_text(cluster: &Value) -> String {
-    let nodes = counted(cluster["nodes"].as_array().map_or(0, Vec::len), "node");
-    let name = cluster["cluster_name"].as_str();
+fn ring_text(cluster: &Cluster) -> String {
+    let nodes = counted(cluster.nodes.len(), "node");
+    let name = cluster.cluster_name.as_ref();
     name.map_or("not connected yet".into(), |name| format!("\"{name}\" ({nodes})"))
 }
 
-fn time_text(time: &Value) -> String {
-    parse_date_time(text(time)).map_or("-".into(), date_time)
-}
-
-fn suspension_text(cluster: &Value) -> Option<String> {
-    let it = Some(&cluster["suspension"]).filter(|it| it.is_object())?;
-    Some(format!(
-        "until {} UTC by {}: {}",
-        time_text(&it["until"]),
-        text(&it["by"]),
-        text(&it["reason"])
-    ))
+fn suspension_text(cluster: &Cluster) -> Option<String> {
+    let Suspension { until, by, reason, .. } = cluster.suspension.as_ref()?;
+    Some(format!("until {} UTC by {by}: {reason}", time_cell(until)))
 }
 
 fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
@@ -135,15 +128,14 @@ fn print_table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [S
     print_line(table(&rows).trim_end());
 }
 
-fn list(clusters: &[Value], output: OutputFormat) {
-    let row = |cluster: &Value| {
-        let labels =
-            members(&cluster["labels"]).map(|(key, value)| format!("{key}={}", text(value)));
+fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
+    let row = |cluster: &Received<Cluster>| {
+        let labels = cluster.labels.iter().flatten().map(|(key, value)| format!("{key}={value}"));
         [
-            text(&cluster["name"]).into(),
+            cluster.name.clone(),
             ring_text(cluster),
             labels.collect::<Vec<_>>().join(","),
-            cluster["health"].as_str().unwrap_or("-").into(),
+            cell(&cluster.health),
             suspension_text(cluster).unwrap_or_default(),
         ]
     };
@@ -152,10 +144,12 @@ fn list(clusters: &[Value], output: OutputFormat) {
         OutputFormat::Text if clusters.is_empty() => print_line(&with_invoked_name(
             "the server has no clusters; add one with `quorate cluster add NAME --seed-host HOST`",
         )),
-        OutputFormat::Text if clusters.iter().any(|it| it["settings"]["pool"].is_string()) => {
-            let with_pool = |it: &Value| {
-                let [name, ring, labels, health, suspension] = row(it);
-                let pool = it["settings"]["pool"].as_str().unwrap_or(DEFAULT_POOL);
+        OutputFormat::Text
+            if clusters.iter().any(|cluster| cluster.settings["pool"].is_string()) =>
+        {
+            let with_pool = |cluster: &Received<Cluster>| {
+                let [name, ring, labels, health, suspension] = row(cluster);
+                let pool = cluster.settings["pool"].as_str().unwrap_or(DEFAULT_POOL);
                 [name, ring, pool.into(), labels, health, suspension]
             };
             let heading = ["NAME", "CLUSTER", "POOL", "LABELS", "HEALTH", "SUSPENDED"];
@@ -171,37 +165,36 @@ fn list(clusters: &[Value], output: OutputFormat) {
 }
 
 /// Prints the settings as a cluster file has them, and then the nodes.
-fn show(cluster: &Value) {
-    print_line(&format!("# {}: {}", text(&cluster["name"]), ring_text(cluster)));
+fn show(cluster: &Cluster, probes: &Health) {
+    print_line(&format!("# {}: {}", cluster.name, ring_text(cluster)));
     suspension_text(cluster).iter().for_each(|text| print_line(&format!("# suspended {text}")));
+    let labels = json!(cluster.labels);
     let print_values =
         |values| members(values).for_each(|(key, it)| print_line(&format!("{key} = {it}")));
-    print_values(&cluster["settings"]);
-    let arguments =
-        members(&cluster["arguments"]).map(|(name, it)| (format!("arguments.{name}"), it));
-    for (name, values) in arguments.chain([("labels".into(), &cluster["labels"])]) {
+    print_values(&cluster.settings);
+    let arguments = members(&cluster.arguments).map(|(name, it)| (format!("arguments.{name}"), it));
+    for (name, values) in arguments.chain([("labels".into(), &labels)]) {
         if members(values).next().is_some() {
             print_line(&format!("\n[{name}]"));
             print_values(values);
         }
     }
-    let probes = &cluster["probes"];
-    let row = |node: &Value| {
-        let cell = |key: &str| node[key].as_str().unwrap_or("-").to_owned();
-        let (since, problem) = (time_text(&node["since"]), text(&node["problem"]).into());
-        [cell("address"), cell("data_center"), cell("rack"), cell("state"), since, problem]
+    let row = |node: &NodeHealth| {
+        let NodeHealth { address, data_center, rack, state, since, problem, .. } = node;
+        let problem = problem.clone().unwrap_or_default();
+        [cell(address), cell(data_center), cell(rack), cell(state), time_cell(since), problem]
     };
-    if let Some(nodes) = probes["nodes"].as_array().filter(|nodes| !nodes.is_empty()) {
+    if !probes.nodes.is_empty() {
         print_line("");
         print_table(
             ["NODE", "DC", "RACK", "STATE", "SINCE (UTC)", "PROBLEM"],
-            nodes.iter().map(row),
+            probes.nodes.iter().map(row),
         );
     }
-    if let Some(problem) = probes["problem"].as_str() {
+    if let Some(problem) = &probes.problem {
         print_line(&format!("warning: the server cannot read the ring: {problem}"));
     }
-    if probes["blind"] == true {
+    if probes.blind {
         print_line("warning: the server cannot reach most clusters; check its own network");
     }
 }

@@ -12,7 +12,9 @@ use crate::{
     verbs::{self, cql::caller_and_spec},
 };
 use quorate_engine::{CqlOutput, EngineError};
+use quorate_rest::{Message, Problem, StatementOutput, Token};
 use quorate_spec::{Spec, is_read_only_cql};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::{io::BufReader, thread};
 use tokio::{sync::mpsc, time::timeout};
@@ -64,7 +66,7 @@ fn paths(client: &ApiClient, spec: &Spec, verb: &str) -> Result<(String, String)
         return Err(EngineError::usage(what).hint("use -c NAME"));
     };
     // A server that is down must not look like a request with an unknown result.
-    client.get("/me")?;
+    client.get::<Token>("/me")?;
     let resource = format!("/clusters/{}/{verb}", encoded(name));
     let path = with_query(&resource, request.host.into_iter().map(|host| ("host", host)));
     Ok((resource, path))
@@ -103,14 +105,18 @@ async fn receive(
         if name.is_empty() {
             continue;
         }
-        let mut event: Value = serde_json::from_str(&data).map_err(|it| broken(it.to_string()))?;
-        let text = |key: &str| event[key].as_str().unwrap_or_default().to_owned();
+        let unreadable = |error: serde_json::Error| broken(error.to_string());
+        let event: Value = serde_json::from_str(&data).map_err(unreadable)?;
         match name.as_str() {
             "end" => return Ok(()),
-            "error" => return Err(to_error(&event)),
-            "message" => eprint_line(&format!("quorate: {}", text("text"))),
+            "error" => return Err(to_error(Problem::deserialize(&event).map_err(unreadable)?)),
+            "message" => {
+                let Message { text } = Message::deserialize(&event).map_err(unreadable)?;
+                eprint_line(&format!("quorate: {text}"));
+            }
             "output" => {
-                let output = CqlOutput { text: text("text"), json: event["result"].take() };
+                let event = StatementOutput::deserialize(&event).map_err(unreadable)?;
+                let output = CqlOutput { text: event.text, json: event.result };
                 outputs.send(output).await.map_err(EngineError::lost)?;
             }
             _ => {}
@@ -118,11 +124,12 @@ async fn receive(
     }
 }
 
-fn to_error(problem: &Value) -> EngineError {
-    let text = |key: &str| problem[key].as_str().unwrap_or_default();
-    let mut lines = text("detail").lines();
-    let code = problem["exit_code"].as_u64();
+fn to_error(Problem { detail, at, hint, exit_code: code, .. }: Problem) -> EngineError {
+    let mut lines = detail.lines();
     let error = error_with_exit_code(code, lines.next().unwrap_or_default());
-    let error = if code == Some(1) { error.others_started() } else { error };
-    error.causes(lines.map(|line| line.trim().into())).at(text("at")).hints(text("hint").lines())
+    let error = if code == 1 { error.others_started() } else { error };
+    error
+        .causes(lines.map(|line| line.trim().into()))
+        .at(at.unwrap_or_default())
+        .hints(hint.lines())
 }

@@ -1,6 +1,8 @@
 //! Chooses which of several servers gets a request.
 use super::connection_settings::{Credentials, ServerUrl};
 use quorate_engine::EngineError;
+use quorate_rest::Problem;
+use serde::Deserialize;
 use serde_json::Value;
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc},
@@ -61,12 +63,13 @@ impl Endpoint {
     }
 
     /// Returns the server's problem, or `None` if it is ready. Sends no token.
-    fn probe(&self) -> Result<Option<Value>, ureq::Error> {
+    fn probe(&self) -> Result<Option<Problem>, ureq::Error> {
         let request = self.agent.get(format!("{}/readyz", self.url.base));
         let mut answer = request.config().timeout_global(Some(PROBE_TIMEOUT)).build().call()?;
         let (body, is_ready) = (answer.body_mut().read_to_vec()?, answer.status().is_success());
         self.set_is_serving(is_ready);
-        Ok((!is_ready).then(|| serde_json::from_slice(&body).unwrap_or_default()))
+        let json: Value = serde_json::from_slice(&body).unwrap_or_default();
+        Ok((!is_ready).then(|| Problem::deserialize(&json).unwrap_or_default()))
     }
 
     /// Checks that the server answers, and has its database.
@@ -75,9 +78,7 @@ impl Endpoint {
             return Ok(());
         }
         match self.probe().map_err(|error| error.to_string())? {
-            Some(problem) if problem["code"] == "storage" => {
-                Err("it cannot use its database".into())
-            }
+            Some(problem) if problem.code == "storage" => Err("it cannot use its database".into()),
             // A server that is shutting down still takes instructions.
             Some(_) | None => Ok(()),
         }

@@ -300,6 +300,6 @@ impl Follower {
 
 /// Prints the JSON event `queued`.
 pub(super) fn print_queued(task: &Task) {
-    let event = queued_json(now(), task.id(), task.cluster(), &task.0["reason"]);
+    let event = queued_json(now(), task.id(), task.cluster(), &task.json["reason"]);
     print_line(&with_invoked_name(&event.to_string()));
 }

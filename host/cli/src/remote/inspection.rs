@@ -2,6 +2,7 @@
 //! `repairs status` and `explain`.
 use super::{
     api_client::{ApiClient, encoded, with_query},
+    received::Received,
     requests::{ClusterTarget, from_spec, refused_flags},
     server_jobs::on_thread,
     task::task_path,
@@ -19,25 +20,26 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::TaskRequest;
-use serde_json::{Value, json};
+use quorate_rest::Report;
+use serde_json::json;
 
 /// Prints the messages of reports. Returns the exit code, and the reports as one text.
-fn render(reports: &[Value], is_json: bool) -> (u8, String) {
-    let messages = reports.iter().filter_map(|report| report["messages"].as_array()).flatten();
-    for message in messages.filter_map(Value::as_str) {
+fn render(reports: &[Received<Report>], is_json: bool) -> (u8, String) {
+    let messages = reports.iter().flat_map(|report| &report.messages);
+    for message in messages {
         let prefix = if message.starts_with("strategy: ") { "" } else { "quorate: " };
         eprint_line(&with_invoked_name(&format!("{prefix}{message}")));
     }
-    let text = |report: &Value| match is_json {
-        true => report["result"].to_string(),
-        false => with_invoked_name(report["text"].as_str().unwrap_or_default()),
+    let text = |report: &Received<Report>| match is_json {
+        true => report.result.to_string(),
+        false => with_invoked_name(&report.text),
     };
-    let is_fine = reports.iter().all(|report| report["fine"] == true);
+    let is_fine = reports.iter().all(|report| report.fine);
     let texts = Vec::from_iter(reports.iter().map(text)).join(if is_json { "\n" } else { "\n\n" });
     (if is_fine { 0 } else { ExitStatus::NodeFailed as u8 }, texts)
 }
 
-fn print_reports(reports: &[Value], is_json: bool) -> u8 {
+fn print_reports(reports: &[Received<Report>], is_json: bool) -> u8 {
     let (code, text) = render(reports, is_json);
     if !text.is_empty() {
         print_line(&text);
@@ -73,7 +75,7 @@ fn survey_paths(
     Ok(target.names(client)?.iter().map(path).collect())
 }
 
-fn fetch(client: &ApiClient, paths: &[String]) -> Result<Vec<Value>, EngineError> {
+fn fetch(client: &ApiClient, paths: &[String]) -> Result<Vec<Received<Report>>, EngineError> {
     paths.iter().map(|path| Ok(client.get(path)?)).collect()
 }
 
@@ -87,7 +89,7 @@ pub(super) fn plan(
     for name in target.names(client)? {
         let path = format!("/clusters/{}/plan?verbose={}", encoded(&name), show.verbose > 0);
         // A plan changes nothing, so it needs no idempotency key.
-        reports.push(client.call("POST", &path, &[], Some(&json!(request)))?.0);
+        reports.push(Received::read(client.call("POST", &path, &[], Some(&json!(request)))?.0)?);
     }
     Ok(print_reports(&reports, show.output == OutputFormat::Json))
 }

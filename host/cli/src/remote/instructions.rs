@@ -12,28 +12,29 @@ use crate::{
     verbs,
 };
 use quorate_engine::{EngineError, InstructionDelivery, Session};
+use quorate_rest::{Delivery, Instruction, JobSettings};
 use quorate_schedule::{JobSetting, Window};
 use quorate_spec::{duration_text, failure_budget_text};
-use serde_json::{Value, json};
+use std::num::NonZeroU32;
 
 /// Sends an instruction, and prints the result: the confirmation if the job follows it at once.
 /// Returns `true` in that case. `confirm` gets the instructions as the server has read them.
 fn instruct(
     client: &ApiClient,
     task: &Task,
-    body: &Value,
+    body: &Instruction,
     confirm: impl FnOnce(Vec<&str>) -> String,
 ) -> Result<bool, EngineError> {
-    let (id, answer) = (task.id(), client.post(&task_path(task.id(), "/instructions"), body)?);
+    let (id, answer) =
+        (task.id(), client.post::<Delivery>(&task_path(task.id(), "/instructions"), body)?);
     let tell = |text: &str| print_line(&with_invoked_name(text));
     let warn = |text: &str| eprint_line(&with_invoked_name(text));
-    match answer["delivery"].as_str().unwrap_or_default() {
+    match answer.delivery.as_str() {
         "followed" => {
-            let texts = answer["instructions"].as_array().into_iter().flatten();
-            tell(&confirm(texts.filter_map(Value::as_str).collect()));
+            tell(&confirm(answer.instructions.iter().map(String::as_str).collect()));
             return Ok(true);
         }
-        "dequeued" if body["instruction"] == "cancel" => tell(&format!(
+        "dequeued" if matches!(body, Instruction::Cancel { .. }) => tell(&format!(
             "job {id} is cancelled, and is not in the queue; to resume, run `quorate continue {id} \
              --reopen`"
         )),
@@ -58,7 +59,7 @@ fn instruct(
 pub(super) fn pause(client: &ApiClient, name: &str) -> Result<u8, EngineError> {
     let task = Task::find_to_change(client, name, "pause")?;
     let confirm = |_: Vec<&str>| verbs::pause::confirmation(&task.job_id());
-    instruct(client, &task, &json!({ "instruction": "pause" }), confirm).map(|_| 0)
+    instruct(client, &task, &Instruction::Pause {}, confirm).map(|_| 0)
 }
 
 pub(super) fn resume(client: &ApiClient, name: &str) -> Result<u8, EngineError> {
@@ -69,18 +70,18 @@ pub(super) fn resume(client: &ApiClient, name: &str) -> Result<u8, EngineError> 
         _ => None,
     });
     let confirm = |_: Vec<&str>| verbs::resume::confirmation(&task.job_id(), stopping);
-    instruct(client, &task, &json!({ "instruction": "resume" }), confirm).map(|_| 0)
+    instruct(client, &task, &Instruction::Resume {}, confirm).map(|_| 0)
 }
 
 pub(super) fn stop(client: &ApiClient, name: &str) -> Result<u8, EngineError> {
     let task = Task::find_to_change(client, name, "stop")?;
     let confirm = |_: Vec<&str>| verbs::stop::confirmation(&task.job_id());
-    instruct(client, &task, &json!({ "instruction": "stop" }), confirm).map(|_| 0)
+    instruct(client, &task, &Instruction::Stop {}, confirm).map(|_| 0)
 }
 
 pub(super) async fn cancel(client: &ApiClient, args: &CancelArgs) -> Result<u8, EngineError> {
     let task = Task::find_to_change(client, &args.job, "cancel")?;
-    let body = json!({ "instruction": "cancel", "kill": args.kill });
+    let body = Instruction::Cancel { kill: args.kill };
     let confirm = |_: Vec<&str>| verbs::cancel::confirmation(&task.job_id(), args.kill);
     let is_followed = instruct(client, &task, &body, confirm)?;
     // A task that has never begun has no job, and leaves nothing.
@@ -103,14 +104,14 @@ pub(super) fn skip(client: &ApiClient, args: &SkipArgs) -> Result<u8, EngineErro
     let task = Task::find_to_change(client, &args.job, "skip")?;
     let view = History::read(client, &task)?.required_view()?;
     let node = Session::find_node(&view, &args.node)?;
-    let body = json!({ "instruction": "skip", "node": args.node });
+    let body = Instruction::Skip { node: args.node.clone() };
     instruct(client, &task, &body, |_| verbs::skip::confirmation(&view, node)).map(|_| 0)
 }
 
 /// Retries nodes of a task that is still running.
 pub(super) fn retry(client: &ApiClient, task: &Task, nodes: &[String]) -> Result<u8, EngineError> {
     for node in nodes {
-        let body = json!({ "instruction": "retry", "node": node });
+        let body = Instruction::Retry { node: node.clone() };
         instruct(client, task, &body, |_| format!("job {} will retry {node}", task.id()))?;
     }
     Ok(0)
@@ -118,19 +119,19 @@ pub(super) fn retry(client: &ApiClient, task: &Task, nodes: &[String]) -> Result
 
 pub(super) fn set(client: &ApiClient, args: &SetArgs) -> Result<u8, EngineError> {
     let task = Task::find_to_change(client, &args.job, "set")?;
-    let mut body = json!({ "instruction": "set", "arguments": args.tunables });
-    let texts = |windows: &[Window]| windows.iter().map(Window::to_string).collect::<Value>();
+    let mut body = JobSettings { arguments: args.tunables.clone(), ..JobSettings::default() };
+    let texts = |windows: &[Window]| windows.iter().map(Window::to_string).collect();
     for setting in args.settings() {
         match setting {
-            JobSetting::MaxConcurrency(max) => body["max_concurrency"] = json!(max),
-            JobSetting::MaxFailures(max) => body["max_failures"] = json!(failure_budget_text(max)),
-            JobSetting::NodeDonePause(ms) => body["node_done_pause"] = json!(duration_text(ms)),
-            JobSetting::YesThrough(stage) => body["yes_through"] = json!(stage),
-            JobSetting::Soak(ms) => body["soak"] = json!(duration_text(ms)),
+            JobSetting::MaxConcurrency(max) => body.max_concurrency = NonZeroU32::new(max),
+            JobSetting::MaxFailures(max) => body.max_failures = Some(failure_budget_text(max)),
+            JobSetting::NodeDonePause(ms) => body.node_done_pause = Some(duration_text(ms)),
+            JobSetting::YesThrough(stage) => body.yes_through = Some(stage),
+            JobSetting::Soak(ms) => body.soak = Some(duration_text(ms)),
             JobSetting::Windows(windows) => {
-                body["any_time"] = json!(windows.is_empty());
-                body["between"] = texts(&windows.between);
-                body["not_between"] = texts(&windows.not_between);
+                body.any_time = windows.is_empty();
+                body.between = texts(&windows.between);
+                body.not_between = texts(&windows.not_between);
             }
             // The server reads these from `arguments`.
             JobSetting::Tunable { .. } => {}
@@ -138,6 +139,8 @@ pub(super) fn set(client: &ApiClient, args: &SetArgs) -> Result<u8, EngineError>
     }
     let line =
         |text: &&str| format!("job {}: {}", task.id(), text.strip_prefix("set ").unwrap_or(text));
-    instruct(client, &task, &body, |texts| Vec::from_iter(texts.iter().map(line)).join("\n"))
-        .map(|_| 0)
+    instruct(client, &task, &Instruction::Set(body), |texts| {
+        Vec::from_iter(texts.iter().map(line)).join("\n")
+    })
+    .map(|_| 0)
 }

@@ -4,31 +4,22 @@ use crate::{
     invoked_name::with_server_flag,
     ui::stdout_stderr::print_line,
 };
-use quorate_views::{date_time, parse_date_time, table};
+use quorate_views::{Timestamp, date_time, table};
 use serde_json::{Value, json};
 
 /// Returns a string on one line, or `-` for a missing value.
-pub(super) fn cell(value: &Value) -> String {
-    match value {
-        Value::Null => "-".into(),
-        Value::String(text) => text.replace(['\n', '\t'], " "),
-        other => other.to_string(),
-    }
+pub(super) fn cell<'a>(text: impl Into<Option<&'a String>>) -> String {
+    text.into().map_or("-".into(), |text| text.replace(['\n', '\t'], " "))
 }
 
 /// Returns a timestamp to the minute, in UTC, or `-` for a missing one.
-pub(super) fn time_cell(value: &Value) -> String {
-    value.as_str().and_then(parse_date_time).map_or_else(|| cell(value), date_time)
+pub(super) fn time_cell<'a>(time: impl Into<Option<&'a Timestamp>>) -> String {
+    time.into().and_then(Timestamp::to_ms).map_or("-".into(), date_time)
 }
 
-/// Returns the elements of an array; none for any other value.
-pub(super) fn elements(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// Returns the elements of an array with commas between them; `None` if there are none.
-pub(super) fn joined(value: &Value) -> Option<String> {
-    let cells: Vec<String> = elements(value).iter().map(cell).collect();
+/// Returns texts with commas between them; `None` if there are none.
+pub(super) fn joined<'a>(texts: impl IntoIterator<Item = &'a String>) -> Option<String> {
+    let cells: Vec<String> = texts.into_iter().map(cell).collect();
     (!cells.is_empty()).then(|| cells.join(", "))
 }
 

@@ -1,12 +1,14 @@
 //! `queue`: lists unfinished tasks with the reasons why they wait, and moves or approves one.
 use super::{
     api_client::{ApiClient, encoded, with_query},
-    listing::{cell, elements, print_as, print_text, time_cell, titled_table},
+    listing::{cell, print_as, print_text, time_cell, titled_table},
+    received::Received,
     suspend::suspension_line,
-    task::Task,
+    task::{Task, shown_state},
 };
 use crate::args::{QueueArgs, QueueVerb};
 use quorate_engine::EngineError;
+use quorate_rest::{self as rest, Cluster, Object, Queue};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -28,54 +30,58 @@ pub(super) fn run(args: QueueArgs, client: &ApiClient) -> Result<(), EngineError
             return Ok(());
         }
     };
-    let task = client.post(&format!("/tasks/{}/{action}", encoded(&task)), &json!({}))?;
-    let id = cell(&task["id"]);
-    print_text(&format!("task {id} {result}: {}", cell(&task["line"])));
-    if let Some(reason) = task["reason"]["text"].as_str() {
+    let task: Task = client.post(&format!("/tasks/{}/{action}", encoded(&task)), &Object {})?;
+    let id = cell(&task.id);
+    print_text(&format!("task {id} {result}: {}", cell(&task.line)));
+    if let Some((_, reason)) = task.reason() {
         print_text(reason);
     }
     print_text(&format!("follow it with `quorate watch {id}`"));
     Ok(())
 }
 
-fn read_queue(client: &ApiClient, cluster: &str) -> Result<Value, EngineError> {
+fn read_queue(client: &ApiClient, cluster: &str) -> Result<Received<Queue>, EngineError> {
     Ok(client.get(&format!("/clusters/{}/queue", encoded(cluster)))?)
 }
 
 /// Reads the queues that have a task or a suspension, without a request for each cluster.
-fn read_all_queues(client: &ApiClient) -> Result<Vec<Value>, EngineError> {
+fn read_all_queues(client: &ApiClient) -> Result<Vec<Received<Queue>>, EngineError> {
     let path = with_query("/tasks", UNFINISHED_STATES.map(|state| ("state", state.to_owned())));
-    let mut queues = group_by_cluster(client.list(&path)?, &client.list("/clusters")?);
+    let mut queues = group_by_cluster(client.list(&path)?, &client.list("/clusters")?)?;
     for queue in &mut queues {
         // Only the server knows the order after a move.
-        if elements(&queue["tasks"]).iter().any(|task| task["front"] == true) {
-            *queue = read_queue(client, &cell(&queue["cluster"]))?;
+        if queue.tasks.iter().any(|task| task.front) {
+            *queue = read_queue(client, &cell(&queue.cluster))?;
         }
     }
     Ok(queues)
 }
 
 /// Builds the queues that are not empty: active tasks first, then the others by arrival.
-fn group_by_cluster(newest_first: Vec<Value>, clusters: &[Value]) -> Vec<Value> {
-    let mut queues = BTreeMap::<String, (Value, Vec<Value>)>::new();
-    for cluster in clusters.iter().filter(|cluster| !cluster["suspension"].is_null()) {
-        queues.entry(cell(&cluster["name"])).or_default().0 = cluster["suspension"].clone();
+fn group_by_cluster(
+    newest_first: Vec<Task>,
+    clusters: &[Received<Cluster>],
+) -> Result<Vec<Received<Queue>>, EngineError> {
+    let mut queues = BTreeMap::<String, (Value, Vec<Task>)>::new();
+    for cluster in clusters.iter().filter(|cluster| cluster.suspension.is_some()) {
+        queues.entry(cell(&cluster.name)).or_default().0 = cluster.json["suspension"].clone();
     }
     for task in newest_first.into_iter().rev() {
-        queues.entry(cell(&task["cluster"])).or_default().1.push(task);
+        queues.entry(cell(&task.cluster)).or_default().1.push(task);
     }
     let queues = queues.into_iter().map(|(cluster, (suspension, mut tasks))| {
-        tasks.sort_by_key(|task| task["state"] != "running" && task["state"] != "interrupted");
+        tasks.sort_by_key(|task| task.state != "running" && task.state != "interrupted");
         json!({ "cluster": cluster, "suspension": suspension, "tasks": tasks })
     });
-    queues.collect()
+    queues.map(Received::read).collect()
 }
 
-fn queues_text(queues: &[Value]) -> String {
-    let tasks: Vec<&Value> = queues.iter().flat_map(|queue| elements(&queue["tasks"])).collect();
-    let suspended = queues.iter().filter(|queue| !queue["suspension"].is_null());
-    let mut lines: Vec<String> =
-        suspended.map(|it| suspension_line(&cell(&it["cluster"]), &it["suspension"])).collect();
+fn queues_text(queues: &[Received<Queue>]) -> String {
+    let tasks: Vec<&rest::Task> = queues.iter().flat_map(|queue| &queue.tasks).collect();
+    let suspension = |queue: &Received<Queue>| {
+        Some(suspension_line(&cell(&queue.cluster), queue.suspension.as_ref()?))
+    };
+    let mut lines = Vec::from_iter(queues.iter().filter_map(suspension));
     if !lines.is_empty() {
         lines.push(String::new());
     }
@@ -83,11 +89,12 @@ fn queues_text(queues: &[Value]) -> String {
         lines.push("no task is running or waiting; `quorate jobs` lists the finished ones".into());
         return lines.join("\n");
     }
-    let row = |task: &Value| {
-        let [id, cluster, by, line] = ["id", "cluster", "by", "line"].map(|key| cell(&task[key]));
-        let state = Task(task.clone()).shown_state().to_owned();
-        let by = task["schedule"].as_str().map_or(by, |name| format!("schedule {name}"));
-        [id, cluster, state, time_cell(&task["created"]), by, line]
+    let row = |task: &rest::Task| {
+        let [id, cluster, by, line] =
+            [cell(&task.id), cell(&task.cluster), cell(&task.by), cell(&task.line)];
+        let state = shown_state(task).to_owned();
+        let by = task.schedule.as_ref().map_or(by, |name| format!("schedule {name}"));
+        [id, cluster, state, time_cell(&task.created), by, line]
     };
     let titles = ["TASK", "CLUSTER", "STATE", "CREATED (UTC)", "BY", "COMMAND"];
     let table = titled_table(titles, tasks.iter().copied().map(row));
@@ -96,8 +103,7 @@ fn queues_text(queues: &[Value]) -> String {
     for (row, task) in rows.zip(tasks) {
         lines.push(row);
         // A reason is too long for a column.
-        let reason = &task["reason"]["text"];
-        lines.extend(reason.is_string().then(|| format!("  {}", cell(reason))));
+        lines.extend(task.reason.as_ref().map(|reason| format!("  {}", cell(&reason.text))));
     }
     lines.join("\n")
 }
@@ -105,6 +111,7 @@ fn queues_text(queues: &[Value]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::remote::received::received;
 
     fn task(id: &str, cluster: &str, state: &str) -> Value {
         json!({
@@ -122,8 +129,8 @@ mod tests {
             "until": "2031-03-03T00:00:00.000Z", "by": "ops", "reason": "sale", "allow": ["backup"],
         });
         let clusters = [json!({ "name": "a", "suspension": suspension }), json!({ "name": "c" })];
-        let tasks = vec![task("t3", "b", "queued"), task("t2", "b", "running"), waiting];
-        let queues = group_by_cluster(tasks, &clusters);
+        let tasks = [task("t3", "b", "queued"), task("t2", "b", "running"), waiting];
+        let queues = group_by_cluster(tasks.map(received).into(), &clusters.map(received)).unwrap();
         assert_eq!(queues.len(), 2);
         assert_eq!(
             queues_text(&queues),

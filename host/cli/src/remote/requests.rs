@@ -4,6 +4,7 @@ use crate::command_line::CommandCall;
 use quorate_contract::{Argument, ArgumentKind};
 use quorate_engine::EngineError;
 use quorate_fleet::{ArgumentInput, BlobReference, TaskRequest, takes_file};
+use quorate_rest::Cluster;
 use quorate_spec::Spec;
 use sha2::{Digest, Sha256};
 use std::{
@@ -57,12 +58,12 @@ impl ClusterTarget {
             Self::Labelled(labels) => labels,
         };
         let query = labels.iter().map(|(key, value)| ("label", format!("{key}={value}")));
-        let found = client.list(&with_query("/clusters", query))?;
+        let found = client.list::<Cluster>(&with_query("/clusters", query))?;
         if found.is_empty() {
             let hint = "see `quorate cluster list`";
             return Err(EngineError::usage("no cluster has all these labels").hint(hint));
         }
-        Ok(found.iter().filter_map(|it| it["name"].as_str()).map(str::to_owned).collect())
+        Ok(found.iter().map(|cluster| cluster.name.clone()).collect())
     }
 }
 

@@ -13,18 +13,23 @@ use crate::{
 };
 use quorate_engine::{ContinueRequest, EngineError};
 use quorate_fleet::{ContinueOptions, TaskRequest};
-use serde_json::{Value, json};
+use quorate_rest::{self as rest, NewTask, Tasks};
+use serde::Serialize;
 
 /// Posts a request that queues tasks, and returns them.
-fn enqueue(client: &ApiClient, path: &str, body: &Value) -> Result<Vec<Task>, EngineError> {
-    let answer = client.post(path, body).map_err(|failure| match failure.code {
+fn enqueue(
+    client: &ApiClient,
+    path: &str,
+    body: &impl Serialize,
+) -> Result<Vec<Task>, EngineError> {
+    let answer = client.post::<Tasks>(path, body).map_err(|failure| match failure.code {
         Some(_) => failure.into(),
         // The request may have arrived although its answer has not.
         None => EngineError::lost(failure.error.message)
             .hint("check with `quorate jobs` whether the task was queued"),
     })?;
-    match answer["tasks"].as_array() {
-        Some(tasks) if !tasks.is_empty() => Ok(tasks.iter().cloned().map(Task).collect()),
+    match answer.json["tasks"].as_array() {
+        Some(tasks) if !tasks.is_empty() => tasks.iter().cloned().map(Task::read).collect(),
         _ => Err(EngineError::lost("the server's answer names no task")),
     }
 }
@@ -36,10 +41,11 @@ pub(super) async fn launch(
     request: &TaskRequest,
     show: DisplayArgs,
 ) -> Result<u8, EngineError> {
-    let mut body = json!({ "request": request, "fail_fast": !show.detach });
+    let mut body =
+        NewTask { request: request.clone(), fail_fast: !show.detach, ..NewTask::default() };
     match target {
-        ClusterTarget::Named(name) => body["cluster"] = json!(name),
-        ClusterTarget::Labelled(labels) => body["labels"] = json!(labels),
+        ClusterTarget::Named(name) => body.cluster = Some(name.clone()),
+        ClusterTarget::Labelled(labels) => body.labels = Some(labels.clone()),
     }
     let sender = client.clone();
     let submit = move || {
@@ -124,7 +130,7 @@ pub(super) async fn continue_task(
     let path = task_path(task.id(), &format!("/continue?fail_fast={}", !show.detach));
     let sender = client.clone();
     let submit = move || {
-        let task = enqueue(&sender, &path, &json!(options))?.remove(0);
+        let task = enqueue(&sender, &path, &options)?.remove(0);
         Ok(vec![History { task, ..history }])
     };
     submit_and_follow(client, show, submit).await
@@ -136,7 +142,7 @@ pub(super) async fn watch(client: &ApiClient, args: WatchArgs) -> Result<u8, Eng
     let mut tasks = named.collect::<Result<Vec<_>, _>>()?;
     if tasks.is_empty() {
         let states = ["running"].into_iter().chain(WAITING_STATES).map(|it| ("state", it.into()));
-        tasks.extend(client.list(&with_query("/tasks", states))?.into_iter().rev().map(Task));
+        tasks.extend(client.list::<rest::Task>(&with_query("/tasks", states))?.into_iter().rev());
     }
     if tasks.is_empty() {
         return Err(EngineError::unreadable("no job is running or queued on the server").hint(

@@ -1,7 +1,8 @@
 //! `schedule`: saves, lists, runs and removes the server's schedules.
 use super::{
     api_client::{ApiClient, encoded, with_query},
-    listing::{cell, elements, print_as, print_text, time_cell, titled_table},
+    listing::{cell, print_as, print_text, time_cell, titled_table},
+    received::Received,
 };
 use crate::{
     args::{ScheduleAddArgs, ScheduleVerb},
@@ -10,8 +11,9 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::{ScheduleSpec, TaskRequest, Timing, parse_period};
-use quorate_views::{listed_state, table};
-use serde_json::{Value, json};
+use quorate_rest::{Cluster, Object, SavedDefinition, Schedule, Slot, Tasks};
+use quorate_views::{Timestamp, listed_state, table};
+use serde_json::json;
 
 /// The number of coming runs whose gaps are compared with a deadline.
 const SLOTS_FOR_DEADLINE: usize = 60;
@@ -33,33 +35,35 @@ pub(super) fn run(
         ScheduleVerb::List { cluster, format } => {
             if let Some(cluster) = &cluster {
                 // A misspelt name must not look like a cluster without schedules.
-                client.get(&format!("/clusters/{}", encoded(cluster)))?;
+                client.get::<Cluster>(&format!("/clusters/{}", encoded(cluster)))?;
             }
             let all = client.list(&with_query("/schedules", cluster.map(|it| ("cluster", it))))?;
             print_as(format, &list_text(&all), json!({ "schedules": all }));
-            all.iter().filter_map(cron_warning).for_each(|warning| eprint_line(&warning));
+            all.iter()
+                .filter_map(|schedule| cron_warning(schedule))
+                .for_each(|warning| eprint_line(&warning));
         }
         ScheduleVerb::Show { schedule, format } => {
             let path = path_of(&schedule.name);
-            let schedule = client.get(&path)?;
-            let page = client.get(&format!("{path}/slots?limit={RECENT_SLOTS}"))?;
-            let slots = elements(&page["items"]);
-            let text = show_text(&schedule, slots);
+            let schedule = client.get::<Schedule>(&path)?;
+            let (slots, _) = client.page(&format!("{path}/slots?limit={RECENT_SLOTS}"))?;
+            let text = show_text(&schedule, &slots);
             print_as(format, &text, json!({ "schedule": schedule, "slots": slots }));
             if let Some(warning) = cron_warning(&schedule) {
                 eprint_line(&warning);
             }
         }
         ScheduleVerb::Run(schedule) => {
-            let queued = client.post(&format!("{}/run", path_of(&schedule.name)), &json!({}))?;
-            let id = cell(&queued["tasks"][0]["id"]);
+            let queued =
+                client.post::<Tasks>(&format!("{}/run", path_of(&schedule.name)), &Object {})?;
+            let id = cell(queued.tasks.first().map(|task| &task.id));
             print_text(&format!("queued task {id}; follow it with `quorate watch {id}`"));
         }
         ScheduleVerb::Pause(schedule) => set_paused(client, &schedule.name, true)?,
         ScheduleVerb::Resume(schedule) => set_paused(client, &schedule.name, false)?,
         ScheduleVerb::Remove(schedule) => {
             let path = path_of(&schedule.name);
-            let (_, etag) = client.call("GET", &path, &[], None)?;
+            let (_, etag) = client.get_with_etag::<Schedule>(&path)?;
             client.call("DELETE", &path, &[precondition(etag.as_deref())], None)?;
             print_text(&format!("removed schedule {}", schedule.name));
         }
@@ -84,22 +88,21 @@ fn add(
     let ScheduleAddArgs { name, cron, zone, deadline, grace, overlap, jitter, replace, command } =
         args;
     let path = path_of(&name);
-    let (old, etag) = match client.call("GET", &path, &[], None) {
-        Err(failure) if failure.code.as_deref() == Some("unknown-schedule") => (Value::Null, None),
-        answer => answer?,
+    let (old, etag) = match client.get_with_etag::<Schedule>(&path) {
+        Err(failure) if failure.code.as_deref() == Some("unknown-schedule") => (None, None),
+        answer => answer.map(|(old, etag)| (Some(old), etag))?,
     };
-    if !old.is_null() && !replace {
+    if old.is_some() && !replace {
         return Err(EngineError::usage(format!("schedule {name} already exists"))
             .hint(format!("see `quorate schedule show {name}`; add --replace to replace it")));
     }
     let (cluster, request) = parse_request(&command)?;
     // An edit must not resume what another operator has paused.
-    let (overlap, paused) = (overlap.into(), old["definition"]["paused"] == true);
+    let (overlap, paused) = (overlap.into(), old.is_some_and(|old| old.definition.paused));
     let spec =
         ScheduleSpec { cluster, request, cron, zone, grace, overlap, jitter, deadline, paused };
-    let (saved, _) =
-        client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&json!(spec)))?;
-    print_text(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved["line"])));
+    let saved = client.put::<Schedule>(&path, &[precondition(etag.as_deref())], &spec)?;
+    print_text(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved.line)));
     print_text(&next_runs_text(&saved));
     // The deadline is compared with a crontab's times, so they must be those of the schedule.
     if let Some(warning) = cron_warning(&saved).or_else(|| deadline_warning(&spec, now())) {
@@ -123,39 +126,39 @@ fn deadline_warning(spec: &ScheduleSpec, now: u64) -> Option<String> {
 
 fn set_paused(client: &ApiClient, name: &str, paused: bool) -> Result<(), EngineError> {
     let path = path_of(name);
-    let (mut schedule, etag) = client.call("GET", &path, &[], None)?;
-    if schedule["definition"]["paused"] != paused {
-        let mut definition = schedule["definition"].take();
-        definition["paused"] = json!(paused);
-        (schedule, _) =
-            client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&definition))?;
+    let (mut schedule, etag) = client.get_with_etag::<Schedule>(&path)?;
+    if schedule.definition.paused != paused {
+        // The keys of a newer server must be sent back.
+        let mut json = schedule.json["definition"].take();
+        json["paused"] = json!(paused);
+        schedule = client.put(&path, &[precondition(etag.as_deref())], &json)?;
     }
     print_text(&next_run_line(&schedule));
     Ok(())
 }
 
-fn cron_warning(schedule: &Value) -> Option<String> {
-    Some(format!("warning: {}: {}", cell(&schedule["name"]), schedule["cron_warning"].as_str()?))
+fn cron_warning(schedule: &Schedule) -> Option<String> {
+    Some(format!("warning: {}: {}", cell(&schedule.name), schedule.cron_warning.as_ref()?))
 }
 
-fn next_runs_text(schedule: &Value) -> String {
-    let later = elements(&schedule["next_runs_local"]).iter().skip(1);
+fn next_runs_text(schedule: &Schedule) -> String {
+    let later = schedule.next_runs_local.iter().skip(1);
     later.fold(next_run_line(schedule), |text, time| format!("{text}\n    then: {}", cell(time)))
 }
 
-fn next_run_line(schedule: &Value) -> String {
-    let name = cell(&schedule["name"]);
-    match schedule["next_run_local"].as_str() {
+fn next_run_line(schedule: &Schedule) -> String {
+    let name = cell(&schedule.name);
+    match schedule.next_run_local.as_ref() {
         Some(time) => format!("next run: {time}"),
-        None if schedule["definition"]["paused"] == true => {
+        None if schedule.definition.paused => {
             format!("schedule {name} is paused; resume it with `quorate schedule resume {name}`")
         }
         None => format!("schedule {name} has no next run: no later date matches its cron line"),
     }
 }
 
-fn state(schedule: &Value) -> String {
-    let state = match (schedule["overdue"] == true, schedule["definition"]["paused"] == true) {
+fn state(schedule: &Schedule) -> String {
+    let state = match (schedule.overdue, schedule.definition.paused) {
         (true, true) => "OVERDUE, paused",
         (true, false) => "OVERDUE",
         (false, true) => "paused",
@@ -164,22 +167,30 @@ fn state(schedule: &Value) -> String {
     state.into()
 }
 
-fn last_result(schedule: &Value) -> String {
-    listed_state(&cell(&schedule["last_result"]), schedule["last_is_partial"] == true).into()
+fn last_result(schedule: &Schedule) -> String {
+    listed_state(&cell(&schedule.last_result), schedule.last_is_partial).into()
 }
 
-fn list_text(schedules: &[Value]) -> String {
+fn list_text(schedules: &[Received<Schedule>]) -> String {
     if schedules.is_empty() {
         return "there are no schedules yet; to add one, see `quorate schedule add --help`".into();
     }
-    let row = |it: &Value| {
-        let [name, next, line] = ["name", "next_run_local", "line"].map(|key| cell(&it[key]));
-        [name, cell(&it["definition"]["cluster"]), state(it), last_result(it), next, line]
+    let row = |schedule: &Received<Schedule>| {
+        let [name, next, line] =
+            [cell(&schedule.name), cell(&schedule.next_run_local), cell(&schedule.line)];
+        [
+            name,
+            cell(&schedule.definition.cluster),
+            state(schedule),
+            last_result(schedule),
+            next,
+            line,
+        ]
     };
     let titles = ["SCHEDULE", "CLUSTER", "STATE", "LAST RUN", "NEXT RUN", "COMMAND"];
     let mut text = titled_table(titles, schedules.iter().map(row));
-    for schedule in schedules.iter().filter(|it| it["overdue"] == true) {
-        let (name, deadline) = (cell(&schedule["name"]), cell(&schedule["definition"]["deadline"]));
+    for schedule in schedules.iter().filter(|schedule| schedule.overdue) {
+        let (name, deadline) = (cell(&schedule.name), cell(&schedule.definition.deadline));
         text += &format!(
             "\n{name} has not succeeded within {deadline}; see `quorate schedule show {name}`"
         );
@@ -187,35 +198,36 @@ fn list_text(schedules: &[Value]) -> String {
     text
 }
 
-fn show_text(schedule: &Value, slots: &[Value]) -> String {
-    let defined = |key: &str| schedule["definition"][key].as_str().map(String::from);
-    let given = |key: &str| schedule[key].as_str().map(String::from);
-    let utc = |key: &str| given(key).map(|_| format!("{} UTC", time_cell(&schedule[key])));
+fn show_text(schedule: &Schedule, slots: &[Received<Slot>]) -> String {
+    let SavedDefinition { cluster, cron, zone, grace, overlap, jitter, deadline, .. } =
+        schedule.definition.clone();
+    let utc = |time: &Timestamp| format!("{} UTC", time_cell(time));
     let pair = |(first, second): (String, String)| format!("{first} ({second})");
-    let overdue_from = utc("overdue_from").map(|time| format!("overdue from {time}"));
+    let overdue_from =
+        schedule.overdue_from.as_ref().map(utc).map(|time| format!("overdue from {time}"));
     let fields = [
-        ("schedule", given("name")),
+        ("schedule", Some(schedule.name.clone())),
         ("state", Some(state(schedule))),
-        ("cluster", defined("cluster")),
-        ("command", given("line")),
-        ("cron", defined("cron").zip(defined("zone")).map(pair)),
-        ("overlap", defined("overlap")),
-        ("grace", defined("grace")),
-        ("jitter", defined("jitter")),
-        ("deadline", defined("deadline").zip(overdue_from).map(pair).or(defined("deadline"))),
-        ("next run", given("next_run_local")),
-        ("last task", given("last_task").map(|task| pair((task, last_result(schedule))))),
-        ("last success", Some(utc("last_success").unwrap_or("never".into()))),
-        ("saved by", given("by")),
+        ("cluster", Some(cluster)),
+        ("command", Some(schedule.line.clone())),
+        ("cron", Some(pair((cron, zone)))),
+        ("overlap", Some(overlap)),
+        ("grace", grace),
+        ("jitter", jitter),
+        ("deadline", deadline.clone().zip(overdue_from).map(pair).or(deadline)),
+        ("next run", schedule.next_run_local.clone()),
+        ("last task", schedule.last_task.clone().map(|task| pair((task, last_result(schedule))))),
+        ("last success", Some(schedule.last_success.as_ref().map(utc).unwrap_or("never".into()))),
+        ("saved by", Some(schedule.by.clone())),
     ];
     let fields: Vec<_> =
         fields.into_iter().filter_map(|(title, value)| Some([title.to_owned(), value?])).collect();
-    let row = |slot: &Value| {
-        let outcome = match slot["count"].as_u64() {
-            Some(count @ 2..) => format!("{} ({count} runs)", cell(&slot["outcome"])),
-            _ => cell(&slot["outcome"]),
+    let row = |slot: &Received<Slot>| {
+        let outcome = match slot.count {
+            count @ 2.. => format!("{} ({count} runs)", cell(&slot.outcome)),
+            _ => cell(&slot.outcome),
         };
-        [time_cell(&slot["last"]), outcome, cell(&slot["task"])]
+        [time_cell(&slot.last), outcome, cell(&slot.task)]
     };
     let recent = match slots {
         [] => "no run has been due yet".into(),
@@ -227,9 +239,10 @@ fn show_text(schedule: &Value, slots: &[Value]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::remote::received::received;
 
-    fn overdue() -> Value {
-        json!({
+    fn overdue() -> Received<Schedule> {
+        received(json!({
             "name": "weekly", "line": "repair", "by": "ops", "overdue": true,
             "overdue_from": "2031-03-01T02:00:00.000Z", "last_task": "t1", "last_result": "failed",
             "next_run_local": "Sun 2031-03-09 02:00 CET",
@@ -237,7 +250,7 @@ mod tests {
                 "cluster": "prod", "cron": "0 2 * * SUN", "zone": "Europe/Berlin",
                 "deadline": "8d", "paused": false,
             },
-        })
+        }))
     }
 
     #[test]
@@ -252,11 +265,11 @@ mod tests {
 
     #[test]
     fn later_runs_and_warning_come_from_the_server() {
-        let (mut schedule, first) = (overdue(), "next run: Sun 2031-03-09 02:00 CET");
+        let (mut schedule, first) = (overdue().into_object(), "next run: Sun 2031-03-09 02:00 CET");
         assert_eq!(next_runs_text(&schedule), first);
         assert_eq!(cron_warning(&schedule), None);
-        schedule["next_runs_local"] = json!(["first", "second", "third"]);
-        schedule["cron_warning"] = json!("it differs");
+        schedule.next_runs_local = ["first", "second", "third"].map(String::from).into();
+        schedule.cron_warning = Some("it differs".into());
         assert_eq!(
             next_runs_text(&schedule),
             format!("{first}\n    then: second\n    then: third")
@@ -266,9 +279,9 @@ mod tests {
 
     #[test]
     fn pausing_does_not_hide_overdue() {
-        let mut schedule = overdue();
-        schedule["definition"]["paused"] = json!(true);
-        schedule["next_run_local"] = Value::Null;
+        let mut schedule = overdue().into_object();
+        schedule.definition.paused = true;
+        schedule.next_run_local = None;
         assert_eq!(state(&schedule), "OVERDUE, paused");
         assert!(next_run_line(&schedule).ends_with("`quorate schedule resume weekly`"));
     }
@@ -279,7 +292,7 @@ mod tests {
             json!({ "last": "2031-03-02T01:00:00Z", "outcome": "queued", "count": 1, "task": "t1" }),
             json!({ "last": "2031-02-23T01:00:00Z", "outcome": "missed", "count": 2 }),
         ];
-        let text = show_text(&overdue(), &slots);
+        let text = show_text(&overdue(), &slots.map(received));
         assert!(text.contains("deadline      8d (overdue from 2031-03-01 02:00 UTC)\n"), "{text}");
         assert!(text.contains("last success  never\n") && !text.contains("jitter"), "{text}");
         let end = "2031-02-23 01:00  missed (2 runs)  -\n2031-03-02 01:00  queued           t1";

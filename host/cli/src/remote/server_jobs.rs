@@ -1,7 +1,7 @@
 //! The access of a display to the jobs on a server.
 use super::{
     api_client::{ApiClient, ApiError, encoded},
-    task::{Task, task_path},
+    task::task_path,
 };
 use crate::{
     control::job_access::{JobAccess, NodeOutput, TAIL_BYTES, tail_text},
@@ -10,6 +10,7 @@ use crate::{
 use quorate_engine::EngineError;
 use quorate_journal::JobView;
 use quorate_ports::{BoxFuture, Instruction, JobId, OutputStream};
+use quorate_rest::{self as rest, Delivery, Outputs};
 use quorate_ring::NodeId;
 use serde_json::json;
 use std::{
@@ -65,7 +66,7 @@ impl ServerJobs {
 
     /// Returns `true` if the task may still print something.
     pub(super) fn is_active(&self, task: &str) -> Result<bool, EngineError> {
-        Ok(Task(self.retrying(|| self.client.get(&task_path(task, "")))?).is_active())
+        Ok(self.retrying(|| self.client.get::<rest::Task>(&task_path(task, "")))?.is_active())
     }
 
     fn retrying<T>(&self, request: impl Fn() -> Result<T, ApiError>) -> Result<T, EngineError> {
@@ -121,7 +122,9 @@ impl JobAccess for ServerJobs {
         what: Instruction,
     ) -> BoxFuture<'static, Result<(), EngineError>> {
         let (client, body) = (self.client.clone(), json!({ "instruction": what.to_string() }));
-        on_thread(move || Ok(client.post(&task_path(&job.0, "/instructions"), &body).map(drop)?))
+        on_thread(move || {
+            Ok(client.post::<Delivery>(&task_path(&job.0, "/instructions"), &body).map(drop)?)
+        })
     }
 
     fn nodes_with_output(
@@ -129,10 +132,11 @@ impl JobAccess for ServerJobs {
         view: &JobView,
         stream: OutputStream,
     ) -> Result<BTreeSet<NodeId>, EngineError> {
-        let answer = self.client.get(&task_path(&view.definition.job.0, "/nodes"))?;
-        let nodes = answer["nodes"].as_array().into_iter().flatten();
-        let used = nodes.filter(|node| node[stream_name(stream)].as_u64() > Some(0));
-        Ok(used.filter_map(|node| view.by_key(node["node"].as_str()?)).collect())
+        let answer = self.client.get::<Outputs>(&task_path(&view.definition.job.0, "/nodes"))?;
+        let is_stdout = stream == OutputStream::Stdout;
+        let used =
+            answer.nodes.iter().filter(|sizes| 0 < if is_stdout { sizes.out } else { sizes.err });
+        Ok(used.filter_map(|sizes| view.by_key(&sizes.node)).collect())
     }
 
     fn read(

@@ -1,11 +1,11 @@
 //! `server list` and `server drain`.
 use super::{
     api_client::{ApiClient, encoded},
-    listing::{cell, elements, joined, print_as, print_text, time_cell, titled_table},
+    listing::{cell, joined, print_as, print_text, time_cell, titled_table},
 };
 use crate::args::ServersVerb;
 use quorate_engine::EngineError;
-use serde_json::Value;
+use quorate_rest::{Pool, Server, Servers};
 use std::{
     thread,
     time::{Duration, Instant},
@@ -19,8 +19,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) fn run(verb: ServersVerb, client: &ApiClient) -> Result<(), EngineError> {
     match verb {
         ServersVerb::List(format) => {
-            let all = client.get("/servers")?;
-            print_as(format, &list_text(&all), all);
+            let all = client.get::<Servers>("/servers")?;
+            print_as(format, &list_text(&all), all.json);
         }
         ServersVerb::Drain { server, end: false } => drain(&server, client)?,
         ServersVerb::Drain { server, end: true } => {
@@ -40,24 +40,21 @@ fn drain_path(server: &str) -> String {
 
 /// Drains a server, and waits until each of its pools has another leader.
 fn drain(server: &str, client: &ApiClient) -> Result<(), EngineError> {
-    let before = client.get("/servers")?;
-    let led = elements(&before["pools"]).iter().filter(|pool| pool["leader"] == server);
-    let led = Vec::from_iter(led.map(|pool| &pool["name"]));
+    let is_led = |pool: &Pool| pool.leader.as_deref() == Some(server);
+    let before = client.get::<Servers>("/servers")?;
+    let led = before.pools.iter().filter(|pool| is_led(pool));
+    let led = Vec::from_iter(led.map(|pool| &pool.name));
     client.call("PUT", &drain_path(server), &[], None)?;
     let began = Instant::now();
     loop {
-        let now = client.get("/servers")?;
-        let pools = elements(&now["pools"]).iter();
-        let pools = pools.filter(|pool| led.contains(&&pool["name"]) || pool["leader"] == server);
-        let (waiting, moved): (Vec<&Value>, Vec<&Value>) =
-            pools.partition(|pool| pool["leader"].is_null() || pool["leader"] == server);
+        let now = client.get::<Servers>("/servers")?;
+        let pools = now.pools.iter();
+        let pools = pools.filter(|pool| led.contains(&&pool.name) || is_led(pool));
+        let (waiting, moved): (Vec<&Pool>, Vec<&Pool>) =
+            pools.partition(|pool| pool.leader.is_none() || is_led(pool));
         let Some(pool) = waiting.first() else {
             for pool in moved {
-                print_text(&format!(
-                    "{} leads pool {}",
-                    cell(&pool["leader"]),
-                    cell(&pool["name"])
-                ));
+                print_text(&format!("{} leads pool {}", cell(&pool.leader), cell(&pool.name)));
             }
             print_text(&format!(
                 "{server} leads no pool, and can be stopped; it may lead again after its next start, or \
@@ -66,7 +63,7 @@ fn drain(server: &str, client: &ApiClient) -> Result<(), EngineError> {
             return Ok(());
         };
         if began.elapsed() > HANDOVER_TIMEOUT {
-            let text = format!("no other server has taken pool {}", cell(&pool["name"]));
+            let text = format!("no other server has taken pool {}", cell(&pool.name));
             return Err(EngineError::unreadable(text)
                 .hint("see `quorate server list`, and the logs of the servers")
                 .hint(format!("to end the drain, run `quorate server drain {server} --end`")));
@@ -75,18 +72,17 @@ fn drain(server: &str, client: &ApiClient) -> Result<(), EngineError> {
     }
 }
 
-fn list_text(all: &Value) -> String {
-    let (servers, pools) = (elements(&all["servers"]), elements(&all["pools"]));
-    let list = |value| joined(value).unwrap_or_else(|| "-".into());
-    let server_row = |it: &Value| {
+fn list_text(all: &Servers) -> String {
+    let (servers, pools) = (&all.servers, &all.pools);
+    let server_row = |server: &Server| {
         let [name, state, version, url] =
-            ["name", "state", "version", "url"].map(|key| cell(&it[key]));
+            [cell(&server.name), cell(&server.state), cell(&server.version), cell(&server.url)];
         [
             name,
             state,
-            joined(&it["pools"]).unwrap_or_default(),
+            joined(&server.pools).unwrap_or_default(),
             version,
-            time_cell(&it["seen"]),
+            time_cell(&server.seen),
             url,
         ]
     };
@@ -94,24 +90,25 @@ fn list_text(all: &Value) -> String {
         ["SERVER", "STATE", "POOLS", "VERSION", "SEEN (UTC)", "URL"],
         servers.iter().map(server_row),
     )];
-    let pool_rows = pools.iter().map(|it| {
-        let [name, leader, clusters] = ["name", "leader", "clusters"].map(|key| cell(&it[key]));
-        let since = if it["leader"].is_null() { "-".into() } else { time_cell(&it["since"]) };
-        [name, leader, since, list(&it["standbys"]), clusters]
+    let pool_rows = pools.iter().map(|pool| {
+        let (name, leader, clusters) =
+            (cell(&pool.name), cell(&pool.leader), pool.clusters.to_string());
+        let since = if pool.leader.is_none() { "-".into() } else { time_cell(&pool.since) };
+        [name, leader, since, joined(&pool.standbys).unwrap_or_else(|| "-".into()), clusters]
     });
-    if all["database"] == "postgresql" {
+    if all.database == "postgresql" {
         parts.push(titled_table(
             ["POOL", "LEADER", "SINCE (UTC)", "STANDBYS", "CLUSTERS"],
             pool_rows,
         ));
     }
-    let leaderless = pools.iter().filter(|it| it["leader"].is_null() && it["clusters"] != 0);
-    let leaderless = leaderless.map(|it| cell(&it["name"])).map(|pool| {
+    let leaderless = pools.iter().filter(|pool| pool.leader.is_none() && pool.clusters != 0);
+    let leaderless = leaderless.map(|pool| cell(&pool.name)).map(|pool| {
         format!("warning: pool {pool} has no leader, so its tasks wait; start a server with --pool {pool}")
     });
-    let problems = servers.iter().filter(|it| it["state"] != "down").flat_map(|it| {
-        let line = |problem| format!("warning: {}: {}", cell(&it["name"]), cell(problem));
-        elements(&it["problems"]).iter().map(line)
+    let problems = servers.iter().filter(|server| server.state != "down").flat_map(|server| {
+        let line = |problem: &String| format!("warning: {}: {}", cell(&server.name), cell(problem));
+        server.problems.iter().map(line)
     });
     let warnings = Vec::from_iter(leaderless.chain(problems));
     parts.extend((!warnings.is_empty()).then(|| warnings.join("\n")));

@@ -5,7 +5,7 @@ use super::{
 };
 use crate::args::{SuspendArgs, cluster_of_variable};
 use quorate_engine::EngineError;
-use serde_json::{Value, json};
+use quorate_rest::{NewSuspension, Suspension};
 
 pub(super) fn run(args: SuspendArgs, client: &ApiClient) -> Result<(), EngineError> {
     let SuspendArgs { cluster, duration, reason, allow, let_finish, end } = args;
@@ -18,9 +18,10 @@ pub(super) fn run(args: SuspendArgs, client: &ApiClient) -> Result<(), EngineErr
         print_text(&format!("{cluster} is no longer suspended; see `quorate queue -c {cluster}`"));
         return Ok(());
     }
-    let body =
-        json!({ "reason": reason, "duration": duration, "allow": allow, "let_finish": let_finish });
-    let (suspension, _) = client.call("PUT", &path, &[], Some(&body))?;
+    // Without --end, the parser requires both.
+    let (reason, duration) = reason.zip(duration).unwrap_or_default();
+    let body = NewSuspension { reason, duration, allow: allow.into_iter().collect(), let_finish };
+    let suspension = client.put::<Suspension>(&path, &[], &body)?;
     print_text(&suspension_line(&cluster, &suspension));
     let running = match let_finish {
         true => "running tasks finish",
@@ -32,13 +33,13 @@ pub(super) fn run(args: SuspendArgs, client: &ApiClient) -> Result<(), EngineErr
 }
 
 /// Describes a suspension in one line.
-pub(super) fn suspension_line(cluster: &str, suspension: &Value) -> String {
-    let allowed = joined(&suspension["allow"]).map(|list| format!(" (allowed: {list})"));
+pub(super) fn suspension_line(cluster: &str, suspension: &Suspension) -> String {
+    let allowed = joined(&suspension.allow).map(|list| format!(" (allowed: {list})"));
     format!(
         "{cluster} is suspended until {} UTC by {}: {}{}",
-        time_cell(&suspension["until"]),
-        cell(&suspension["by"]),
-        cell(&suspension["reason"]),
+        time_cell(&suspension.until),
+        cell(&suspension.by),
+        cell(&suspension.reason),
         allowed.unwrap_or_default()
     )
 }

@@ -1,10 +1,13 @@
 //! A task as the server describes it.
-use super::api_client::{ApiClient, encoded, error_with_exit_code, with_query};
+use super::{
+    api_client::{ApiClient, encoded, error_with_exit_code, with_query},
+    received::Received,
+};
 use crate::{last_job_check::check_is_selected, ui::stdout_stderr::eprint_line};
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
+use quorate_rest as rest;
 use quorate_store::LATEST_JOB;
-use serde_json::Value;
 
 /// The states of a task that the server will begin or continue by itself.
 pub(super) const WAITING_STATES: [&str; 3] = ["queued", "parked", "interrupted"];
@@ -17,14 +20,17 @@ pub(super) fn task_path(name: &str, below: &str) -> String {
     format!("/tasks/{}{below}", encoded(name))
 }
 
-/// The JSON of a task.
-#[derive(Clone, Debug)]
-pub(super) struct Task(pub(super) Value);
+/// Returns a task's state, unless its job is paused.
+pub(super) fn shown_state(task: &rest::Task) -> &str {
+    if task.job["state"] == "paused" { "paused" } else { &task.state }
+}
+
+pub(super) type Task = Received<rest::Task>;
 
 impl Task {
     /// Finds a task by its id, a prefix of it, or `last`.
     pub(super) fn find(client: &ApiClient, name: &str) -> Result<Self, EngineError> {
-        Ok(Self(client.get(&task_path(name, ""))?))
+        Ok(client.get(&task_path(name, ""))?)
     }
 
     /// Finds the task that a verb changes. For `last`, reports which task that is.
@@ -35,10 +41,10 @@ impl Task {
     ) -> Result<Self, EngineError> {
         let task = Self::find(client, name)?;
         if name == LATEST_JOB {
-            let (id, cluster, line) = (task.id(), task.cluster(), task.text("line"));
+            let (id, cluster, line) = (task.id(), task.cluster(), &task.line);
             check_is_selected(verb, id, Some(cluster), cluster)?;
             if let Some(other) = task.find_likelier_target(client, verb)? {
-                let (state, line) = (task.state(), other.text("line"));
+                let (state, line) = (task.state(), &other.line);
                 let text =
                     format!("`last` is ambiguous: job {id} is {state}, but an earlier job is not");
                 let hint = format!("for {line} on {}, use the id {}", other.cluster(), other.id());
@@ -56,14 +62,12 @@ impl Task {
         client: &ApiClient,
         verb: &str,
     ) -> Result<Option<Self>, EngineError> {
-        let is_finished_check =
-            |task: &Self| task.state() == "done" && task.0["disruptive"] != true;
+        let is_finished_check = |task: &Self| task.state() == "done" && !task.disruptive;
         if !["done", "failed"].contains(&self.state()) {
             return Ok(None);
         }
-        let query = [("by", self.text("by").into()), ("limit", MAX_EARLIER_TASKS.to_string())];
-        let page = client.get(&with_query("/tasks", query))?;
-        let mut tasks = page["items"].as_array().into_iter().flatten().cloned().map(Self);
+        let query = [("by", self.by.clone()), ("limit", MAX_EARLIER_TASKS.to_string())];
+        let mut tasks = client.page::<rest::Task>(&with_query("/tasks", query))?.0.into_iter();
         Ok(match verb {
             "continue" if is_finished_check(self) => tasks
                 .find(|task| !is_finished_check(task))
@@ -73,18 +77,8 @@ impl Task {
         })
     }
 
-    /// Returns the task's state, unless its job is paused.
-    pub(super) fn shown_state(&self) -> &str {
-        if self.0["job"]["state"] == "paused" { "paused" } else { self.state() }
-    }
-
-    /// Returns a member that is a string; empty if it is null.
-    pub(super) fn text(&self, key: &str) -> &str {
-        self.0[key].as_str().unwrap_or_default()
-    }
-
     pub(super) fn id(&self) -> &str {
-        self.text("id")
+        &self.id
     }
 
     pub(super) fn job_id(&self) -> JobId {
@@ -92,11 +86,11 @@ impl Task {
     }
 
     pub(super) fn cluster(&self) -> &str {
-        self.text("cluster")
+        &self.cluster
     }
 
     pub(super) fn state(&self) -> &str {
-        self.text("state")
+        &self.state
     }
 
     pub(super) fn is_waiting(&self) -> bool {
@@ -110,7 +104,7 @@ impl Task {
 
     /// Returns the kind and the text of the reason why it waits or stops.
     pub(super) fn reason(&self) -> Option<(&str, &str)> {
-        self.0["reason"]["kind"].as_str().zip(self.0["reason"]["text"].as_str())
+        self.reason.as_ref().map(|reason| (reason.kind.as_str(), reason.text.as_str()))
     }
 
     /// Returns its state with the reason, as a sentence.
@@ -121,16 +115,17 @@ impl Task {
 
     /// Returns the error that kept its job from running, and the exit code for it.
     pub(super) fn error(&self) -> Option<(EngineError, u8)> {
-        let json = &self.0["error"];
-        let (text, code) = (json["text"].as_str()?, json["exit_code"].as_u64());
-        let hints = json["hints"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        let error = match code {
+        let rest::TaskError { text, at, hints, argument, exit_code } = self.error.as_ref()?;
+        let error = match *exit_code {
             // A blocked task may have left a node down.
-            Some(3) if self.state() == "failed" => EngineError::not_started(text),
-            Some(1) => EngineError::unreadable(text).others_started(),
+            3 if self.state() == "failed" => EngineError::not_started(text),
+            1 => EngineError::unreadable(text).others_started(),
             code => error_with_exit_code(code, text),
         };
-        let code = code.and_then(|code| u8::try_from(code).ok()).unwrap_or(3);
-        Some((error.at(json["at"].as_str().unwrap_or_default()).hints(hints), code))
+        let error = match argument {
+            Some(name) => error.for_argument(name),
+            None => error,
+        };
+        Some((error.at(at.as_deref().unwrap_or_default()).hints(hints), *exit_code))
     }
 }

@@ -23,8 +23,8 @@ use crate::{
     },
 };
 use quorate_engine::{EngineError, StopRequest};
+use quorate_rest::{Delivery, Instruction};
 use quorate_views::{detached_json, not_started_json};
-use serde_json::json;
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::timeout};
 
@@ -117,7 +117,7 @@ async fn stop_on_request(
         let (client, path) = (client.clone(), task_path(&id, "/instructions"));
         let sent = on_thread(move || {
             loop {
-                match client.post(&path, &json!({ "instruction": "stop" })) {
+                match client.post::<Delivery>(&path, &Instruction::Stop {}) {
                     Err(failure) if failure.is_temporary => {}
                     // It has ended by itself.
                     Err(failure) if failure.code.as_deref() == Some("wrong-state") => return Ok(()),
@@ -222,7 +222,7 @@ fn report_end(followed: &FollowedTask, output: OutputFormat, is_stopping: bool) 
             print_job_end(output, view, view.job.end());
             // A run that was queued and never began leaves the result of the one before it.
             let is_withdrawn = !followed.has_run && task.state() != "done";
-            if is_withdrawn { stopped } else { job_exit_code(view.job.end()) }
+            if is_withdrawn { stopped } else { job_exit_code(view, view.job.end()) }
         }
         (None, None) if ["done", "failed"].contains(&task.state()) => {
             tell(&format!("{}; the records of its job were removed", task.status()));

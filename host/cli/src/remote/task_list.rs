@@ -1,7 +1,8 @@
 //! `jobs` on a server: its tasks, in the table and the JSON of local jobs.
 use super::{
     api_client::{ApiClient, with_query},
-    task::Task,
+    received::Received,
+    task::{Task, shown_state},
 };
 use crate::{
     args::{JobsArgs, OutputFormat},
@@ -11,40 +12,41 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::TASK_STATES;
-use quorate_views::{JobFilter, JobLine, PhaseCounts, listed_state, parse_date_time, timestamp};
+use quorate_rest::Cluster;
+use quorate_views::{JobFilter, JobLine, PhaseCounts, listed_state, timestamp};
 use serde_json::{Value, json};
 
 /// The most tasks that a server returns at a time.
 const MAX_PAGE_SIZE: usize = 1_000;
 
 fn line(task: &Task) -> JobLine {
-    let job = &task.0["job"];
+    let job = &task.job;
     JobLine {
         job: task.id().into(),
-        created_at: parse_date_time(task.text("created")).unwrap_or_default(),
-        state: listed_state(task.shown_state(), job["partial"].is_array()).into(),
+        created_at: task.created.to_ms().unwrap_or_default(),
+        state: listed_state(shown_state(task), job["partial"].is_array()).into(),
         counts: serde_json::from_value(job["total_counts"].clone()).ok(),
         cluster: task.cluster().into(),
-        command: job["command"]["summary"].as_str().unwrap_or(task.text("line")).into(),
+        command: job["command"]["summary"].as_str().unwrap_or(&task.line).into(),
     }
 }
 
 /// Returns the members that a local job has, and the task itself as `task`.
 pub(super) fn job_json(task: &Task) -> Value {
-    let (mut own, none) = (task.0.clone(), PhaseCounts::default());
+    let (mut own, none) = (task.json.clone(), PhaseCounts::default());
     let mut job = match own.as_object_mut().and_then(|members| members.remove("job")) {
         Some(job @ Value::Object(_)) => job,
         _ => json!({
             "job": task.id(),
             "cluster": task.cluster(),
-            "command": { "name": task.text("command"), "summary": task.text("line") },
-            "created": task.text("created"),
-            "newest": task.0["ended"].as_str().unwrap_or(task.text("created")),
+            "command": { "name": task.command, "summary": task.line },
+            "created": task.created,
+            "newest": task.ended.as_ref().unwrap_or(&task.created),
             "counts": none,
             "total_counts": none,
         }),
     };
-    (job["state"], job["task"]) = (json!(task.shown_state()), own);
+    (job["state"], job["task"]) = (json!(shown_state(task)), own);
     job
 }
 
@@ -60,7 +62,9 @@ fn query(
     query.extend(filter.since.map(|at| ("since", timestamp(at))));
     if let Some(name) = &filter.cluster {
         // The server knows a task's cluster only by its saved name, and not by Cassandra's.
-        let is_cassandras = |it: &Value| it["cluster_name"] == **name && it["name"] != **name;
+        let is_cassandras = |cluster: &Received<Cluster>| {
+            cluster.cluster_name.as_ref() == Some(name) && cluster.name != *name
+        };
         if !client.list("/clusters")?.iter().any(is_cassandras) {
             query.push(("cluster", name.clone()));
         }
@@ -72,15 +76,14 @@ fn query(
 pub(super) fn jobs(client: &ApiClient, args: &JobsArgs) -> Result<u8, EngineError> {
     let (filter, limit) = (args.filter(now()), args.limit.map_or(usize::MAX, usize::from));
     let matches = |task: &Task| {
-        let is_cluster = |name: &str| task.cluster() == name || task.0["job"]["cluster"] == name;
-        (filter.states.is_empty()
-            || filter.states.iter().any(|wanted| wanted == task.shown_state()))
+        let is_cluster = |name: &str| task.cluster() == name || task.job["cluster"] == name;
+        (filter.states.is_empty() || filter.states.iter().any(|wanted| wanted == shown_state(task)))
             && filter.cluster.as_deref().is_none_or(is_cluster)
     };
     let (mut query, mut tasks) = (query(client, &filter)?, Vec::new());
     query.push(("limit", limit.clamp(100, MAX_PAGE_SIZE).to_string()));
     client.for_each_item(&with_query("/tasks", query), |item| {
-        tasks.extend(Some(Task(item)).filter(matches));
+        tasks.extend(Some(item).filter(matches));
         tasks.len() < limit
     })?;
     tasks.reverse();

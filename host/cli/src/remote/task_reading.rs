@@ -11,14 +11,14 @@ use crate::{
     verbs::{logs, show::print_job},
 };
 use quorate_engine::EngineError;
-use quorate_views::{date_time, parse_date_time};
+use quorate_views::date_time;
 use serde_json::json;
 
 /// Returns the lines about a task that its job, if it has one, does not tell.
 fn task_lines(task: &Task, has_job: bool) -> Vec<(&'static str, String)> {
     let mut lines = Vec::new();
     if !has_job {
-        let created = date_time(parse_date_time(task.text("created")).unwrap_or_default());
+        let created = date_time(task.created.to_ms().unwrap_or_default());
         let why = match task.state() {
             "done" => "the records of its job were removed",
             _ if task.is_active() => "its job has not begun",
@@ -27,9 +27,9 @@ fn task_lines(task: &Task, has_job: bool) -> Vec<(&'static str, String)> {
         lines.extend([
             ("task", task.id().into()),
             ("created", format!("{created} UTC")),
-            ("user", task.text("by").into()),
+            ("user", task.by.clone()),
             ("cluster", task.cluster().into()),
-            ("command", task.text("line").into()),
+            ("command", task.line.clone()),
             ("state", format!("{}; {why}", task.state())),
         ]);
     } else if task.is_waiting() || ["blocked", "cancelled"].contains(&task.state()) {

@@ -7,6 +7,8 @@ use data_encoding::BASE64;
 use quorate_engine::EngineError;
 use quorate_journal::{JobView, JournalEntry, decode};
 use quorate_ports::OutputStream;
+use quorate_rest::{Message, NodeOutput, Problem, Stalled};
+use serde::Deserialize;
 use serde_json::Value;
 use std::{
     io::{self, BufRead, BufReader, Read},
@@ -91,23 +93,29 @@ impl Frame {
             }
             _ => serde_json::from_str::<Value>(&self.data).map_err(unreadable)?,
         };
-        let text = |key: &str| json[key].as_str().unwrap_or_default().to_owned();
         Ok(Some(match self.name.as_str() {
-            "task" => StreamEvent::Task(Task(json)),
-            "end" => StreamEvent::End(Task(json)),
-            "message" => StreamEvent::Message(text("text")),
-            "stalled" => StreamEvent::Stalled(json["text"].as_str().map(str::to_owned)),
-            "output" => StreamEvent::Output {
-                node: text("node"),
-                stream: match json["stream"] == "stderr" {
-                    true => OutputStream::Stderr,
-                    false => OutputStream::Stdout,
-                },
-                skipped: json["skipped"].as_u64().unwrap_or(0) as usize,
-                bytes: BASE64.decode(text("base64").as_bytes()).map_err(unreadable)?,
+            "task" => StreamEvent::Task(Task::read(json)?),
+            "end" => StreamEvent::End(Task::read(json)?),
+            "message" => {
+                StreamEvent::Message(Message::deserialize(&json).map_err(unreadable)?.text)
+            }
+            "stalled" => {
+                StreamEvent::Stalled(Stalled::deserialize(&json).map_err(unreadable)?.text)
+            }
+            "output" => {
+                let NodeOutput { node, stream, skipped, base64 } =
+                    NodeOutput::deserialize(&json).map_err(unreadable)?;
+                let stream =
+                    if stream == "stderr" { OutputStream::Stderr } else { OutputStream::Stdout };
+                let bytes = BASE64.decode(base64.as_bytes()).map_err(unreadable)?;
+                StreamEvent::Output { node, stream, skipped, bytes }
+            }
+            "error" => match Problem::deserialize(&json).map_err(unreadable)? {
+                Problem { status: 503, detail, .. } => StreamEvent::Disconnected(detail),
+                Problem { detail, hint, .. } => {
+                    return Err(EngineError::unreadable(detail).hint(hint));
+                }
             },
-            "error" if json["status"] == 503 => StreamEvent::Disconnected(text("detail")),
-            "error" => return Err(EngineError::unreadable(text("detail")).hint(text("hint"))),
             _ => return Ok(None),
         }))
     }

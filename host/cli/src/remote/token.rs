@@ -2,6 +2,7 @@
 use super::{
     api_client::{ApiClient, encoded},
     listing::{cell, joined, print_as, time_cell, titled_table},
+    received::Received,
 };
 use crate::{
     args::{TokenCreateArgs, TokenVerb},
@@ -9,9 +10,10 @@ use crate::{
     ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::EngineError;
+use quorate_rest::{NewToken, Token};
 use quorate_server::sha256_hex;
-use quorate_views::parse_date_time;
-use serde_json::{Value, json};
+use quorate_views::Timestamp;
+use serde_json::json;
 use std::{collections::BTreeMap, fs::File, io::Read, path::Path};
 use ureq::tls::Certificate;
 use zeroize::Zeroizing;
@@ -36,34 +38,29 @@ pub(super) fn run(verb: TokenVerb, client: &ApiClient) -> Result<(), EngineError
 fn create(args: TokenCreateArgs, client: &ApiClient) -> Result<(), EngineError> {
     let mut labels = BTreeMap::new();
     for (key, value) in &args.label {
-        if labels.insert(key, value).is_some() {
+        if labels.insert(key.clone(), value.clone()).is_some() {
             return Err(EngineError::usage(format!("--label {key} is given twice"))
                 .hint("create one token for each value"));
         }
     }
-    let mut body = json!({
-    "name": args.name,
-           "role": args.role,
-           "labels": labels,
-           "commands": args.command,
-           "allow_shell": args.allow_shell,
-
-           "expires_in": args.expires_in,
-           "certificate": args.certificate.as_deref().map(certificate_digest).transpose()?,
-       });
-    // An older server refuses keys that it does not know.
-    for (key, is_given) in [("allow_cql", args.allow_cql), ("allow_stress", args.allow_stress)] {
-        if is_given {
-            body[key] = json!(true);
-        }
-    }
-    let token = client.post("/tokens", &body)?;
+    let body = NewToken {
+        name: args.name.clone(),
+        role: serde_json::from_value(args.role.into()).map_err(EngineError::usage)?,
+        labels,
+        commands: args.command.into_iter().collect(),
+        allow_shell: args.allow_shell,
+        allow_cql: args.allow_cql,
+        allow_stress: args.allow_stress,
+        expires_in: args.expires_in,
+        certificate: args.certificate.as_deref().map(certificate_digest).transpose()?,
+    };
+    let token = client.post::<Token>("/tokens", &body)?;
     eprint_line(&format!(
         "quorate: created token {}, valid until {} UTC; its secret is shown only once",
         args.name,
-        time_cell(&token["expires"])
+        time_cell(&token.expires)
     ));
-    print_line(&cell(&token["secret"]));
+    print_line(&cell(&token.secret));
     Ok(())
 }
 
@@ -81,25 +78,25 @@ fn certificate_digest(path: &Path) -> Result<String, EngineError> {
     Ok(sha256_hex(certificate.der()))
 }
 
-fn list_text(tokens: &[Value], now: u64) -> String {
-    let row = |token: &Value| {
-        let labels = token["labels"].as_object().into_iter().flatten();
-        let labels: Value = labels.map(|(key, value)| format!("{key}={}", cell(value))).collect();
-        let expires = match token["expires"].as_str().and_then(parse_date_time) {
+fn list_text(tokens: &[Received<Token>], now: u64) -> String {
+    let row = |token: &Received<Token>| {
+        let labels =
+            Vec::from_iter(token.labels.iter().map(|(key, value)| format!("{key}={value}")));
+        let expires = match token.expires.as_ref().and_then(Timestamp::to_ms) {
             None => "never".into(),
-            Some(at) if at <= now => format!("{} EXPIRED", time_cell(&token["expires"])),
-            Some(_) => time_cell(&token["expires"]),
+            Some(at) if at <= now => format!("{} EXPIRED", time_cell(&token.expires)),
+            Some(_) => time_cell(&token.expires),
         };
         let yes_no = |is_set: bool| String::from(if is_set { "yes" } else { "no" });
         [
-            cell(&token["name"]),
-            cell(&token["role"]),
+            cell(&token.name),
+            cell(&token.role),
             joined(&labels).unwrap_or("all".into()),
-            joined(&token["commands"]).unwrap_or("all".into()),
-            yes_no(token["allow_shell"] == true),
-            yes_no(token["allow_cql"] == true),
-            yes_no(token["allow_stress"] == true),
-            yes_no(token["certificate"].is_string()),
+            joined(&token.commands).unwrap_or("all".into()),
+            yes_no(token.allow_shell),
+            yes_no(token.allow_cql),
+            yes_no(token.allow_stress),
+            yes_no(token.certificate.is_some()),
             expires,
         ]
     };
@@ -120,6 +117,7 @@ fn list_text(tokens: &[Value], now: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::remote::received::received;
 
     #[test]
     fn list_shows_scope_and_expiry() {
@@ -131,7 +129,7 @@ mod tests {
             }),
         ];
         assert_eq!(
-            list_text(&tokens, 86_400_000),
+            list_text(&tokens.map(received), 86_400_000),
             "TOKEN  ROLE      CLUSTERS  COMMANDS  SHELL  CQL  STRESS  CERTIFICATE  EXPIRES (UTC)\n\
              admin  admin     all       all       yes    yes  no      no           never\n\
              ci     operator  env=test  repair    no     no   no      yes          1970-01-02 00:00 EXPIRED"

@@ -8,7 +8,10 @@ use crate::{
     },
     ui::stdout_stderr::escape_controls,
 };
-use quorate_views::{clock_time, counted, parse_date_time};
+use quorate_rest::Event;
+use quorate_spec::legacy_names;
+use quorate_views::{clock_time, counted};
+use serde::Deserialize;
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -22,7 +25,7 @@ use std::{
 };
 
 /// The events that an operator should see without asking.
-const SHOWN_EVENTS: [&str; 23] = [
+const SHOWN_EVENTS: [&str; 24] = [
     "task-started",
     "task-ended",
     "task-interrupted",
@@ -33,6 +36,7 @@ const SHOWN_EVENTS: [&str; 23] = [
     "alarm",
     "repair-alarm",
     "backup-alarm",
+    "check-alarm",
     "backup-unscheduled",
     "blind",
     "finding",
@@ -197,10 +201,16 @@ impl EventStream {
         if frame.name == "ready" && std::mem::take(&mut self.is_lost) {
             self.lines.push(now(), &self.site.name, "connected");
         }
-        let event: Value = serde_json::from_str(&frame.data).unwrap_or_default();
-        let text = |key: &str| event[key].as_str().unwrap_or_default();
+        let json: Value = serde_json::from_str(&frame.data).unwrap_or_default();
+        let event = Event::deserialize(&json).unwrap_or_default();
+        let text = |key: &str| event.detail(key);
         if !text("command").is_empty() {
-            let is_routine = text("command") == "status" && !text("schedule").is_empty();
+            let only_reads = event
+                .details
+                .get("only_reads")
+                .and_then(Value::as_bool)
+                .unwrap_or_else(|| legacy_names::is_routine(text("command")));
+            let is_routine = only_reads && !text("schedule").is_empty();
             self.tasks.insert(text("task").into(), (text("command").into(), is_routine));
         }
         let task = match frame.name.as_str() {
@@ -212,13 +222,13 @@ impl EventStream {
         if !SHOWN_EVENTS.contains(&frame.name.as_str()) || is_routine && is_expected {
             return;
         }
-        let cluster = event["cluster"].as_str().map(|name| format!("{name}: ")).unwrap_or_default();
+        let cluster = event.cluster.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
         let line = format!(
             "{cluster}{command}{}{}",
             if command.is_empty() { "" } else { " " },
-            text("text")
+            event.text
         );
-        let time = parse_date_time(text("time")).unwrap_or_else(now);
+        let time = event.time.to_ms().unwrap_or_else(now);
         self.lines.push(time, &self.site.name, &line);
     }
 }

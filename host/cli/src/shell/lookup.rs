@@ -6,14 +6,15 @@ use crate::{
     remote::{
         api_client::{ApiClient, encoded},
         commands::fetch_commands,
+        received::Received,
     },
     terminal_client::{Passwords, home, open_session},
 };
 use quorate_engine::{ClusterManager, EngineError, Session};
 use quorate_journal::JobView;
+use quorate_rest::{Cluster, Finding, Health, Machine, NodeHealth, Schedule, Task, Token};
 use quorate_store::JobLock;
 use quorate_views::{JobSummary, listed_state};
-use serde_json::Value;
 use std::{collections::BTreeMap, time::Duration};
 use tokio::runtime::Handle;
 
@@ -55,17 +56,9 @@ pub(super) struct JobInfo {
     pub(super) description: String,
 }
 
-fn text(value: &Value) -> String {
-    value.as_str().unwrap_or_default().into()
-}
-
-fn elements(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
-}
-
 /// Reads the name of a cluster, which the check for production depends on.
-fn cluster_name(value: &Value) -> Result<String, EngineError> {
-    value.as_str().map(str::to_owned).ok_or_else(|| unreadable("cluster"))
+fn cluster_name(name: &str) -> Result<String, EngineError> {
+    (!name.is_empty()).then(|| name.to_owned()).ok_or_else(|| unreadable("cluster"))
 }
 
 fn unreadable(what: &str) -> EngineError {
@@ -73,13 +66,13 @@ fn unreadable(what: &str) -> EngineError {
         .hint("use the same version of quorate as the server")
 }
 
-fn task_info(task: &Value) -> Result<JobInfo, EngineError> {
-    let (state, is_partial) = (text(&task["state"]), task["job"]["partial"].is_array());
+fn task_info(task: &Received<Task>) -> Result<JobInfo, EngineError> {
+    let (state, is_partial) = (&task.state, task.job["partial"].is_array());
     Ok(JobInfo {
-        id: text(&task["id"]),
-        cluster: Some(cluster_name(&task["cluster"])?),
+        id: task.id.clone(),
+        cluster: Some(cluster_name(&task.cluster)?),
         cassandra_name: String::new(),
-        description: format!("{}, {}", text(&task["line"]), listed_state(&state, is_partial)),
+        description: format!("{}, {}", task.line, listed_state(state, is_partial)),
     })
 }
 
@@ -119,8 +112,8 @@ impl Lookup {
     /// role; `None` for this machine.
     pub(super) fn probe(&self, limit: Duration) -> Result<Option<String>, EngineError> {
         let Some(client) = &self.client else { return Ok(None) };
-        let me = client.clone().with_time_limit(limit).get("/me")?;
-        Ok(Some(format!("{} ({})", text(&me["name"]), text(&me["role"]))))
+        let me = client.clone().with_time_limit(limit).get::<Token>("/me")?;
+        Ok(Some(format!("{} ({})", me.name, me.role)))
     }
 
     pub(super) fn commands(&self) -> Result<CommandCatalog, EngineError> {
@@ -129,13 +122,12 @@ impl Lookup {
 
     pub(super) fn clusters(&self) -> Result<Vec<ClusterInfo>, EngineError> {
         let Some(client) = &self.client else { return local_clusters() };
-        let read = |cluster: &Value| {
-            let labels = serde_json::from_value(cluster["labels"].clone());
+        let read = |cluster: &Received<Cluster>| {
             Ok(ClusterInfo {
-                name: cluster_name(&cluster["name"])?,
-                labels: labels.map_err(|_| unreadable("labels")),
-                cassandra_name: cluster["cluster_name"].as_str().map(str::to_owned),
-                nodes: elements(&cluster["nodes"]).map(|node| text(&node["address"])).collect(),
+                name: cluster_name(&cluster.name)?,
+                labels: cluster.labels.clone().ok_or_else(|| unreadable("labels")),
+                cassandra_name: cluster.cluster_name.clone(),
+                nodes: cluster.nodes.iter().map(|node| node.address.clone()).collect(),
                 seeds: Vec::new(),
             })
         };
@@ -158,8 +150,8 @@ impl Lookup {
     pub(super) fn jobs(&self) -> Result<Vec<JobInfo>, EngineError> {
         match &self.client {
             Some(client) => {
-                let page = client.get(&format!("/tasks?limit={MAX_JOBS}"))?;
-                elements(&page["items"]).map(task_info).collect()
+                let (tasks, _) = client.page(&format!("/tasks?limit={MAX_JOBS}"))?;
+                tasks.iter().map(task_info).collect()
             }
             None => self.runtime.block_on(async {
                 let session = session()?;
@@ -172,8 +164,12 @@ impl Lookup {
     /// Returns the name, the cluster and the command of each schedule.
     pub(super) fn schedules(&self) -> Result<Vec<[String; 3]>, EngineError> {
         let Some(client) = &self.client else { return Ok(Vec::new()) };
-        let read = |it: &Value| {
-            Ok([text(&it["name"]), cluster_name(&it["definition"]["cluster"])?, text(&it["line"])])
+        let read = |schedule: &Received<Schedule>| {
+            Ok([
+                schedule.name.clone(),
+                cluster_name(&schedule.definition.cluster)?,
+                schedule.line.clone(),
+            ])
         };
         client.list("/schedules")?.iter().map(read).collect()
     }
@@ -181,8 +177,8 @@ impl Lookup {
     /// Returns the id and the fault of each finding that has not ended.
     pub(super) fn findings(&self) -> Result<Vec<(String, String)>, EngineError> {
         let Some(client) = &self.client else { return Ok(Vec::new()) };
-        let describe = |it: &Value| {
-            (text(&it["id"]), format!("{}: {}", text(&it["cluster"]), text(&it["summary"])))
+        let describe = |finding: &Received<Finding>| {
+            (finding.id.clone(), format!("{}: {}", finding.cluster, finding.summary))
         };
         let findings = client.list("/findings?state=open&state=declined&state=acting")?;
         Ok(findings.iter().map(describe).collect())
@@ -191,17 +187,17 @@ impl Lookup {
     /// Returns the cluster of a finding, and its fault with its command.
     pub(super) fn finding(&self, id: &str) -> Result<Option<(String, String)>, EngineError> {
         let Some(client) = &self.client else { return Ok(None) };
-        let finding = client.get(&format!("/findings/{}", encoded(id)))?;
-        let line = finding["line"].as_str().unwrap_or("no command");
-        let description = format!("{}: {line}", text(&finding["summary"]));
-        Ok(Some((cluster_name(&finding["cluster"])?, description)))
+        let finding = client.get::<Finding>(&format!("/findings/{}", encoded(id)))?;
+        let line = finding.line.as_deref().unwrap_or("no command");
+        let description = format!("{}: {line}", finding.summary);
+        Ok(Some((cluster_name(&finding.cluster)?, description)))
     }
 
     /// Returns the id, the cluster and the address of each machine that has checked in.
     pub(super) fn machines(&self) -> Result<Vec<(String, String)>, EngineError> {
         let Some(client) = &self.client else { return Ok(Vec::new()) };
-        let describe = |it: &Value| {
-            (text(&it["id"]), format!("{}: {}", text(&it["cluster"]), text(&it["address"])))
+        let describe = |machine: &Received<Machine>| {
+            (machine.id.clone(), format!("{}: {}", machine.cluster, machine.address))
         };
         Ok(client.list("/check-ins")?.iter().map(describe).collect())
     }
@@ -213,17 +209,17 @@ impl Lookup {
             let nodes = ring.into_iter().flat_map(|ring| ring.nodes);
             return Ok(nodes.map(|it| (it.address, format!("host id {}", it.host_id))).collect());
         };
-        let describe = |node: &Value| {
-            let known = ["data_center", "rack", "state"].map(|key| node[key].as_str());
-            (text(&node["address"]), Vec::from_iter(known.into_iter().flatten()).join(", "))
+        let describe = |node: &NodeHealth| {
+            let known = [&node.data_center, &node.rack, &node.state].map(Option::as_deref);
+            (node.address.clone(), Vec::from_iter(known.into_iter().flatten()).join(", "))
         };
-        Ok(elements(&health(client, cluster)?["nodes"]).map(describe).collect())
+        Ok(health(client, cluster)?.nodes.iter().map(describe).collect())
     }
 
     /// Returns a cluster's keyspaces. On this machine they are those that its newest job saw.
     pub(super) fn keyspaces(&self, cluster: &str) -> Result<Vec<String>, EngineError> {
         if let Some(client) = &self.client {
-            return Ok(elements(&health(client, cluster)?["keyspaces"]).map(text).collect());
+            return Ok(health(client, cluster)?.into_object().keyspaces);
         }
         self.runtime.block_on(async {
             let session = session()?;
@@ -237,7 +233,7 @@ impl Lookup {
     }
 }
 
-fn health(client: &ApiClient, cluster: &str) -> Result<Value, EngineError> {
+fn health(client: &ApiClient, cluster: &str) -> Result<Received<Health>, EngineError> {
     Ok(client.get(&format!("/clusters/{}/health", encoded(cluster)))?)
 }
 

@@ -1,10 +1,13 @@
 //! The parts of `serve --demo`: a temporary home, simulated clusters and their schedules.
-use super::demo::{demo_spec, invoked_path, verdict};
-use super::demo_ring::{quoted, rehearsal, row_verdict};
+use super::{
+    demo::{demo_spec, invoked_path, verdict},
+    demo_ring::{quoted, rehearsal, row_verdict},
+};
 use crate::{
     remote::api_client::ApiClient, terminal_client::home_path, ui::stdout_stderr::print_line,
 };
 use quorate_engine::EngineError;
+use quorate_rest::Finding;
 use quorate_server::Server;
 use quorate_sim::{Sim, SimSpec};
 use quorate_store::Home;
@@ -155,7 +158,7 @@ impl ServerDemo {
 /// Waits until the server has read the seed lists, so that the suggestions can name the finding.
 fn wait_for_finding(client: &ApiClient) -> Result<(), EngineError> {
     let deadline = Instant::now() + FINDING_TIMEOUT;
-    while client.list("/findings")?.is_empty() {
+    while client.list::<Finding>("/findings")?.is_empty() {
         if Instant::now() > deadline {
             return Err(EngineError::not_started("the server has not read the simulated nodes"));
         }

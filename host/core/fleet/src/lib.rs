@@ -10,6 +10,8 @@
 mod alarms;
 mod approvals;
 mod argument_rules;
+mod check;
+mod check_alarms;
 mod check_in;
 mod cluster;
 mod coverage_alarms;
@@ -29,6 +31,7 @@ mod request_from_spec;
 mod rollback;
 mod run_outcome;
 mod schedule;
+mod scheduled_defaults;
 mod slots;
 mod task;
 mod task_control;
@@ -40,6 +43,7 @@ pub use approvals::loosens;
 pub use argument_rules::{
     BlobReference, check_digest, check_runs_on_server, needs_shell, takes_file,
 };
+pub use check::{CheckAlarm, CheckAlarmChange, JobFindings};
 pub use check_in::{
     admission::{MachineCredentials, join_token_exists},
     machine::{JoinToken, KeyUse, Machine, MachineReport, MachineRole},
@@ -51,7 +55,6 @@ pub use cluster::{
 pub use cron_dialect::CronDialect;
 pub use fleet::{Fleet, Limits};
 pub use healing::{
-    actions::command_of,
     finding::{
         Diagnosis, FINDING_STATES, Finding, FindingChange, FindingEnd, FindingTask, HealingRecord,
         Hold, HoldKind, finding_id,
@@ -65,7 +68,7 @@ pub use pool_state::{DEFAULT_POOL, Instance, Leader, LeaderEnd, Pool, pool_of};
 pub use queue::{Verdict, WaitReason};
 pub use record::{Record, SlotOutcome};
 pub use refusal::{Refusal, RefusalKind};
-pub use request::{ArgumentInput, ContinueOptions, TaskRequest};
+pub use request::{ArgumentInput, ContinueOptions, NAME_PATTERN, TaskRequest};
 pub use run_outcome::{JobReport, RefusalCause, RunOutcome, StopReason};
 pub use schedule::{Overlap, Schedule, ScheduleSpec};
 pub use task::{
@@ -74,4 +77,3 @@ pub use task::{
 pub use task_control::Submission;
 pub use timing::{Timing, parse_period};
 pub use token::{Role, Token, check_name};
-pub use weakening::overrides_check;

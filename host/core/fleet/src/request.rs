@@ -9,6 +9,7 @@ use quorate_spec::{
     ArgumentValue, ClusterSelection, Spec, Targets, check_job_id, find_setting, parse_duration,
     parse_failure_budget, parse_max_out,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 
@@ -19,9 +20,13 @@ const OPTIONAL_SETTINGS: [&str; 8] =
 /// The maximum size of a request as JSON. The journal keeps a copy with each task for ever.
 const MAX_REQUEST_KIB: usize = 256;
 
+/// The names of commands, tokens and labels, as the API's schemas describe them.
+pub const NAME_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$";
+
 /// The value of one of a command's own arguments.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "expected true, false, a string or an array of strings")]
+#[schemars(inline)]
 pub enum ArgumentInput {
     /// A flag.
     Flag(bool),
@@ -43,12 +48,14 @@ impl ArgumentInput {
 }
 
 /// One command on the nodes of a cluster. Each field is the flag of the same name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[expect(missing_docs, reason = "the flags' help describes the fields")]
+#[schemars(rename = "Request")]
 pub struct TaskRequest {
+    #[schemars(pattern(NAME_PATTERN), extend("examples" = ["status"]))]
     pub command: String,
-    /// The command's own arguments, by name.
+    /// The command's own arguments, by name. A file is `DIGEST/NAME` of a blob.
     #[serde(default, skip_serializing_if = "is_default")]
     pub arguments: BTreeMap<String, ArgumentInput>,
     /// The words after `--`.
@@ -97,6 +104,8 @@ pub struct TaskRequest {
     #[serde(default, skip_serializing_if = "is_default")]
     pub allow_topology_change: bool,
     #[serde(default, skip_serializing_if = "is_default")]
+    #[schemars(with = "Option<String>")]
+    #[schemars(extend("enum" = [Impact::None, Impact::Load, Impact::Down]))]
     pub impact: Option<Impact>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub gate: Vec<String>,
@@ -117,9 +126,10 @@ pub struct TaskRequest {
 }
 
 /// The options of a task's next run. Each field is the flag of `continue` with the same name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[expect(missing_docs, reason = "the flags' help describes the fields")]
+#[schemars(rename = "Continue")]
 pub struct ContinueOptions {
     #[serde(skip_serializing_if = "is_default")]
     pub stop_after: Option<u32>,

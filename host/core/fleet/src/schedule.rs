@@ -6,7 +6,8 @@ use crate::{
     task::{Needs, Task, TaskResult},
     timing::{Timing, parse_period},
 };
-use quorate_spec::duration_text;
+use quorate_spec::{CommandRoles, duration_text};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -31,22 +32,26 @@ pub enum Overlap {
 }
 
 /// A schedule as the operator defines it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "ScheduleDefinition")]
 pub struct ScheduleSpec {
     /// The cluster's name.
     pub cluster: String,
     /// The request of each task.
     pub request: TaskRequest,
     /// See [`Timing::parse`].
+    #[schemars(description = "A cron line.", extend("examples" = ["30 2 * * SUN"]))]
     pub cron: String,
     /// The time zone of `cron`.
+    #[schemars(extend("examples" = ["Europe/Berlin"]))]
     pub zone: String,
     /// The time within which a missed slot still runs; an hour by default.
     #[serde(default)]
     pub grace: Option<String>,
     /// The rule for overlapping runs.
     #[serde(default)]
+    #[schemars(with = "String", extend("enum" = [Overlap::Queue, Overlap::Skip]))]
     pub overlap: Overlap,
     /// The maximum delay by which slots are spread.
     #[serde(default)]
@@ -109,6 +114,9 @@ pub struct Schedule {
     pub(crate) dialect: CronDialect,
     /// What its tasks need of the cluster.
     pub needs: Needs,
+    /// The roles of its command when it was saved; `None` if a released version saved it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<CommandRoles>,
     /// The operator who last saved it.
     pub by: String,
     /// An admin saved its request, so its slots need no approval.

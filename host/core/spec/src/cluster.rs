@@ -5,7 +5,9 @@ use crate::{
         NO_REPAIR_ALARM, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue,
         find_setting,
     },
+    roles::CommandRoles,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,10 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const NO_CLUSTER: &str = "none";
 
 /// The part of a [`Spec`] that belongs to a cluster. It names secrets and holds none.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
+#[schemars(rename = "ClusterSettings", extend("required" = ["settings"]))]
+#[schemars(description = "The keys of a cluster file. Paths are names in the secrets directory.")]
 pub struct ClusterSpec {
     /// The values by [`Setting::key`].
+    #[schemars(description = "The values by key.")]
+    #[schemars(extend("examples" = [{"seed-host": "127.0.0.1"}]))]
     pub settings: BTreeMap<String, SettingValue>,
     /// Arguments of single commands, by command and then by name.
     pub arguments: BTreeMap<String, BTreeMap<String, SettingValue>>,
@@ -78,9 +84,12 @@ pub fn is_production(labels: &BTreeMap<String, String>) -> bool {
 
 impl ClusterSpec {
     /// Returns those flags of a request that a cluster can save.
-    pub fn from_request(spec: &Spec) -> Self {
-        let mut spec = Spec { words: Vec::new(), ..spec.clone() };
-        spec.arguments.retain(|name, _| SHARED_ARGUMENTS.contains(&name.as_str()));
+    pub fn from_request(spec: &Spec, roles: &CommandRoles) -> Self {
+        let shared = |(key, role): (&str, _)| {
+            Some((key.to_owned(), roles.value(role, &spec.arguments)?.clone()))
+        };
+        let arguments = SHARED_ARGUMENTS.into_iter().filter_map(shared).collect();
+        let spec = Spec { words: Vec::new(), arguments, ..spec.clone() };
         let mut words = spec.to_words().into_iter().peekable();
         let mut settings = BTreeMap::<String, SettingValue>::new();
         while let Some(word) = words.next() {
@@ -105,6 +114,18 @@ impl ClusterSpec {
             settings.insert(key.to_owned(), value);
         }
         Self { settings, ..Self::default() }
+    }
+
+    /// Returns the value that is saved for an argument: the command's own, or else a shared one.
+    pub fn saved_argument(
+        &self,
+        command: &str,
+        roles: &CommandRoles,
+        name: &str,
+    ) -> Option<&SettingValue> {
+        let own = self.arguments.get(command).and_then(|saved| saved.get(name));
+        let shared = SHARED_ARGUMENTS.iter().find(|(_, role)| roles.argument_has(name, *role));
+        own.or_else(|| self.settings.get(shared?.0))
     }
 
     /// Returns the values of a setting; none if it is not saved.
@@ -352,7 +373,9 @@ mod tests {
         let (mut spec, mut again) = (request(&[], &[]), request(&[], &[]));
         logins().apply(&mut spec, |_| true).unwrap();
         provided("t", ["a=--sudo", "b=x=y, z"]).apply(&mut spec, |_| true).unwrap();
-        ClusterSpec::from_request(&spec).apply(&mut again, |_| true).unwrap();
+        ClusterSpec::from_request(&spec, &CommandRoles::of_released(&spec.command))
+            .apply(&mut again, |_| true)
+            .unwrap();
         assert_eq!(again, spec);
     }
 

@@ -1,17 +1,22 @@
 //! The settings of a named cluster: their keys, their types, and their places in a [`Spec`].
 use crate::{
     JmxPassword, PasswordSource, QueryVia, Spec, TlsVerify,
-    healing::{HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings},
+    healing::{
+        HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings, parse_heal_command,
+    },
     order_and_limits::parse_max_out,
     parse_duration,
     provider::{PROVIDER_SETTING, add_provider_setting},
 };
+use quorate_contract::ArgumentRole;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
 /// A saved value.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
+#[schemars(inline)]
 pub enum SettingValue {
     /// A flag without a value: given, or not.
     Switch(bool),
@@ -81,8 +86,12 @@ pub struct Setting {
     set: Setter,
 }
 
-/// The settings that are arguments of commands. They go to every command that has such an argument.
-pub const SHARED_ARGUMENTS: [&str; 3] = ["service", "conf-dir", "store"];
+/// The settings that are arguments of commands, each with the role of the argument that gets it.
+pub const SHARED_ARGUMENTS: [(&str, ArgumentRole); 3] = [
+    ("service", ArgumentRole::Service),
+    ("conf-dir", ArgumentRole::ConfDir),
+    ("store", ArgumentRole::Store),
+];
 
 /// The settings that limit when a job works.
 pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
@@ -330,6 +339,9 @@ pub const SETTINGS: &[Setting] = {
         setting(POOL_SETTING, Text, |_, v| crate::check_job_id(v).map_err(|why| why.to_string())),
         setting(HEAL_SETTING, List, |_, v| each(v, |it| HealSettings::default().set_mode(it))),
         setting(HEAL_WAIT_SETTING, List, |_, v| each(v, |it| HealSettings::default().set_wait(it))),
+        setting(HEAL_COMMAND_SETTING, List, |_, v| {
+            each(v, |entry| parse_heal_command(entry).map(drop))
+        }),
         setting(NO_REPAIR_ALARM, List, |_, v| each(v, check_table_pattern)),
     ]
 };

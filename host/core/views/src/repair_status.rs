@@ -1,9 +1,12 @@
 //! Renders `repairs status`: one row for each table, the worst first.
-use crate::{column_layout::table, counted, date_time, duration, timestamp};
+use crate::{
+    LastBackup, RepairReport, TableRepairs, Timestamp, column_layout::table, counted, date_time,
+    duration, timestamp,
+};
 use quorate_journal::coverage::{
     ClusterHistory, CompleteBackup, IgnoreReason, RepairState, TableStatus,
 };
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// The repair status of a cluster's tables at one time. Times are milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -164,34 +167,41 @@ impl RepairStatus {
 
     /// Renders the status as JSON. Every key is always present, and null if its value is unknown.
     pub fn json(&self, cluster: &str) -> Value {
+        json!(self.report(cluster))
+    }
+
+    /// Returns the same object with its type.
+    pub fn report(&self, cluster: &str) -> RepairReport {
         let table = |status: &TableStatus| {
             let within = status.data_centers.iter();
-            let within = within.map(|(name, time)| (name.clone(), json!(time.map(timestamp))));
-            json!({
-                "keyspace": status.keyspace,
-                "table": status.table,
-                "state": status.state.as_str(),
-                "ignored": status.ignored.map(|reason| describe(reason).0),
-                "gc_grace_seconds": status.gc_grace_s,
-                "repaired": status.repaired_at.map(timestamp),
-                "fully_repaired": status.fully_repaired_at.map(timestamp),
-                "repaired_percent": status.percent,
-                "deadline": status.deadline.map(timestamp),
-                "data_centers": within.collect::<Map<_, _>>(),
-            })
+            let within = within.map(|(name, time)| (name.clone(), time.map(Timestamp::new)));
+            TableRepairs {
+                keyspace: status.keyspace.clone(),
+                table: status.table.clone(),
+                state: status.state.as_str().into(),
+                ignored: status.ignored.map(|reason| describe(reason).0.into()),
+                gc_grace_seconds: status.gc_grace_s,
+                repaired: status.repaired_at.map(Timestamp::new),
+                fully_repaired: status.fully_repaired_at.map(Timestamp::new),
+                repaired_percent: status.percent,
+                deadline: status.deadline.map(Timestamp::new),
+                data_centers: within.collect(),
+            }
         };
-        let backup =
-            |it: &CompleteBackup| json!({"job": it.job.0, "began": timestamp(it.began_at)});
-        json!({
-            "format": 1,
-            "cluster": cluster,
-            "at": timestamp(self.at),
-            "fine": self.is_better_than(RepairState::Overdue),
-            "problem": self.problem,
-            "tables_read": self.tables_read_at.map(timestamp),
-            "watched_since": self.watched_since.map(timestamp),
-            "tables": self.tables.iter().map(table).collect::<Vec<_>>(),
-            "last_backup": self.last_backup.as_ref().map(backup),
-        })
+        let backup = |backup: &CompleteBackup| LastBackup {
+            job: backup.job.0.clone(),
+            began: Timestamp::new(backup.began_at),
+        };
+        RepairReport {
+            format: 1,
+            cluster: cluster.into(),
+            at: Timestamp::new(self.at),
+            fine: self.is_better_than(RepairState::Overdue),
+            problem: self.problem.clone(),
+            tables_read: self.tables_read_at.map(Timestamp::new),
+            watched_since: self.watched_since.map(Timestamp::new),
+            tables: self.tables.iter().map(table).collect(),
+            last_backup: self.last_backup.as_ref().map(backup),
+        }
     }
 }

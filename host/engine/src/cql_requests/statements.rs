@@ -10,6 +10,7 @@ use quorate_spec::{
     first_cql_keyword, is_read_only_cql, split_cql_statements,
 };
 use quorate_views::{counted, cql_table};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -22,20 +23,27 @@ pub(super) const WITHHELD: &str =
     "Cassandra's text is not shown, because it may quote the password";
 
 /// The arguments of `cql`. It has no `Debug`, because statements may hold passwords.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(description = "As `quorate cql`. A repeat with the same Idempotency-Key gets 409.")]
+#[schemars(extend("required" = ["statements"]))]
 pub struct CqlRequest {
-    /// One or more statements, separated by semicolons.
+    /// One or more statements, separated by semicolons. A server accepts at most 256 KiB.
+    #[schemars(length(min = 1))]
     pub statements: String,
     /// The name of a consistency level.
     pub consistency: String,
     /// The keyspace of tables that are named without one.
+    #[schemars(pattern("^[A-Za-z0-9_]{1,255}$"))]
     pub keyspace: Option<String>,
     /// The most rows of one statement.
+    #[schemars(range(min = 1, max = MAX_LIMIT))]
     pub limit: usize,
     /// The rows that are fetched at a time.
+    #[schemars(range(min = 1, max = MAX_PAGE_SIZE))]
     pub page_size: usize,
     /// The time limit of one statement, with all its pages.
+    #[schemars(range(min = 1, max = MAX_TIMEOUT_MS))]
     pub timeout_ms: u64,
 }
 

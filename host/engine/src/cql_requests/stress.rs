@@ -15,6 +15,7 @@ use super::{
 use crate::EngineError;
 use quorate_cql::{ConsistencyLevel, CqlValue, Statement, StatementError, StatementResult};
 use quorate_views::{RequestFault, StressCounts, clock_time, counted, duration};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::{
@@ -42,14 +43,18 @@ const MAX_DELAY: Duration = Duration::from_secs(2);
 const ONE_WAY_LEVELS: [&str; 3] = ["ANY", "SERIAL", "LOCAL_SERIAL"];
 
 /// The arguments of `stress`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(description = "As `quorate stress`. A repeat with the same Idempotency-Key gets 409.")]
 pub struct StressRequest {
     /// Requests per second, in all data centers together. Half of them are writes.
+    #[schemars(range(min = 1, max = MAX_RATE))]
     pub rate: u32,
     /// The length of the run.
+    #[schemars(range(min = 1_000, max = MAX_DURATION_MS))]
     pub duration_ms: u64,
     /// The time between two reports.
+    #[schemars(range(min = 1_000, max = 3_600_000))]
     pub interval_ms: u64,
     /// The name of a consistency level.
     pub consistency: String,

@@ -10,14 +10,15 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_fleet::Token;
-use serde_json::{Value, json};
+use quorate_rest as rest;
+use serde_json::json;
 use std::sync::Arc;
 use tokio::time::{Instant, sleep_until};
 
 /// Returns an entry with all that is needed to check the chain, even if it cannot be parsed.
-fn entry_json(entry: &Entry) -> Value {
+fn entry_json(entry: &Entry) -> rest::AuditEntry {
     let event = entry.parse().ok().map(|body| Event::new(&body.record).into_json(&body));
-    json!({ "seq": entry.seq, "hash": entry.hash, "body": entry.body, "event": event })
+    rest::AuditEntry { seq: entry.seq, hash: entry.hash.clone(), body: entry.body.clone(), event }
 }
 
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
@@ -34,7 +35,7 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
 pub(super) async fn check_state(call: Call) -> Result<Reply, Problem> {
     let (seq, fleet) = call.state.fleet_at_head().await?;
     let differences = call.state.reader.differences(seq, fleet).await?;
-    Ok(Reply::json(&json!({ "seq": seq, "differences": differences })))
+    Ok(Reply::json(&rest::StateCheck { seq, differences }))
 }
 
 struct EventStream {
@@ -68,11 +69,11 @@ pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
             _ = rewound.changed() => {
                 let (text, hint) = ("the database was rolled back", "read the state again, and listen from now");
                 let problem = Problem::new(StatusCode::GONE, "unknown-event", text, hint);
-                stream.sender.add("error", None, problem.to_json());
+                stream.sender.add("error", None, json!(problem.to_json()));
                 stream.sender.flush().await;
             }
             result = stream.follow(follows) => if let Err(problem) = result {
-                stream.sender.add("error", None, problem.to_json());
+                stream.sender.add("error", None, json!(problem.to_json()));
                 stream.sender.flush().await;
             },
             () = state.exiting() => {}
@@ -113,7 +114,7 @@ impl EventStream {
             cluster.is_none_or(|name| self.state.fleet().may_see_cluster(&self.token, name));
         let is_wanted = self.cluster.is_none() || self.cluster.as_deref() == cluster;
         if event.audience <= Audience::Stream && is_visible && is_wanted {
-            self.sender.add(event.name, Some(entry.seq), event.into_json(&body));
+            self.sender.add(event.name, Some(entry.seq), json!(event.into_json(&body)));
         }
         self.position = entry.seq;
         Ok(())

@@ -13,24 +13,13 @@ use quorate_fleet::{
     CheckInRecord, Fleet, JoinToken, MachineCredentials, MachineReport, MachineRole, Record,
     Refusal, join_token_exists, parse_period,
 };
-use serde::Deserialize;
-use serde_json::json;
+use quorate_rest as rest;
 use std::{sync::Arc, time::Instant};
 
 const DEFAULT_LIFETIME: &str = "24h";
 
 /// The header with the join token of a first check-in.
 const JOIN_TOKEN_HEADER: &str = "join-token";
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NewJoinToken {
-    name: String,
-    cluster: String,
-    data_center: String,
-    uses: Option<u32>,
-    expires_in: Option<String>,
-}
 
 /// Returns the digests of a check-in's secrets, if they admit the machine.
 pub(super) fn authenticate(
@@ -118,7 +107,7 @@ pub(super) async fn list_tokens(call: Call) -> Result<Reply, Problem> {
 }
 
 /// Refuses a data center that differs from one of the ring only in case. Any other may be new.
-fn check_data_center(state: &State, new: &NewJoinToken) -> Result<(), Refusal> {
+fn check_data_center(state: &State, new: &rest::NewJoinToken) -> Result<(), Refusal> {
     let Some(ring) = state.live.ring(&new.cluster) else { return Ok(()) };
     let known = ring.overview.topology.data_centers();
     let is_similar = |it: &str| it != new.data_center && it.eq_ignore_ascii_case(&new.data_center);
@@ -131,7 +120,7 @@ fn check_data_center(state: &State, new: &NewJoinToken) -> Result<(), Refusal> {
 }
 
 pub(super) async fn create_token(call: Call) -> Result<Reply, Problem> {
-    let (new, secret): (NewJoinToken, _) = (call.json()?, format!("qrj_{}", random_text()?));
+    let (new, secret): (rest::NewJoinToken, _) = (call.json()?, format!("qrj_{}", random_text()?));
     let lifetime = parse_period(new.expires_in.as_deref().unwrap_or(DEFAULT_LIFETIME));
     let lifetime = lifetime.map_err(|why| Refusal::invalid("expires_in", why))?;
     check_data_center(&call.state, &new)?;
@@ -147,8 +136,7 @@ pub(super) async fn create_token(call: Call) -> Result<Reply, Problem> {
             created_at: now,
             expires_at: now + lifetime,
         };
-        let mut json = join_token_json(&token);
-        json["secret"] = json!(secret);
+        let json = rest::JoinToken { secret: Some(secret), ..join_token_json(&token) };
         let mut reply = Reply::json(&json).status(StatusCode::CREATED);
         reply.is_stored = true;
         // The secret is never stored, so a repeated request learns only that the token exists.

@@ -17,6 +17,7 @@ use crate::{
 use hyper::StatusCode;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
 use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings, pool_of};
+use quorate_rest as rest;
 use quorate_spec::{ClusterSpec, check_cluster_name};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,7 +71,7 @@ pub(super) async fn check_command_names(
 }
 
 pub(super) async fn commands(call: Call) -> Result<Reply, Problem> {
-    Ok(Reply::json(&json!({ "commands": call.state.commands().await? })))
+    Ok(Reply::json(&rest::Commands { commands: json!(call.state.commands().await?) }))
 }
 
 pub(super) async fn metrics(call: Call) -> Result<Reply, Problem> {

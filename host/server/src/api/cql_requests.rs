@@ -11,6 +11,7 @@ use crate::{
 };
 use quorate_engine::{Coordinators, CqlChannel, CqlOutput, CqlRequest, EngineError, StressRequest};
 use quorate_fleet::{Cluster, Record, Refusal, TaskRequest, Token};
+use quorate_rest as rest;
 use quorate_spec::{is_read_only_cql, redact_cql};
 use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
@@ -120,9 +121,8 @@ async fn start<F: Future<Output = Result<(), EngineError>> + Send + 'static>(
 /// Returns the problem without the default hint, which advises sending the request again.
 fn error_json(error: EngineError) -> Value {
     let hint = error.hints.join("\n");
-    let mut json = Problem { code: "cql-error", ..error.into() }.to_json();
-    json["hint"] = json!(hint);
-    json
+    let problem = Problem { code: "cql-error", ..error.into() };
+    json!(rest::Problem { hint, ..problem.to_json() })
 }
 
 /// Writes the record. A repeat with the same `Idempotency-Key` is refused, since no result is kept.
@@ -185,14 +185,13 @@ impl Relay {
                 messages.push(format!("stopping: {refusal}"));
             }
             for text in messages {
-                self.sender.add("message", None, json!({ "text": text }));
+                self.sender.add("message", None, json!(rest::Message { text }));
             }
             match output {
                 None => self.sender.add_keep_alive(),
                 Some(None) => return,
                 Some(Some(CqlOutput { json, text })) => {
-                    let mut event = json!({ "text": text });
-                    event["result"] = json;
+                    let event = json!(rest::StatementOutput { text, result: json });
                     self.sender.add("output", None, event);
                 }
             }

@@ -6,29 +6,8 @@ use crate::{
     problem::Problem,
 };
 use quorate_fleet::{Finding, FindingTask, Record, Refusal};
+use quorate_rest::{Choice, Decision, Reset};
 use quorate_views::timestamp;
-use serde::Deserialize;
-
-#[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Decision {
-    Accept,
-    Decline,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct DecisionRequest {
-    decision: Decision,
-    /// The finding's `diagnosed`, as the operator saw it.
-    diagnosed: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ResetRequest {
-    cluster: Option<String>,
-}
 
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     let (query, fleet, now) = (&call.query, call.state.fleet(), call.state.now());
@@ -53,7 +32,7 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn decide(call: Call) -> Result<Reply, Problem> {
-    let (DecisionRequest { decision, diagnosed }, id) = (call.json()?, call.name().to_owned());
+    let (Decision { decision, diagnosed }, id) = (call.json()?, call.name().to_owned());
     call.commit(move |fleet, token, now| {
         let mut finding = fleet.finding_for(token, &id)?.clone();
         if diagnosed.is_some_and(|seen| seen != timestamp(finding.diagnosed_at)) {
@@ -62,10 +41,10 @@ pub(super) async fn decide(call: Call) -> Result<Reply, Problem> {
             return Err(Refusal::conflict("wrong-state", message, &hint).into());
         }
         let records = match decision {
-            Decision::Accept => fleet.accept(token, &id, now)?,
-            Decision::Decline => vec![fleet.decline(token, &id)?],
+            Choice::Accept => fleet.accept(token, &id, now)?,
+            Choice::Decline => vec![fleet.decline(token, &id)?],
         };
-        finding.is_declined |= matches!(decision, Decision::Decline);
+        finding.is_declined |= matches!(decision, Choice::Decline);
         if let Some(Record::TaskQueued(task)) = records.first() {
             let accepted_by = Some(token.name.clone());
             finding.task = Some(FindingTask { id: task.id.clone(), accepted_by, result: None });
@@ -80,7 +59,7 @@ pub(super) async fn status(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn reset(call: Call) -> Result<Reply, Problem> {
-    let ResetRequest { cluster } = call.json()?;
+    let Reset { cluster } = call.json()?;
     call.commit(move |fleet, token, _| {
         Ok((vec![fleet.reset_healing(token, cluster.as_deref())?], Reply::no_content()))
     })

@@ -13,6 +13,8 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_fleet::Record;
+use quorate_rest as rest;
+use serde::Deserialize;
 use serde_json::Value;
 use std::{
     collections::HashSet,
@@ -53,7 +55,10 @@ fn replay(stored: StoredReply, key: &ReplyKey) -> Result<Reply, Problem> {
     }
     let status = StatusCode::from_u16(stored.status).map_err(Problem::storage)?;
     let media = if status.is_success() { "application/json" } else { "application/problem+json" };
-    let body: Value = serde_json::from_str(&stored.body).unwrap_or_default();
+    // Any other answer lists no task.
+    let body = serde_json::from_str(&stored.body)
+        .and_then(|json: Value| rest::Tasks::deserialize(&json))
+        .unwrap_or_default();
     let reply =
         Reply::bytes(media, stored.body).status(status).header("idempotency-replayed", true);
     Ok(with_location(reply, &body))

@@ -16,11 +16,12 @@ use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError};
 use quorate_fleet::{Refusal, TaskRequest};
 use quorate_journal::coverage::RepairState;
 use quorate_ports::LogLevel;
+use quorate_rest as rest;
 use quorate_schedule::Guard;
 use quorate_views::{
     DoctorView, HealthView, TopologyView, keyspace_with_ranges, ranges_json, ranges_text,
 };
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::sync::{Arc, Mutex};
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -33,11 +34,9 @@ struct Inspection {
     _slot: OwnedSemaphorePermit,
 }
 
-fn report(result: Value, text: &str, is_fine: bool, messages: &Mutex<Vec<String>>) -> Value {
-    let mut report =
-        json!({ "text": text.trim_end(), "fine": is_fine, "messages": *lock(messages) });
-    report["result"] = result;
-    report
+fn report(result: Value, text: &str, fine: bool, messages: &Mutex<Vec<String>>) -> rest::Report {
+    let (text, messages) = (text.trim_end().into(), lock(messages).clone());
+    rest::Report { result, text, fine, messages, digest: None }
 }
 
 impl Inspection {
@@ -141,6 +140,6 @@ pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {
     lock(&messages).extend(lines.map(|(_, text)| format!("strategy: {text}")));
     let view = plan_view(&preview, verbose, call.state.now());
     let mut answer = report(view.json(), &view.text(), true, &messages);
-    answer["digest"] = json!(plan_digest(&preview));
+    answer.digest = Some(plan_digest(&preview));
     Ok(Reply::json(&answer))
 }

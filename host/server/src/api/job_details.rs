@@ -1,12 +1,12 @@
-//! Routes that read a task's job: its nodes, the reason for a wait, and the nodes' output.
+//! Routes that read a task's job: its nodes and calls, the reason for a wait, and the nodes' output.
 use super::call::Call;
 use crate::{files::output_files, http::reply::Reply, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
 use quorate_fleet::{Phase, Refusal, Task};
 use quorate_journal::JobView;
 use quorate_ports::{JobId, NodeKey, OutputStream};
+use quorate_rest as rest;
 use quorate_views::{explain as explain_text, explain_json, job_json};
-use serde_json::json;
 
 /// The size limit of one piece of output.
 pub(super) const MAX_OUTPUT_BYTES: u64 = 1 << 20;
@@ -34,16 +34,21 @@ pub(super) async fn job(call: Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&job_json(&view, task.phase == Phase::Running)))
 }
 
+pub(super) async fn calls(call: Call) -> Result<Reply, Problem> {
+    let (_, view) = task_and_job(&call).await?;
+    Ok(Reply::json(&call.state.session.call_report(&view).await?))
+}
+
 pub(super) async fn explain(call: Call) -> Result<Reply, Problem> {
     let (task, mut view) = task_and_job(&call).await?;
     let (node, now) = (Session::find_node(&view, node_name(&call))?, call.state.now());
     let (reason, is_running) = (view.job.explain(now).remove(&node), task.phase == Phase::Running);
-    Ok(Reply::json(&json!({
-        "result": explain_json(&view, node, reason.as_ref(), now, is_running),
-        "text": explain_text(&view, node, reason.as_ref(), now, is_running),
-        "fine": true,
-        "messages": [],
-    })))
+    Ok(Reply::json(&rest::Report {
+        result: explain_json(&view, node, reason.as_ref(), now, is_running),
+        text: explain_text(&view, node, reason.as_ref(), now, is_running),
+        fine: true,
+        ..rest::Report::default()
+    }))
 }
 
 pub(super) async fn outputs(call: Call) -> Result<Reply, Problem> {
@@ -52,8 +57,8 @@ pub(super) async fn outputs(call: Call) -> Result<Reply, Problem> {
     let nodes = Vec::from_iter(view.definition.targets.iter().map(|it| view.key(*it).clone()));
     let sizes = output_files::sizes(call.state, view.definition.job.clone(), nodes.clone()).await?;
     let item =
-        |(node, [out, err]): (NodeKey, [u64; 2])| json!({ "node": node.0, "out": out, "err": err });
-    Ok(Reply::json(&json!({ "nodes": Vec::from_iter(nodes.into_iter().zip(sizes).map(item)) })))
+        |(node, [out, err]): (NodeKey, [u64; 2])| rest::OutputSizes { node: node.0, out, err };
+    Ok(Reply::json(&rest::Outputs { nodes: nodes.into_iter().zip(sizes).map(item).collect() }))
 }
 
 async fn output(call: Call, stream: OutputStream) -> Result<Reply, Problem> {

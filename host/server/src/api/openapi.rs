@@ -1,15 +1,11 @@
-//! Builds the OpenAPI document from the routes and `schemas.json`.
+//! Builds the OpenAPI document from the routes.
 use super::{
     query::{Kind, Parameter},
     route::{Action, Input, Output, Route},
+    schemas::{Schemas, schema},
 };
+use quorate_rest as rest;
 use serde_json::{Value, json};
-
-const SCHEMAS: &str = include_str!("schemas.json");
-
-fn reference(name: &str) -> Value {
-    json!({ "$ref": format!("#/components/schemas/{name}") })
-}
 
 fn content(media: &str, schema: Value) -> Value {
     json!({ media: { "schema": schema } })
@@ -60,15 +56,15 @@ fn parameters(route: &Route, all: &[Route]) -> Vec<Value> {
     names.map(in_path).chain(route.query.iter().map(query_parameter)).chain(headers).collect()
 }
 
-fn responses(route: &Route) -> Value {
+fn responses(route: &Route, schemas: &mut Schemas) -> Value {
     let object = |text: &str, schema| json!({ "description": text, "content": content("application/json", schema) });
     let mut all = match route.output {
         Output::Nothing => json!({ "204": { "description": "Done" } }),
-        Output::Json(name) => json!({ "200": object("Done", reference(name)) }),
-        Output::Created(name) => json!({ "201": object("Created", reference(name)) }),
-        Output::Accepted(name) => json!({ "202": object("Queued", reference(name)) }),
-        Output::Versioned(name) => {
-            let mut found = object("The object", reference(name));
+        Output::Json(body) => json!({ "200": object("Done", schemas.answer(body)) }),
+        Output::Created(body) => json!({ "201": object("Created", schemas.answer(body)) }),
+        Output::Accepted(body) => json!({ "202": object("Queued", schemas.answer(body)) }),
+        Output::Versioned(body) => {
+            let mut found = object("The object", schemas.answer(body));
             found["headers"] =
                 json!({ "ETag": { "required": true, "schema": { "type": "string" } } });
             if route.method == "PUT" {
@@ -77,8 +73,8 @@ fn responses(route: &Route) -> Value {
                 json!({ "200": found })
             }
         }
-        Output::Page(name) => {
-            let items = json!({ "type": "array", "items": reference(name) });
+        Output::Page(body) => {
+            let items = json!({ "type": "array", "items": schemas.answer(body) });
             let properties = json!({ "items": items, "next": { "type": ["string", "null"] } });
             let page = json!({ "type": "object", "required": ["items", "next"], "properties": properties });
             json!({ "200": object("One page; `next` is null on the last", page) })
@@ -93,14 +89,14 @@ fn responses(route: &Route) -> Value {
     all
 }
 
-fn operation(route: &Route, all: &[Route]) -> Value {
+fn operation(route: &Route, all: &[Route], schemas: &mut Schemas) -> Value {
     let path =
         route.path.trim_start_matches("/api/v1").replace(['{', '}'], "").replace(['/', '.'], "_");
     let mut operation = json!({
         "operationId": route.method.to_lowercase() + &path,
         "summary": route.summary,
         "parameters": parameters(route, all),
-        "responses": responses(route),
+        "responses": responses(route, schemas),
     });
     match route.action {
         Action::Call(access, _) => operation["x-role"] = json!(access.role()),
@@ -109,25 +105,24 @@ fn operation(route: &Route, all: &[Route]) -> Value {
     }
     let body = match route.input {
         Input::Nothing => return operation,
-        Input::Json(name) => content("application/json", reference(name)),
+        Input::Json(body) | Input::OptionalJson(body) => {
+            content("application/json", schemas.request(body))
+        }
         Input::Bytes => {
             content("application/octet-stream", json!({ "type": "string", "format": "binary" }))
         }
     };
-    // An empty body is an empty object, which only these requests accept.
-    let is_required = !matches!(route.input, Input::Json("Continue" | "StressRequest" | "Reset"));
+    let is_required = !matches!(route.input, Input::OptionalJson(_));
     operation["requestBody"] = json!({ "required": is_required, "content": body });
     operation
 }
 
 pub(super) fn document(routes: &[Route]) -> Value {
-    let mut paths = json!({});
+    let (mut paths, mut schemas) = (json!({}), Schemas::new());
     for route in routes {
-        paths[route.path][route.method.to_lowercase()] = operation(route, routes);
+        paths[route.path][route.method.to_lowercase()] = operation(route, routes, &mut schemas);
     }
-    // A test checks that the file is JSON.
-    let schemas: Value = serde_json::from_str(SCHEMAS).unwrap_or_default();
-    let problem = content("application/problem+json", reference("Problem"));
+    let problem = content("application/problem+json", schemas.answer(schema::<rest::Problem>));
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -143,7 +138,7 @@ pub(super) fn document(routes: &[Route]) -> Value {
                 "machine": { "type": "http", "scheme": "bearer", "description": "A machine's own key" },
             },
             "responses": { "Problem": { "description": "The request failed", "content": problem } },
-            "schemas": schemas,
+            "schemas": schemas.into_components(),
         },
     })
 }
@@ -151,27 +146,22 @@ pub(super) fn document(routes: &[Route]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::{CqlRequest, StressRequest};
-    use quorate_fleet::{ContinueOptions, TASK_STATES, TaskRequest};
-    use serde::de::DeserializeOwned;
-    use std::collections::BTreeSet;
-
-    /// Returns the keys of a type, which serde lists in its error for an unknown one.
-    fn keys_of<T: DeserializeOwned>() -> BTreeSet<String> {
-        let error = serde_json::from_str::<T>(r#"{"?": 1}"#).err().unwrap().to_string();
-        error.split('`').skip(3).step_by(2).map(str::to_owned).collect()
-    }
+    use crate::api::routes::ROUTES;
 
     #[test]
-    fn schemas_name_every_key_and_state() {
-        let schemas: Value = serde_json::from_str(SCHEMAS).unwrap();
-        let described = |name: &str| -> BTreeSet<String> {
-            schemas[name]["properties"].as_object().unwrap().keys().cloned().collect()
-        };
-        assert_eq!(described("Request"), keys_of::<TaskRequest>());
-        assert_eq!(described("Continue"), keys_of::<ContinueOptions>());
-        assert_eq!(described("CqlRequest"), keys_of::<CqlRequest>());
-        assert_eq!(described("StressRequest"), keys_of::<StressRequest>());
-        assert_eq!(schemas["Task"]["properties"]["state"]["enum"], json!(TASK_STATES));
+    fn request_schemas_refuse_no_more_than_the_server() {
+        let schemas = &document(ROUTES)["components"]["schemas"];
+        // This request is also part of an answer, which has all keys.
+        assert_eq!(
+            schemas["ScheduleDefinition"]["required"],
+            json!(["cluster", "request", "cron", "zone"])
+        );
+        let impact = json!({ "type": ["string", "null"], "enum": ["none", "load", "down", null] });
+        assert_eq!(schemas["Request"]["properties"]["impact"], impact);
+        let name = json!({ "type": "string", "pattern": quorate_fleet::NAME_PATTERN });
+        assert_eq!(
+            schemas["NewSuspension"]["properties"]["allow"],
+            json!({ "type": "array", "items": name })
+        );
     }
 }

@@ -1,7 +1,9 @@
 //! Checks a query string against the parameters of its route, and cuts lists into pages.
 use crate::{http::reply::Reply, problem::Problem};
 use hyper::StatusCode;
-use serde_json::{Value, json};
+use quorate_rest as rest;
+use serde::Serialize;
+use serde_json::json;
 
 const DEFAULT_LIMIT: u64 = 100;
 
@@ -98,21 +100,20 @@ impl Query {
     }
 
     /// Returns one page. `items` begin after the cursor; each has the cursor that follows it.
-    pub(super) fn page(&self, items: impl Iterator<Item = (String, Value)>) -> Reply {
+    pub(super) fn page(&self, items: impl Iterator<Item = (String, impl Serialize)>) -> Reply {
         let mut items: Vec<_> = items.take(self.limit() + 1).collect();
         let has_more = items.len() > self.limit();
         items.truncate(self.limit());
         let next = items.last().filter(|_| has_more).map(|(cursor, _)| cursor.clone());
-        let mut page = json!({ "next": next });
-        page["items"] = items.into_iter().map(|(_, item)| item).collect();
-        Reply::json(&page)
+        let items = items.into_iter().map(|(_, item)| json!(item)).collect();
+        Reply::json(&rest::Page { items, next })
     }
 
     /// Returns one page of a list that is ordered by name.
-    pub(super) fn page_by_name<'a, T: 'a>(
+    pub(super) fn page_by_name<'a, T: 'a, Object: Serialize>(
         &self,
         all: impl Iterator<Item = (&'a String, &'a T)>,
-        to_json: impl Fn(&T) -> Value,
+        to_json: impl Fn(&T) -> Object,
     ) -> Reply {
         let after = self.text("cursor").unwrap_or_default();
         let rest = all.filter(|(name, _)| **name > after);

@@ -6,35 +6,21 @@ use crate::{
     problem::Problem,
 };
 use quorate_fleet::{Record, Refusal, Suspension, Token, parse_period};
-use serde::Deserialize;
-use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use quorate_rest as rest;
 
-const MAX_REASON_CHARS: usize = 500;
 const MAX_SUSPENSION_MS: u64 = 365 * 86_400_000;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SuspensionRequest {
-    reason: String,
-    duration: String,
-    #[serde(default)]
-    allow: BTreeSet<String>,
-    #[serde(default)]
-    let_finish: bool,
-}
 
 pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
     let (state, cluster) = (&call.state, call.cluster()?);
     let now = state.now();
-    let mut tasks: Vec<Value> = {
+    let mut tasks: Vec<_> = {
         let fleet = state.fleet();
         let queue = fleet.queue(&cluster.name, now, &state.limits);
         queue.iter().map(|(task, verdict)| task_json(task, Some(verdict), now)).collect()
     };
     add_jobs(state, &mut tasks).await?;
     let suspension = cluster.suspension.as_ref().map(suspension_json);
-    Ok(Reply::json(&json!({ "cluster": cluster.name, "suspension": suspension, "tasks": tasks })))
+    Ok(Reply::json(&rest::Queue { cluster: cluster.name, suspension, tasks }))
 }
 
 /// A suspension affects every command, so a token for some commands may not change it.
@@ -50,8 +36,9 @@ fn check_all_commands(token: &Token) -> Result<(), Refusal> {
 pub(super) async fn suspend(call: Call) -> Result<Reply, Problem> {
     check_all_commands(&call.token)?;
     let cluster = call.cluster()?.name;
-    let SuspensionRequest { reason, duration, allow, let_finish } = call.json()?;
-    let is_line = !reason.contains(char::is_control) && reason.chars().count() <= MAX_REASON_CHARS;
+    let rest::NewSuspension { reason, duration, allow, let_finish } = call.json()?;
+    let is_line =
+        !reason.contains(char::is_control) && reason.chars().count() <= rest::MAX_REASON_CHARS;
     if reason.trim().is_empty() || !is_line {
         return Err(
             Refusal::invalid("reason", "expected one line of at most 500 characters").into()

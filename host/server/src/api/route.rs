@@ -1,5 +1,5 @@
 //! The description of a route. The router, the checks and the OpenAPI document all read it.
-use super::{call::Call, query::Parameter};
+use super::{call::Call, query::Parameter, schemas::SchemaOf};
 use crate::{http::reply::Reply, problem::Problem};
 use percent_encoding::percent_decode_str;
 use quorate_fleet::{Refusal, Role, Token};
@@ -54,7 +54,9 @@ pub(super) enum Action {
 pub(super) enum Input {
     Nothing,
     /// JSON of this schema.
-    Json(&'static str),
+    Json(SchemaOf),
+    /// JSON of this schema, or an empty body, which counts as an empty object.
+    OptionalJson(SchemaOf),
     Bytes,
 }
 
@@ -64,15 +66,15 @@ pub(super) enum Output {
     /// Status 204.
     Nothing,
     /// JSON of this schema.
-    Json(&'static str),
+    Json(SchemaOf),
     /// JSON of this schema, with status 202: the work is queued.
-    Accepted(&'static str),
+    Accepted(SchemaOf),
     /// JSON of this schema, with status 201.
-    Created(&'static str),
+    Created(SchemaOf),
     /// JSON of this schema, with an ETag. Changes need `If-Match`.
-    Versioned(&'static str),
+    Versioned(SchemaOf),
     /// A page of objects of this schema.
-    Page(&'static str),
+    Page(SchemaOf),
     /// Something of this media type.
     Media(&'static str),
 }

@@ -2,6 +2,7 @@
 use super::{
     audit, blob_upload, check_ins, clusters, cql_requests, findings, inspection,
     job_details::{self, MAX_OUTPUT_BYTES},
+    plugins,
     query::{CURSOR, Kind, LIMIT, MAX_INTEGER, Parameter},
     queues,
     route::{
@@ -10,9 +11,21 @@ use super::{
         Output::{self, Accepted, Created, Json, Media, Nothing, Page, Versioned},
         Route,
     },
-    schedules, servers, task_control, task_stream, tasks, token_admin,
+    schedules,
+    schemas::schema,
+    servers, task_control, task_stream, tasks, token_admin,
 };
-use quorate_fleet::{FINDING_STATES, TASK_STATES};
+use quorate_engine::{CqlRequest, StressRequest};
+use quorate_fleet::{
+    ContinueOptions, FINDING_STATES, MachineReport, ScheduleSpec, TASK_STATES, TaskRequest,
+};
+use quorate_rest::{
+    AuditEntry, Cluster, Commands, Coverage, Decision, Delivery, Event, Finding, Healing, Health,
+    Instruction, JoinToken, Machine, NewJoinToken, NewSuspension, NewTask, NewToken, Object,
+    Outputs, Queue, Report, Reset, Schedule, Servers, StateCheck, Suspension, Task, Tasks, Token,
+};
+use quorate_spec::ClusterSpec;
+use quorate_views::{CallReport, PluginList};
 
 const fn route(
     method: &'static str,
@@ -54,76 +67,82 @@ const PIECE: &[Parameter] = &[
 pub(super) const ROUTES: &[Route] = &[
     route("GET", "/livez", Action::Live, Media("text/plain"), "Check that the process runs"),
     route("GET", "/readyz", Action::Ready, Media("text/plain"), "Check that it can begin tasks"),
-    route("GET", "/api/v1/openapi.json", Action::Document, Json("Object"), "Get this document"),
+    route("GET", "/api/v1/openapi.json", Action::Document, Json(schema::<Object>),
+        "Get this document"),
     route("GET", "/metrics", Action::Call(Viewer, |call| Box::pin(clusters::metrics(call))),
         Media("text/plain"), "Get the Prometheus metrics"),
-    api!(GET "/me", Viewer, token_admin::me, Json("Token"), "Get the caller's token"),
-    api!(GET "/commands", Viewer, clusters::commands, Json("Commands"), "List the commands"),
+    api!(GET "/me", Viewer, token_admin::me, Json(schema::<Token>), "Get the caller's token"),
+    api!(GET "/commands", Viewer, clusters::commands, Json(schema::<Commands>),
+        "List the commands"),
+    api!(GET "/plugins", Viewer, plugins::list, Json(schema::<PluginList>),
+        "List the plugins that are installed on this server"),
     api!(PUT "/blobs/{digest}", Operator, blob_upload::put, Nothing, "Upload a file argument")
         .input(Input::Bytes),
 
-    api!(GET "/clusters", Viewer, clusters::list, Page("Cluster"), "List the clusters")
+    api!(GET "/clusters", Viewer, clusters::list, Page(schema::<Cluster>), "List the clusters")
         .query(&[LIMIT, CURSOR, ("label", Kind::Texts, "Only those with this KEY=VALUE")]),
-    api!(GET "/clusters/{cluster}", Viewer, clusters::get, Versioned("Cluster"), "Get a cluster"),
-    api!(PUT "/clusters/{cluster}", Admin, clusters::put, Versioned("Cluster"),
+    api!(GET "/clusters/{cluster}", Viewer, clusters::get, Versioned(schema::<Cluster>),
+        "Get a cluster"),
+    api!(PUT "/clusters/{cluster}", Admin, clusters::put, Versioned(schema::<Cluster>),
         "Read a cluster, and save its settings")
-        .input(Input::Json("ClusterSettings"))
+        .input(Input::Json(schema::<ClusterSpec>))
         .query(&[
             ("check", Kind::Switch, "With false, save without connecting"),
             ("accept_new_ring", Kind::Switch, "Accept that all host ids have changed"),
         ]),
     api!(DELETE "/clusters/{cluster}", Admin, clusters::delete, Nothing, "Forget a cluster"),
-    api!(GET "/clusters/{cluster}/health", Viewer, clusters::health, Json("Health"),
+    api!(GET "/clusters/{cluster}/health", Viewer, clusters::health, Json(schema::<Health>),
         "Get the nodes' states from the latest probes"),
-    api!(GET "/clusters/{cluster}/coverage", Viewer, clusters::coverage, Json("Coverage"),
+    api!(GET "/clusters/{cluster}/coverage", Viewer, clusters::coverage, Json(schema::<Coverage>),
         "Get the last repair of each table and the last backup, without reading the cluster"),
-    api!(GET "/clusters/{cluster}/topology", Viewer, inspection::topology, Json("Report"),
+    api!(GET "/clusters/{cluster}/topology", Viewer, inspection::topology, Json(schema::<Report>),
         "Run `quorate topology`")
         .query(&[
             HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE,
             ("ranges", Kind::Text, "As --ranges"),
             ("svg", Kind::Switch, "Make `text` a picture of the ring"),
         ]),
-    api!(GET "/clusters/{cluster}/checkup", Viewer, inspection::checkup, Json("Report"),
+    api!(GET "/clusters/{cluster}/checkup", Viewer, inspection::checkup, Json(schema::<Report>),
         "Run `quorate health`")
         .query(&[
             HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE,
             ("quick", Kind::Switch, "As --quick"),
             ("max_latency_ms", Kind::Number(0, MAX_INTEGER), "As --max-latency"),
         ]),
-    api!(GET "/clusters/{cluster}/doctor", Viewer, inspection::doctor, Json("Report"),
+    api!(GET "/clusters/{cluster}/doctor", Viewer, inspection::doctor, Json(schema::<Report>),
         "Run `quorate doctor`")
         .query(&[HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE]),
-    api!(GET "/clusters/{cluster}/repairs", Viewer, inspection::repairs, Json("Report"),
+    api!(GET "/clusters/{cluster}/repairs", Viewer, inspection::repairs, Json(schema::<Report>),
         "Run `quorate repairs status`")
         .query(&[
             HOST, KEEP, RF, ACCEPT_OUTAGE,
             ("keyspace_name", Kind::Texts, "As --keyspace-name"),
             ("fail_when_due", Kind::Switch, "As --fail-when-due"),
         ]),
-    api!(POST "/clusters/{cluster}/plan", Operator, inspection::plan, Json("Report"),
+    api!(POST "/clusters/{cluster}/plan", Operator, inspection::plan, Json(schema::<Report>),
         "Run `quorate plan`")
-        .input(Input::Json("Request"))
+        .input(Input::Json(schema::<TaskRequest>))
         .query(&[("verbose", Kind::Switch, "As -v")]),
     api!(POST "/clusters/{cluster}/cql", Viewer, cql_requests::cql, EVENTS,
         "Run `quorate cql`; needs allow_cql, and for a change the role operator")
-        .input(Input::Json("CqlRequest"))
+        .input(Input::Json(schema::<CqlRequest>))
         .query(&[HOST]),
     api!(POST "/clusters/{cluster}/stress", Operator, cql_requests::stress, EVENTS,
         "Run `quorate stress`; needs allow_stress")
-        .input(Input::Json("StressRequest"))
+        .input(Input::OptionalJson(schema::<StressRequest>))
         .query(&[HOST]),
     api!(DELETE "/clusters/{cluster}/stress", Operator, cql_requests::stop_stress, Nothing,
         "End the cluster's stress, if one runs; needs allow_stress"),
-    api!(GET "/clusters/{cluster}/queue", Viewer, queues::get, Json("Queue"),
+    api!(GET "/clusters/{cluster}/queue", Viewer, queues::get, Json(schema::<Queue>),
         "List the unfinished tasks in queue order"),
-    api!(PUT "/clusters/{cluster}/suspension", Operator, queues::suspend, Json("Suspension"),
+    api!(PUT "/clusters/{cluster}/suspension", Operator, queues::suspend,
+        Json(schema::<Suspension>),
         "Suspend a cluster")
-        .input(Input::Json("NewSuspension")),
+        .input(Input::Json(schema::<NewSuspension>)),
     api!(DELETE "/clusters/{cluster}/suspension", Operator, queues::end_suspension, Nothing,
         "End a suspension"),
 
-    api!(GET "/tasks", Viewer, tasks::list, Page("Task"), "List tasks, newest first")
+    api!(GET "/tasks", Viewer, tasks::list, Page(schema::<Task>), "List tasks, newest first")
         .query(&[
             LIMIT, CURSOR, ON_CLUSTER,
             ("state", Kind::Words(&TASK_STATES), "Only those in these states"),
@@ -132,20 +151,22 @@ pub(super) const ROUTES: &[Route] = &[
             ("by", Kind::Text, "Only those of this token"),
             ("since", Kind::Text, "Only those created since this time in UTC"),
         ]),
-    api!(POST "/tasks", Operator, tasks::create, Accepted("Tasks"), "Queue a command")
-        .input(Input::Json("NewTask")),
-    api!(GET "/tasks/{task}", Viewer, tasks::get, Json("Task"), "Get a task"),
-    api!(POST "/tasks/{task}/instructions", Operator, task_control::instruct, Json("Delivery"),
+    api!(POST "/tasks", Operator, tasks::create, Accepted(schema::<Tasks>), "Queue a command")
+        .input(Input::Json(schema::<NewTask>)),
+    api!(GET "/tasks/{task}", Viewer, tasks::get, Json(schema::<Task>), "Get a task"),
+    api!(POST "/tasks/{task}/instructions", Operator, task_control::instruct,
+        Json(schema::<Delivery>),
         "Pause, resume, stop, cancel or change a task")
-        .input(Input::Json("Instruction")),
-    api!(POST "/tasks/{task}/continue", Operator, task_control::continue_task, Accepted("Tasks"),
+        .input(Input::Json(schema::<Instruction>)),
+    api!(POST "/tasks/{task}/continue", Operator, task_control::continue_task,
+        Accepted(schema::<Tasks>),
         "Queue a stopped or failed task again")
-        .input(Input::Json("Continue"))
+        .input(Input::OptionalJson(schema::<ContinueOptions>))
         .query(&[("fail_fast", Kind::Switch, "As in a new task")]),
-    api!(POST "/tasks/{task}/approve", Operator, task_control::approve, Json("Task"),
+    api!(POST "/tasks/{task}/approve", Operator, task_control::approve, Json(schema::<Task>),
         "Approve another operator's task")
         .query(&[("revision", Kind::Number(1, MAX_INTEGER), "The one you read; 1 by default")]),
-    api!(POST "/tasks/{task}/front", Operator, task_control::front, Json("Task"),
+    api!(POST "/tasks/{task}/front", Operator, task_control::front, Json(schema::<Task>),
         "Move a task to the front of its queue"),
     api!(GET "/tasks/{task}/events", Viewer, task_stream::events, EVENTS,
         "Follow a task, with the events of `--output json`")
@@ -153,11 +174,13 @@ pub(super) const ROUTES: &[Route] = &[
     api!(GET "/tasks/{task}/journal", Viewer, task_stream::journal, EVENTS,
         "Follow a task, with the records of its job's journal")
         .query(&[AFTER, FOLLOW, OUTPUT]),
-    api!(GET "/tasks/{task}/job", Viewer, job_details::job, Json("Object"),
+    api!(GET "/tasks/{task}/job", Viewer, job_details::job, Json(schema::<Object>),
         "Get a task's job and its nodes"),
-    api!(GET "/tasks/{task}/explain/{node}", Viewer, job_details::explain, Json("Report"),
+    api!(GET "/tasks/{task}/calls", Viewer, job_details::calls, Json(schema::<CallReport>),
+        "Run `quorate plugin why`"),
+    api!(GET "/tasks/{task}/explain/{node}", Viewer, job_details::explain, Json(schema::<Report>),
         "Run `quorate explain`"),
-    api!(GET "/tasks/{task}/nodes", Viewer, job_details::outputs, Json("Outputs"),
+    api!(GET "/tasks/{task}/nodes", Viewer, job_details::outputs, Json(schema::<Outputs>),
         "List the sizes of the nodes' output"),
     api!(GET "/tasks/{task}/nodes/{node}/out", Viewer, job_details::standard_output, BYTES,
         "Read a node's standard output")
@@ -166,68 +189,71 @@ pub(super) const ROUTES: &[Route] = &[
         "Read a node's standard error")
         .query(PIECE),
 
-    api!(GET "/schedules", Viewer, schedules::list, Page("Schedule"), "List the schedules")
+    api!(GET "/schedules", Viewer, schedules::list, Page(schema::<Schedule>), "List the schedules")
         .query(&[LIMIT, CURSOR, ON_CLUSTER]),
-    api!(GET "/schedules/{schedule}", Viewer, schedules::get, Versioned("Schedule"),
+    api!(GET "/schedules/{schedule}", Viewer, schedules::get, Versioned(schema::<Schedule>),
         "Get a schedule"),
-    api!(PUT "/schedules/{schedule}", Operator, schedules::put, Versioned("Schedule"),
+    api!(PUT "/schedules/{schedule}", Operator, schedules::put, Versioned(schema::<Schedule>),
         "Save a schedule")
-        .input(Input::Json("ScheduleDefinition")),
+        .input(Input::Json(schema::<ScheduleSpec>)),
     api!(DELETE "/schedules/{schedule}", Operator, schedules::delete, Nothing,
         "Remove a schedule"),
-    api!(GET "/schedules/{schedule}/slots", Viewer, schedules::slots, Page("Event"),
+    api!(GET "/schedules/{schedule}/slots", Viewer, schedules::slots, Page(schema::<Event>),
         "List what became of a schedule's due times, newest first")
         .query(&[LIMIT, CURSOR]),
-    api!(POST "/schedules/{schedule}/run", Operator, schedules::run, Accepted("Tasks"),
+    api!(POST "/schedules/{schedule}/run", Operator, schedules::run, Accepted(schema::<Tasks>),
         "Queue a schedule's command now"),
 
-    api!(GET "/findings", Viewer, findings::list, Page("Finding"), "List findings, newest first")
+    api!(GET "/findings", Viewer, findings::list, Page(schema::<Finding>),
+        "List findings, newest first")
         .query(&[
             LIMIT, CURSOR, ON_CLUSTER,
             ("state", Kind::Words(&FINDING_STATES), "Only those in these states"),
         ]),
-    api!(GET "/findings/{finding}", Viewer, findings::get, Json("Finding"), "Get a finding"),
-    api!(POST "/findings/{finding}/decision", Operator, findings::decide, Json("Finding"),
+    api!(GET "/findings/{finding}", Viewer, findings::get, Json(schema::<Finding>),
+        "Get a finding"),
+    api!(POST "/findings/{finding}/decision", Operator, findings::decide, Json(schema::<Finding>),
         "Accept or decline a finding")
-        .input(Input::Json("Decision")),
-    api!(GET "/healing", Viewer, findings::status, Json("Healing"),
+        .input(Input::Json(schema::<Decision>)),
+    api!(GET "/healing", Viewer, findings::status, Json(schema::<Healing>),
         "Get the breaker, and the rules that have failed twice"),
     api!(POST "/healing/reset", Admin, findings::reset, Nothing,
         "Reset the breaker, or the failures of a cluster's rules")
-        .input(Input::Json("Reset")),
+        .input(Input::OptionalJson(schema::<Reset>)),
 
     route("POST", "/api/v1/check-ins", Action::CheckIn, Media("text/plain"),
         "Check a machine in; the answer is known, moved, new, replacement or stranger")
-        .input(Input::Json("MachineReport")),
-    api!(GET "/check-ins", Viewer, check_ins::list, Page("Machine"),
+        .input(Input::Json(schema::<MachineReport>)),
+    api!(GET "/check-ins", Viewer, check_ins::list, Page(schema::<Machine>),
         "List the machines that have checked in")
         .query(&[LIMIT, CURSOR, ON_CLUSTER]),
     api!(DELETE "/check-ins/{machine}", Admin, check_ins::forget, Nothing,
         "Forget a machine, with its key and its host keys"),
-    api!(GET "/join-tokens", Admin, check_ins::list_tokens, Page("JoinToken"),
+    api!(GET "/join-tokens", Admin, check_ins::list_tokens, Page(schema::<JoinToken>),
         "List the join tokens")
         .query(&[LIMIT, CURSOR]),
-    api!(POST "/join-tokens", Admin, check_ins::create_token, Created("JoinToken"),
+    api!(POST "/join-tokens", Admin, check_ins::create_token, Created(schema::<JoinToken>),
         "Create a join token")
-        .input(Input::Json("NewJoinToken")),
+        .input(Input::Json(schema::<NewJoinToken>)),
     api!(DELETE "/join-tokens/{token}", Admin, check_ins::revoke_token, Nothing,
         "Revoke a join token"),
 
-    api!(GET "/servers", Viewer, servers::list, Json("Servers"),
+    api!(GET "/servers", Viewer, servers::list, Json(schema::<Servers>),
         "List the servers of this database, and the pools that they lead"),
     api!(PUT "/servers/{server}/drain", Admin, servers::drain, Nothing,
         "Make a server hand its pools to the standbys, and take none until its next start"),
     api!(DELETE "/servers/{server}/drain", Admin, servers::end_drain, Nothing,
         "Let a drained server lead again"),
 
-    api!(GET "/tokens", Admin, token_admin::list, Page("Token"), "List the tokens")
+    api!(GET "/tokens", Admin, token_admin::list, Page(schema::<Token>), "List the tokens")
         .query(&[LIMIT, CURSOR]),
-    api!(POST "/tokens", Admin, token_admin::create, Created("Token"), "Create a token")
-        .input(Input::Json("NewToken")),
+    api!(POST "/tokens", Admin, token_admin::create, Created(schema::<Token>), "Create a token")
+        .input(Input::Json(schema::<NewToken>)),
     api!(DELETE "/tokens/{token}", Admin, token_admin::revoke, Nothing, "Revoke a token"),
-    api!(GET "/audit", Admin, audit::list, Page("AuditEntry"), "Read the audit log, oldest first")
+    api!(GET "/audit", Admin, audit::list, Page(schema::<AuditEntry>),
+        "Read the audit log, oldest first")
         .query(&[LIMIT, CURSOR, ("tail", Kind::Switch, "Begin at the last page")]),
-    api!(GET "/audit/state", Admin, audit::check_state, Json("StateCheck"),
+    api!(GET "/audit/state", Admin, audit::check_state, Json(schema::<StateCheck>),
         "Compare the server's state with the audit log"),
     api!(GET "/events", Viewer, audit::events, EVENTS, "Follow the events of all clusters")
         .query(&[AFTER, FOLLOW, ON_CLUSTER]),

@@ -8,81 +8,37 @@ use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
 use quorate_fleet::{
     ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Role, Task, TaskChange, TaskRequest,
-    TaskResult, Token, loosens, needs_shell, overrides_check, pool_of, takes_file,
+    TaskResult, Token, loosens, needs_shell, pool_of, takes_file,
 };
 use quorate_ports::{Instruction, JobId};
+use quorate_rest as rest;
 use quorate_schedule::JobSetting;
-use quorate_spec::{parse_duration, parse_failure_budget, shell_quote};
-use serde::Deserialize;
-use serde_json::json;
+use quorate_spec::{CommandRoles, parse_duration, parse_failure_budget, shell_quote};
 
-/// An instruction, with the flags of its verb.
-#[derive(Deserialize)]
-#[serde(tag = "instruction", rename_all = "lowercase", deny_unknown_fields)]
-enum InstructionRequest {
-    Pause {},
-    Resume {},
-    Stop {},
-    Cancel {
-        #[serde(default)]
-        kill: bool,
-    },
-    Skip {
-        node: String,
-    },
-    Retry {
-        node: String,
-    },
-    Set(Settings),
-}
-
-/// The flags of `set`.
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct Settings {
-    max_concurrency: Option<std::num::NonZeroU32>,
-    max_failures: Option<String>,
-    node_done_pause: Option<String>,
-    between: Vec<String>,
-    not_between: Vec<String>,
-    any_time: bool,
-    yes_through: Option<String>,
-    soak: Option<String>,
-    /// `NAME=VALUE`.
-    arguments: Vec<String>,
-}
-
-impl Settings {
-    /// Returns all settings but the command's arguments. Windows go first: if they are refused,
-    /// nothing else is changed.
-    fn parse(&self) -> Result<Vec<JobSetting>, Refusal> {
-        let Self { between, not_between, .. } = self;
-        let (between, not_between) = (between.clone(), not_between.clone());
-        let request =
-            TaskRequest { command: "set".into(), between, not_between, ..TaskRequest::default() };
-        let windows = request.to_spec("")?.order.windows;
-        if self.any_time && !windows.is_empty() {
-            return Err(Refusal::invalid("any_time", "cannot be used with windows"));
-        }
-        let time = |key, text: &Option<String>| {
-            text.as_deref()
-                .map(parse_duration)
-                .transpose()
-                .map_err(|why| Refusal::invalid(key, why))
-        };
-        let failures = self.max_failures.as_deref().map(parse_failure_budget).transpose();
-        let all = [
-            (self.any_time || !windows.is_empty()).then_some(JobSetting::Windows(windows)),
-            self.yes_through.clone().map(JobSetting::YesThrough),
-            time("soak", &self.soak)?.map(JobSetting::Soak),
-            self.max_concurrency.map(|max| JobSetting::MaxConcurrency(max.get())),
-            failures
-                .map_err(|why| Refusal::invalid("max_failures", why))?
-                .map(JobSetting::MaxFailures),
-            time("node_done_pause", &self.node_done_pause)?.map(JobSetting::NodeDonePause),
-        ];
-        Ok(all.into_iter().flatten().collect())
+/// Returns all settings but the command's arguments. Windows go first: if they are refused,
+/// nothing else is changed.
+fn parse_settings(flags: &rest::JobSettings) -> Result<Vec<JobSetting>, Refusal> {
+    let rest::JobSettings { between, not_between, .. } = flags;
+    let (between, not_between) = (between.clone(), not_between.clone());
+    let request =
+        TaskRequest { command: "set".into(), between, not_between, ..TaskRequest::default() };
+    let windows = request.to_spec("")?.order.windows;
+    if flags.any_time && !windows.is_empty() {
+        return Err(Refusal::invalid("any_time", "cannot be used with windows"));
     }
+    let time = |key, text: &Option<String>| {
+        text.as_deref().map(parse_duration).transpose().map_err(|why| Refusal::invalid(key, why))
+    };
+    let failures = flags.max_failures.as_deref().map(parse_failure_budget).transpose();
+    let all = [
+        (flags.any_time || !windows.is_empty()).then_some(JobSetting::Windows(windows)),
+        flags.yes_through.clone().map(JobSetting::YesThrough),
+        time("soak", &flags.soak)?.map(JobSetting::Soak),
+        flags.max_concurrency.map(|max| JobSetting::MaxConcurrency(max.get())),
+        failures.map_err(|why| Refusal::invalid("max_failures", why))?.map(JobSetting::MaxFailures),
+        time("node_done_pause", &flags.node_done_pause)?.map(JobSetting::NodeDonePause),
+    ];
+    Ok(all.into_iter().flatten().collect())
 }
 
 /// Returns a task during a commit, when no other change can come between the read and the write.
@@ -148,7 +104,11 @@ pub(super) async fn continue_task(call: Call) -> Result<Reply, Problem> {
 }
 
 fn answer(task: &Task, instructions: &[String], delivery: &str) -> Reply {
-    Reply::json(&json!({ "task": task.id, "instructions": instructions, "delivery": delivery }))
+    Reply::json(&rest::Delivery {
+        task: task.id.clone(),
+        instructions: instructions.to_vec(),
+        delivery: delivery.into(),
+    })
 }
 
 fn delivery_word(delivery: InstructionDelivery) -> &'static str {
@@ -263,7 +223,7 @@ async fn parse(
     call: &Call,
     session: &Session,
     task: &Task,
-    request: InstructionRequest,
+    request: rest::Instruction,
 ) -> Result<Vec<(Instruction, String)>, Problem> {
     let job = &JobId(task.id.clone());
     let plain = |instruction: Instruction| (instruction.clone(), instruction.to_string());
@@ -273,31 +233,33 @@ async fn parse(
         Ok::<_, Problem>(vec![(instruction, text)])
     };
     match request {
-        InstructionRequest::Pause {} => Ok(vec![plain(Instruction::Pause)]),
-        InstructionRequest::Resume {} => {
+        rest::Instruction::Pause {} => Ok(vec![plain(Instruction::Pause)]),
+        rest::Instruction::Resume {} => {
             check_may_resume(&call.state, task)?;
             Ok(vec![plain(Instruction::Resume)])
         }
-        InstructionRequest::Stop {} => Ok(vec![plain(Instruction::Stop)]),
-        InstructionRequest::Cancel { kill } => Ok(vec![plain(Instruction::Cancel { kill })]),
-        InstructionRequest::Skip { node } => for_node(node, Instruction::Skip).await,
-        InstructionRequest::Retry { node } => for_node(node, Instruction::Retry).await,
-        InstructionRequest::Set(settings) => {
-            let check = |argument: &Argument, text: &str| match takes_file(argument) {
+        rest::Instruction::Stop {} => Ok(vec![plain(Instruction::Stop)]),
+        rest::Instruction::Cancel { kill } => Ok(vec![plain(Instruction::Cancel { kill })]),
+        rest::Instruction::Skip { node } => for_node(node, Instruction::Skip).await,
+        rest::Instruction::Retry { node } => for_node(node, Instruction::Retry).await,
+        rest::Instruction::Set(settings) => {
+            let check = |roles: &CommandRoles, argument: &Argument, text: &str| match takes_file(
+                argument,
+            ) {
                 true => Err(EngineError::usage(format!(
                     "a server cannot set the file {}",
                     argument.name
                 ))),
                 // In a new request, this would wait for a second person.
-                false if overrides_check(argument) && call.token.role != Role::Admin => {
+                false if roles.overrides_check(argument) && call.token.role != Role::Admin => {
                     Err(EngineError::usage(format!("only an admin may set {}", argument.name)))
                 }
-                false if needs_shell(argument, text) => {
+                false if needs_shell(roles, argument, text) => {
                     call.token.check_shell(&argument.name).map_err(|it| Problem::from(it).into())
                 }
                 false => Ok(()),
             };
-            let mut all = settings.parse()?;
+            let mut all = parse_settings(&settings)?;
             if all.iter().any(|setting| matches!(setting, JobSetting::Windows(_))) {
                 check_may_set_windows(call, task)?;
             }
@@ -317,17 +279,17 @@ async fn parse(
 }
 
 pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
-    let (task, request): (_, InstructionRequest) = (call.task().await?, call.json()?);
+    let (task, request): (_, rest::Instruction) = (call.task().await?, call.json()?);
     let (state, by) = (&call.state, call.token.name.clone());
     { state.fleet().check_control(&call.token, &task) }?;
     let pool = pool_of(&state.fleet().cluster_for(&call.token, &task.cluster)?.spec);
     state.check_leads(&pool)?;
     let session = state.fenced(ServerClient::for_instructions(state, &by)?.into_session(), &pool);
     match request {
-        InstructionRequest::Stop {} => {
+        rest::Instruction::Stop {} => {
             return halt(&call, &session, Halt::Stop, Instruction::Stop).await;
         }
-        InstructionRequest::Cancel { kill } => {
+        rest::Instruction::Cancel { kill } => {
             return halt(&call, &session, Halt::Cancel, Instruction::Cancel { kill }).await;
         }
         _ => {}

@@ -17,6 +17,7 @@ use quorate_engine::EngineError;
 use quorate_fleet::{Phase, Task, Token};
 use quorate_journal::{JobView, JournalEntry, encode};
 use quorate_ports::{JobId, OutputStream};
+use quorate_rest as rest;
 use quorate_views::event_json;
 use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
@@ -101,7 +102,7 @@ impl TaskStream {
         let state = self.state.clone();
         tokio::select! {
             result = self.follow(follows) => if let Err(problem) = result {
-                self.sender.add("error", None, problem.to_json());
+                self.sender.add("error", None, json!(problem.to_json()));
                 self.sender.flush().await;
             },
             () = state.exiting() => {}
@@ -122,7 +123,7 @@ impl TaskStream {
                 let moved = |it: Problem| Problem { status: StatusCode::SERVICE_UNAVAILABLE, ..it };
                 self.state.prefer_runner(&task).map_err(moved)?;
             }
-            let json = task_with_reason(&self.state, &task);
+            let json = json!(task_with_reason(&self.state, &task));
             // A new client learns of the task before its job, and of its end after the job's.
             if self.sent_task.is_null() {
                 self.add_task(&json);
@@ -247,13 +248,10 @@ impl TaskStream {
             LiveEvent::Output { node, stream, skipped, bytes } if self.with_output => {
                 let stream = if stream == OutputStream::Stdout { "stdout" } else { "stderr" };
                 let base64 = BASE64.encode(&bytes);
-                (
-                    "output",
-                    json!({ "node": node, "stream": stream, "skipped": skipped, "base64": base64 }),
-                )
+                ("output", json!(rest::NodeOutput { node, stream: stream.into(), skipped, base64 }))
             }
-            LiveEvent::Message(text) => ("message", json!({ "text": text })),
-            LiveEvent::Stalled(why) => ("stalled", json!({ "text": why })),
+            LiveEvent::Message(text) => ("message", json!(rest::Message { text })),
+            LiveEvent::Stalled(why) => ("stalled", json!(rest::Stalled { text: why })),
             LiveEvent::Output { .. } | LiveEvent::Changed => return,
         };
         self.sender.add(name, None, json);

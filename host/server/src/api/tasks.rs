@@ -9,42 +9,28 @@ use crate::{
     store::TaskFilter,
 };
 use hyper::StatusCode;
-use quorate_fleet::{Cluster, Record, Refusal, Submission, Task, TaskRequest, check_digest};
+use quorate_fleet::{Cluster, Record, Refusal, Submission, Task, check_digest};
 use quorate_ports::JobId;
+use quorate_rest as rest;
 use quorate_views::parse_date_time;
-use serde::Deserialize;
-use serde_json::{Value, json};
-use std::collections::BTreeMap;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NewTask {
-    cluster: Option<String>,
-    labels: Option<BTreeMap<String, String>>,
-    request: TaskRequest,
-    #[serde(default)]
-    fail_fast: bool,
-    plan_digest: Option<String>,
-}
 
 /// Adds the `Location` of the task, if the body lists exactly one.
-pub(super) fn with_location(reply: Reply, body: &Value) -> Reply {
-    match body["tasks"][0]["id"].as_str().filter(|_| body["tasks"][1].is_null()) {
-        Some(id) => reply.header("location", format!("/api/v1/tasks/{id}")),
-        None => reply,
+pub(super) fn with_location(reply: Reply, body: &rest::Tasks) -> Reply {
+    match &body.tasks[..] {
+        [task] => reply.header("location", format!("/api/v1/tasks/{}", task.id)),
+        _ => reply,
     }
 }
 
 /// Returns the records and the answer for tasks that enter their queues.
 pub(super) fn enqueue(tasks: Vec<Task>, now: u64) -> (Vec<Record>, Reply) {
-    let queued: Vec<Value> = tasks.iter().map(|task| task_json(task, None, now)).collect();
-    let body = json!({ "tasks": queued });
+    let body = rest::Tasks { tasks: tasks.iter().map(|task| task_json(task, None, now)).collect() };
     let reply = with_location(Reply::json(&body).status(StatusCode::ACCEPTED), &body);
     (tasks.into_iter().map(|task| Record::TaskQueued(Box::new(task))).collect(), reply)
 }
 
 /// Returns the clusters of a request, by name.
-fn select_clusters(call: &Call, new: &NewTask) -> Result<Vec<Cluster>, Refusal> {
+fn select_clusters(call: &Call, new: &rest::NewTask) -> Result<Vec<Cluster>, Refusal> {
     let fleet = call.state.fleet();
     match (&new.cluster, &new.labels) {
         (Some(name), None) => Ok(vec![fleet.cluster_for(&call.token, name)?.clone()]),
@@ -64,7 +50,7 @@ fn select_clusters(call: &Call, new: &NewTask) -> Result<Vec<Cluster>, Refusal> 
 }
 
 pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
-    let new: NewTask = call.json()?;
+    let new: rest::NewTask = call.json()?;
     let checked = new.plan_digest.as_deref().map(check_digest).transpose();
     checked.map_err(|why| Refusal::invalid("plan_digest", why))?;
     let mut clusters = Vec::new();
@@ -76,17 +62,17 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
         }
         clusters.push((cluster.name, needs?));
     }
-    let NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
-    let risks = specs::declared_risks(&call.state, &request).await?;
+    let rest::NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
+    let risks = request.declared_risks(&specs::manifest(&call.state, &request).await?);
     let submission = Submission { request, clusters, risks, fails_fast, plan_digest };
     call.commit(move |fleet, token, now| Ok(enqueue(fleet.submit(token, submission, now)?, now)))
         .await
 }
 
 /// Adds to each task's JSON the summary of its job, if it has one.
-pub(super) async fn add_jobs(state: &State, tasks: &mut [Value]) -> Result<(), Problem> {
-    let id = |task: &Value| JobId(task["id"].as_str().unwrap_or_default().into());
-    let started = tasks.iter().filter(|task| !task["started"].is_null());
+pub(super) async fn add_jobs(state: &State, tasks: &mut [rest::Task]) -> Result<(), Problem> {
+    let id = |task: &rest::Task| JobId(task.id.clone());
+    let started = tasks.iter().filter(|task| task.started.is_some());
     let jobs: Vec<JobId> = started.map(id).collect();
     if jobs.is_empty() {
         return Ok(());
@@ -94,14 +80,14 @@ pub(super) async fn add_jobs(state: &State, tasks: &mut [Value]) -> Result<(), P
     let summaries = state.session.job_summaries(&jobs).await?;
     for task in tasks {
         if let Some(summary) = summaries.get(&id(task)) {
-            task["job"] = summary.to_json(task["state"] == "running");
+            task.job = summary.to_json(task.state == "running");
         }
     }
     Ok(())
 }
 
 /// Returns a task with its reason and its job.
-pub(super) async fn full_json(state: &State, task: &Task) -> Result<Value, Problem> {
+pub(super) async fn full_json(state: &State, task: &Task) -> Result<rest::Task, Problem> {
     let mut json = task_with_reason(state, task);
     add_jobs(state, std::slice::from_mut(&mut json)).await?;
     Ok(json)
@@ -136,7 +122,7 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
         before: query.numeric_cursor()?,
     };
     let tasks = call.state.reader.tasks(filter, query.limit() + 1).await?;
-    let mut items: Vec<Value> =
+    let mut items: Vec<rest::Task> =
         tasks.iter().map(|task| task_with_reason(&call.state, task)).collect();
     add_jobs(&call.state, &mut items).await?;
     Ok(query.page(tasks.iter().map(|task| task.number.to_string()).zip(items)))

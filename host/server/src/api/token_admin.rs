@@ -9,61 +9,40 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_fleet::{Fleet, Record, Refusal, Role, Token, check_digest, check_name, parse_period};
+use quorate_rest as rest;
 use quorate_spec::check_job_id;
-use serde::Deserialize;
-use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet};
 
 const DEFAULT_LIFETIME: &str = "90d";
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NewToken {
-    name: String,
-    role: Role,
-    #[serde(default)]
-    labels: BTreeMap<String, String>,
-    #[serde(default)]
-    commands: BTreeSet<String>,
-    #[serde(default)]
-    allow_shell: bool,
-    #[serde(default)]
-    allow_cql: bool,
-    #[serde(default)]
-    allow_stress: bool,
-    expires_in: Option<String>,
-    certificate: Option<String>,
-}
-
-impl NewToken {
-    fn into_token(self, secret: &str, now: u64) -> Result<Token, Refusal> {
-        let Self { name, role, labels, commands, allow_shell, expires_in, certificate, .. } = self;
-        check_name(&name)?;
-        if self.allow_stress && role == Role::Viewer {
-            let refusal = Refusal::invalid("allow_stress", "a viewer may only read");
-            return Err(refusal.with_hint("use the role operator"));
-        }
-        let checked = labels.keys().chain(labels.values()).try_for_each(|it| check_job_id(it));
-        checked.map_err(|why| Refusal::invalid("labels", why))?;
-        let checked = certificate.as_deref().map(check_digest).transpose();
-        checked.map_err(|why| Refusal::invalid("certificate", why))?;
-        let lifetime = parse_period(expires_in.as_deref().unwrap_or(DEFAULT_LIFETIME));
-        let expires_at = Some(now + lifetime.map_err(|why| Refusal::invalid("expires_in", why))?);
-        let digest = sha256_hex(secret.as_bytes());
-        Ok(Token {
-            name,
-            digest,
-            certificate,
-            role,
-            labels,
-            commands,
-            allow_shell,
-            allow_cql: self.allow_cql,
-            allow_stress: self.allow_stress,
-            created_at: now,
-            expires_at,
-        })
+fn build_token(new: rest::NewToken, secret: &str, now: u64) -> Result<Token, Refusal> {
+    let rest::NewToken {
+        name, role, labels, commands, allow_shell, expires_in, certificate, ..
+    } = new;
+    check_name(&name)?;
+    if new.allow_stress && role == Role::Viewer {
+        let refusal = Refusal::invalid("allow_stress", "a viewer may only read");
+        return Err(refusal.with_hint("use the role operator"));
     }
+    let checked = labels.keys().chain(labels.values()).try_for_each(|it| check_job_id(it));
+    checked.map_err(|why| Refusal::invalid("labels", why))?;
+    let checked = certificate.as_deref().map(check_digest).transpose();
+    checked.map_err(|why| Refusal::invalid("certificate", why))?;
+    let lifetime = parse_period(expires_in.as_deref().unwrap_or(DEFAULT_LIFETIME));
+    let expires_at = Some(now + lifetime.map_err(|why| Refusal::invalid("expires_in", why))?);
+    let digest = sha256_hex(secret.as_bytes());
+    Ok(Token {
+        name,
+        digest,
+        certificate,
+        role,
+        labels,
+        commands,
+        allow_shell,
+        allow_cql: new.allow_cql,
+        allow_stress: new.allow_stress,
+        created_at: now,
+        expires_at,
+    })
 }
 
 fn name_taken(name: &str) -> Refusal {
@@ -92,7 +71,7 @@ fn check_is_new(fleet: &Fleet, new: &Token) -> Result<(), Refusal> {
 
 pub(super) async fn me(call: Call) -> Result<Reply, Problem> {
     let mut me = token_json(&call.token);
-    me["server_version"] = json!(call.state.options.version);
+    me.server_version = Some(call.state.options.version.clone());
     Ok(Reply::json(&me))
 }
 
@@ -101,14 +80,13 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
-    let (new, secret, key): (NewToken, _, _) =
+    let (new, secret, key): (rest::NewToken, _, _) =
         (call.json()?, new_secret()?, call.reply_key.clone());
     check_command_names(&call, "commands", &new.commands).await?;
     let decide = move |fleet: &Fleet, now| {
-        let token = new.into_token(&secret, now)?;
+        let token = build_token(new, &secret, now)?;
         check_is_new(fleet, &token)?;
-        let mut json = token_json(&token);
-        json["secret"] = json!(secret);
+        let json = rest::Token { secret: Some(secret), ..token_json(&token) };
         let mut reply = Reply::json(&json).status(StatusCode::CREATED);
         // The secret is never stored, so a repeated request learns only that the token exists.
         let repeated = Reply::from(Problem::from(name_taken(&token.name)));

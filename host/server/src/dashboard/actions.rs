@@ -9,9 +9,11 @@ use super::{
 };
 use crate::{http::reply::Reply, problem::Problem};
 use hyper::header;
-use quorate_fleet::{Refusal, ScheduleSpec};
+use quorate_fleet::{ContinueOptions, Refusal, ScheduleSpec};
+use quorate_rest::{
+    Choice, Decision, Delivery, Finding, Instruction, NewSuspension, NewTask, Object, Reset, Tasks,
+};
 use quorate_spec::is_production;
-use serde_json::{Value, json};
 
 pub(super) enum Outcome {
     /// The change is made. Without a `location`, the browser stays on its page.
@@ -31,8 +33,8 @@ fn go_to(segments: &[&str]) -> Outcome {
     Outcome::Done { text: String::new(), location: Some(path(segments)) }
 }
 
-fn go_to_task(answer: &Value) -> Outcome {
-    go_to(&["jobs", answer["tasks"][0]["id"].as_str().unwrap_or_default()])
+fn go_to_task(answer: &Tasks) -> Outcome {
+    go_to(&["jobs", answer.tasks.first().map_or("", |task| &task.id)])
 }
 
 fn unknown_verb() -> Problem {
@@ -55,7 +57,7 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
         ActionRoute::SaveSchedule => save_schedule(it).await,
         ActionRoute::CreateToken => create_token(it).await.map(Outcome::Page),
         ActionRoute::RevokeToken(name) => {
-            it.call(api_request("DELETE", &["tokens", &name], ""), &json!({})).await?;
+            it.call(api_request("DELETE", &["tokens", &name], ""), &Object {}).await?;
             Ok(go_to(&["tokens"]))
         }
     }
@@ -63,58 +65,65 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
 
 async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outcome, Problem> {
     let query = &it.context.query;
-    let post = async |part: &str, query: &str, body: Value| {
-        it.call(api_request("POST", &["tasks", id, part], query), &body).await
-    };
-
-    let node = query.text("node");
+    let post = |part: &str, query: &str| api_request("POST", &["tasks", id, part], query);
+    let node = query.text("node").into();
     let (instruction, text) = match verb {
         "approve" => {
-            post(verb, &query_string([("revision", query.text("revision"))]), json!({})).await?;
+            let revision = query_string([("revision", query.text("revision"))]);
+            it.call(post(verb, &revision), &Object {}).await?;
             return Ok(done("The job is approved."));
         }
-        "front" => return post(verb, "", json!({})).await.map(|_| done("The job goes first.")),
+        "front" => {
+            it.call(post(verb, ""), &Object {}).await?;
+            return Ok(done("The job goes first."));
+        }
         "continue" => {
-            let options = json!({
-                "retry_failed": query.is_set("retry_failed"),
-                "retry_lost": query.is_set("retry_lost"),
-                "reopen": query.is_set("reopen"),
-                "yes_through": query.trimmed("yes_through"),
-                "retry": Vec::from_iter(query.all("node")),
-            });
-            post(verb, "?fail_fast=true", options).await?;
+            let options = ContinueOptions {
+                retry_failed: query.is_set("retry_failed"),
+                retry_lost: query.is_set("retry_lost"),
+                reopen: query.is_set("reopen"),
+                yes_through: query.trimmed("yes_through").map(String::from),
+                retry: query.all("node").map(String::from).collect(),
+                ..ContinueOptions::default()
+            };
+            it.call(post(verb, "?fail_fast=true"), &options).await?;
             return Ok(done("The job is queued to continue."));
         }
-        "retry" => (json!({ "instruction": verb, "node": node }), "The node will be retried."),
-        "skip" => (json!({ "instruction": verb, "node": node }), "The node is skipped."),
-        "pause" => (json!({ "instruction": verb }), "The job is paused. Running nodes finish."),
-        "resume" => (json!({ "instruction": verb }), "The job is resumed."),
-        "stop" => (json!({ "instruction": verb }), "The job stops once its running nodes finish."),
-        "cancel" => (json!({ "instruction": verb }), "The job is cancelled."),
+        "retry" => (Instruction::Retry { node }, "The node will be retried."),
+        "skip" => (Instruction::Skip { node }, "The node is skipped."),
+        "pause" => (Instruction::Pause {}, "The job is paused. Running nodes finish."),
+        "resume" => (Instruction::Resume {}, "The job is resumed."),
+        "stop" => (Instruction::Stop {}, "The job stops once its running nodes finish."),
+        "cancel" => (Instruction::Cancel { kill: false }, "The job is cancelled."),
         _ => return Err(unknown_verb()),
     };
-    Ok(done(match post("instructions", "", instruction).await?["delivery"].as_str() {
-        Some("stored") => "The job is not running. It follows the instruction when it continues.",
-        Some("unanswered") => "The instruction is stored, but the job has not answered yet.",
-        Some("dequeued") => "The job has left the queue.",
+    let answer: Delivery = it.ask(post("instructions", ""), &instruction).await?;
+    Ok(done(match answer.delivery.as_str() {
+        "stored" => "The job is not running. It follows the instruction when it continues.",
+        "unanswered" => "The instruction is stored, but the job has not answered yet.",
+        "dequeued" => "The job has left the queue.",
         _ => text,
     }))
 }
 
 async fn decide_finding(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outcome, Problem> {
-    if !["accept", "decline"].contains(&verb) {
-        return Err(unknown_verb());
-    }
+    let decision = match verb {
+        "accept" => Choice::Accept,
+        "decline" => Choice::Decline,
+        _ => return Err(unknown_verb()),
+    };
     let request = api_request("POST", &["findings", id, "decision"], "");
-    let decision = json!({ "decision": verb, "diagnosed": it.context.query.trimmed("diagnosed") });
-    Ok(match it.call(request, &decision).await?["task"].as_str() {
+    let diagnosed = it.context.query.trimmed("diagnosed").map(String::from);
+    let finding: Finding = it.ask(request, &Decision { decision, diagnosed }).await?;
+    Ok(match finding.task.as_deref() {
         Some(task) => go_to(&["jobs", task]),
         None => done(format!("Finding {id} is declined.")),
     })
 }
 
 async fn reset_healing(it: &Submission<'_>, cluster: Option<&str>) -> Result<Outcome, Problem> {
-    it.call(api_request("POST", &["healing", "reset"], ""), &json!({ "cluster": cluster })).await?;
+    let reset = Reset { cluster: cluster.map(String::from) };
+    it.call(api_request("POST", &["healing", "reset"], ""), &reset).await?;
     Ok(done("The rules may act again."))
 }
 
@@ -126,16 +135,17 @@ async fn change_suspension(
     let request = |method| api_request(method, &["clusters", name, "suspension"], "");
     match verb {
         "suspend" => {
-            let suspension = json!({
-                "reason": it.form.text("reason").trim(),
-                "duration": it.form.text("duration").trim(),
-                "let_finish": it.form.is_set("let_finish"),
-            });
+            let suspension = NewSuspension {
+                reason: it.form.text("reason").trim().into(),
+                duration: it.form.text("duration").trim().into(),
+                let_finish: it.form.is_set("let_finish"),
+                ..NewSuspension::default()
+            };
             it.call(request("PUT"), &suspension).await?;
             Ok(done(format!("Cluster {name} is suspended.")))
         }
         "end-suspension" => {
-            it.call(request("DELETE"), &json!({})).await?;
+            it.call(request("DELETE"), &Object {}).await?;
             Ok(done(format!("Cluster {name} is no longer suspended.")))
         }
         _ => Err(unknown_verb()),
@@ -151,14 +161,14 @@ async fn control_schedule(it: &Submission<'_>, name: &str, verb: &str) -> Result
     match verb {
         "run" => {
             let request = api_request("POST", &["schedules", name, "run"], "");
-            Ok(go_to_task(&it.call(request, &json!({})).await?))
+            Ok(go_to_task(&it.ask(request, &Object {}).await?))
         }
         "pause" | "resume" => {
             let spec = ScheduleSpec { paused: verb == "pause", ..schedule.spec.clone() };
-            it.call(change("PUT"), &json!(spec)).await?;
+            it.call(change("PUT"), &spec).await?;
             Ok(done(format!("Schedule {name} is {verb}d.")))
         }
-        "remove" => it.call(change("DELETE"), &json!({})).await.map(|_| go_to(&["schedules"])),
+        "remove" => it.call(change("DELETE"), &Object {}).await.map(|_| go_to(&["schedules"])),
         _ => Err(unknown_verb()),
     }
 }
@@ -169,7 +179,7 @@ async fn show_plan(it: &Submission<'_>) -> Result<Page, Problem> {
     let planned = async {
         let request = command_form::read_request(&command, &it.form)?;
         let call = api_request("POST", &["clusters", &cluster.name, "plan"], "?verbose=true");
-        let report = it.call(call, &json!(request)).await?;
+        let report = it.ask(call, &request).await?;
         let server = it.head.headers.get(header::ORIGIN).and_then(|value| value.to_str().ok());
         plan::render(&it.context, (&cluster, &command), request, &report, server)
     };
@@ -191,32 +201,37 @@ fn planned_request(it: &Submission<'_>) -> Result<PlannedRequest, Problem> {
 
 async fn start(it: &Submission<'_>) -> Result<Outcome, Problem> {
     let PlannedRequest { cluster, request, digest, key } = planned_request(it)?;
-    let task =
-        json!({ "cluster": cluster, "request": request, "plan_digest": digest, "fail_fast": true });
+    let task = NewTask {
+        cluster: Some(cluster),
+        labels: None,
+        request,
+        fail_fast: true,
+        plan_digest: Some(digest),
+    };
     // A second click, or a form that is sent again, leads to the first job.
     let call = api_request("POST", &["tasks"], "").header("idempotency-key", key);
-    Ok(go_to_task(&it.call(call, &task).await?))
+    Ok(go_to_task(&it.ask(call, &task).await?))
 }
 
 async fn save_schedule(it: &Submission<'_>) -> Result<Outcome, Problem> {
     let PlannedRequest { cluster, request, .. } = planned_request(it)?;
     let name = it.form.trimmed("name");
     let name = name.ok_or_else(|| Refusal::invalid("name", "a schedule needs a name"))?;
-    let definition = json!({
-        "cluster": cluster,
-        "request": request,
-        "cron": it.form.text("cron").trim(),
-        "zone": it.form.text("zone").trim(),
-        "deadline": it.form.trimmed("deadline"),
-    });
+    let definition = ScheduleSpec {
+        cluster,
+        request,
+        cron: it.form.text("cron").trim().into(),
+        zone: it.form.text("zone").trim().into(),
+        deadline: it.form.trimmed("deadline").map(String::from),
+        ..ScheduleSpec::default()
+    };
     let call = api_request("PUT", &["schedules", name], "").header(header::IF_NONE_MATCH, "*");
     it.call(call, &definition).await.map(|_| go_to(&["schedules", name]))
 }
 
 async fn create_token(it: &Submission<'_>) -> Result<Page, Problem> {
-    let created = async {
-        it.call(api_request("POST", &["tokens"], ""), &tokens::read_form(&it.form)?).await
-    };
+    let created =
+        async { it.ask(api_request("POST", &["tokens"], ""), &tokens::read_form(&it.form)?).await };
     let created = created.await;
     tokens::after_creation(&it.context, &it.form, created)
 }
@@ -228,5 +243,5 @@ pub(super) async fn download_output(it: &Submission<'_>, task: &str) -> Result<R
     let stream = if query.text("stream") == "err" { "err" } else { "out" };
     let tail = query_string([("tail", "true")]);
     let request = api_request("GET", &["tasks", task, "nodes", node, stream], &tail);
-    Ok(Reply::bytes("text/plain; charset=utf-8", it.call_raw(request, &json!({})).await?))
+    Ok(Reply::bytes("text/plain; charset=utf-8", it.call(request, &Object {}).await?))
 }

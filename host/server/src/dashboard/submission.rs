@@ -19,7 +19,8 @@ use hyper::{
     http::request::{Builder, Parts},
 };
 use quorate_fleet::Refusal;
-use serde_json::Value;
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::{Value, json};
 
 pub(super) struct Submission<'a> {
     pub(super) api: &'a Api,
@@ -42,19 +43,25 @@ impl Submission<'_> {
     }
 
     /// Calls the API as the user, and returns the body of its answer.
-    pub(super) async fn call_raw(&self, request: Builder, body: &Value) -> Result<Bytes, Problem> {
-        match self.send(request, RequestBody::Json(body.to_string().into())).await?.body {
+    pub(super) async fn call(
+        &self,
+        request: Builder,
+        body: &impl Serialize,
+    ) -> Result<Bytes, Problem> {
+        match self.send(request, RequestBody::Json(json!(body).to_string().into())).await?.body {
             ReplyBody::Whole(bytes) => Ok(bytes),
             ReplyBody::Stream(_) => Err(Problem::internal()),
         }
     }
 
-    /// Calls the API as the user, and returns its JSON; null if it has none.
-    pub(super) async fn call(&self, request: Builder, body: &Value) -> Result<Value, Problem> {
-        match self.call_raw(request, body).await? {
-            bytes if bytes.is_empty() => Ok(Value::Null),
-            bytes => serde_json::from_slice(&bytes).map_err(|_| Problem::internal()),
-        }
+    /// Calls the API as the user, and reads its answer.
+    pub(super) async fn ask<T: DeserializeOwned>(
+        &self,
+        request: Builder,
+        body: &impl Serialize,
+    ) -> Result<T, Problem> {
+        let json = serde_json::from_slice(&self.call(request, body).await?);
+        json.and_then(|json: Value| T::deserialize(&json)).map_err(|_| Problem::internal())
     }
 
     pub(super) async fn upload(&self, digest: &str, body: Incoming) -> Result<Reply, Problem> {

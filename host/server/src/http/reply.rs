@@ -6,7 +6,8 @@ use hyper::{
     body::{Body, Frame, SizeHint},
     header::HeaderValue,
 };
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::json;
 use std::{
     convert::Infallible,
     fmt::{Display, Write},
@@ -67,8 +68,9 @@ impl Reply {
         Self::new(content_type, ReplyBody::Whole(bytes.into()))
     }
 
-    pub(crate) fn json(value: &Value) -> Self {
-        Self::bytes("application/json", format!("{value}\n"))
+    /// Returns an object, with its keys in alphabetical order.
+    pub(crate) fn json(object: &impl Serialize) -> Self {
+        Self::bytes("application/json", format!("{}\n", json!(object)))
     }
 
     pub(crate) fn no_content() -> Self {
@@ -119,7 +121,7 @@ impl Reply {
 
 impl From<Problem> for Reply {
     fn from(problem: Problem) -> Self {
-        let body = format!("{}\n", problem.to_json());
+        let body = format!("{}\n", json!(problem.to_json()));
         let reply = Self::bytes("application/problem+json", body).status(problem.status);
         match problem.status {
             StatusCode::UNAUTHORIZED => reply.header("www-authenticate", "Bearer"),

@@ -2,10 +2,12 @@
 use super::{audience::Audience, healing_events};
 use crate::store::EntryBody;
 use quorate_fleet::{
-    DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome, Task, TaskChange, TaskResult,
+    CheckAlarm, CheckAlarmChange, DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome, Task,
+    TaskChange, TaskResult,
 };
-use quorate_views::{counted, date_time, duration, listed_state, timestamp};
-use serde_json::{Value, json};
+use quorate_rest as rest;
+use quorate_views::{Timestamp, counted, date_time, duration, listed_state, timestamp};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
 /// A record as the API shows it.
@@ -21,10 +23,36 @@ fn event(name: &'static str, audience: Audience, text: String, details: Value) -
     Event { name, audience, text, details }
 }
 
+fn check_alarm(alarm: &CheckAlarm, change: CheckAlarmChange) -> Event {
+    let (check, CheckAlarm { task, findings, .. }) = (alarm.check.command_line(), alarm);
+    let text = match change {
+        CheckAlarmChange::Raised | CheckAlarmChange::Repeated => {
+            let (count, texts) = (counted(findings.count, "finding"), findings.texts.join("; "));
+            format!("`{check}` has {count}: {texts}; see `quorate logs {task}`")
+        }
+        CheckAlarmChange::Cleared => format!("`{check}` has no findings any more"),
+        CheckAlarmChange::Expired => {
+            format!("the alarm of `{check}` has expired, because no schedule runs that check")
+        }
+    };
+    let details = json!({
+        "change": change,
+        "check": check,
+        "task": task,
+        "findings": findings.count,
+        "texts": findings.texts,
+    });
+    let is_repeated = change == CheckAlarmChange::Repeated;
+    event("check-alarm", if is_repeated { Audience::Log } else { Audience::Webhook }, text, details)
+}
+
 fn queued(task: &Task) -> Event {
     let (id, line) = (&task.id, task.request.command_line());
     let mut details =
         json!({ "task": id, "schedule": task.schedule, "command": task.request.command });
+    if task.needs.declares_roles {
+        details["only_reads"] = json!(task.needs.only_reads);
+    }
     match (&task.approval, task.result) {
         (_, Some(_)) => {
             event("task-changed", Audience::Audit, format!("task {id} is changed"), details)
@@ -100,13 +128,13 @@ fn changed(id: &str, change: &TaskChange) -> Event {
 
 fn slots(schedule: &str, (first, last): (u64, u64), count: u32, outcome: &SlotOutcome) -> Event {
     let (name, task) = outcome.parts();
-    let details = json!({
-        "schedule": schedule,
-        "first": timestamp(first),
-        "last": timestamp(last),
-        "count": count,
-        "outcome": name,
-        "task": task,
+    let details = json!(rest::Slot {
+        schedule: schedule.into(),
+        first: Timestamp::new(first),
+        last: Timestamp::new(last),
+        count,
+        outcome: name.into(),
+        task: task.map(String::from)
     });
     let which = match count {
         1 => format!("the run of {} UTC", date_time(last)),
@@ -250,6 +278,7 @@ impl Event {
                 event("alarm", Webhook, text, json!({ "nodes": nodes }))
             }
             Record::RepairAlarm { alarm, .. } => repair_alarm(alarm),
+            Record::CheckAlarm { alarm, change, .. } => check_alarm(alarm, *change),
             Record::BackupAlarm { is_overdue, .. } => {
                 let text = match is_overdue {
                     true => "the backup is overdue",
@@ -308,15 +337,16 @@ impl Event {
     }
 
     /// Returns the event's JSON, for the entry that it was made from.
-    pub(crate) fn into_json(self, entry: &EntryBody) -> Value {
-        let mut json = self.details;
-        json["seq"] = json!(entry.seq);
-        json["time"] = json!(timestamp(entry.at));
-        json["event"] = json!(self.name);
-        json["by"] = json!(entry.by);
-        json["cluster"] = json!(entry.record.cluster());
-        json["text"] = json!(self.text);
-        json
+    pub(crate) fn into_json(self, entry: &EntryBody) -> rest::Event {
+        rest::Event {
+            seq: entry.seq,
+            time: Timestamp::new(entry.at),
+            event: self.name.into(),
+            by: entry.by.clone(),
+            cluster: entry.record.cluster().map(String::from),
+            text: self.text,
+            details: if let Value::Object(details) = self.details { details } else { Map::new() },
+        }
     }
 
     /// Returns the sentence with the cluster and the operator, for a reader without context.
@@ -341,7 +371,7 @@ mod tests {
             let change = json!({ "task": "t1", "cluster": "prod", "change": { "ended": ended } });
             let record = serde_json::from_value(json!({ "task-changed": change })).unwrap();
             let entry = EntryBody { seq: 1, at: 1, by: None, record };
-            let event = Event::new(&entry.record).into_json(&entry);
+            let event = json!(Event::new(&entry.record).into_json(&entry));
             assert_eq!(event["event"], "task-ended");
             assert_eq!(event["is_partial"], true);
             assert_eq!(event["has_skipped_nodes"], has_skipped_nodes);

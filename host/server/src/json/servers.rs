@@ -4,8 +4,8 @@ use crate::{
     state::State,
 };
 use quorate_fleet::{Fleet, Instance, Token};
-use quorate_views::timestamp;
-use serde_json::{Value, json};
+use quorate_rest as rest;
+use quorate_views::Timestamp;
 use std::collections::BTreeMap;
 
 /// Returns the number of the caller's clusters in each pool.
@@ -17,7 +17,7 @@ fn cluster_counts(fleet: &Fleet, caller: &Token) -> BTreeMap<String, usize> {
     counts
 }
 
-pub(crate) fn servers_json(state: &State, caller: &Token) -> Value {
+pub(crate) fn servers_json(state: &State, caller: &Token) -> rest::Servers {
     let (fleet, own) = (state.fleet(), state.membership.as_ref());
     let mut counts = cluster_counts(&fleet, caller);
     let name = own.map_or(&state.host, |own| &own.name);
@@ -34,7 +34,7 @@ pub(crate) fn servers_json(state: &State, caller: &Token) -> Value {
     }
     let own_stall = state.stall().map(|it| format!("this list may be old: {}", it.error.text));
     let server = |peer: &Peer| {
-        let led = Vec::from_iter(counts.keys().filter(|pool| leads(peer, pool)));
+        let led = Vec::from_iter(counts.keys().filter(|pool| leads(peer, pool)).cloned());
         let state = match () {
             () if !peer.is_alive => "down",
             () if !led.is_empty() || own.is_none() => "leader",
@@ -43,36 +43,36 @@ pub(crate) fn servers_json(state: &State, caller: &Token) -> Value {
         };
         let ServerReport { url, version, pools, problems, .. } = &peer.report;
         let stall = own_stall.as_ref().filter(|_| peer.name == *name);
-        let problems = Vec::from_iter(stall.into_iter().chain(problems));
-        json!({
-            "name": peer.name,
-            "url": url,
-            "version": version,
-            "state": state,
-            "pools": pools,
-            "leads": led,
-            "seen": timestamp(peer.seen_at),
+        let problems = Vec::from_iter(stall.into_iter().chain(problems).cloned());
+        rest::Server {
+            name: peer.name.clone(),
+            url: url.clone(),
+            version: version.clone(),
+            state: state.into(),
+            pools: pools.iter().cloned().collect(),
+            leads: led,
+            seen: Timestamp::new(peer.seen_at),
             // They name clusters.
-            "problems": if caller.labels.is_empty() { &problems[..] } else { &[] },
-        })
+            problems: if caller.labels.is_empty() { problems } else { Vec::new() },
+        }
     };
     let pool = |(pool, clusters): (&String, &usize)| {
         let leader = own.map_or(Some(name), |_| fleet.leader(pool).map(|it| &it.server));
         let standbys = peers.iter().filter(|it| it.may_lead(&fleet, pool) && !leads(it, pool));
-        json!({
-            "name": pool,
-            "leader": leader,
-            "standbys": Vec::from_iter(standbys.map(|peer| &peer.name)),
-            "term": fleet.pools.get(pool).map_or(0, |it| it.term),
-            "since": timestamp(fleet.leader_since(pool)),
-            "blind": fleet.is_blind(pool),
-            "clusters": clusters,
-        })
+        rest::Pool {
+            name: pool.clone(),
+            leader: leader.cloned(),
+            standbys: standbys.map(|peer| peer.name.clone()).collect(),
+            term: fleet.pools.get(pool).map_or(0, |it| it.term),
+            since: Timestamp::new(fleet.leader_since(pool)),
+            blind: fleet.is_blind(pool),
+            clusters: *clusters,
+        }
     };
-    json!({
-        "answered_by": name,
-        "database": if own.is_some() { "postgresql" } else { "sqlite" },
-        "servers": Vec::from_iter(peers.iter().map(server)),
-        "pools": Vec::from_iter(counts.iter().map(pool)),
-    })
+    rest::Servers {
+        answered_by: name.clone(),
+        database: if own.is_some() { "postgresql" } else { "sqlite" }.into(),
+        servers: Vec::from_iter(peers.iter().map(server)),
+        pools: Vec::from_iter(counts.iter().map(pool)),
+    }
 }

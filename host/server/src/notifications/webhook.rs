@@ -10,6 +10,7 @@ use crate::{
 use data_encoding::BASE64;
 use quorate_engine::EngineError;
 use quorate_notify::WebhookReceiver;
+use quorate_rest as rest;
 use quorate_sql::sql;
 use ring::hmac;
 use serde_json::json;
@@ -122,9 +123,8 @@ impl Webhook {
 
     async fn deliver(&self, entry: &Entry, body: &EntryBody, event: Event) {
         let line = event.line(body);
-        let mut payload = event.into_json(body);
         // Chat services show `text`, so it must stand alone.
-        payload["text"] = json!(line);
+        let mut payload = json!(rest::Event { text: line.clone(), ..event.into_json(body) });
         payload["audit_head"] = json!(format!("{}:{}", entry.seq, entry.hash));
         let (id, payload) = (format!("{}-{}", entry.seq, &entry.hash[..16]), payload.to_string());
         let mut pause = FIRST_PAUSE;

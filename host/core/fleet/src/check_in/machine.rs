@@ -1,5 +1,6 @@
 //! A join token, a machine, and its report. Times are milliseconds since 1970.
 use crate::{refusal::Refusal, request::is_default};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
@@ -33,11 +34,13 @@ pub struct JoinToken {
 }
 
 /// A machine's report about itself. An empty text stands for a fact that it does not know.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MachineReport {
     /// Its addresses.
+    #[schemars(with = "Vec<String>", length(min = 1, max = MAX_ADDRESSES))]
     pub addresses: Vec<IpAddr>,
     /// Its public SSH host keys, each as `TYPE BASE64`.
+    #[schemars(length(min = 1, max = MAX_HOST_KEYS))]
     pub host_keys: Vec<String>,
     /// The id of its current boot.
     pub boot_id: String,

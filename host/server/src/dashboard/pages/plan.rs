@@ -11,6 +11,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_contract::Manifest;
 use quorate_fleet::{ArgumentInput, Cluster, Role, TaskRequest, takes_file};
+use quorate_rest as rest;
 use quorate_spec::{is_production, shell_quote};
 use quorate_views::{counted, parse_date_time};
 use serde_json::Value;
@@ -141,14 +142,14 @@ pub(in crate::dashboard) fn render(
     context: &PageContext,
     (cluster, command): (&Cluster, &Manifest),
     request: TaskRequest,
-    report: &Value,
+    report: &rest::Report,
     server: Option<&str>,
 ) -> Result<Markup, Problem> {
-    let (plan, line) = (&report["result"], command_line(&cluster.name, command, &request, server));
+    let (plan, line) = (&report.result, command_line(&cluster.name, command, &request, server));
     let flags = [request.weakening_flags(&cluster.spec), request.declared_risks(command)];
     let weakening = flags.concat().join(", ");
     let needs_approval = !weakening.is_empty() && context.rights.role != Role::Admin;
-    let (digest, key) = (text(&report["digest"]).into(), random_text()?);
+    let (digest, key) = (report.digest.clone().unwrap_or_default(), random_text()?);
     let planned = PlannedRequest { cluster: cluster.name.clone(), request, digest, key }.encode();
     let targets = counted(plan["targets"].as_u64().unwrap_or(0) as usize, "node");
     // All nodes are targets of a topology change, but few of them join or leave.
@@ -160,6 +161,9 @@ pub(in crate::dashboard) fn render(
                 div { dt { "Targets" } dd { (targets) } }
                 div { dt { "Strategy" } dd { (text(&plan["strategy"])) } }
                 div.long { dt { "Protects" } dd { (text(&plan["keeps"])) } }
+                @if let Some(pauses) = plan["pauses"]["text"].as_str() {
+                    div.long { dt { "Pauses" } dd { (pauses) } }
+                }
                 @if let Some(start) = plan["windows"]["starts"].as_str().and_then(parse_date_time) {
                     div { dt { "Its window opens" } dd { (time(start)) } }
                 }
@@ -172,8 +176,8 @@ pub(in crate::dashboard) fn render(
             details {
                 summary { "The whole plan as text" }
                 pre.output tabindex="0" {
-                    @for message in list(&report["messages"]) { (text(message)) "\n" }
-                    (text(&report["text"]))
+                    @for message in &report.messages { (message) "\n" }
+                    (report.text)
                 }
             }
             h3 { "The same on the command line" }

@@ -62,7 +62,7 @@ pub(super) fn queue_reason(state: &State, task: &Task) -> Option<String> {
         return Some(text.into());
     }
     let json = (task.phase != Phase::Ended).then(|| task_with_reason(state, task))?;
-    json["reason"]["text"].as_str().map(str::to_owned)
+    json.reason.map(|reason| reason.text)
 }
 
 /// Returns the summaries of those tasks' jobs that exist.

@@ -13,7 +13,8 @@ use crate::{
 };
 use maud::{Markup, html};
 use quorate_fleet::{Refusal, Token};
-use serde_json::{Value, json};
+use quorate_rest as rest;
+use std::collections::BTreeMap;
 
 const ROLES: &[(&str, &str)] = &[
     ("viewer", "Viewer: reads"),
@@ -29,29 +30,34 @@ const PERMISSIONS: [(&str, &str, &str); 3] = [
 ];
 
 /// Reads the request for a new token from the form.
-pub(in crate::dashboard) fn read_form(form: &Fields) -> Result<Value, Problem> {
-    let mut token = json!({
-        "name": form.text("name").trim(),
-        "role": form.text("role"),
-        "labels": {},
-        "commands": form.words("commands"),
-        "expires_in": form.trimmed("expires_in"),
-    });
+pub(in crate::dashboard) fn read_form(form: &Fields) -> Result<rest::NewToken, Problem> {
+    let mut labels = BTreeMap::new();
     for word in form.words("labels") {
-        let pair = word.split_once('=').filter(|(key, _)| token["labels"][key].is_null());
-        let why = "expected KEY=VALUE, and each key only once";
-        let (key, value) = pair.ok_or_else(|| Refusal::invalid("labels", why))?;
-        token["labels"][key] = json!(value);
+        let pair = word.split_once('=');
+        if pair.is_none_or(|(key, value)| labels.insert(key.into(), value.into()).is_some()) {
+            let why = "expected KEY=VALUE, and each key only once";
+            return Err(Refusal::invalid("labels", why).into());
+        }
     }
-    for (key, ..) in PERMISSIONS {
-        token[key] = json!(form.is_set(key));
-    }
-    Ok(token)
+    let role = serde_json::from_value(form.text("role").into());
+    let [allow_shell, allow_cql, allow_stress] = PERMISSIONS.map(|(key, ..)| form.is_set(key));
+    Ok(rest::NewToken {
+        name: form.text("name").trim().into(),
+        role: role.map_err(|why| Refusal::invalid("role", why))?,
+        labels,
+        commands: form.words("commands").into_iter().map(String::from).collect(),
+        allow_shell,
+        allow_cql,
+        allow_stress,
+        expires_in: form.trimmed("expires_in").map(String::from),
+        certificate: None,
+    })
 }
 
 fn row(token: &Token, now: u64) -> Markup {
-    let json = token_json(token);
-    let permissions = PERMISSIONS.iter().filter(|(key, ..)| json[key] == true).map(|it| it.1);
+    let rest::Token { allow_shell, allow_cql, allow_stress, .. } = token_json(token);
+    let permissions = PERMISSIONS.into_iter().zip([allow_shell, allow_cql, allow_stress]);
+    let permissions = permissions.filter_map(|((_, label, _), is_given)| is_given.then_some(label));
     let target = path(&["tokens", &token.name, "revoke"]);
     let revoke = Action::new(format!("revoke-{}", token.name), "Revoke", target)
         .confirmed(format!("Token {} stops working at once, and its logins end.", token.name));
@@ -126,7 +132,7 @@ pub(super) fn render(context: &PageContext) -> Result<Page, Problem> {
 pub(in crate::dashboard) fn after_creation(
     context: &PageContext,
     form: &Fields,
-    created: Result<Value, Problem>,
+    created: Result<rest::Token, Problem>,
 ) -> Result<Page, Problem> {
     let token = match created {
         Ok(token) => token,
@@ -134,10 +140,9 @@ pub(in crate::dashboard) fn after_creation(
             return Ok(Page { status: it.status, ..page(context, form, problem_notice(&it))? });
         }
     };
-    let text = |key: &str| token[key].as_str().unwrap_or_default();
     let content = html! {
-        p { b { "Token " (text("name")) " is created. Copy it now: it is not shown again." } }
-        (copyable("secret", text("secret")))
+        p { b { "Token " (token.name) " is created. Copy it now: it is not shown again." } }
+        (copyable("secret", token.secret.as_deref().unwrap_or_default()))
     };
     page(context, &Fields::default(), notice(Tone::Ok, content))
 }

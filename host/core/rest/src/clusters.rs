@@ -1,0 +1,135 @@
+//! Clusters, with their health and their suspensions.
+use quorate_fleet::NAME_PATTERN;
+use quorate_views::{RepairReport, Timestamp};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The length limit of the reason for a suspension.
+pub const MAX_REASON_CHARS: usize = 500;
+
+const HEALTH_STATES: [&str; 6] = ["UP", "SLOW", "UNAUTHORISED", "ERROR", "TIMEOUT", "DOWN"];
+
+/// A cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Cluster {
+    pub name: String,
+    #[schemars(with = "BTreeMap<String, quorate_spec::SettingValue>")]
+    pub settings: Value,
+    #[schemars(with = "BTreeMap<String, BTreeMap<String, quorate_spec::SettingValue>>")]
+    pub arguments: Value,
+    /// A client must not take missing labels for those of a cluster outside production.
+    #[schemars(with = "BTreeMap<String, String>")]
+    pub labels: Option<BTreeMap<String, String>>,
+    pub cluster_name: Option<String>,
+    pub nodes: Vec<Node>,
+    /// The worst state of its nodes.
+    #[schemars(extend("enum" = HEALTH_STATES))]
+    pub health: Option<String>,
+    pub suspension: Option<Suspension>,
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub check_alarms: Vec<CheckAlarm>,
+}
+
+/// A check that has reported findings, and has not passed since.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct CheckAlarm {
+    /// Its command line.
+    pub check: String,
+    /// The task that last reported findings.
+    pub task: String,
+    pub reported: Timestamp,
+    /// The number of findings.
+    pub findings: usize,
+    /// The texts of the first findings.
+    pub texts: Vec<String>,
+}
+
+/// A node as it was last seen.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Node {
+    pub host_id: String,
+    pub address: String,
+}
+
+/// The states of a cluster's CQL ports.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Health {
+    pub cluster: String,
+    /// As the ring was last read.
+    pub keyspaces: Vec<String>,
+    #[schemars(extend("enum" = HEALTH_STATES))]
+    pub state: Option<String>,
+    /// Most clusters do not answer.
+    pub blind: bool,
+    /// Why the ring cannot be read.
+    pub problem: Option<String>,
+    pub nodes: Vec<NodeHealth>,
+}
+
+/// The state of one CQL port.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct NodeHealth {
+    pub address: String,
+    pub host_id: String,
+    pub data_center: Option<String>,
+    pub rack: Option<String>,
+    #[schemars(extend("enum" = HEALTH_STATES))]
+    pub state: Option<String>,
+    pub since: Option<Timestamp>,
+    pub problem: Option<String>,
+    /// A job or a topology change explains a bad state.
+    pub expected: bool,
+    pub alarm: bool,
+    pub probed: Option<Timestamp>,
+    pub latency_ms: Option<f64>,
+}
+
+/// The flags of `quorate suspend`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewSuspension {
+    #[schemars(length(min = 1, max = MAX_REASON_CHARS))]
+    pub reason: String,
+    #[schemars(extend("examples" = ["2h"]))]
+    pub duration: String,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[schemars(inner(pattern(NAME_PATTERN)))]
+    pub allow: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub let_finish: bool,
+}
+
+/// A period in which a cluster's tasks do not begin.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Suspension {
+    pub reason: String,
+    pub by: String,
+    pub since: Timestamp,
+    pub until: Timestamp,
+    pub allow: BTreeSet<String>,
+    pub let_finish: bool,
+}
+
+/// The repairs and the last backup of a cluster.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct Coverage {
+    #[serde(flatten)]
+    pub repairs: RepairReport,
+    /// Null without a schedule.
+    pub backup_deadline: Option<Timestamp>,
+    pub backup_overdue: bool,
+}

@@ -1,0 +1,152 @@
+//! Tasks, and the queues in which they wait.
+use crate::{DIGEST_PATTERN, TASK_RESULTS, clusters::Suspension};
+use quorate_fleet::{TASK_STATES, TaskRequest};
+use quorate_views::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+const REASON_KINDS: [&str; 17] = [
+    "approval",
+    "canary",
+    "suspended",
+    "window",
+    "cluster-lock",
+    "retry",
+    "behind",
+    "blocked",
+    "cluster-busy",
+    "server-busy",
+    "no-leader",
+    "starting",
+    "stopping",
+    "parking",
+    "not-parked",
+    "decision",
+    "held",
+];
+
+/// A request for one cluster, or for all clusters with some labels.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewTask {
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub cluster: Option<String>,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub labels: Option<BTreeMap<String, String>>,
+    pub request: TaskRequest,
+    /// Fail at once if the job cannot begin, instead of trying three more times.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub fail_fast: bool,
+    /// Fail unless the plan still has this digest.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[schemars(pattern(DIGEST_PATTERN))]
+    pub plan_digest: Option<String>,
+}
+
+/// A request with a place in a cluster's queue. Its job has the same id.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Task {
+    pub id: String,
+    pub cluster: String,
+    pub command: String,
+    pub line: String,
+    #[schemars(with = "quorate_fleet::TaskRequest")]
+    pub request: Value,
+    #[schemars(extend("enum" = TASK_STATES))]
+    pub state: String,
+    #[schemars(extend("enum" = TASK_RESULTS))]
+    pub result: Option<String>,
+    pub reason: Option<Reason>,
+    pub error: Option<TaskError>,
+    /// The approval that it waits for. Give `revision` to `approve`.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub approval: Option<Approval>,
+    pub disruptive: bool,
+    pub front: bool,
+    pub by: String,
+    pub schedule: Option<String>,
+    pub created: Timestamp,
+    pub started: Option<Timestamp>,
+    pub ended: Option<Timestamp>,
+    /// The job as `quorate jobs --output json` has it; only in answers to GET.
+    #[schemars(with = "Option<serde_json::Map<String, Value>>")]
+    pub job: Value,
+}
+
+/// The approval that a task waits for.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default, inline)]
+pub struct Approval {
+    #[schemars(range(min = 1))]
+    pub revision: u64,
+    pub requested_by: String,
+    pub flags: Vec<String>,
+}
+
+/// Why a task waits or is stopping.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Reason {
+    #[schemars(extend("enum" = REASON_KINDS))]
+    pub kind: String,
+    pub text: String,
+    /// The task that it waits for.
+    pub task: Option<String>,
+    pub until: Option<Timestamp>,
+}
+
+/// The error of a task's last try.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct TaskError {
+    pub text: String,
+    pub at: Option<String>,
+    pub hints: Vec<String>,
+    /// The command's argument that is at fault.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub argument: Option<String>,
+    pub exit_code: u8,
+}
+
+/// The tasks that were queued.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Tasks {
+    pub tasks: Vec<Task>,
+}
+
+/// A cluster's unfinished tasks.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Queue {
+    pub cluster: String,
+    pub suspension: Option<Suspension>,
+    pub tasks: Vec<Task>,
+}
+
+/// The bytes that each node has printed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Outputs {
+    pub nodes: Vec<OutputSizes>,
+}
+
+/// The bytes that one node has printed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default, inline)]
+pub struct OutputSizes {
+    pub node: String,
+    pub out: u64,
+    pub err: u64,
+}
