@@ -16,7 +16,7 @@ async fn policy_covers_programs_named_in_arguments() {
     plugin(&env, &["add", text(&file), "--as", "execute", "--grant", "shell,script"])
         .await
         .code(0)
-        .assert_stdout("runs sh; also any program that you name in these arguments: argv");
+        .assert_stdout("(shell): sh; also any program that you name in these arguments: argv");
     let allow = |programs: &str| {
         let policy = format!("capabilities = [\"shell\", \"script\"]\nprograms = [{programs}]\n");
         fs::write(env.home.path().join(".quorate/policy.toml"), policy).unwrap();

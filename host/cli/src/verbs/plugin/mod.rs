@@ -8,12 +8,15 @@ mod grant;
 mod info;
 mod list;
 mod new;
+mod permission_lines;
 mod remove;
+mod short_text;
 mod test;
 mod transcript;
+mod trial;
 mod update;
 mod update_sdk;
-mod why;
+pub(crate) mod why;
 mod wrap;
 
 use crate::{
@@ -28,22 +31,27 @@ use std::{sync::Arc, time::Duration};
 
 /// Runs the subcommand. Returns the exit code.
 pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, EngineError> {
-    let plugins = PluginManager::new(&home()?, Arc::new(clock()), compiler()?);
     match args.verb {
-        PluginVerb::Add(args) => add::add(&plugins, &args).await,
-        PluginVerb::List { output } => list::list(&plugins, output),
-        PluginVerb::Info(args) => info::info(&plugins, &args).await,
-        PluginVerb::Grant { name, permission } => grant::grant(&plugins, &name, &permission),
-        PluginVerb::Remove { name } => remove::remove(&plugins, &name),
-        PluginVerb::Update(args) => update::update(&plugins, &args).await,
+        PluginVerb::Add(args) => add::add(&plugins()?, &args).await,
+        PluginVerb::List { output } => list::list(&plugins()?, output),
+        PluginVerb::Info(args) => info::info(&plugins()?, &args).await,
+        PluginVerb::Grant { name, permission } => grant::grant(&plugins()?, &name, &permission),
+        PluginVerb::Remove { name } => remove::remove(&plugins()?, &name),
+        PluginVerb::Update(args) => update::update(&plugins()?, &args).await,
         PluginVerb::New(args) => new::new(&args),
-        PluginVerb::Build(args) => build::build(&plugins, &args).await,
+        PluginVerb::Build(args) => build::build(&plugins()?, &args).await,
         PluginVerb::UpdateSdk(args) => update_sdk::update_sdk(&args),
         PluginVerb::Wrap(args) => wrap::wrap(&args),
-        PluginVerb::Push(args) => push(&plugins, &args),
-        PluginVerb::Test(args) => test::test(&plugins, &args).await,
+        PluginVerb::Push(args) => push(&plugins()?, &args),
+        PluginVerb::Test(args) => test::test(&plugins()?, &args).await,
+        PluginVerb::Try(args) => trial::try_plugin(&args).await,
         PluginVerb::Why { job, output } => why::why(&job, output).await,
     }
+}
+
+/// Opens the plugins of the home directory, and creates that if it is missing.
+fn plugins() -> Result<PluginManager, EngineError> {
+    Ok(PluginManager::new(&home()?, Arc::new(clock()), compiler()?))
 }
 
 /// Waits for a component to load, and prints a message if compiling it takes long.

@@ -1,0 +1,99 @@
+//! Tests the consent screen's sentences, and that each has a test against a hostile plugin.
+use super::*;
+use quorate_engine::PluginManifest;
+use quorate_ports::ComponentKind;
+use serde_json::{Value, from_value, json};
+
+fn screen(grants: &[&str], mut manifest: Value) -> Vec<String> {
+    for (key, value) in [("name", "a"), ("version", "1.0.0"), ("summary", "s"), ("impact", "down")]
+    {
+        manifest[key] = value.into();
+    }
+    let manifest: Manifest = from_value(manifest).unwrap();
+    let described = PluginManifest::Command(manifest.clone());
+    let entry = LockEntry {
+        kind: ComponentKind::Command,
+        version: "1.0.0".parse().unwrap(),
+        own_name: None,
+        source: String::new(),
+        sha256: from_value(json!("0".repeat(64))).unwrap(),
+        capabilities: grants.iter().map(ToString::to_string).collect(),
+        explicit_grants: true,
+        programs: manifest.programs.iter().cloned().collect(),
+        variables: described.variables(),
+        program_arguments: described.program_arguments(),
+        signer: None,
+        by: String::new(),
+        at: 0,
+        scopes: described.scopes(),
+    };
+    permission_lines("a", &entry, &manifest)
+}
+
+#[test]
+fn list_is_shown_with_the_grants_that_void_it() {
+    let lists = json!({"nodetool-commands": ["info"], "tables": ["k"], "directories": ["/a"]});
+    assert_eq!(
+        screen(&["nodetool", "peer-files", "cql"], lists.clone())[1..],
+        [
+            "may run these nodetool commands (nodetool): info",
+            "may read files of any target in these directories (peer-files): /a",
+            "may read these keyspaces and tables (cql): k",
+        ]
+    );
+    for (listed, other, manifest, is_void) in [
+        ("nodetool", "script", &lists, true),
+        ("cql", "shell", &lists, true),
+        ("peer-files", "nodetool-files", &lists, true),
+        ("service", "nodetool", &lists, false),
+        ("service", "nodetool", &json!({}), true),
+        ("settings", "cql", &lists, false),
+        ("settings", "files", &lists, true),
+        ("cql", "files", &lists, false),
+        ("cql", "peer-files", &json!({"tables": ["k"]}), true),
+        ("cql", "peer-files", &json!({"tables": ["k"], "directories": ["/"]}), true),
+        ("cql-change", "nodetool", &json!({"writable-tables": ["k"]}), true),
+        ("shell", "files", &json!({"programs": ["ls"], "writable-directories": ["/a"]}), true),
+        ("settings-change", "peer-script", &json!({"settings": ["num_tokens"]}), true),
+    ] {
+        let lines = screen(&[listed, other], manifest.clone());
+        let line = lines.iter().find(|line| line.contains(&format!("({listed})"))).unwrap();
+        assert_eq!(line.ends_with(&caveat(&[other])), is_void, "{line}");
+    }
+}
+
+/// `tests/layout` checks that the tests which the rows name exist.
+#[test]
+fn every_sentence_has_a_hostile_test() {
+    let mut grants = Vec::from(Capability::ALL.map(Capability::name));
+    grants.extend(Permission::ALL.iter().map(|permission| permission.name()));
+    let mut narrow = json!({
+        "programs": ["a"], "variables": ["A"], "lighter-stages": ["a"], "cluster-change": "delete",
+        "arguments": [
+            {"name": "key", "kind": "text", "help": "h", "secret": true},
+            {"name": "tool", "kind": "text", "help": "h", "program": true},
+        ],
+    });
+    for scope in Scope::ALL.iter().filter(|scope| scope.is_optional()) {
+        assert!(LISTED_SENTENCES.iter().any(|(_, shown, _)| shown == scope), "{scope} has no line");
+        narrow[scope.to_string()] = json!(["a"]);
+    }
+    let wide = json!({"cluster-change": "create"});
+    let lines = [screen(&grants, narrow), screen(&grants, wide)].concat();
+
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/hostile-plugins.md");
+    let page = std::fs::read_to_string(path).unwrap();
+    // A row quotes a sentence's beginning, with … for the rest before the permission's name.
+    let rows =
+        Vec::from_iter(page.lines().filter_map(|row| row.strip_prefix("| \"")?.split('"').next()));
+    let quotes = |row: &str, line: &str| {
+        let (start, end) = row.split_once(" … ").unwrap_or((row, ""));
+        line.starts_with(start) && line.contains(end)
+    };
+    for line in &lines {
+        assert!(rows.iter().any(|row| quotes(row, line)), "{path} has no row for: {line}");
+    }
+    for row in rows {
+        assert!(lines.iter().any(|line| quotes(row, line)), "the screen never says: {row}");
+    }
+}
