@@ -85,12 +85,21 @@ pub(crate) fn with_server_flag(text: &str) -> String {
     SERVER_FLAG.get().map_or_else(|| text.to_owned(), |value| insert_server(text, value))
 }
 
+/// The names of the server's commands, once they were fetched.
+static SERVER_COMMANDS: OnceLock<Vec<String>> = OnceLock::new();
+
+/// Makes hints that call one of these commands name the server too.
+pub(crate) fn note_server_commands(names: impl Iterator<Item = String>) {
+    SERVER_COMMANDS.get_or_init(|| names.collect());
+}
+
 fn insert_server(text: &str, value: &str) -> String {
     let mut pieces = text.split("quorate ");
     let first = pieces.next().unwrap_or_default().to_owned();
     pieces.fold(first, |done, piece| {
         let word = piece.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').next();
-        match SERVER_DEPENDENT_VERBS.split(' ').any(|verb| Some(verb) == word) {
+        let commands = SERVER_COMMANDS.get().into_iter().flatten().map(String::as_str);
+        match SERVER_DEPENDENT_VERBS.split(' ').chain(commands).any(|verb| Some(verb) == word) {
             true => format!("{done}quorate --server {value} {piece}"),
             false => format!("{done}quorate {piece}"),
         }

@@ -11,6 +11,7 @@ use crate::{
     access::stored_spec::stored_spec,
     preflight::{lease_check::shared_directory, open_file_limit::prepare_connections},
 };
+use quorate_contract::CommandRole;
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
 use quorate_ports::{Cluster, LoginTransport, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
@@ -28,9 +29,6 @@ use std::{
 
 /// The time that a node's shell has to answer a probe; after that it counts as hanging.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The command that reboots the machines of its nodes.
-const REBOOT_COMMAND: &str = "reboot";
 
 /// Returns this machine's boot id, if it has one.
 fn local_boot_id() -> Option<String> {
@@ -52,7 +50,7 @@ pub(crate) struct PreflightChecks {
 /// changes the scheduling, but the command still starts nodes.
 pub(crate) fn hides_restarts(created: &JobDefinition) -> Result<bool, EngineError> {
     let impact = stored_spec(created)?.and_then(|spec| spec.impact);
-    let service = created.command.arguments.get("service").and_then(|value| value.as_str());
+    let service = created.service();
     Ok(impact.is_some_and(|impact| impact != Impact::Down)
         && service.is_some_and(|service| service.contains("{verb}")))
 }
@@ -163,8 +161,7 @@ impl PreflightContext<'_> {
             nodes.retain(|node| !down.contains(node));
         }
         let mut warnings = Vec::new();
-        let service = created.command.arguments.get("service").and_then(|value| value.as_str());
-        let mut service = service.filter(|_| restarts);
+        let mut service = created.service().filter(|_| restarts);
         if let Some(name) =
             created.variables.iter().find(|name| PreflightOptions::affects_service(name))
             && service.take().is_some()
@@ -199,7 +196,7 @@ impl PreflightContext<'_> {
         }
         let mut report = PreflightReport {
             job: Some(created.job.0.clone()),
-            local_boot_id: if created.command.name == REBOOT_COMMAND {
+            local_boot_id: if created.command.roles().has(CommandRole::RebootsMachine) {
                 local_boot_id()
             } else {
                 None

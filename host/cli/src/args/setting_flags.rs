@@ -4,8 +4,9 @@ use super::{
 };
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
 use quorate_spec::{
-    BUNDLED_PROVIDERS, HEAL_SETTING, HEAL_WAIT_SETTING, NO_REPAIR_ALARM, POOL_SETTING,
-    SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue, find_setting,
+    BUNDLED_PROVIDERS, HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, NO_REPAIR_ALARM,
+    POOL_SETTING, SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue,
+    find_setting,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -35,6 +36,11 @@ fn originals() -> Command {
     let healing = [
         flag(HEAL_SETTING, "RULE=MODE", "Let a server propose or act, such as start-stopped=act"),
         flag(HEAL_WAIT_SETTING, "NAME=TIME", "Change a wait of --heal, such as replace-dead=1h"),
+        flag(
+            HEAL_COMMAND_SETTING,
+            "RULE=NAME",
+            "Let a rule of --heal run the command of this name",
+        ),
     ];
     let list = |it: Arg| it.help_heading(None).value_delimiter(',');
     let command = command.args(healing.map(|it| list(it).action(clap::ArgAction::Append)));

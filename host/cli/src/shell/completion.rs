@@ -4,6 +4,7 @@ use super::{
     servers::ALL,
     tokens::{Token, TokenKind, tokenize},
 };
+use crate::manifest_flags::takes_keyspace;
 use clap::{Arg, Command};
 
 /// The shell's own words, with their descriptions.
@@ -202,20 +203,26 @@ impl Arguments<'_> {
         if word.starts_with('-') {
             return match word.split_once('=') {
                 Some((name, _)) => find_flag(command, name)
-                    .map_or_else(Vec::new, |flag| self.values(flag, &path, owner)),
+                    .map_or_else(Vec::new, |flag| self.values(command, flag, &path, owner)),
                 None => flags(command),
             };
         }
         let repeated = command.get_positionals().last().filter(|_| path == ["watch"]);
         let positional = command.get_positionals().nth(positionals).or(repeated);
         match awaited.or(positional.filter(|arg| !arg.is_last_set())) {
-            Some(arg) => self.values(arg, &path, owner),
+            Some(arg) => self.values(command, arg, &path, owner),
             None if command.has_subcommands() && path.len() == words.len() => subcommands(command),
             None => flags(command),
         }
     }
 
-    fn values(&mut self, arg: &Arg, path: &[&str], owner: Owner) -> Vec<Candidate> {
+    fn values(
+        &mut self,
+        command: &Command,
+        arg: &Arg,
+        path: &[&str],
+        owner: Owner,
+    ) -> Vec<Candidate> {
         let placeholder = arg.get_value_names().and_then(<[_]>::first).map_or("", |it| it.as_str());
         let names = match (arg.get_id().as_str(), path) {
             ("cluster", _) | ("name", ["cluster", "show" | "set" | "remove"]) => Names::Clusters,
@@ -226,7 +233,7 @@ impl Arguments<'_> {
             ("job" | "task", _) => Names::Jobs,
             ("node" | "host" | "seed_host", _) => Names::Nodes(owner),
             _ if placeholder == "NODE" => Names::Nodes(owner),
-            _ if placeholder == "KEYSPACE" || arg.get_long() == Some("keyspace-name") => {
+            _ if placeholder == "KEYSPACE" || takes_keyspace(command, arg) => {
                 Names::Keyspaces(owner)
             }
             _ => {

@@ -4,16 +4,7 @@ use super::line::CQL_VERB;
 use crate::{command_catalog::CommandCatalog, manifest_flags::arg_id};
 use clap::ArgMatches;
 use quorate_contract::ClusterChange;
-use quorate_spec::{NO_CLUSTER, is_read_only_cql};
-
-/// The bundled commands that only read, each with the flag that makes it so, if it needs one.
-const READING_COMMANDS: [(&str, Option<&str>); 5] = [
-    ("status", None),
-    ("backup", Some("list")),
-    ("configure", Some("dry-run")),
-    ("seeds", Some("dry-run")),
-    ("clear-snapshots", Some("dry-run")),
-];
+use quorate_spec::{CommandRoles, NO_CLUSTER, is_read_only_cql};
 
 /// A way in which a line names clusters.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,17 +85,11 @@ impl<'a> Call<'a> {
         }]
     }
 
-    /// Returns `true` for a bundled command that only reads. A user's command with the same name
-    /// may do anything.
+    /// Returns `true` if the command declares that it only reads with these flags. Without the
+    /// grant for that, it cannot be loaded.
     fn is_reading_command(&self, commands: &CommandCatalog) -> bool {
-        let reads = |(name, flag): &(&str, Option<&str>)| {
-            self.path == [*name] && flag.is_none_or(|flag| self.is_on(&arg_id(flag)))
-        };
-        let is_bundled = || {
-            let bundled = quorate_engine::bundled_manifests().unwrap_or_default();
-            commands.find(self.path[0]).is_some_and(|manifest| bundled.contains(manifest))
-        };
-        READING_COMMANDS.iter().any(reads) && is_bundled()
+        let roles = commands.find(self.path[0]).map(CommandRoles::of);
+        roles.is_some_and(|roles| roles.only_reads(|flag| self.is_on(&arg_id(flag))))
     }
 
     /// Returns the effect. `statement` is that of `cql`. For `schedule add`, the caller adds the
@@ -207,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn only_known_reads_are_reads() {
+    fn only_declared_calls_count_as_reading() {
         let mut commands = bundled();
         for line in [
             "status",
@@ -221,7 +206,8 @@ mod tests {
         ] {
             assert_eq!(effect(&commands, line), Effect::Read, "{line}");
         }
-        commands.manifests.iter_mut().for_each(|it| it.summary.push_str(" (yours)"));
+        assert_ne!(effect(&commands, "backup"), Effect::Read);
+        commands.manifests.iter_mut().for_each(|manifest| manifest.roles = None);
         assert_ne!(effect(&commands, "status"), Effect::Read);
     }
 }

@@ -7,15 +7,15 @@ use crate::{
     ui::{prompt, stdout_stderr::eprint_line},
     verbs::plan::plan,
 };
-use quorate_contract::ClusterChange;
+use quorate_contract::{ArgumentRole, ClusterChange};
 use quorate_engine::EngineError;
-use quorate_spec::{ArgumentValue, Spec};
+use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 
 /// Runs or plans the command of a command line. Returns the exit code.
 pub(crate) async fn run_call(call: CommandCall<'_>) -> Result<u8, EngineError> {
     let CommandCall { manifest, mut spec, passwords, show, is_plan, description } = call;
     if manifest.cluster_change == Some(ClusterChange::Delete) && !is_plan {
-        ask_for_cluster_name(&mut spec)?;
+        ask_for_cluster_name(&mut spec, &CommandRoles::of(manifest))?;
     }
     let result = match is_plan {
         true => plan(spec, passwords, show).await,
@@ -25,8 +25,9 @@ pub(crate) async fn run_call(call: CommandCall<'_>) -> Result<u8, EngineError> {
 }
 
 /// Asks for a missing `--confirm` if there is a terminal. The engine checks the answer.
-fn ask_for_cluster_name(spec: &mut Spec) -> Result<(), EngineError> {
-    if spec.arguments.contains_key("confirm") || !prompt::is_interactive() {
+fn ask_for_cluster_name(spec: &mut Spec, roles: &CommandRoles) -> Result<(), EngineError> {
+    let Some(flag) = roles.argument(ArgumentRole::Confirmation) else { return Ok(()) };
+    if spec.arguments.contains_key(flag) || !prompt::is_interactive() {
         return Ok(());
     }
     let question = match &spec.cluster {
@@ -36,19 +37,19 @@ fn ask_for_cluster_name(spec: &mut Spec) -> Result<(), EngineError> {
             "This deletes the whole cluster. Type its cluster_name from cassandra.yaml: ".into()
         }
     };
-    eprint_line(deletion_effects(spec));
+    eprint_line(deletion_effects(spec, roles));
     let name = prompt::ask_line(&question).filter(|name| !name.trim().is_empty());
     let name = name.ok_or_else(|| EngineError::not_started("cancelled; nothing was changed"))?;
-    spec.arguments.insert("confirm".into(), ArgumentValue::Texts(vec![name.trim().into()]));
+    spec.arguments.insert(flag.into(), ArgumentValue::Texts(vec![name.trim().into()]));
     Ok(())
 }
 
 /// Says what the flags of a deletion mean for data and machines.
-fn deletion_effects(spec: &Spec) -> &'static str {
-    let has = |flag: &str| spec.arguments.get(flag) == Some(&ArgumentValue::Flag(true));
-    if has("delete-machines") {
+fn deletion_effects(spec: &Spec, roles: &CommandRoles) -> &'static str {
+    let has = |role| roles.value(role, &spec.arguments) == Some(&ArgumentValue::Flag(true));
+    if has(ArgumentRole::DeletesMachines) {
         "All nodes will stop. Their machines will be deleted with all data. This cannot be undone."
-    } else if has("purge") {
+    } else if has(ArgumentRole::PurgesData) {
         "All nodes will stop. Their data will be removed for good. The machines keep running."
     } else {
         "All nodes will stop. Their data will be renamed, not removed. The machines keep running."

@@ -7,7 +7,7 @@ use quorate_ports::Instruction;
 pub(crate) async fn set(args: &SetArgs) -> Result<u8, EngineError> {
     let handle = JobHandle::find(&args.job).await?;
     let tunables =
-        handle.session.parse_tunables(&handle.job, &args.tunables, |_, _| Ok(())).await?;
+        handle.session.parse_tunables(&handle.job, &args.tunables, |_, _, _| Ok(())).await?;
     for setting in args.settings().into_iter().chain(tunables) {
         let confirmation = format!("job {}: {setting}", handle.job);
         handle.instruct(Instruction::Set(setting), &confirmation).await?;

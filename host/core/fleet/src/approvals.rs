@@ -66,8 +66,8 @@ impl Task {
     }
 
     /// Returns all known ways in which the task weakens a safety check.
-    pub(crate) fn weakenings(&self, cluster: &Cluster) -> Vec<String> {
-        let flags = self.request.weakening_flags(&cluster.spec);
+    pub fn weakenings(&self, cluster: &Cluster) -> Vec<String> {
+        let flags = self.request.stored_weakenings(&cluster.spec, self.needs);
         let others = self.risks.iter().filter(|risk| !flags.contains(risk));
         flags.iter().chain(others).cloned().collect()
     }

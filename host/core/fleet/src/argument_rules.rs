@@ -1,44 +1,8 @@
 //! Decides which arguments of a command amount to a shell on the nodes, and parses references to
 //! uploaded files.
 use crate::refusal::Refusal;
-use quorate_contract::{Argument, ArgumentKind, ClusterChange, Manifest};
-
-/// Text arguments that name a thing or choose a mode, and never a program or a path.
-const NAME_ARGUMENTS: [&str; 33] = [
-    "accept-data-loss",
-    "accept-fewer-replicas",
-    "accept-loss",
-    "action",
-    "allow-clients",
-    "also-dead",
-    "apply",
-    "bandwidth",
-    "except",
-    "exclude-table",
-    "finish",
-    "from",
-    "heap",
-    "in-dc",
-    "intensity",
-    "keep-tags",
-    "keyspace-name",
-    "label",
-    "loader",
-    "mode",
-    "node",
-    "only-dc",
-    "only-rack",
-    "parallelism",
-    "seed",
-    "segment-size",
-    "source-dc",
-    "sstable",
-    "storage-mode",
-    "table",
-    "tag",
-    "to",
-    "ttl",
-];
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
+use quorate_spec::CommandRoles;
 
 /// Refuses a command that creates or deletes a cluster. A task belongs to a cluster of the server,
 /// which must exist before and after it.
@@ -78,7 +42,8 @@ fn is_machine_group(text: &str) -> bool {
 }
 
 /// Returns `true` if a caller who may give this value could run any program on the nodes.
-pub fn needs_shell(argument: &Argument, text: &str) -> bool {
+pub fn needs_shell(roles: &CommandRoles, argument: &Argument, text: &str) -> bool {
+    let has = |role| roles.argument_has(&argument.name, role);
     let is_name = is_word(text) || text.parse::<core::net::Ipv6Addr>().is_ok();
     // Scripts have only text arguments. The default shows which of them are switches or numbers.
     let is_switch = |text: &str| matches!(text, "yes" | "no");
@@ -92,14 +57,14 @@ pub fn needs_shell(argument: &Argument, text: &str) -> bool {
         ArgumentKind::Flag | ArgumentKind::Integer | ArgumentKind::Duration => false,
         ArgumentKind::File | ArgumentKind::Upload => true,
         ArgumentKind::Text if argument.program || argument.trailing || argument.new_hosts => true,
+        // The engine refuses every other value.
+        ArgumentKind::Text if !argument.choices.is_empty() => false,
         // The command parses these into names and numbers, and the provider is the admin's choice.
-        ArgumentKind::Text if argument.name == "new-machines" => !is_machine_group(text),
-        ArgumentKind::Text if argument.name == "replication" => {
+        ArgumentKind::Text if has(ArgumentRole::NewMachines) => !is_machine_group(text),
+        ArgumentKind::Text if has(ArgumentRole::ReplicationFactor) => {
             !text.split_once('=').is_some_and(|(name, factor)| is_word(name) && is_number(factor))
         }
-        ArgumentKind::Text => {
-            !(is_like_default || is_name && NAME_ARGUMENTS.contains(&argument.name.as_str()))
-        }
+        ArgumentKind::Text => !(is_like_default || is_name && has(ArgumentRole::Identifier)),
     }
 }
 

@@ -5,19 +5,21 @@ use crate::{
     record::Record,
     schedule::Schedule,
 };
+use quorate_spec::CommandRoles;
 
 /// Returns `true` if the schedule backs up all keyspaces on all nodes of the cluster.
 fn makes_complete_backups(schedule: &Schedule, cluster: &Cluster) -> bool {
     let request = &schedule.spec.request;
-    let is_given = |name: &&str| {
+    let is_given = |name: &str| {
         let saved = cluster.spec.arguments.get(&request.command);
-        request.arguments.contains_key(*name) || saved.is_some_and(|it| it.contains_key(*name))
+        request.arguments.contains_key(name) || saved.is_some_and(|it| it.contains_key(name))
     };
+    let roles =
+        || schedule.roles.clone().unwrap_or_else(|| CommandRoles::of_released(&request.command));
     schedule.spec.cluster == cluster.name
-        && request.command == "backup"
         && request.host.is_empty()
         && request.dc_filter.is_empty()
-        && !["keyspace-name", "table", "list"].iter().any(is_given)
+        && roles().is_full_backup(is_given)
 }
 
 /// Returns the schedule's second slot after the last backup, which leaves the first one a whole

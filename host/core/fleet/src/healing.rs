@@ -8,6 +8,7 @@
 //! The task is an ordinary one, so the quorum check decides about it as about any other.
 pub(crate) mod actions;
 mod breaker;
+mod commands;
 pub(crate) mod finding;
 mod holds;
 pub(crate) mod review;

@@ -8,6 +8,7 @@ use crate::{
     task::{Needs, Phase, Task},
     token::{Role, Token, check_name},
 };
+use quorate_spec::CommandRoles;
 
 /// The maximum number of one schedule's missed slots that one call counts.
 const MAX_SLOTS_AT_ONCE: u32 = 10_000;
@@ -51,7 +52,7 @@ impl Fleet {
         &self,
         caller: &Token,
         name: &str,
-        (spec, needs): (ScheduleSpec, Needs),
+        (spec, needs, roles): (ScheduleSpec, Needs, Option<CommandRoles>),
         now: u64,
     ) -> Result<Record, Refusal> {
         check_name(name)?;
@@ -60,7 +61,7 @@ impl Fleet {
         spec.request.check_size()?;
         caller.check_command(&spec.request.command)?;
         let cluster = self.cluster_for(caller, &spec.cluster)?;
-        caller.check_may_schedule(&spec.request.weakening_flags(&cluster.spec))?;
+        caller.check_may_schedule(&spec.request.stored_weakenings(&cluster.spec, needs))?;
         let old = self.schedules.get(name);
         if let Some(old) = old {
             caller.check_command(&old.spec.request.command)?;
@@ -93,6 +94,7 @@ impl Fleet {
             spec,
             dialect,
             needs,
+            roles,
             by: caller.name.clone(),
             is_by_admin,
             version: self.next_version(),
@@ -125,7 +127,7 @@ impl Fleet {
         }
         let task = scheduled_task(schedule, self.task_numbers().next(now), now);
         let cluster = self.cluster_for(caller, &task.cluster)?;
-        let approval = caller.approval_for(task.request.weakening_flags(&cluster.spec));
+        let approval = caller.approval_for(task.weakenings(cluster));
         let is_by_admin = caller.role == Role::Admin;
         let mut task = Task { by: caller.name.clone(), is_by_admin, scheduled_by: None, ..task };
         task.ask_for(approval, false);

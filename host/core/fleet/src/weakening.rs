@@ -1,27 +1,14 @@
 //! Finds the options, arguments and parts of a plan that weaken a safety check. They need an admin,
 //! or a second person.
-use crate::request::{ArgumentInput, ContinueOptions, TaskRequest};
-use quorate_contract::{Argument, ChangeKind, Manifest, RingChange};
+use crate::{
+    request::{ArgumentInput, ContinueOptions, TaskRequest},
+    task::Needs,
+};
+use quorate_contract::{Argument, ArgumentRole, ChangeKind, Manifest, RingChange};
 use quorate_schedule::{Consistency, Impact};
-use quorate_spec::{ClusterSpec, KeepLevel, LimitSettings, SettingValue, parse_duration};
-
-/// The arguments that override a check of a topology change, and need an approval without a
-/// declaration. Plugins from before `needs-approval` rely on that. Add no name here.
-const TOPOLOGY_OVERRIDES: [&str; 8] = [
-    "accept-data-loss",
-    "accept-fewer-replicas",
-    "accept-loss",
-    "allow-clients",
-    "allow-rack-change",
-    "also-dead",
-    "assume-stopped",
-    "ignore-check",
-];
-
-/// Returns `true` if giving this argument overrides a safety check.
-pub fn overrides_check(argument: &Argument) -> bool {
-    argument.needs_approval || TOPOLOGY_OVERRIDES.contains(&argument.name.as_str())
-}
+use quorate_spec::{
+    ClusterSpec, CommandRoles, KeepLevel, LimitSettings, SettingValue, legacy_names, parse_duration,
+};
 
 fn given(flags: &[(&str, bool)]) -> Vec<String> {
     flags.iter().filter(|(_, is_given)| *is_given).map(|(flag, _)| (*flag).to_owned()).collect()
@@ -33,12 +20,13 @@ impl TaskRequest {
         value.is_some_and(|value| *value == ArgumentInput::Flag(true) || !value.texts().is_empty())
     }
 
-    /// Returns the flags of this request for which the command declares `needs-approval`.
+    /// Returns the flags of this request that override a check of the command.
     pub fn declared_risks(&self, command: &Manifest) -> Vec<String> {
         let is_given = |argument: &&Argument| {
             self.sets(&argument.name) || argument.trailing && !self.words.is_empty()
         };
-        let declared = command.arguments.iter().filter(|argument| argument.needs_approval);
+        let roles = CommandRoles::of(command);
+        let declared = command.arguments.iter().filter(|argument| roles.overrides_check(argument));
         declared.filter(is_given).map(|argument| format!("--{}", argument.name)).collect()
     }
 
@@ -49,6 +37,7 @@ impl TaskRequest {
     pub fn planned_risks(
         &self,
         cluster: &ClusterSpec,
+        roles: &CommandRoles,
         change: &RingChange,
         is_same_node: impl Fn(&str, &str) -> bool,
     ) -> Vec<String> {
@@ -62,28 +51,30 @@ impl TaskRequest {
             whole_data_center: _,
             stall_ms: _,
         } = change;
-        let saved = |flag: &str| cluster.arguments.get(&self.command)?.get(flag);
-        let shown = |flag: &str| match self.arguments.get(flag) {
+        let saved = |role| roles.value(role, cluster.arguments.get(&self.command)?);
+        let shown = |role| match roles.value(role, &self.arguments) {
             Some(value) => value.texts().to_vec(),
-            None => saved(flag).map(SettingValue::texts).unwrap_or_default(),
+            None => saved(role).map(SettingValue::texts).unwrap_or_default(),
         };
-        let shows_node = |flag, key: &str| shown(flag).iter().any(|name| is_same_node(key, name));
+        let shows_node = |role, key: &str| shown(role).iter().any(|name| is_same_node(key, name));
         let mut risks = Vec::new();
-        for keyspace in accept_loss.iter().filter(|name| !shown("accept-loss").contains(name)) {
+        for keyspace in
+            accept_loss.iter().filter(|name| !shown(ArgumentRole::AcceptLoss).contains(name))
+        {
             risks.push(format!("accepting data loss in {keyspace}"));
         }
-        for key in also_dead.iter().filter(|key| !shows_node("also-dead", key)) {
+        for key in also_dead.iter().filter(|key| !shows_node(ArgumentRole::AlsoDead, key)) {
             risks.push(format!("ignoring that {key} is down"));
         }
         if let Some(key) = dead
             && *kind == ChangeKind::Assassinate
-            && !shows_node("accept-data-loss", key)
+            && !shows_node(ArgumentRole::AcceptDataLoss, key)
         {
             risks.push(format!("removing {key} without streaming its data"));
         }
         if *allow_rack_change
-            && !self.sets("allow-rack-change")
-            && saved("allow-rack-change") != Some(&SettingValue::Switch(true))
+            && !roles.arguments(ArgumentRole::AllowRackChange).any(|flag| self.sets(flag))
+            && saved(ArgumentRole::AllowRackChange) != Some(&SettingValue::Switch(true))
         {
             risks.push("changing the number of racks".into());
         }
@@ -134,7 +125,7 @@ impl TaskRequest {
         let saved = cluster.settings.get("stable").and_then(|value| value.texts().pop());
         let to_ms = |text: &String| parse_duration(text).ok();
         let usual = saved.as_ref().and_then(to_ms).unwrap_or(LimitSettings::default().stable_ms);
-        let mut flags = given(&[
+        given(&[
             ("--force", *force),
             ("--impact", impact.is_some_and(|impact| impact != Impact::Down)),
             ("--no-gate", !no_gate.is_empty()),
@@ -152,10 +143,18 @@ impl TaskRequest {
             ("--steal-lease", steal_lease.is_some()),
             ("--accept-missing-leases", *accept_missing_leases),
             ("--without", !without.is_empty()),
-        ]);
-        let overrides = TOPOLOGY_OVERRIDES.iter().filter(|name| self.sets(name));
-        flags.extend(overrides.map(|name| format!("--{name}")));
-        flags
+        ])
+    }
+
+    /// Returns the weakening flags of a task or a schedule. Those of released versions were stored
+    /// without their risks, which only the arguments' names show.
+    pub(crate) fn stored_weakenings(&self, cluster: &ClusterSpec, needs: Needs) -> Vec<String> {
+        let by_name =
+            legacy_names::OVERRIDES.iter().filter(|name| !needs.declares_roles && self.sets(name));
+        self.weakening_flags(cluster)
+            .into_iter()
+            .chain(by_name.map(|name| format!("--{name}")))
+            .collect()
     }
 }
 

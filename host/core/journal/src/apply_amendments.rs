@@ -1,19 +1,21 @@
 //! Applies later records to the description that a job was created with.
 use crate::{ComponentReplacement, ComponentRole, Correction, JobDefinition, StoredSpec};
+use quorate_contract::ArgumentRole;
 use quorate_spec::ArgumentValue;
 
 impl Correction {
     /// Puts the new values into `created`.
     pub fn apply_to(&self, created: &mut JobDefinition) {
         created.command.summary.clone_from(&self.summary);
-        if let Some(service) = &self.service {
-            created.command.arguments.insert("service".into(), service.as_str().into());
+        let roles = created.command.roles();
+        let argument = roles.argument(ArgumentRole::Service).zip(self.service.as_ref());
+        if let Some((name, service)) = argument {
+            created.command.arguments.insert(name.into(), service.as_str().into());
         }
         if let Some(StoredSpec::Known(spec)) = &mut created.spec {
             spec.login.sudo = self.sudo.clone().or(spec.login.sudo.take());
-            if let Some(service) = &self.service {
-                spec.arguments
-                    .insert("service".into(), ArgumentValue::Texts(vec![service.clone()]));
+            if let Some((name, service)) = argument {
+                spec.arguments.insert(name.into(), ArgumentValue::Texts(vec![service.clone()]));
             }
         } else if let Some(sudo) = &self.sudo {
             created.ssh.insert("sudo".into(), sudo.user.iter().cloned().collect());

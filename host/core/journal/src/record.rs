@@ -1,12 +1,14 @@
 //! The record types of the journal, and their encoding as lines of JSON.
 use crate::{
     ActionId, Blob, BootId, CallAnswer, CallRequest, ComponentReplacement, Exit, Nonce, Notice,
-    ProgressCount, RecordError, RecordValue, StreamState,
+    ProgressCount, RecordError, RecordValue, Scopes, StreamState,
 };
-use quorate_contract::{BackupReport, NodeFacts, RepairedRanges, ResultNote};
+use quorate_contract::{
+    ArgumentRole, BackupReport, NodeFacts, RepairedRanges, ResultNote, RunResult,
+};
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
-use quorate_spec::{ClusterSelection, ExecutionSite, NotifySettings, Spec};
+use quorate_spec::{ClusterSelection, CommandRoles, ExecutionSite, NotifySettings, Spec};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -131,6 +133,13 @@ pub enum Record {
         node: NodeId,
         /// All notes of the run.
         notes: Vec<ResultNote>,
+    },
+    /// A run returned a value or a part of the report. Written together with its `ended`.
+    Returned {
+        /// The node.
+        node: NodeId,
+        /// The result.
+        result: Box<RunResult>,
     },
     /// A component reported on backups. Written together with the answer to its call.
     BackupReported {
@@ -391,8 +400,13 @@ impl JobDefinition {
     /// Returns the directory of `cassandra.yaml`: the command's argument, or else the cluster's
     /// saved setting. `None` means that it has to be searched for on the node.
     pub fn conf_dir(&self) -> Option<&str> {
-        let argument = self.command.arguments.get("conf-dir").and_then(|dir| dir.as_str());
+        let argument = self.command.text(ArgumentRole::ConfDir);
         argument.or_else(|| self.cluster_selection()?.conf_dir.as_deref())
+    }
+
+    /// Returns the command line that stops and starts Cassandra, if the command takes one.
+    pub fn service(&self) -> Option<&str> {
+        self.command.text(ArgumentRole::Service)
     }
 
     fn cluster_selection(&self) -> Option<&ClusterSelection> {
@@ -425,6 +439,21 @@ pub struct JobCommand {
     /// job enters the history of backups. `None` in journals from before that permission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reports_backups: Option<bool>,
+    /// The roles when the job was created; `None` in journals from before roles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub roles: Option<CommandRoles>,
+}
+
+impl JobCommand {
+    /// Returns the roles of the command and of its arguments.
+    pub fn roles(&self) -> CommandRoles {
+        self.roles.clone().unwrap_or_else(|| CommandRoles::of_released(&self.name))
+    }
+
+    /// Returns the text of the argument with this role, if it has a value.
+    pub fn text(&self, role: ArgumentRole) -> Option<&str> {
+        self.roles().value(role, &self.arguments)?.as_str()
+    }
 }
 
 /// A strategy's component.
@@ -439,6 +468,12 @@ pub struct StrategyComponent {
     pub digest: String,
     /// Arguments by name.
     pub arguments: BTreeMap<String, serde_json::Value>,
+    /// The seeds when the job was created; `None` unless the strategy needs them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seeds: Option<BTreeSet<NodeId>>,
+    /// The nodes' loads in bytes when the job was created; empty unless the strategy needs them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub loads: BTreeMap<NodeId, u64>,
 }
 
 /// The grant of an installed plugin when a job was created with it. It covers all that the plugin
@@ -465,6 +500,9 @@ pub struct GrantRecord {
     /// The arguments in which the operator may name a further program.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub program_arguments: BTreeSet<String>,
+    /// The lists that narrow its grants.
+    #[serde(default, skip_serializing_if = "Scopes::is_empty")]
+    pub scopes: Scopes,
     /// The text of its verified signature.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,

@@ -1,4 +1,4 @@
-//! The settings `heal` and `heal-wait`: which faults a server repairs by itself, and how soon.
+//! The settings of self-healing: which faults a server repairs by itself, how soon, and with what.
 use crate::parse_duration;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -8,6 +8,9 @@ pub const HEAL_SETTING: &str = "heal";
 
 /// The setting with the entries `NAME=TIME`.
 pub const HEAL_WAIT_SETTING: &str = "heal-wait";
+
+/// The setting with the entries `RULE=COMMAND`.
+pub const HEAL_COMMAND_SETTING: &str = "heal-command";
 
 const MINUTE_MS: u64 = 60_000;
 
@@ -37,6 +40,15 @@ impl HealRule {
             Self::RestartWedged => "restart-wedged",
             Self::ReplaceDead => "replace-dead",
             Self::SeedsDrift => "seeds-drift",
+        }
+    }
+
+    /// Returns the command that repairs the rule's fault, unless the cluster names another.
+    pub fn default_command(self) -> &'static str {
+        match self {
+            Self::StartStopped | Self::RestartWedged => "restart",
+            Self::ReplaceDead => "replace",
+            Self::SeedsDrift => "seeds",
         }
     }
 
@@ -91,6 +103,16 @@ fn rule_names() -> String {
 
 fn split(entry: &str) -> Option<(&str, &str)> {
     entry.split_once('=').map(|(name, value)| (name.trim(), value.trim()))
+}
+
+pub(crate) fn parse_heal_command(entry: &str) -> Result<(HealRule, &str), String> {
+    let (name, command) =
+        split(entry).ok_or("expected RULE=COMMAND, such as start-stopped=restart")?;
+    let rule = HealRule::from_name(name)
+        .ok_or_else(|| format!("expected one of {} before `=`", rule_names()))?;
+    crate::check_job_id(command)
+        .map_err(|_| "expected a command's name, without flags, after `=`")?;
+    Ok((rule, command))
 }
 
 impl HealSettings {

@@ -1,7 +1,10 @@
 //! Reads the settings of self-healing from those of a cluster.
 use crate::{
     cluster::ClusterSpec,
-    healing::{HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings},
+    healing::{
+        HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealRule, HealSettings,
+        parse_heal_command,
+    },
 };
 
 impl HealSettings {
@@ -19,10 +22,21 @@ impl HealSettings {
     }
 }
 
+impl HealRule {
+    /// Returns the command with which the rule repairs its fault in this cluster.
+    pub fn command_in(self, cluster: &ClusterSpec) -> String {
+        let lists = cluster.texts(HEAL_COMMAND_SETTING);
+        let mut entries =
+            lists.iter().flat_map(|list| list.split(',')).flat_map(parse_heal_command);
+        let saved = entries.rfind(|(rule, _)| *rule == self);
+        saved.map_or(self.default_command(), |(_, command)| command).to_owned()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{HealRule, SettingValue::Text};
+    use crate::SettingValue::Text;
 
     fn cluster(key: &str, value: &str) -> ClusterSpec {
         let settings = [("seed-host", "n1"), (key, value)];
@@ -40,6 +54,8 @@ mod tests {
     fn rejects_unknown_names_and_bare_numbers() {
         for (key, value, why) in [
             (HEAL_SETTING, "act", "RULE=MODE"),
+            (HEAL_COMMAND_SETTING, "all=bounce", "start-stopped"),
+            (HEAL_COMMAND_SETTING, "start-stopped=bounce --fast", "without flags"),
             (HEAL_SETTING, "start=act", "start-stopped"),
             (HEAL_SETTING, "all=on", "off, propose or act"),
             (HEAL_WAIT_SETTING, "replace-dead=30", "unit"),

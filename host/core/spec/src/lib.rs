@@ -11,6 +11,7 @@ mod cql;
 mod cql_plugin_rules;
 mod cql_secrets;
 mod cql_statements;
+mod cql_tables;
 mod cql_tokens;
 mod duration;
 mod execution_site;
@@ -21,6 +22,7 @@ mod login;
 mod notify;
 mod order_and_limits;
 mod provider;
+mod roles;
 mod saved_flag_hints;
 mod secret_reference;
 mod targets;
@@ -40,9 +42,12 @@ pub use cql_statements::{
     cql_length_in_line, cql_statement_line, first_cql_keyword, is_read_only_cql,
     split_cql_statements,
 };
+pub use cql_tables::cql_tables;
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;
-pub use healing::{HEAL_SETTING, HEAL_WAIT_SETTING, HealMode, HealRule, HealSettings};
+pub use healing::{
+    HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealMode, HealRule, HealSettings,
+};
 pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};
@@ -53,6 +58,7 @@ pub use provider::{
     BUNDLED_PROVIDERS, PROVIDER_SETTING, ProviderSettings, add_provider_setting,
     merge_provider_settings, remove_provider_setting,
 };
+pub use roles::{CommandRoles, legacy_names};
 pub use secret_reference::SecretReference;
 pub use targets::{Addressing, Targets};
 pub use to_command_line::{

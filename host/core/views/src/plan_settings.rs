@@ -1,5 +1,5 @@
 //! The lines of a plan's header that list a new cluster's arguments, and the job's provider.
-use quorate_journal::{JobDefinition, StoredSpec};
+use quorate_journal::{ArgumentRole, JobDefinition, StoredSpec};
 use quorate_schedule::ClusterChange;
 use serde_json::Value;
 
@@ -8,7 +8,10 @@ pub(crate) fn settings_text(created: &JobDefinition) -> String {
     let mut text = String::new();
     if created.policy.cluster_change() == Some(ClusterChange::Create) {
         // There may be thousands of hosts, and the header counts them.
-        let arguments = created.command.arguments.iter().filter(|(name, _)| *name != "new-host");
+        let roles = created.command.roles();
+        let arguments = created.command.arguments.iter();
+        let arguments =
+            arguments.filter(|(name, _)| !roles.argument_has(name, ArgumentRole::NewHost));
         let lines = arguments.flat_map(|(name, it)| flag_lines(name, &spec.quoted_texts(name), it));
         text += &labelled("flags", lines);
     }

@@ -1,6 +1,8 @@
 //! Fills in the arguments that a named cluster saves for commands.
-use quorate_contract::{Argument, ArgumentKind, ClusterChange, Manifest};
-use quorate_spec::{ArgumentValue, ClusterSpec, SHARED_ARGUMENTS, SettingValue, Spec};
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
+use quorate_spec::{
+    ArgumentValue, ClusterSpec, CommandRoles, SHARED_ARGUMENTS, SettingValue, Spec,
+};
 use std::path::Path;
 
 /// Adds the saved arguments of this command to `spec`, unless the request gives them itself or
@@ -16,8 +18,10 @@ pub(super) fn apply_arguments<'a>(
 ) -> Result<(), (Vec<&'a str>, String)> {
     let find = |name: &str| manifest.arguments.iter().find(|it| it.name == name && !it.trailing);
     let mut saved = Vec::new();
-    for name in SHARED_ARGUMENTS {
-        let found = find(name).zip(cluster.settings.get(name));
+    let roles = CommandRoles::of(manifest);
+    let without = spec.cluster.as_ref().map(|cluster| cluster.without.clone()).unwrap_or_default();
+    for (name, role) in SHARED_ARGUMENTS.into_iter().filter(|(name, _)| !without.contains(*name)) {
+        let found = roles.argument(role).and_then(find).zip(cluster.settings.get(name));
         saved.extend(found.map(|(argument, value)| (vec![name], argument, value)));
     }
     // Later, so that a command's own value wins.
@@ -25,9 +29,9 @@ pub(super) fn apply_arguments<'a>(
         let unknown = || format!("[arguments.{0}]: `{0}` has no flag --{name}", manifest.name);
         let keys = vec!["arguments", manifest.name.as_str(), name.as_str()];
         let argument = find(name).ok_or_else(|| (keys.clone(), unknown()))?;
-        if manifest.cluster_change == Some(ClusterChange::Delete)
-            && ["confirm", "delete-machines", "ignore-clients", "purge"].contains(&name.as_str())
-        {
+        let is_confirmation = manifest.cluster_change == Some(ClusterChange::Delete)
+            && roles.argument_has(name, ArgumentRole::Confirmation);
+        if is_confirmation || roles.argument_has(name, ArgumentRole::NeverSaved) {
             let command = &manifest.name;
             return Err((
                 keys,
@@ -39,7 +43,6 @@ pub(super) fn apply_arguments<'a>(
     let mut given: Vec<String> = spec.arguments.keys().cloned().collect();
     let trailing = manifest.arguments.iter().filter(|it| it.trailing && !spec.words.is_empty());
     given.extend(trailing.map(|it| it.name.clone()));
-    let without = spec.cluster.as_ref().map(|it| it.without.clone()).unwrap_or_default();
     for (keys, argument, value) in saved {
         if !given.iter().any(|name| is_replaced_by(manifest, argument, name))
             && !without.contains(&argument.name)
@@ -114,6 +117,28 @@ mod tests {
             applied(saved(), &["service", "tarball"]),
             Ok(json!({"service": ["given"], "tarball": ["given"], "fast": true}))
         );
+    }
+
+    #[test]
+    fn saved_settings_follow_roles_and_not_names() {
+        let manifest = json!({"name": "up", "version": "1", "summary": "s", "impact": "down",
+            "arguments": [
+                {"name": "unit", "help": "h", "kind": "text", "roles": ["service"]},
+                {"name": "conf-dir", "help": "h", "kind": "text"},
+                {"name": "wipe", "help": "h", "kind": "flag", "roles": ["never-saved"]},
+            ],
+        });
+        let manifest = serde_json::from_value(manifest).unwrap();
+        let apply = |cluster, without: &[&str]| {
+            let mut spec = Spec::new("up", Targets::default());
+            spec.cluster = serde_json::from_value(json!({"without": without})).unwrap();
+            let cluster = serde_json::from_value(cluster).unwrap();
+            apply_arguments(&cluster, &mut spec, &manifest).ok().map(|()| json!(spec.arguments))
+        };
+        let shared = || json!({"settings": {"service": "sv {verb}", "conf-dir": "/c"}});
+        assert_eq!(apply(shared(), &[]), Some(json!({"unit": ["sv {verb}"]})));
+        assert_eq!(apply(shared(), &["service"]), Some(json!({})));
+        assert_eq!(apply(json!({"arguments": {"up": {"wipe": true}}}), &[]), None);
     }
 
     #[test]

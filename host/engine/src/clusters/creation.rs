@@ -5,19 +5,17 @@ use super::{
 };
 use crate::{EngineError, Session};
 use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore};
-use quorate_contract::{ClusterChange, Manifest};
+use quorate_contract::{ArgumentRole, ClusterChange, Manifest};
 use quorate_journal::JobView;
 use quorate_spec::{
-    ArgumentValue, ClusterSpec, PasswordSource, SETTINGS, SecretReference, SettingValue, Spec,
-    check_cluster_name,
+    ArgumentValue, ClusterSpec, CommandRoles, PasswordSource, SETTINGS, SecretReference,
+    SettingValue, Spec, check_cluster_name,
 };
 use quorate_store::new_nonce;
 use zeroize::Zeroizing;
 
-const PASSWORD_ARGUMENT: &str = "admin-password-from";
-
-fn text_argument<'a>(spec: &'a Spec, name: &str) -> Option<&'a str> {
-    match spec.arguments.get(name)? {
+fn text_argument<'a>(spec: &'a Spec, roles: &CommandRoles, role: ArgumentRole) -> Option<&'a str> {
+    match roles.value(role, &spec.arguments)? {
         ArgumentValue::Texts(texts) => texts.first().map(String::as_str),
         ArgumentValue::Flag(_) => None,
     }
@@ -39,20 +37,24 @@ pub(crate) fn prepare_creation(
     if manifest.cluster_change != Some(ClusterChange::Create) {
         return Ok(());
     }
-    refuse_targets(spec)?;
-    let missing = || EngineError::usage(format!("`{}` needs --name", spec.command));
-    let name = text_argument(spec, "name").ok_or_else(missing)?.to_owned();
+    let roles = &CommandRoles::of(manifest);
+    refuse_targets(spec, manifest, roles)?;
+    let flag = roles.flag(ArgumentRole::SavedName);
+    let missing = || EngineError::usage(format!("`{}` needs {flag}", spec.command));
+    let name = text_argument(spec, roles, ArgumentRole::SavedName).ok_or_else(missing)?.to_owned();
     check_cluster_name(&name).map_err(|why| {
-        EngineError::usage(format!("--name: {why}"))
-            .hint("this is the name for -c; --cluster-name sets Cassandra's own")
+        let other = roles.flag(ArgumentRole::ClusterName);
+        EngineError::usage(format!("{flag}: {why}"))
+            .hint(format!("this is the name for -c; {other} sets Cassandra's own"))
+            .for_argument(flag.trim_start_matches("--"))
     })?;
     let store = ClusterStore::new(session.home.root());
     if let Some(scope) = store.scope_of(&name)? {
         return Err(EngineError::usage(format!("a cluster named {name} already exists"))
             .at(store.path(&name, scope).display())
-            .hint(
-                "choose another --name; `quorate jobs` shows whether its creation is unfinished",
-            ));
+            .hint(format!(
+                "choose another {flag}; `quorate jobs` shows whether its creation is unfinished"
+            )));
     }
     if let Some(tag) = &spec.provider.tag
         && let Some(other) = name_with_tag(&store, tag)?
@@ -65,17 +67,22 @@ pub(crate) fn prepare_creation(
     if spec.provider.program.is_some() && spec.provider.tag.is_none() {
         spec.provider.tag = Some(format!("{name:.40}-{:08x}", new_nonce()?.0 as u32));
     }
-    if manifest.arguments.iter().any(|it| it.name == PASSWORD_ARGUMENT && it.secret)
-        && spec.arguments.get("no-auth") != Some(&ArgumentValue::Flag(true))
+    if let Some(password) = roles.argument(ArgumentRole::AdminPassword)
+        && manifest.arguments.iter().any(|argument| argument.name == password && argument.secret)
+        && roles.value(ArgumentRole::NoAuth, &spec.arguments) != Some(&ArgumentValue::Flag(true))
     {
         let generated = ArgumentValue::Texts(vec![generated_password(&store, &name)?]);
-        spec.arguments.entry(PASSWORD_ARGUMENT.into()).or_insert(generated);
+        spec.arguments.entry(password.into()).or_insert(generated);
     }
     spec.new_cluster = Some(name);
     Ok(())
 }
 
-fn refuse_targets(Spec { command, cluster, targets, .. }: &Spec) -> Result<(), EngineError> {
+fn refuse_targets(
+    Spec { command, cluster, targets, .. }: &Spec,
+    manifest: &Manifest,
+    roles: &CommandRoles,
+) -> Result<(), EngineError> {
     let flags = [
         ("-c", cluster.is_some()),
         ("--seed-host", !targets.seeds.is_empty()),
@@ -85,18 +92,28 @@ fn refuse_targets(Spec { command, cluster, targets, .. }: &Spec) -> Result<(), E
         ("--dc-filter", !targets.data_centers.is_empty()),
     ];
     let Some((flag, _)) = flags.iter().find(|(_, is_given)| *is_given) else { return Ok(()) };
+    let hosts = manifest.arguments.iter().filter(|argument| argument.new_hosts);
+    let names = hosts
+        .map(|argument| argument.name.as_str())
+        .chain(roles.argument(ArgumentRole::NewMachines));
+    let (name, nodes) = (roles.flag(ArgumentRole::SavedName), Vec::from_iter(names).join(" or --"));
     Err(EngineError::usage(format!("`{command}` takes no {flag}: the cluster does not exist yet"))
-        .hint("name it with --name, and its nodes with --new-host, --new-hosts or --new-machines"))
+        .hint(format!("name it with {name}, and its nodes with --{nodes}")))
 }
 
 /// Checks that no unfinished job creates a cluster of this name, and writes the admin's password.
-pub(crate) async fn begin_creation(session: &Session, spec: &Spec) -> Result<(), EngineError> {
+pub(crate) async fn begin_creation(
+    session: &Session,
+    spec: &Spec,
+    manifest: &Manifest,
+) -> Result<(), EngineError> {
     let Some(name) = &spec.new_cluster else { return Ok(()) };
     let statuses = session.job_statuses(&session.store.jobs().await?).await?;
     // A job that this version cannot read cannot be continued either.
     let rivals = statuses.iter().flatten().filter(|it| {
-        it.command.name == spec.command
-            && it.command.arguments.get("name").is_some_and(|other| other == name)
+        // Without declarations, any command may have an argument of that name.
+        (it.command.name == spec.command || it.command.roles().is_declared)
+            && it.command.text(ArgumentRole::SavedName).is_some_and(|other| other == name)
             && !it.is_done()
     });
     for job in rivals.map(|it| it.summary.job.clone()).collect::<Vec<_>>() {
@@ -110,7 +127,8 @@ pub(crate) async fn begin_creation(session: &Session, spec: &Spec) -> Result<(),
         .hint(format!("to give it up: quorate cancel {job}")));
     }
     let store = ClusterStore::new(session.home.root());
-    if text_argument(spec, PASSWORD_ARGUMENT) == Some(&generated_password(&store, name)?) {
+    let source = text_argument(spec, &CommandRoles::of(manifest), ArgumentRole::AdminPassword);
+    if source == Some(&generated_password(&store, name)?) {
         let password = Zeroizing::new(format!("{}{}\n", new_nonce()?, new_nonce()?));
         let is_new = store.save_password(&store.lock()?, name, password.as_bytes())?;
         let path = store.password_path(name);
@@ -154,7 +172,7 @@ pub(super) fn save_new_cluster(
     if let Some(text) = host_map(view, &spec) {
         spec.addressing.host_map = Some(store.save_host_map(&lock, name, &text)?);
     }
-    let mut saved = ClusterSpec::from_request(&spec).settings;
+    let mut saved = ClusterSpec::from_request(&spec, &view.definition.command.roles()).settings;
     saved.insert("seed-host".into(), SettingValue::List(seeds));
     let mut file = ClusterFile::empty(store.path(name, ClusterScope::User));
     for (key, value) in SETTINGS.iter().filter_map(|setting| saved.get_key_value(setting.key)) {
@@ -170,8 +188,9 @@ pub(super) fn save_new_cluster(
 /// Returns the job's request with the logins that later commands use.
 fn with_saved_logins(spec: &Spec, view: &JobView) -> Result<Spec, EngineError> {
     let mut saved = spec.clone();
-    let admin = view.definition.command.arguments.get("admin").and_then(|it| it.as_str());
-    if let Some((admin, password)) = admin.zip(text_argument(spec, PASSWORD_ARGUMENT)) {
+    let command = &view.definition.command;
+    let password = text_argument(spec, &command.roles(), ArgumentRole::AdminPassword);
+    if let Some((admin, password)) = command.text(ArgumentRole::Admin).zip(password) {
         saved.cql.user = Some(admin.to_owned());
         saved.cql.password_from = Some(password.parse().map_err(EngineError::unreadable)?);
         saved.cql.password_file = None;

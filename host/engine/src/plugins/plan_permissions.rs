@@ -1,7 +1,7 @@
 //! Checks a plugin's plan against its permissions and against the operator's request.
 use crate::EngineError;
-use quorate_contract::{Manifest, NodeFacts, Permission, RingChange, Stage};
-use quorate_spec::{ArgumentValue, Spec};
+use quorate_contract::{ArgumentRole, Manifest, NodeFacts, Permission, RingChange, Stage};
+use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 use quorate_wasm::Permissions;
 use std::net::{IpAddr, SocketAddr};
 
@@ -29,10 +29,12 @@ pub(crate) fn check_plan(
             return Err(refusal("changes the ring").hint(advice));
         }
         // No grant covers this exception, so a server's approval of the flag is enough.
-        let accepted = listed_values(given_argument(manifest, spec, "accept-fewer-replicas"));
+        let accepted =
+            listed_values(given_argument(manifest, spec, ArgumentRole::AcceptFewerReplicas));
         let is_unasked = |name: &&String| !accepted.contains(&name.as_str());
         if let Some(name) = stage.accept_fewer_replicas.iter().find(is_unasked) {
-            let what = format!("assumes `--accept-fewer-replicas {name}`, which you did not give");
+            let flag = CommandRoles::of(manifest).flag(ArgumentRole::AcceptFewerReplicas);
+            let what = format!("assumes `{flag} {name}`, which you did not give");
             return Err(refusal(&what).hint("if you agree and the plugin has that flag, add it"));
         }
         if let Err(advice) = permissions.require(manifest, Permission::OverrideRingChecks)
@@ -51,8 +53,10 @@ pub(crate) fn check_plan(
 fn given_argument<'a>(
     manifest: &Manifest,
     spec: &'a Spec,
-    name: &str,
+    role: ArgumentRole,
 ) -> Option<&'a ArgumentValue> {
+    let roles = CommandRoles::of(manifest);
+    let name = roles.argument(role)?;
     manifest.arguments.iter().find(|argument| argument.name == name && !argument.positional)?;
     spec.arguments.get(name)
 }
@@ -66,28 +70,30 @@ fn listed_values(value: Option<&ArgumentValue>) -> Vec<&str> {
     }
 }
 
-/// Returns the first exception that the request lacks, as the contract's flag for it.
+/// Returns the first exception that the request lacks, as the command's flag for it.
 fn unrequested_exception(
     change: &RingChange,
     manifest: &Manifest,
     spec: &Spec,
     nodes: &[NodeFacts],
 ) -> Option<String> {
-    let given = |name: &str| given_argument(manifest, spec, name);
-    let values = |name: &str| listed_values(given(name));
-    let (keyspaces, dead) = (values("accept-loss"), values("also-dead"));
+    let given = |role| given_argument(manifest, spec, role);
+    let values = |role| listed_values(given(role));
+    let flag = |role| CommandRoles::of(manifest).flag(role);
+    let (keyspaces, dead) = (values(ArgumentRole::AcceptLoss), values(ArgumentRole::AlsoDead));
     if let Some(lost) = change.accept_loss.iter().find(|name| !keyspaces.contains(&name.as_str())) {
-        return Some(format!("--accept-loss {lost}"));
+        return Some(format!("{} {lost}", flag(ArgumentRole::AcceptLoss)));
     }
     let is_given = |key: &String| {
         let node = nodes.iter().find(|node| node.key == *key);
         dead.iter().any(|name| name == key || node.is_some_and(|node| names_node(name, node)))
     };
     if let Some(key) = change.also_dead.iter().find(|key| !is_given(key)) {
-        return Some(format!("--also-dead {key}"));
+        return Some(format!("{} {key}", flag(ArgumentRole::AlsoDead)));
     }
-    (change.allow_rack_change && given("allow-rack-change") != Some(&ArgumentValue::Flag(true)))
-        .then(|| "--allow-rack-change".to_owned())
+    (change.allow_rack_change
+        && given(ArgumentRole::AllowRackChange) != Some(&ArgumentValue::Flag(true)))
+    .then(|| flag(ArgumentRole::AllowRackChange))
 }
 
 /// Returns `true` if `name` is the node's host id, or its address in any notation.
@@ -169,6 +175,26 @@ mod tests {
             assert_eq!(check(&["change-ring", "override-ring-checks"], &given, false), Ok(()));
         }
         assert!(check(&["change-ring"], &all_flags(), true).is_err());
+    }
+
+    #[test]
+    fn exception_needs_the_flag_with_its_role() {
+        let manifest = json!({
+            "name": "a", "version": "1", "summary": "s", "impact": "load",
+            "arguments": [
+                {"name": "lose", "kind": "text", "help": "h", "roles": ["accept-loss"]},
+                {"name": "accept-loss", "kind": "text", "help": "h"},
+            ],
+        });
+        let manifest = from_value(manifest).unwrap();
+        let change = from_value(json!({"kind": "replace", "accept-loss": ["shop"]})).unwrap();
+        let missing = |flag: &str| {
+            let mut spec = Spec::new("a", Targets::default());
+            spec.arguments = from_value(json!({flag: ["shop"]})).unwrap();
+            unrequested_exception(&change, &manifest, &spec, &[])
+        };
+        assert_eq!(missing("lose"), None);
+        assert_eq!(missing("accept-loss").as_deref(), Some("--lose shop"));
     }
 
     #[test]

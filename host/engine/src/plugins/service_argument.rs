@@ -1,6 +1,7 @@
 //! Keeps a service's command line from a plugin or script that expects a service's name.
 use crate::EngineError;
-use quorate_contract::Manifest;
+use quorate_contract::{ArgumentRole, Manifest};
+use quorate_spec::CommandRoles;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -10,19 +11,21 @@ pub(crate) fn check_service_form(
     manifest: &Manifest,
     arguments: &BTreeMap<String, Value>,
 ) -> Result<(), EngineError> {
-    let argument = manifest.arguments.iter().find(|argument| argument.name == "service");
+    let roles = CommandRoles::of(manifest);
+    let Some(flag) = roles.argument(ArgumentRole::Service) else { return Ok(()) };
+    let argument = manifest.arguments.iter().find(|argument| argument.name == flag);
     let default = argument.filter(|argument| !argument.program).and_then(|it| it.default.as_ref());
     let name = default.filter(|name| !name.is_empty() && !name.contains([' ', '{']));
-    let line = arguments.get("service").and_then(Value::as_str);
+    let line = arguments.get(flag).and_then(Value::as_str);
     let Some((name, line)) = name.zip(line.filter(|line| line.contains("{verb}"))) else {
         return Ok(());
     };
     let command = &manifest.name;
     Err(EngineError::not_started(format!(
-        "--service of {command} takes the name of a service, but got the command line '{line}'"
+        "--{flag} of {command} takes the name of a service, but got the command line '{line}'"
     ))
     .hint(format!(
-        "if your login may control the service in the way that {command} does, add --service \
+        "if your login may control the service in the way that {command} does, add --{flag} \
          {name}; that replaces the cluster's saved service"
     ))
     .hint("or change the plugin to take a command line, as a project of `quorate plugin new` does"))

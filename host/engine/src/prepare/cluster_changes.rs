@@ -1,11 +1,12 @@
 //! Prepares a job that creates or deletes a whole cluster.
 use crate::{EngineError, prepare::cluster_discovery::TargetCluster};
-use quorate_contract::{ClusterChange, Impact, Manifest, Stage};
+use quorate_contract::{ArgumentRole, ClusterChange, Impact, Manifest, Stage};
+use quorate_journal::JobCommand;
 use quorate_ports::{NodeHost, NodeKey};
 use quorate_ring::{ClusterName, Topology};
 use quorate_runner::Discovery;
 use quorate_schedule::Policy;
-use quorate_spec::{Spec, shell_quote};
+use quorate_spec::{CommandRoles, Spec, shell_quote};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -33,8 +34,12 @@ pub(crate) fn plan_problem(manifest: &Manifest, stages: &[Stage]) -> Option<&'st
 ///
 /// # Errors
 /// The arguments do not name it.
-pub(crate) fn empty_cluster(arguments: &Arguments) -> Result<TargetCluster, EngineError> {
-    let name = ["cluster-name", "name"].iter().find_map(|key| arguments.get(*key)?.as_str());
+pub(crate) fn empty_cluster(
+    roles: &CommandRoles,
+    arguments: &Arguments,
+) -> Result<TargetCluster, EngineError> {
+    let text = |role| roles.value(role, arguments)?.as_str();
+    let name = text(ArgumentRole::ClusterName).or_else(|| text(ArgumentRole::SavedName));
     let name = name.filter(|name| !name.is_empty());
     let name = name.ok_or_else(|| EngineError::usage("the new cluster needs a name"))?;
     let discovered = Discovery {
@@ -63,12 +68,13 @@ pub(crate) fn check_first_node(policy: &Policy) -> Result<(), EngineError> {
 /// name, or else Cassandra's.
 pub(crate) fn check_confirmation(
     spec: &Spec,
-    arguments: &Arguments,
+    command: &JobCommand,
     topology: &Topology,
 ) -> Result<(), EngineError> {
     let name = spec.cluster.as_ref().map_or(topology.cluster.as_str(), |saved| &saved.name);
     let (count, quoted) = (topology.ids().count(), shell_quote(name));
-    match arguments.get("confirm").and_then(Value::as_str) {
+    let flag = command.roles().flag(ArgumentRole::Confirmation);
+    match command.text(ArgumentRole::Confirmation) {
         Some(typed) if typed == name => Ok(()),
         Some(typed) => Err(EngineError::usage(format!(
             "you typed {}, but the name of this cluster is {quoted}; nothing was changed",
@@ -78,6 +84,6 @@ pub(crate) fn check_confirmation(
         None => Err(EngineError::usage(format!(
             "this would delete the cluster {quoted} with all of its nodes ({count})"
         ))
-        .hint("if you mean that, add --confirm with the cluster's name")),
+        .hint(format!("if you mean that, add {flag} with the cluster's name"))),
     }
 }

@@ -3,10 +3,10 @@
 use crate::{
     EngineError, hosts::new_host_list::NewHost, prepare::stage_validation::is_single_pass,
 };
-use quorate_contract::{ChangeKind, Stage};
+use quorate_contract::{ArgumentRole, ChangeKind, Stage};
 use quorate_ring::{DataCenter, Liveness, Node, NodeId, NodeStatus, Rack, Topology};
 use quorate_schedule::Policy;
-use quorate_spec::Spec;
+use quorate_spec::{CommandRoles, Spec};
 use std::collections::BTreeSet;
 
 /// Refuses the flags that would weaken a stage which changes the ring or needs a stable one.
@@ -187,6 +187,7 @@ pub(crate) fn check_changes(
     topology: &Topology,
     policy: &Policy,
     targets: &BTreeSet<NodeId>,
+    roles: &CommandRoles,
 ) -> Result<(), EngineError> {
     for (index, stage) in policy.stages.iter().enumerate() {
         let Some(change) = &stage.change else { continue };
@@ -225,12 +226,13 @@ pub(crate) fn check_changes(
             )));
         }
         let is_known = |name: &&_| topology.keyspaces.iter().any(|it| it.name == **name);
-        for (flag, names) in [
-            ("accept-loss", &change.accept_loss),
-            ("accept-fewer-replicas", &change.accept_fewer_replicas),
+        for (role, names) in [
+            (ArgumentRole::AcceptLoss, &change.accept_loss),
+            (ArgumentRole::AcceptFewerReplicas, &change.accept_fewer_replicas),
         ] {
             if let Some(name) = names.iter().find(|name| !is_known(name)) {
-                return Err(EngineError::usage(format!("--{flag}: there is no keyspace {name}")));
+                let flag = roles.flag(role);
+                return Err(EngineError::usage(format!("{flag}: there is no keyspace {name}")));
             }
         }
     }

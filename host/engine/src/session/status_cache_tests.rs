@@ -122,7 +122,7 @@ async fn requests_for_missing_jobs_fail_in_spawned_tasks() {
             session.check_request(spec()).await.is_err(),
             session.continue_job(&request).await.is_err(),
             session.instruct(&job, Instruction::Pause).await.is_err(),
-            session.parse_tunables(&job, &["a=1".into()], |_, _| Ok(())).await.is_err(),
+            session.parse_tunables(&job, &["a=1".into()], |_, _, _| Ok(())).await.is_err(),
             session.watch(std::slice::from_ref(&job)).await.is_err(),
             session.job_summaries(&[job]).await.is_ok_and(|found| found.is_empty()),
         ]

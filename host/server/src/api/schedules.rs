@@ -11,6 +11,7 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_fleet::{Fleet, Record, Schedule, ScheduleSpec, check_name};
+use quorate_spec::CommandRoles;
 
 fn schedule_of(call: &Call) -> Result<Schedule, Problem> {
     Ok(call.state.fleet().schedule_for(&call.token, call.name())?.clone())
@@ -42,13 +43,13 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let cluster = { call.state.fleet().cluster_for(&call.token, &spec.cluster).cloned() }?;
     // Pausing must work while a plugin or a file is missing, and needs no right to a shell.
     let only_pauses = |old: &Schedule| spec == ScheduleSpec { paused: true, ..old.spec.clone() };
-    let needs = match schedule_of(&call).ok().filter(only_pauses) {
-        Some(old) => old.needs,
+    let (needs, roles) = match schedule_of(&call).ok().filter(only_pauses) {
+        Some(old) => (old.needs, old.roles),
         None => match specs::check(&call.state, &call.token, &cluster, &spec.request).await {
             Ok(needs) => {
-                let risks = specs::declared_risks(&call.state, &spec.request).await?;
-                call.token.check_may_schedule(&risks)?;
-                needs
+                let command = specs::manifest(&call.state, &spec.request).await?;
+                call.token.check_may_schedule(&spec.request.declared_risks(&command))?;
+                (needs, Some(CommandRoles::of(&command)))
             }
             // Only the leader need have the cluster's plugins and files.
             Err(problem) => return call.state.prefer_leader(&cluster.pool()).and(Err(problem)),
@@ -57,7 +58,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     call.commit(move |fleet, token, now| {
         let old = fleet.schedules.get(&name).map(|old| old.version);
         precondition.check(&format!("schedule {name}"), old)?;
-        let record = fleet.save_schedule(token, &name, (spec, needs), now)?;
+        let record = fleet.save_schedule(token, &name, (spec, needs, roles), now)?;
         // Applying the record computes the next run.
         let mut after = Fleet::default();
         after.apply(&record, now);

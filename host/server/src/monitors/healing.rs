@@ -3,6 +3,7 @@
 //! A cluster without a rule is never read. One with a rule about nodes is read only while its
 //! probes have raised an alarm, and its seed lists once an hour and after its ring changes.
 use crate::{requests::clients::ServerClient, state::State};
+use quorate_contract::Manifest;
 use quorate_engine::{EngineError, collect_evidence};
 use quorate_fleet::{Cluster, ClusterNode, FaultTimes, Fleet, Task};
 use quorate_schedule::{ClusterEvidence, EvidenceRequest};
@@ -45,6 +46,14 @@ async fn read(
     }
 }
 
+/// Returns the server's commands. Without them the rules have no command, and say so.
+async fn commands(state: &State) -> Vec<Manifest> {
+    state.commands().await.unwrap_or_else(|problem| {
+        state.log(&format!("cannot list the commands for self-healing: {}", problem.error.text));
+        Vec::new()
+    })
+}
+
 /// Checks that the finding of a task that is about to begin still holds, and else cancels the task.
 /// Does nothing for other tasks.
 pub(crate) async fn confirm(state: &Arc<State>, task: &Task) -> Result<(), EngineError> {
@@ -57,8 +66,14 @@ pub(crate) async fn confirm(state: &Arc<State>, task: &Task) -> Result<(), Engin
         (cluster.clone(), fleet.evidence_to_confirm(finding))
     };
     let evidence = read(state, &cluster, &request).await;
-    let review =
-        FaultTimes::default().review((&state.fleet(), &cluster), request, evidence, state.now());
+    let commands = commands(state).await;
+    let review = FaultTimes::default().review(
+        (&state.fleet(), &cluster),
+        &commands,
+        request,
+        evidence,
+        state.now(),
+    );
     let id = task.id.clone();
     let decide = move |fleet: &Fleet, now| {
         let records = fleet.confirm(&id, &review, now);
@@ -218,8 +233,14 @@ impl Monitor {
     async fn review(&mut self, (cluster, request, evidence): Reading) {
         let Some(watch) = self.watches.get_mut(&cluster.name) else { return };
         let (state, has_failed) = (&self.state, evidence.is_err());
-        let review =
-            watch.faults.review((&state.fleet(), &cluster), request.clone(), evidence, state.now());
+        let commands = commands(state).await;
+        let review = watch.faults.review(
+            (&state.fleet(), &cluster),
+            &commands,
+            request.clone(),
+            evidence,
+            state.now(),
+        );
         watch.plan_next(&cluster, &request, has_failed, state.options.probe_interval);
         let (review, copy) = (review.clone(), review);
         // A failed write is logged, and the next reading decides again.

@@ -4,9 +4,10 @@ use super::{
     table_reader::TableReader,
 };
 use crate::{CatalogError, toml_file};
-use quorate_contract::{Argument, ArgumentKind, Manifest};
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, Manifest};
 use quorate_spec::{
-    ClusterSpec, PROVIDER_SETTING, SecretReference, SettingKind, SettingValue, find_setting,
+    ClusterSpec, CommandRoles, PROVIDER_SETTING, SHARED_ARGUMENTS, SecretReference, SettingKind,
+    SettingValue, find_setting,
 };
 use std::{fs::File, path::Path};
 use toml_edit::{Item, TableLike};
@@ -14,10 +15,18 @@ use toml_edit::{Item, TableLike};
 const NOUN: &str = "description";
 const TABLES: [&str; 3] = ["cassandra", "data-center", "provider-settings"];
 
-/// Keys of a cluster file and flags that a description does not take, each with the alternative.
-const REFUSED_KEYS: [(&[&str], &str); 5] = [
-    (&["seed-host", "inventory", "new-host", "new-machines"], "list the nodes in [[data-center]]"),
-    (&["set"], "write these settings below [cassandra]"),
+const LIST_NODES: &str = "list the nodes in [[data-center]]";
+
+/// The arguments that a description gives in tables, each with the alternative.
+const REFUSED_ROLES: [(ArgumentRole, &str); 3] = [
+    (ArgumentRole::NewHost, LIST_NODES),
+    (ArgumentRole::NewMachines, LIST_NODES),
+    (ArgumentRole::Settings, "write these settings below [cassandra]"),
+];
+
+/// Other keys that a description does not take, each with the alternative.
+const REFUSED_KEYS: [(&[&str], &str); 4] = [
+    (&["seed-host", "inventory"], LIST_NODES),
     (&[PROVIDER_SETTING], "write these settings below [provider-settings]"),
     (&["labels", "arguments"], "add them afterwards, with `quorate cluster set`"),
     (&["admin-password"], "use admin-password-from, or let quorate make a password"),
@@ -59,22 +68,36 @@ impl ClusterDescription {
         reader.check_format(root)?;
         let flags: Vec<&str> = manifest.arguments.iter().map(|it| it.name.as_str()).collect();
         let (mut cluster, mut arguments) = (ClusterSpec::default(), Vec::new());
+        let roles = &CommandRoles::of(manifest);
         for (key, _) in root {
-            if let Some((_, hint)) = REFUSED_KEYS.iter().find(|(keys, _)| keys.contains(&key)) {
+            let by_key =
+                REFUSED_KEYS.iter().find_map(|(keys, hint)| keys.contains(&key).then_some(hint));
+            let by_role = REFUSED_ROLES
+                .iter()
+                .find_map(|(role, hint)| roles.argument_has(key, *role).then_some(hint));
+            if let Some(hint) = by_key.or(by_role) {
                 return Err(reader
                     .error(root, key, "a description cannot have this key")
                     .hint(hint));
             }
-            match (key, manifest.arguments.iter().find(|it| it.name == key), find_setting(key)) {
+            let shared = SHARED_ARGUMENTS.iter().find(|(setting, _)| *setting == key);
+            let name = shared.and_then(|(_, role)| roles.argument(*role)).unwrap_or(key);
+            match (
+                key,
+                manifest.arguments.iter().find(|argument| argument.name == name),
+                find_setting(key),
+            ) {
                 ("format", ..) => {}
-                ("cassandra", ..) => arguments.extend(cassandra_settings(reader, root, &flags)?),
-                ("data-center", ..) => arguments.extend(data_centers(reader, root, &flags)?),
+                ("cassandra", ..) => {
+                    arguments.extend(cassandra_settings(reader, root, &flags, roles)?)
+                }
+                ("data-center", ..) => arguments.extend(data_centers(reader, root, &flags, roles)?),
                 ("provider-settings", ..) => {
                     let entries = provider_settings(reader, root, &flags)?;
                     cluster.settings.insert(PROVIDER_SETTING.into(), SettingValue::List(entries));
                 }
                 (_, Some(argument), _) => {
-                    arguments.extend(read_argument(reader, root, argument, user_home)?)
+                    arguments.extend(read_argument(reader, root, key, argument, user_home)?)
                 }
                 (_, None, Some(setting)) => {
                     let value =
@@ -104,12 +127,12 @@ impl ClusterDescription {
 fn read_argument(
     reader: &TableReader<'_>,
     root: &dyn TableLike,
+    key: &str,
     argument: &Argument,
     user_home: Option<&Path>,
 ) -> Result<Vec<DescribedValue>, CatalogError> {
-    let key = argument.name.as_str();
     let invalid = |why: &str| reader.error(root, key, why);
-    let described = |text| DescribedValue { flag: key.into(), text, at: invalid("").at };
+    let described = |text| DescribedValue { flag: argument.name.clone(), text, at: invalid("").at };
     let value = match (argument.kind, reader.value(root, key)?) {
         (ArgumentKind::Flag, SettingValue::Switch(is_on)) => {
             return Ok(Vec::from_iter(is_on.then(|| described(None))));

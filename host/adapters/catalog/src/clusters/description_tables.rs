@@ -3,7 +3,9 @@
 //! `flags` are the names of the command's arguments, which belong above the first table.
 use super::table_reader::TableReader;
 use crate::{CatalogError, error::line_at};
-use quorate_spec::{SettingValue, check_job_id, shell_quote};
+use quorate_contract::ArgumentRole;
+use quorate_spec::{CommandRoles, SettingValue, check_job_id, shell_quote};
+use serde_json::json;
 use std::collections::BTreeSet;
 use toml_edit::{Item, TableLike, Value};
 
@@ -96,18 +98,36 @@ fn to_yaml(value: &Value) -> Option<String> {
     })
 }
 
+/// Returns the name of the argument that gets the values under `key`.
+fn flag_for(
+    reader: &TableReader<'_>,
+    (table, key): (&dyn TableLike, &str),
+    roles: &CommandRoles,
+    role: ArgumentRole,
+) -> Result<String, CatalogError> {
+    let missing = || {
+        reader.error(
+            table,
+            key,
+            format!("the command has no argument with the role {}", json!(role)),
+        )
+    };
+    roles.argument(role).map(str::to_owned).ok_or_else(missing)
+}
+
 /// Returns `[cassandra]` as values of `--set`.
 pub(super) fn cassandra_settings(
     reader: &TableReader<'_>,
     root: &dyn TableLike,
     flags: &[&str],
+    roles: &CommandRoles,
 ) -> Result<Vec<DescribedValue>, CatalogError> {
     let convert = |Leaf { dotted_key, table, key, item }| {
         let error =
             reader.error(table, key, "expected a string, a number, true, false or an array");
         let Some(yaml) = item.as_value().and_then(to_yaml) else { return Err(error) };
         Ok(DescribedValue {
-            flag: "set".into(),
+            flag: flag_for(reader, (root, "cassandra"), roles, ArgumentRole::Settings)?,
             text: Some(format!("{dotted_key}={yaml}")),
             at: error.at,
         })
@@ -137,6 +157,7 @@ pub(super) fn data_centers(
     reader: &TableReader<'_>,
     root: &dyn TableLike,
     flags: &[&str],
+    roles: &CommandRoles,
 ) -> Result<Vec<DescribedValue>, CatalogError> {
     let tables = root.get("data-center").and_then(Item::as_array_of_tables).ok_or_else(|| {
         reader.error(root, "data-center", "expected [[data-center]], with two pairs of brackets")
@@ -161,8 +182,8 @@ pub(super) fn data_centers(
         }
         let (center, zones) = (shell_quote(name), zones(reader, table)?);
         let new = match (table.contains_key("machines"), table.contains_key("hosts")) {
-            (true, false) => vec![machines(reader, table, &center, &zones)?],
-            (false, true) => hosts(reader, table, &center, &zones)?,
+            (true, false) => vec![machines(reader, table, &center, &zones, roles)?],
+            (false, true) => hosts(reader, table, &center, &zones, roles)?,
             _ => return Err(invalid("it needs either machines = COUNT or hosts = [\"ADDRESS\"]")),
         };
         if values.first().is_some_and(|first| first.flag != new[0].flag) {
@@ -193,6 +214,7 @@ fn machines(
     table: &dyn TableLike,
     center: &str,
     zones: &[&str],
+    roles: &CommandRoles,
 ) -> Result<DescribedValue, CatalogError> {
     let error = reader.error(table, "machines", "expected the number of machines, without quotes");
     let Some(count @ 1..) = table.get("machines").and_then(Item::as_integer) else {
@@ -202,7 +224,8 @@ fn machines(
         [] => format!("{count} dc={center}"),
         _ => format!("{count} dc={center} zones={}", shell_quote(&zones.join(","))),
     };
-    Ok(DescribedValue { flag: "new-machines".into(), text: Some(text), at: error.at })
+    let flag = flag_for(reader, (table, "machines"), roles, ArgumentRole::NewMachines)?;
+    Ok(DescribedValue { flag, text: Some(text), at: error.at })
 }
 
 /// Returns at least one host. The hosts take the zones in turn.
@@ -211,6 +234,7 @@ fn hosts(
     table: &dyn TableLike,
     center: &str,
     zones: &[&str],
+    roles: &CommandRoles,
 ) -> Result<Vec<DescribedValue>, CatalogError> {
     let all = table.get("hosts").and_then(Item::as_array);
     let all = all.filter(|all| (1..=MAX_ENTRIES).contains(&all.len())).ok_or_else(|| {
@@ -219,6 +243,7 @@ fn hosts(
     if zones.len() > all.len() {
         return Err(reader.error(table, "zones", "there are more zones than hosts"));
     }
+    let flag = flag_for(reader, (table, "hosts"), roles, ArgumentRole::NewHost)?;
     let mut racks = zones.iter().cycle().map(|zone| format!(" rack={}", shell_quote(zone)));
     let convert = |host: &Value| {
         let line = line_at(reader.text.as_bytes(), host.span().map_or(0, |span| span.start));
@@ -231,7 +256,7 @@ fn hosts(
         };
         let Some(host) = host.as_str().filter(is_host) else { return Err(error) };
         let text = format!("{host} dc={center}{}", racks.next().unwrap_or_default());
-        Ok(DescribedValue { flag: "new-host".into(), text: Some(text), at: error.at })
+        Ok(DescribedValue { flag: flag.clone(), text: Some(text), at: error.at })
     };
     all.iter().map(convert).collect()
 }

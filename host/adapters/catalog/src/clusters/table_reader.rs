@@ -126,7 +126,9 @@ impl TableReader<'_> {
         table: &dyn TableLike,
         key: &str,
     ) -> Result<(), CatalogError> {
-        match is_setting(key) && !quorate_spec::SHARED_ARGUMENTS.contains(&key) {
+        match is_setting(key)
+            && quorate_spec::SHARED_ARGUMENTS.iter().all(|(shared, _)| *shared != key)
+        {
             true => Err(self.misplaced(table, key)),
             false => Ok(()),
         }

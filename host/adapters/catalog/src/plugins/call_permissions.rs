@@ -1,7 +1,8 @@
 //! The part of a grant that no import stands for, and that the host checks at calls and in plans.
 use crate::plugins::{LockEntry, PluginManifest};
-use quorate_contract::Permission;
+use quorate_contract::{CommandRole, Permission};
 use quorate_ports::ComponentKind;
+use quorate_spec::legacy_names;
 use std::collections::BTreeSet;
 
 /// Returns the permissions among the names of a grant.
@@ -12,7 +13,8 @@ pub fn named_permissions(names: &BTreeSet<String>) -> BTreeSet<Permission> {
 /// Returns the permissions of a command that was installed before they needed a grant. They are
 /// what the manual of that time allowed every plugin, so policies do not apply to them.
 pub fn legacy_permissions(local_name: &str) -> BTreeSet<Permission> {
-    let backups = (local_name == "backup").then_some(Permission::ReportBackups);
+    let is_backup = legacy_names::command_role(local_name) == Some(CommandRole::Backup);
+    let backups = is_backup.then_some(Permission::ReportBackups);
     [Permission::ChangeRing, Permission::ReportRepairs].into_iter().chain(backups).collect()
 }
 

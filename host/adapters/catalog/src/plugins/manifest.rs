@@ -1,12 +1,14 @@
 //! The manifest of a plugin of either kind.
 use quorate_contract::{Manifest, StrategyManifest};
-use quorate_ports::ComponentKind;
+use quorate_ports::{ComponentKind, Scopes};
+use quorate_spec::CommandRoles;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The manifest of a command or a strategy.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "there are few, and most are commands")]
 pub enum PluginManifest {
     /// A command's manifest.
     Command(Manifest),
@@ -73,9 +75,18 @@ impl PluginManifest {
     pub fn permission_names(&self) -> BTreeSet<String> {
         match self {
             Self::Command(manifest) => {
-                manifest.permissions.iter().map(ToString::to_string).collect()
+                let implied = CommandRoles::of(manifest).permissions();
+                manifest.permissions.iter().chain(&implied).map(ToString::to_string).collect()
             }
             Self::Strategy(_) => BTreeSet::new(),
+        }
+    }
+
+    /// Returns the lists that narrow its grants.
+    pub fn scopes(&self) -> Scopes {
+        match self {
+            Self::Command(manifest) => Scopes::of(manifest),
+            Self::Strategy(_) => Scopes::default(),
         }
     }
 

@@ -38,6 +38,15 @@ impl Fleet {
             .ok_or_else(|| Refusal::not_found("unknown-finding", id, "quorate findings"))
     }
 
+    /// Returns the name of the command that repairs a finding's fault.
+    pub fn command_of(&self, finding: &Finding) -> String {
+        match (&finding.diagnosis.request, self.clusters.get(&finding.cluster)) {
+            (Some(request), _) => request.command.clone(),
+            (None, Some(cluster)) => finding.rule.command_in(&cluster.spec),
+            (None, None) => finding.rule.default_command().into(),
+        }
+    }
+
     /// Returns the records that queue a finding's task.
     fn queue_repair(
         &self,
@@ -47,8 +56,10 @@ impl Fleet {
         now: u64,
     ) -> Vec<Record> {
         // Even `seeds` waits for other jobs, which may be changing the ring.
-        let affects_clients = finding.rule != HealRule::SeedsDrift;
-        let needs = Needs { is_disruptive: true, affects_clients };
+        // Nothing is known about a command that takes its place.
+        let affects_clients = finding.rule != HealRule::SeedsDrift
+            || request.command != finding.rule.default_command();
+        let needs = Needs { is_disruptive: true, affects_clients, ..Needs::default() };
         let by = accepted_by.clone().unwrap_or_else(|| format!("heal:{}", finding.rule));
         let number = self.task_numbers().next(now);
         let task = Task::new(number, &finding.cluster, (request, needs), &by, now);
@@ -83,11 +94,15 @@ impl Fleet {
 
     /// Returns the evidence with which a finding is checked before its task begins.
     pub fn evidence_to_confirm(&self, finding: &Finding) -> EvidenceRequest {
-        let request = finding.diagnosis.request.as_ref();
-        let spare = request.and_then(|request| request.arguments.get("new-host"));
+        // The arguments of a finding's request are its node and the spare.
+        let values =
+            finding.diagnosis.request.iter().flat_map(|request| request.arguments.values());
+        let spares = values
+            .flat_map(|value| value.texts())
+            .filter(|host| Some(*host) != finding.node.as_ref());
         EvidenceRequest {
             suspects: Vec::from_iter(finding.node.clone()),
-            spares: spare.map(|spare| spare.texts().to_vec()).unwrap_or_default(),
+            spares: spares.cloned().collect(),
             wants_seeds: finding.node.is_none(),
         }
     }
@@ -128,7 +143,7 @@ impl Fleet {
     /// The finding has no command, has a task or has ended, or the caller may not run it.
     pub fn accept(&self, caller: &Token, id: &str, now: u64) -> Result<Vec<Record>, Refusal> {
         let finding = self.finding_for(caller, id)?;
-        caller.check_command(command_of(finding.rule))?;
+        caller.check_command(&self.command_of(finding))?;
         if finding.end.is_some() || finding.task.is_some() {
             return Err(wrong_state(finding, "accept"));
         }
@@ -168,7 +183,7 @@ impl Fleet {
     /// The finding is not open, or the caller may not run its command.
     pub fn decline(&self, caller: &Token, id: &str) -> Result<Record, Refusal> {
         let finding = self.finding_for(caller, id)?;
-        caller.check_command(command_of(finding.rule))?;
+        caller.check_command(&self.command_of(finding))?;
         match finding.state() {
             "open" => Ok(finding.record(FindingChange::Declined)),
             _ => Err(wrong_state(finding, "decline")),
@@ -193,14 +208,5 @@ impl Fleet {
             }
         };
         Err(Refusal::conflict("wrong-state", message, "see `quorate findings`"))
-    }
-}
-
-/// Returns the command with which a rule repairs its fault.
-pub fn command_of(rule: HealRule) -> &'static str {
-    match rule {
-        HealRule::StartStopped | HealRule::RestartWedged => "restart",
-        HealRule::ReplaceDead => "replace",
-        HealRule::SeedsDrift => "seeds",
     }
 }

@@ -93,6 +93,10 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
+    pub(super) fn doubt(&mut self, text: impl Into<String>) {
+        self.holds.push(Hold::new(HoldKind::Doubt, text));
+    }
+
     /// Returns a doubt that an earlier diagnosis did not have.
     pub(crate) fn new_doubt(&self, earlier: &Self) -> Option<&Hold> {
         let is_new = |hold: &&Hold| earlier.holds.iter().all(|it| it.subject() != hold.subject());

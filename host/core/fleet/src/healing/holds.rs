@@ -3,8 +3,8 @@ use super::{
     finding::{Finding, Hold, HoldKind},
     state::{DAY_MS, HOUR_MS, PastAction, has_failed},
 };
-use crate::{cluster::Cluster, fleet::Fleet, queue::is_active, request::TaskRequest, task::Task};
-use quorate_spec::{HealMode, HealSettings, WINDOW_SETTINGS};
+use crate::{cluster::Cluster, fleet::Fleet, queue::is_active, task::Task};
+use quorate_spec::{HealMode, HealSettings, Spec, Targets, WINDOW_SETTINGS};
 
 /// The time after an action in which its node gets no other.
 const NODE_PAUSE_MS: u64 = 6 * HOUR_MS;
@@ -18,8 +18,7 @@ pub(super) fn hold_until(kind: HoldKind, text: &str, until: u64, now: u64) -> Op
 }
 
 fn window_hold(cluster: &Cluster, now: u64) -> Option<Hold> {
-    let request = TaskRequest { command: "restart".into(), ..TaskRequest::default() };
-    let mut spec = request.to_spec(&cluster.name).ok()?;
+    let mut spec = Spec::new("", Targets::default());
     // The settings were checked when the cluster was saved.
     let _ = cluster.spec.apply(&mut spec, |setting| WINDOW_SETTINGS.contains(&setting.key));
     let windows = spec.order.windows;

@@ -1,5 +1,6 @@
 //! Turns readings of a cluster into findings, and ends the findings whose fault is gone.
 use super::{
+    commands::HealCommand,
     finding::{Diagnosis, Finding, FindingChange, FindingEnd, HealingRecord, Hold, HoldKind},
     holds::hold_until,
     rules::{Replacements, Suspect, ring_holds},
@@ -12,6 +13,7 @@ use crate::{
     record::Record,
     task::{Halt, Phase, TaskChange, TaskResult},
 };
+use quorate_contract::Manifest;
 use quorate_schedule::{ClusterEvidence, EvidenceRequest};
 use quorate_spec::{HealRule, HealSettings};
 use std::{collections::BTreeMap, mem};
@@ -76,10 +78,12 @@ impl FaultTimes {
         self.since.contains_key(&(HealRule::SeedsDrift, None))
     }
 
-    /// Applies the cluster's rules to a reading, or to the reason why it failed.
+    /// Applies the cluster's rules to a reading, or to the reason why it failed. `commands` are
+    /// those of the server.
     pub fn review(
         &mut self,
         (fleet, cluster): (&Fleet, &Cluster),
+        commands: &[Manifest],
         request: EvidenceRequest,
         evidence: Result<ClusterEvidence, String>,
         now: u64,
@@ -90,7 +94,7 @@ impl FaultTimes {
                 return Err(why.unwrap_or_else(|| "no node is healthy".into()));
             }
             let lease = self.lease_hold((fleet, cluster), &evidence, now);
-            let found = diagnose(fleet, cluster, &evidence).into_iter();
+            let found = diagnose(fleet, cluster, commands, &evidence).into_iter();
             let timed = found.map(|(subject, mut diagnosis): (Subject, Diagnosis)| {
                 diagnosis.holds.extend(ring_holds(&evidence, subject.1.as_ref()));
                 diagnosis.holds.extend(lease.clone());
@@ -131,8 +135,14 @@ impl FaultTimes {
     }
 }
 
-fn diagnose(fleet: &Fleet, cluster: &Cluster, it: &ClusterEvidence) -> Vec<(Subject, Diagnosis)> {
+fn diagnose(
+    fleet: &Fleet,
+    cluster: &Cluster,
+    commands: &[Manifest],
+    it: &ClusterEvidence,
+) -> Vec<(Subject, Diagnosis)> {
     let (settings, mut found) = (&HealSettings::of(&cluster.spec), Vec::new());
+    let command = |rule| HealCommand::of(rule, &cluster.spec, commands);
     for member in &it.members {
         let Some(details) = it.suspects.get(&member.address) else { continue };
         let replacements = Replacements {
@@ -140,10 +150,13 @@ fn diagnose(fleet: &Fleet, cluster: &Cluster, it: &ClusterEvidence) -> Vec<(Subj
             at_same_address: fleet.successor_at(&cluster.name, &member.address).cloned(),
         };
         let suspect = Suspect { cluster: it, member, details, replacements, settings };
-        let diagnose = |rule| Some(((rule, Some(member.address.clone())), suspect.diagnose(rule)?));
+        let diagnose = |rule| {
+            Some(((rule, Some(member.address.clone())), suspect.diagnose(rule, &command(rule))?))
+        };
         found.extend(HealRule::ALL.into_iter().filter_map(diagnose));
     }
-    found.extend(seeds_drift(it, &cluster.spec).map(|it| ((HealRule::SeedsDrift, None), it)));
+    let drift = seeds_drift(it, &cluster.spec, &command(HealRule::SeedsDrift));
+    found.extend(drift.map(|diagnosis| ((HealRule::SeedsDrift, None), diagnosis)));
     found.retain(|((rule, _), _)| settings.is_on(*rule));
     found
 }

@@ -2,11 +2,12 @@
 //!
 //! A rule gives a diagnosis as soon as its fault is there. A condition for acting that is not met
 //! becomes a doubt, so that the operator sees the fault and the reason why nothing is done.
-use super::finding::{Diagnosis, Hold, HoldKind};
-use crate::{
-    check_in::machine::Machine,
-    request::{ArgumentInput, TaskRequest},
+use super::{
+    commands::HealCommand,
+    finding::{Diagnosis, Hold, HoldKind},
 };
+use crate::{check_in::machine::Machine, request::TaskRequest};
+use quorate_contract::ArgumentRole;
 use quorate_ring::{Liveness, NodeMode, NodeStatus};
 use quorate_schedule::{
     ClusterEvidence, FreeSpace, LoginResult, MachineFacts, MemberEvidence, NodetoolResult,
@@ -44,10 +45,6 @@ impl Diagnosis {
     fn note(&mut self, fact: impl Into<String>) {
         self.evidence.push(fact.into());
     }
-
-    pub(super) fn doubt(&mut self, text: impl Into<String>) {
-        self.holds.push(Hold::new(HoldKind::Doubt, text));
-    }
 }
 
 fn names<'a>(addresses: impl IntoIterator<Item = &'a String>) -> String {
@@ -72,11 +69,11 @@ fn check_resources(facts: &MachineFacts, diagnosis: &mut Diagnosis) {
 }
 
 impl Suspect<'_> {
-    pub(super) fn diagnose(&self, rule: HealRule) -> Option<Diagnosis> {
+    pub(super) fn diagnose(&self, rule: HealRule, command: &HealCommand) -> Option<Diagnosis> {
         match rule {
-            HealRule::StartStopped => self.start_stopped(),
-            HealRule::RestartWedged => self.restart_wedged(),
-            HealRule::ReplaceDead => self.replace_dead(),
+            HealRule::StartStopped => self.start_stopped(command),
+            HealRule::RestartWedged => self.restart_wedged(command),
+            HealRule::ReplaceDead => self.replace_dead(command),
             HealRule::SeedsDrift => None,
         }
     }
@@ -103,30 +100,28 @@ impl Suspect<'_> {
         Some(facts)
     }
 
-    fn restart(&self) -> TaskRequest {
+    fn restart(&self, command: &HealCommand, diagnosis: &mut Diagnosis) -> Option<TaskRequest> {
         let ms = self.settings.restart_timeout_ms;
         let timeout = match ms % 60_000 {
             0 => format!("{}m", ms / 60_000),
             _ => format!("{ms}ms"),
         };
         let (host, timeout) = (vec![self.member.address.clone()], Some(timeout));
-        TaskRequest { command: "restart".into(), host, timeout, ..TaskRequest::default() }
+        Some(TaskRequest { host, timeout, ..command.request(&[], diagnosis)? })
     }
 
-    fn replace(&self, new_host: Option<&String>) -> TaskRequest {
-        let arguments = [("node", Some(&self.member.address)), ("new-host", new_host)];
-        let given = |(name, value): (&str, Option<&String>)| {
-            Some((name.to_owned(), ArgumentInput::Text(value?.clone())))
-        };
-        TaskRequest {
-            command: "replace".into(),
-            arguments: arguments.into_iter().filter_map(given).collect(),
-            yes_through: Some("join".into()),
-            ..TaskRequest::default()
-        }
+    fn replace(
+        &self,
+        command: &HealCommand,
+        new_host: Option<&String>,
+        diagnosis: &mut Diagnosis,
+    ) -> Option<TaskRequest> {
+        let mut values = vec![(ArgumentRole::DeadNode, &self.member.address)];
+        values.extend(new_host.map(|host| (ArgumentRole::NewHost, host)));
+        command.request(&values, diagnosis)
     }
 
-    fn start_stopped(&self) -> Option<Diagnosis> {
+    fn start_stopped(&self, command: &HealCommand) -> Option<Diagnosis> {
         let mut diagnosis = self.seen_as(NodeStatus::DOWN_NORMAL)?;
         let facts = self.stopped_machine(&mut diagnosis)?;
         // Without its data, a seed would start as a new node and own ranges that it does not have.
@@ -139,11 +134,13 @@ impl Suspect<'_> {
             None => diagnosis.doubt("cannot read its data directories; check conf-dir and sudo"),
         }
         check_resources(facts, &mut diagnosis);
-        diagnosis.request = (facts.has_data != Some(false)).then(|| self.restart());
+        if facts.has_data != Some(false) {
+            diagnosis.request = self.restart(command, &mut diagnosis);
+        }
         Some(diagnosis)
     }
 
-    fn restart_wedged(&self) -> Option<Diagnosis> {
+    fn restart_wedged(&self, command: &HealCommand) -> Option<Diagnosis> {
         let mut diagnosis = self.seen_as(NodeStatus::UP_NORMAL)?;
         let probes = &self.details.peer_probes;
         if probes.is_empty() || probes.values().any(|answers| *answers) {
@@ -170,17 +167,19 @@ impl Suspect<'_> {
             NodetoolResult::Stopped => return None,
             NodetoolResult::Failed(why) => diagnosis.doubt(format!("nodetool fails there: {why}")),
         }
-        diagnosis.request = Some(self.restart());
+        diagnosis.request = self.restart(command, &mut diagnosis);
         Some(diagnosis)
     }
 
-    fn replace_dead(&self) -> Option<Diagnosis> {
+    fn replace_dead(&self, command: &HealCommand) -> Option<Diagnosis> {
         let mut diagnosis = self.seen_as(NodeStatus::DOWN_NORMAL)?;
         match &self.details.login {
             LoginResult::Unreachable(why) => {
                 diagnosis.note(format!("SSH does not answer: {why}"));
                 self.check_power(&mut diagnosis);
-                diagnosis.request = self.spare(&mut diagnosis).map(|it| self.replace(Some(it)));
+                if let Some(spare) = self.spare(&mut diagnosis) {
+                    diagnosis.request = self.replace(command, Some(spare), &mut diagnosis);
+                }
             }
             LoginResult::WrongHostKey(_) => {
                 let Machine { id: machine, report, .. } =
@@ -197,13 +196,13 @@ impl Suspect<'_> {
                 }
                 diagnosis.needs_keys_of = Some(machine.clone());
                 diagnosis.host_keys.clone_from(&report.host_keys);
-                diagnosis.request = Some(self.replace(None));
+                diagnosis.request = self.replace(command, None, &mut diagnosis);
             }
             LoginResult::Answered(_) => {
                 self.stopped_machine(&mut diagnosis).filter(|it| it.has_data == Some(false))?;
                 diagnosis.note("its data directories are empty");
                 diagnosis.doubt(MAY_BE_UNMOUNTED);
-                diagnosis.request = Some(self.replace(None));
+                diagnosis.request = self.replace(command, None, &mut diagnosis);
             }
             LoginResult::Failed(_) => return None,
         }

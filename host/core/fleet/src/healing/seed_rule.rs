@@ -1,6 +1,6 @@
 //! The rule `seeds-drift`. It reports only what the command `seeds` would change.
-use super::finding::Diagnosis;
-use crate::request::TaskRequest;
+use super::{commands::HealCommand, finding::Diagnosis};
+use quorate_contract::ArgumentRole;
 use quorate_ring::NodeStatus;
 use quorate_schedule::{ClusterEvidence, MemberEvidence, SeedEntry};
 use quorate_spec::ClusterSpec;
@@ -47,9 +47,12 @@ fn faults(list: &[SeedEntry], members: &[MemberEvidence], wants_racks: bool) -> 
 }
 
 /// Returns the diagnosis if a member's seed list does not fit the ring, or cannot be read.
-pub(super) fn seeds_drift(evidence: &ClusterEvidence, cluster: &ClusterSpec) -> Option<Diagnosis> {
-    let saved = cluster.arguments.get("seeds");
-    let wants_racks = saved.is_none_or(|it| !it.contains_key("seed") && !it.contains_key("per-dc"));
+pub(super) fn seeds_drift(
+    evidence: &ClusterEvidence,
+    cluster: &ClusterSpec,
+    command: &HealCommand,
+) -> Option<Diagnosis> {
+    let wants_racks = !command.has_saved(ArgumentRole::ChoosesSeeds, cluster);
     let (mut nodes_by_fault, mut unreadable) = (BTreeMap::<_, Vec<_>>::new(), None);
     for (node, list) in evidence.seed_lists.as_ref()? {
         match list {
@@ -64,9 +67,10 @@ pub(super) fn seeds_drift(evidence: &ClusterEvidence, cluster: &ClusterSpec) -> 
         count => format!("the seed list of {} {fault} ({count} nodes in all)", nodes[0]),
     };
     let evidence = Vec::from_iter(nodes_by_fault.into_iter().take(MAX_FACTS).map(sentence));
-    let request = TaskRequest { command: "seeds".into(), ..TaskRequest::default() };
-    let request = (!evidence.is_empty()).then_some(request);
-    let mut diagnosis = Diagnosis { evidence, request, ..Diagnosis::default() };
+    let mut diagnosis = Diagnosis { evidence, ..Diagnosis::default() };
+    if !diagnosis.evidence.is_empty() {
+        diagnosis.request = command.request(&[], &mut diagnosis);
+    }
     unreadable.into_iter().for_each(|text| diagnosis.doubt(text));
     (diagnosis != Diagnosis::default()).then_some(diagnosis)
 }

@@ -208,9 +208,7 @@ fn declared_argument_needs_an_approval() {
         {"name": "lose", "kind": "flag", "help": "", "needs-approval": true},
         {"name": "quick", "kind": "flag", "help": ""},
     ]);
-    let command = from_json(json!({
-        "name": "own", "version": "1", "summary": "", "impact": "load", "arguments": arguments,
-    }));
+    let command = command_with(arguments);
     let flags = |lose: bool| {
         let request: TaskRequest =
             from_json(json!({"command": "own", "arguments": {"lose": lose, "quick": true}}));
@@ -232,7 +230,8 @@ fn finds_risks_that_only_the_plan_shows() {
         let request: TaskRequest = from_json(json!({"command": "own", "arguments": given}));
         let mut cluster = cluster_spec(json!({}));
         cluster.arguments.insert("own".into(), from_json(saved.clone()));
-        request.planned_risks(&cluster, &change, |key, name| name == format!("id-of-{key}"))
+        let roles = quorate_spec::CommandRoles::of_released("own");
+        request.planned_risks(&cluster, &roles, &change, |key, name| name == format!("id-of-{key}"))
     };
     assert_eq!(risks(&json!({"lose": ["logs", "shop"]}), &json!({})).len(), 5);
     let shown = json!({
@@ -262,7 +261,7 @@ fn risky_plan_waits_for_a_second_operator() {
 fn schedule_does_not_approve_a_risky_plan() {
     for (author, requester) in [(operator("ann"), Some("ann")), (admin(), None)] {
         let (mut fleet, spec) = (fleet_of(&["a"]), backup_schedule("@hourly"));
-        fleet.apply(&fleet.save_schedule(&author, "s", (spec, LIGHT), START).unwrap(), START);
+        fleet.apply(&fleet.save_schedule(&author, "s", (spec, LIGHT, None), START).unwrap(), START);
         commit(&mut fleet, START + HOUR, |fleet| fleet.tick(START + HOUR, &LIMITS));
         let id = fleet.tasks.keys().next().unwrap().clone();
         let task = try_once(&mut fleet, &id, RunOutcome::NewRisks(vec![LOSS.into()]));

@@ -1,11 +1,10 @@
 //! The arguments of bundled commands that need a shell permission, and references to blobs.
-use crate::fixtures::from_json;
-use quorate_contract::{Argument, ArgumentKind};
-use quorate_fleet::{BlobReference, needs_shell, overrides_check, takes_file};
+use crate::fixtures::{BUNDLED, command_with, from_json};
+use quorate_contract::{Argument, ArgumentKind, Manifest, Permission};
+use quorate_fleet::{BlobReference, needs_shell, takes_file};
+use quorate_spec::CommandRoles;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-
-const MANIFESTS: &str = include_str!("../../../../support/bundled/manifests.json");
 
 const SCRIPTS: [&str; 8] = [
     include_str!("../../../../../plugins/scripts/change-compaction.sh"),
@@ -46,22 +45,29 @@ const WITHOUT_APPROVAL: &str = "\
 
 /// Returns the arguments of all bundled commands and scripts.
 fn bundled_arguments() -> Vec<Argument> {
-    let manifests: Vec<Value> = serde_json::from_str(MANIFESTS).unwrap();
-    let of_commands = manifests.iter().filter_map(|it| it["arguments"].as_array()).flatten();
+    let of_commands = BUNDLED.iter().flat_map(|command| &command.arguments);
     let lines = SCRIPTS.iter().flat_map(|script| script.lines());
     let of_scripts = lines.filter_map(|line| line.strip_prefix("# C* argument: ")).map(|header| {
         let header: Value = serde_json::from_str(header).unwrap();
         let name = header["option"].as_str().unwrap().trim_start_matches('-');
-        json!({"name": name, "kind": "text", "help": "", "default": header["default"]})
+        let (default, roles) =
+            (&header["default"], header.get("roles").cloned().unwrap_or(json!([])));
+        json!({"name": name, "kind": "text", "help": "", "default": default, "roles": roles})
     });
-    of_commands.cloned().chain(of_scripts).map(from_json::<Argument>).collect()
+    of_commands.cloned().chain(of_scripts.map(from_json)).collect()
+}
+
+/// Returns the roles of a command that declares them, and has only this argument.
+fn declared(argument: &Argument) -> CommandRoles {
+    CommandRoles::of(&Manifest { roles: Some(Vec::new()), ..command_with(json!([argument])) })
 }
 
 /// Returns the names of the arguments that take this value without a shell permission.
 fn open_to(value: &str) -> String {
     let takes_text = |it: &Argument| it.kind == ArgumentKind::Text || takes_file(it);
-    let all = bundled_arguments().into_iter();
-    let open = all.filter(|it| takes_text(it) && !needs_shell(it, value));
+    // The engine refuses a value that is not among the choices.
+    let all = bundled_arguments().into_iter().filter(|argument| argument.choices.is_empty());
+    let open = all.filter(|it| takes_text(it) && !needs_shell(&declared(it), it, value));
     Vec::from_iter(BTreeSet::from_iter(open.map(|it| it.name))).join(" ")
 }
 
@@ -70,7 +76,7 @@ fn open_to(value: &str) -> String {
 fn every_argument_is_classified_for_approvals() {
     for argument in bundled_arguments() {
         let is_in = |list: &str| list.split(' ').any(|name| name == argument.name);
-        let needs_approval = overrides_check(&argument);
+        let needs_approval = declared(&argument).overrides_check(&argument);
         let listed = (is_in(WITH_APPROVAL), is_in(WITHOUT_APPROVAL));
         assert_eq!(listed, (needs_approval, !needs_approval), "--{}", argument.name);
     }
@@ -80,8 +86,8 @@ fn every_argument_is_classified_for_approvals() {
 #[test]
 fn only_reviewed_arguments_take_a_word() {
     let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
-                 apply bandwidth except exclude-table finish from heap in-dc intensity keep-tags \
-                 keyspace-name label loader mode node only-dc only-rack parallelism seed \
+                 bandwidth except exclude-table finish from heap in-dc intensity keep-tags \
+                 keyspace-name label node only-dc only-rack parallelism seed \
                  segment-size source-dc sstable storage-mode table tag to ttl";
     assert_eq!(open_to("reboot"), names);
     assert_eq!(open_to("2001:db8::1"), names);
@@ -111,11 +117,25 @@ fn no_argument_takes_a_path_or_shell_syntax() {
 fn kind_decides_before_the_name() {
     let needs = |kind: &str, key: &str| {
         let argument = json!({"name": "table", "kind": kind, "help": "", key: true});
-        needs_shell(&from_json(argument), "5")
+        needs_shell(&CommandRoles::of_released("own"), &from_json(argument), "5")
     };
     assert!(needs("text", "program") && needs("text", "trailing") && needs("text", "new-hosts"));
     assert!(needs("file", "required") && needs("upload", "required"));
     assert!(["text", "flag", "integer", "duration"].iter().all(|kind| !needs(kind, "required")));
+}
+
+#[test]
+fn undeclared_argument_needs_a_shell() {
+    let command = command_with(json!([
+        {"name": "only", "kind": "text", "help": "", "roles": ["identifier"]},
+        {"name": "depth", "kind": "text", "help": "", "choices": ["num_tokens"]},
+        {"name": "table", "kind": "text", "help": ""},
+    ]));
+    let roles = CommandRoles::of(&command);
+    let needs = |index: usize, text| needs_shell(&roles, &command.arguments[index], text);
+    assert_eq!([0, 1, 2].map(|index| needs(index, "num_tokens")), [false, false, true]);
+    assert!(needs(0, "a;b") && needs(0, "/bin/sh"));
+    assert_eq!(roles.permissions(), [Permission::OperatorArguments].into());
 }
 
 #[test]

@@ -7,7 +7,7 @@ fn deadline(schedules: &[ScheduleSpec], last_backup: Option<u64>) -> Option<u64>
     let mut fleet = fleet_of(&["a", "b"]);
     for (index, spec) in schedules.iter().enumerate() {
         let record =
-            fleet.save_schedule(&admin(), &format!("s{index}"), (spec.clone(), LIGHT), START);
+            fleet.save_schedule(&admin(), &format!("s{index}"), (spec.clone(), LIGHT, None), START);
         fleet.apply(&record.unwrap(), START);
     }
     fleet.backup_deadline(&fleet.clusters["a"], last_backup).map(|at| (at - START) / HOUR)
@@ -74,7 +74,10 @@ fn reports_the_end_of_the_last_backup_schedule() {
     let save = |fleet: &mut Fleet, name, host: &[&str]| {
         let mut spec = backup_schedule("@daily");
         spec.request.host = host.iter().map(|host| host.to_string()).collect();
-        fleet.apply(&fleet.save_schedule(&admin(), name, (spec, LIGHT), START).unwrap(), START);
+        fleet.apply(
+            &fleet.save_schedule(&admin(), name, (spec, LIGHT, None), START).unwrap(),
+            START,
+        );
     };
     let reports = |fleet: &Fleet, name, new: &str| {
         fleet.backup_unscheduled_record(name, fleet.schedules.get(new)).is_some()

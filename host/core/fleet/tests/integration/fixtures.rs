@@ -1,4 +1,5 @@
 //! Values and helpers that several tests share.
+use quorate_contract::Manifest;
 use quorate_fleet::{
     Fleet, JobReport, Limits, Needs, Record, Role, ScheduleSpec, StopReason, Submission, Task,
     TaskRequest, TaskResult, Token,
@@ -6,6 +7,7 @@ use quorate_fleet::{
 use quorate_spec::ClusterSpec;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use std::sync::LazyLock;
 
 pub(crate) const MINUTE: u64 = 60_000;
 pub(crate) const HOUR: u64 = 60 * MINUTE;
@@ -16,8 +18,13 @@ pub(crate) const START: u64 = 22_280 * DAY;
 
 pub(crate) const LIMITS: Limits =
     Limits { instance: None, max_running: 64, alarm_delay_ms: MINUTE };
-pub(crate) const DISRUPTIVE: Needs = Needs { is_disruptive: true, affects_clients: true };
-pub(crate) const LIGHT: Needs = Needs { is_disruptive: false, affects_clients: false };
+pub(crate) const DISRUPTIVE: Needs = Needs { is_disruptive: true, affects_clients: true, ..LIGHT };
+pub(crate) const LIGHT: Needs = Needs {
+    is_disruptive: false,
+    affects_clients: false,
+    declares_roles: false,
+    only_reads: false,
+};
 
 /// The report of a run that has finished all its nodes.
 pub(crate) const DONE: JobReport = JobReport {
@@ -29,7 +36,29 @@ pub(crate) const DONE: JobReport = JobReport {
     starts: 1,
     is_parkable: true,
     holds_queue: false,
+    findings: None,
 };
+
+/// The manifests of the bundled commands.
+pub(crate) static BUNDLED: LazyLock<Vec<Manifest>> = LazyLock::new(|| {
+    serde_json::from_str(include_str!("../../../../support/bundled/manifests.json")).unwrap()
+});
+
+/// Returns the command with `x-` before its name and before those of all arguments.
+pub(crate) fn renamed(command: &Manifest) -> Manifest {
+    let mut copy = command.clone();
+    let flags =
+        copy.arguments.iter_mut().flat_map(|own| own.conflicts.iter_mut().chain([&mut own.name]));
+    flags.chain([&mut copy.name]).for_each(|name| name.insert_str(0, "x-"));
+    copy
+}
+
+/// Returns a command named `own` with these arguments.
+pub(crate) fn command_with(arguments: Value) -> Manifest {
+    from_json(json!({
+        "name": "own", "version": "1", "summary": "", "impact": "load", "arguments": arguments,
+    }))
+}
 
 pub(crate) fn from_json<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()

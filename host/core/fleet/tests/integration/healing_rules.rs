@@ -48,6 +48,30 @@ fn each_rule_acts_after_its_wait() {
 }
 
 #[test]
+fn cluster_chooses_the_commands_of_its_rules() {
+    let outcome = |entry: &str, evidence: ClusterEvidence| {
+        let mut world = World::new(1);
+        world.commands = BUNDLED.iter().map(renamed).collect();
+        world.save(0, json!({"heal": "all=act", "heal-command": entry}));
+        world.check_in("spare", 9, false);
+        world.fail(0, 1);
+        let task = world.read_for(HOUR, 0, &evidence);
+        let finding = world.finding(0).unwrap();
+        match task {
+            Some(task) => Ok((world.line(&task), world.fleet.evidence_to_confirm(finding).spares)),
+            None => Err(finding.diagnosis.holds[0].text.clone()),
+        }
+    };
+    let (line, _) = outcome("start-stopped=x-restart", stopped(0, 1)).unwrap();
+    assert!(line.contains("x-restart --host 10.0.0.1"), "{line}");
+    let (line, spares) = outcome("replace-dead=x-replace", dead(0, 1)).unwrap();
+    assert!(line.contains("--x-new-host 10.0.0.9 --x-node 10.0.0.1"), "{line}");
+    assert!(line.contains("--yes-through join") && spares == ["10.0.0.9"], "{line}");
+    assert_doubt(outcome("start-stopped=gone", stopped(0, 1)).err(), "no command `gone`");
+    assert_doubt(outcome("replace-dead=x-seeds", dead(0, 1)).err(), "role \"dead-node\"");
+}
+
+#[test]
 fn wait_begins_again_after_a_gap_in_the_evidence() {
     for gap in [Ok(healthy(0)), Err("no route".to_owned())] {
         let mut world = World::new(1);

@@ -1,5 +1,6 @@
 //! A fleet with self-healing in virtual time, and the evidence that its clusters give.
 use crate::fixtures::*;
+use quorate_contract::Manifest;
 use quorate_fleet::{
     CheckInRecord, ClusterNode, FaultTimes, Finding, Fleet, HoldKind, JobReport, JoinToken,
     MachineCredentials, MachineReport, MachineRole, NodeHealth, Record, Refusal, Review,
@@ -120,13 +121,19 @@ pub(crate) fn credentials(machine: &str, cluster: usize) -> MachineCredentials {
 pub(crate) struct World {
     pub(crate) fleet: Fleet,
     pub(crate) now: u64,
+    pub(crate) commands: Vec<Manifest>,
     pub(crate) faults: BTreeMap<usize, FaultTimes>,
 }
 
 impl World {
     /// Creates healthy clusters in which all rules act, each with a join token.
     pub(crate) fn new(clusters: usize) -> Self {
-        let mut world = Self { fleet: Fleet::default(), now: START, faults: BTreeMap::new() };
+        let mut world = Self {
+            fleet: Fleet::default(),
+            now: START,
+            commands: BUNDLED.clone(),
+            faults: BTreeMap::new(),
+        };
         for cluster in 0..clusters {
             world.save(cluster, json!({ "heal": "all=act" }));
             world.set_ring(cluster, &Vec::from_iter(1..=NODES));
@@ -203,7 +210,7 @@ impl World {
         let wants_seeds = evidence.as_ref().is_ok_and(|it| it.seed_lists.is_some());
         let request = EvidenceRequest { wants_seeds, ..self.fleet.node_evidence_wanted(saved) };
         let faults = self.faults.entry(cluster).or_default();
-        faults.review((&self.fleet, saved), request, evidence, self.now)
+        faults.review((&self.fleet, saved), &self.commands, request, evidence, self.now)
     }
 
     /// Passes one reading to the fleet, as the server's monitor does. Returns the task it queues.

@@ -3,6 +3,7 @@
 
 mod approvals;
 mod arguments;
+mod check_alarms;
 mod check_in;
 mod coverage;
 mod cron;
@@ -17,6 +18,7 @@ mod pools;
 mod queue_model;
 mod queues;
 mod requests;
+mod roles;
 mod schedules;
 mod settings;
 mod simulation;

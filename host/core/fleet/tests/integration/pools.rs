@@ -54,7 +54,8 @@ fn each_leader_starts_only_its_own_tasks() {
 #[test]
 fn only_the_leader_runs_a_schedule() {
     let mut fleet = two_pools();
-    let saved = fleet.save_schedule(&admin(), "s", (backup_schedule("@every 1h"), LIGHT), START);
+    let saved =
+        fleet.save_schedule(&admin(), "s", (backup_schedule("@every 1h"), LIGHT, None), START);
     fleet.apply(&saved.unwrap(), START);
     elect(&mut fleet, "default", 1);
     elect(&mut fleet, "far", 2);
@@ -108,7 +109,8 @@ fn blind_pool_changes_hands_every_ten_minutes() {
 #[test]
 fn rollback_begins_nothing_that_may_have_run() {
     let mut fleet = fleet_of(&["a"]);
-    let saved = fleet.save_schedule(&admin(), "s", (backup_schedule("@every 1h"), LIGHT), START);
+    let saved =
+        fleet.save_schedule(&admin(), "s", (backup_schedule("@every 1h"), LIGHT, None), START);
     fleet.apply(&saved.unwrap(), START);
     let (running, waiting) = (submit(&mut fleet, "a"), submit(&mut fleet, "a"));
     fleet.apply(&Record::task(&fleet.tasks[&running], TaskChange::Started), START);

@@ -160,7 +160,7 @@ fn large_request_is_refused_for_tasks_and_schedules() {
         let mut spec = backup_schedule("@daily");
         spec.request.words = vec!["x".repeat(bytes - r#"{"command":"backup","words":[""]}"#.len())];
         let task = fleet.submit(&admin(), submission("a", spec.request.clone(), LIGHT), START);
-        let schedule = fleet.save_schedule(&admin(), "s", (spec, LIGHT), START);
+        let schedule = fleet.save_schedule(&admin(), "s", (spec, LIGHT, None), START);
         [task.err(), schedule.err()].map(|refusal| refusal.map(|it| it.kind))
     };
     assert_eq!(refusals(256 * 1024), [None; 2]);
@@ -216,7 +216,7 @@ fn full_queue_refuses_only_its_cluster() {
 #[test]
 fn cluster_in_use_cannot_be_removed() {
     let mut fleet = fleet_of(&["a", "b", "c"]);
-    let saved = fleet.save_schedule(&admin(), "s", (backup_schedule("@daily"), LIGHT), START);
+    let saved = fleet.save_schedule(&admin(), "s", (backup_schedule("@daily"), LIGHT, None), START);
     fleet.apply(&saved.unwrap(), START);
     submit(&mut fleet, "b", LIGHT);
     let codes = ["a", "b", "c"].map(|name| fleet.remove_cluster(name).err().map(|it| it.code));

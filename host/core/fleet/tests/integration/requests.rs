@@ -122,17 +122,6 @@ fn finds_each_weakening_flag() {
 }
 
 #[test]
-fn topology_overrides_need_approval() {
-    let arguments =
-        json!({"accept-loss": ["shop"], "assume-stopped": true, "allow-rack-change": false});
-    let flags = restart(json!({"arguments": arguments})).weakening_flags(&cluster_spec(json!({})));
-    assert_eq!(flags, ["--accept-loss", "--assume-stopped"]);
-    let arguments = json!({"accept-fewer-replicas": ["shop"], "allow-clients": "all"});
-    let flags = restart(json!({"arguments": arguments})).weakening_flags(&cluster_spec(json!({})));
-    assert_eq!(flags, ["--accept-fewer-replicas", "--allow-clients"]);
-}
-
-#[test]
 fn stricter_flags_need_no_approval() {
     let request = restart(json!({
         "impact": "down", "keep": ["LOCAL_QUORUM"], "stable": "2m", "strategy": "one",

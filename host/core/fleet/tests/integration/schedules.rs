@@ -5,7 +5,7 @@ use quorate_fleet::{
 };
 
 fn save(fleet: &mut Fleet, spec: &ScheduleSpec, now: u64) {
-    let record = fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT), now).unwrap();
+    let record = fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT, None), now).unwrap();
     fleet.apply(&record, now);
 }
 
@@ -118,7 +118,7 @@ fn long_downtime_is_counted_in_parts() {
 fn cluster_takes_a_hundred_schedules() {
     let try_save = |fleet: &Fleet, name: &str, cluster: &str| {
         let spec = ScheduleSpec { cluster: cluster.into(), ..backup_schedule("@daily") };
-        fleet.save_schedule(&admin(), name, (spec, LIGHT), START)
+        fleet.save_schedule(&admin(), name, (spec, LIGHT, None), START)
     };
     let mut fleet = fleet_of(&["a", "b"]);
     for number in 0..100 {
@@ -168,7 +168,8 @@ fn step_in_a_day_field_needs_both_fields() {
         ("0 2 */2 * WED", "Wed 01-01, Wed 01-15, Wed 01-29"),
     ] {
         let mut fleet = fleet_of(&["a"]);
-        let record = fleet.save_schedule(&admin(), "s", (backup_schedule(line), LIGHT), START);
+        let record =
+            fleet.save_schedule(&admin(), "s", (backup_schedule(line), LIGHT, None), START);
         fleet.apply(&from_json(serde_json::json!(record.unwrap())), START);
         assert_eq!(next_days(&fleet), days, "{line}");
         assert_eq!(fleet.schedules["s"].cron_warning(), None);

@@ -230,6 +230,7 @@ impl Simulation<'_> {
             result,
             is_partial: false,
             has_skipped_nodes: false,
+            findings: None,
             stop_reason,
             starts: self.random.below(u64::from(task.nodes_left.unwrap_or(5)) + 1) as u32,
             is_parkable: !task.has_failed_node && !self.random.one_in(8),
@@ -431,7 +432,7 @@ impl Simulation<'_> {
             paused: new.is_paused,
             ..backup_schedule(cron)
         };
-        let saved = self.fleet.save_schedule(&admin(), &name, (spec, new.task.needs), now);
+        let saved = self.fleet.save_schedule(&admin(), &name, (spec, new.task.needs, None), now);
         self.write([saved.unwrap()]);
         self.schedules.insert(name, new);
     }

@@ -13,7 +13,7 @@ fn for_command(command: &str, role: Role) -> Token {
 /// Tries every change of backups on the cluster `a`, and returns the codes of the refusals.
 fn refusals(caller: &Token) -> [Option<&'static str>; 7] {
     let mut fleet = fleet_of(&["a", "b"]);
-    let schedule = (backup_schedule("@daily"), LIGHT);
+    let schedule = (backup_schedule("@daily"), LIGHT, None);
     fleet.apply(&fleet.save_schedule(&admin(), "s", schedule.clone(), START).unwrap(), START);
     let forced = submission("a", TaskRequest { force: true, ..request("backup") }, LIGHT);
     let task = fleet.submit(&token("one", Role::Operator), forced, START).unwrap().remove(0);
@@ -60,8 +60,11 @@ fn hidden_cluster_looks_like_a_missing_one() {
 fn schedule_outside_scope_cannot_be_replaced() {
     let mut fleet = fleet_of(&["a", "b"]);
     let spec = backup_schedule("@daily");
-    fleet.apply(&fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT), START).unwrap(), START);
-    let moved = (ScheduleSpec { cluster: "b".into(), ..spec }, LIGHT);
+    fleet.apply(
+        &fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT, None), START).unwrap(),
+        START,
+    );
+    let moved = (ScheduleSpec { cluster: "b".into(), ..spec }, LIGHT, None);
     let refusal = fleet.save_schedule(&for_team("b", Role::Admin), "s", moved, START).unwrap_err();
     assert_eq!(refusal.code, "name-taken");
 }
@@ -72,7 +75,8 @@ fn only_an_admin_schedules_a_weakening_flag() {
     spec.request.force = true;
     let save = |role| {
         let caller = token("caller", role);
-        let saved = fleet_of(&["a"]).save_schedule(&caller, "s", (spec.clone(), LIGHT), START);
+        let saved =
+            fleet_of(&["a"]).save_schedule(&caller, "s", (spec.clone(), LIGHT, None), START);
         saved.err().map(|it| it.code)
     };
     assert_eq!((save(Role::Operator), save(Role::Admin)), (Some("admin-needed"), None));

@@ -1,13 +1,10 @@
 //! Collects what one job says about backups: the one that it made, and changes of earlier ones.
 use crate::{JobCommand, JobView, JournalEntry, Record};
-use quorate_contract::{BackupChange, BackupReport, RingRecord};
+use quorate_contract::{BackupChange, BackupReport, CommandRole, RingRecord};
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
 use quorate_schedule::{JobEnd, JobId, NodePhase};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-/// Before commands could report a backup, the jobs of this one counted as backups.
-const UNREPORTED_COMMAND: &str = "backup";
 
 /// A backup of all keyspaces on all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -44,7 +41,7 @@ pub struct BackupReports {
 impl BackupReports {
     /// Returns `true` if the jobs of this command may change a history's backups.
     pub fn count_for(command: &JobCommand) -> bool {
-        command.reports_backups.unwrap_or(command.name == UNREPORTED_COMMAND)
+        command.reports_backups.unwrap_or_else(|| command.roles().has(CommandRole::Backup))
     }
 
     /// Adds a record of the job, if it is a report.
@@ -95,12 +92,12 @@ pub(super) fn recorded_identity(record: &RingRecord) -> RingIdentity {
     RingIdentity { cluster: ClusterName::new(&record.cluster), members: members.collect() }
 }
 
-/// Judges the journals and plugins of released versions, which have no reports.
+/// Judges a job without a report by the roles of its command and of the given arguments.
 fn is_unreported_backup(command: &JobCommand) -> bool {
-    let is_given = |name: &&str| match command.arguments.get(*name) {
+    let is_given = |name: &str| match command.arguments.get(name) {
         None | Some(Value::Null | Value::Bool(false)) => false,
         Some(Value::Array(values)) => !values.is_empty(),
         Some(_) => true,
     };
-    command.name == UNREPORTED_COMMAND && !["keyspace-name", "table", "list"].iter().any(is_given)
+    command.roles().is_full_backup(is_given)
 }

@@ -11,7 +11,7 @@ use crate::{
     json::findings::{demoted_rules, hold_text, holds_of, repair_line},
 };
 use maud::{Markup, html};
-use quorate_fleet::{Finding, FindingEnd, Fleet, HoldKind, command_of};
+use quorate_fleet::{Finding, FindingEnd, Fleet, HoldKind};
 use quorate_spec::HealRule;
 use quorate_views::{counted, timestamp};
 
@@ -70,7 +70,7 @@ fn demotion_notices(context: &PageContext, fleet: &Fleet) -> Markup {
     html! { @for it in demoted_rules(fleet, &context.rights) { (one(it)) } }
 }
 
-fn buttons(context: &PageContext, finding: &Finding) -> Markup {
+fn buttons(context: &PageContext, fleet: &Fleet, finding: &Finding) -> Markup {
     let id = finding.id();
     let action = |verb, label, query: &str| {
         Action::new(format!("{verb}-{id}"), label, path(&["findings", &id, verb]) + query)
@@ -80,7 +80,7 @@ fn buttons(context: &PageContext, finding: &Finding) -> Markup {
     let doubts = String::from_iter(doubts.map(|hold| format!(" Note that {}.", hold.text)));
     let may_trust = finding.diagnosis.needs_keys_of.is_none() || context.rights.is_full_admin();
     html! {
-        @if finding.task.is_none() && context.may_run(command_of(finding.rule)) {
+        @if finding.task.is_none() && context.may_run(&fleet.command_of(finding)) {
             .buttons {
                 @if let Some(line) = repair_line(finding).filter(|_| may_trust) {
                     (action("accept", "Accept", &as_shown).primary().confirmed(format!("This queues `{line}`.{doubts}")))
@@ -119,7 +119,7 @@ fn finding_card(context: &PageContext, fleet: &Fleet, finding: &Finding, now: u6
                 ul { @for hold in &holds { li { (sentence(&hold_text(hold))) } } }
             }
             @if let Some(task) = &finding.failed_task { p { "Job " (job_link(task)) " has failed." } }
-            (buttons(context, finding))
+            (buttons(context, fleet, finding))
         }
     };
     card(&format!("finding-{id}"), &finding.summary(), Badge(tone, finding.state()), body)

@@ -9,8 +9,9 @@ use crate::{
     problem::Problem,
 };
 use maud::{Markup, html};
-use quorate_contract::{Impact, Manifest};
+use quorate_contract::{ArgumentRole, Impact, Manifest, Permission};
 use quorate_fleet::{Cluster, Refusal};
+use quorate_spec::CommandRoles;
 
 /// Returns the commands that the user may run, by name.
 async fn commands(context: &PageContext) -> Result<Vec<Manifest>, Problem> {
@@ -41,11 +42,11 @@ pub(in crate::dashboard) async fn selection(
 }
 
 fn impact_badge(command: &Manifest) -> Badge {
-    // Only a plan has the stages, but these arguments belong to the topology check.
-    let changes_ring = command
-        .arguments
-        .iter()
-        .any(|it| matches!(it.name.as_str(), "also-dead" | "allow-rack-change"));
+    // Only a plan has the stages. Released plugins declare no permissions, but have these flags.
+    let roles = CommandRoles::of(command);
+    let changes_ring = command.permissions.contains(&Permission::ChangeRing)
+        || roles.argument(ArgumentRole::AlsoDead).is_some()
+        || roles.argument(ArgumentRole::AllowRackChange).is_some();
     match command.impact {
         Impact::Load if changes_ring => Badge(Tone::Warn, "changes the topology"),
         Impact::None => Badge(Tone::Idle, "nodes keep serving"),

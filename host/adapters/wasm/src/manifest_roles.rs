@@ -1,0 +1,141 @@
+//! Checks that the roles, choices and scheduled defaults of a manifest fit their arguments.
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ArgumentRole::*, Manifest};
+
+/// Help and forms list all choices.
+const MAX_CHOICES: usize = 100;
+
+/// The roles that several arguments of one command may have.
+const SHARED: [ArgumentRole; 7] =
+    [Identifier, ReplicationFactor, Keyspaces, NarrowsScope, OnlyReads, NeverSaved, ChoosesSeeds];
+const OF_ANY_KIND: [ArgumentRole; 3] = [NarrowsScope, NeverSaved, ChoosesSeeds];
+const OF_FLAGS: [ArgumentRole; 5] =
+    [JsonOutput, AllowRackChange, NoAuth, PurgesData, DeletesMachines];
+
+/// The roles of a single text that the host itself uses, and that is therefore no plain name.
+const READ_BY_HOST: [ArgumentRole; 8] =
+    [Service, ConfDir, Store, SavedName, ClusterName, Admin, AdminPassword, Confirmation];
+
+/// Checks all roles of a command.
+pub(crate) fn check_roles(manifest: &Manifest) -> Result<(), String> {
+    for argument in &manifest.arguments {
+        for role in &argument.roles {
+            if let Some(need) = unmet_need(manifest, argument, *role) {
+                let (name, role) = (&argument.name, serde_json::json!(role));
+                return Err(format!(
+                    "the argument '{name}' has the role {role}, so it must {need}"
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn unmet_need(
+    manifest: &Manifest,
+    argument: &Argument,
+    role: ArgumentRole,
+) -> Option<&'static str> {
+    let is_flag = argument.kind == ArgumentKind::Flag;
+    let is_switch = is_flag || matches!(argument.default.as_deref(), Some("yes" | "no"));
+    let is_text = argument.kind == ArgumentKind::Text && !argument.trailing;
+    let needs_text = role != OnlyReads && !OF_FLAGS.contains(&role) && !OF_ANY_KIND.contains(&role);
+    let is_read = READ_BY_HOST.contains(&role);
+    let has_other_role = argument.roles.iter().any(|other| ![role, NeverSaved].contains(other));
+    let holders = manifest.arguments.iter().filter(|other| other.roles.contains(&role));
+    let needs = [
+        (!SHARED.contains(&role) && holders.count() > 1, "be the only one with that role"),
+        (OF_FLAGS.contains(&role) && !is_flag, "be a flag"),
+        (role == OnlyReads && !is_switch, "be a flag, or have the default yes or no"),
+        (needs_text && !is_text, "be a text"),
+        (is_read && (argument.repeated || argument.tunable), "not be `repeated` or `tunable`"),
+        (is_read && has_other_role, "have no other role"),
+        // Otherwise the command would drain a node, and then be denied the stop.
+        (role == Service && !argument.program && !manifest.programs.is_empty(), "be a `program`"),
+        (role == AdminPassword && !argument.secret, "be `secret`"),
+        (role != AdminPassword && needs_text && argument.secret, "not be `secret`"),
+        (role == NewHost && !argument.new_hosts, "be `new-hosts`"),
+        (role == Confirmation && argument.default.is_some(), "have no default"),
+    ];
+    needs.into_iter().find_map(|(is_unmet, need)| is_unmet.then_some(need))
+}
+
+/// Checks an argument's choices and scheduled default. The error follows the argument's name.
+pub(crate) fn check_values(argument: &Argument) -> Result<(), String> {
+    let Argument { choices, kind, roles, .. } = argument;
+    // These values come from the author, and would count as the operator's.
+    let is_operators = argument.program
+        || argument.secret
+        || argument.new_hosts
+        || argument.trailing
+        || matches!(kind, ArgumentKind::File | ArgumentKind::Upload)
+        || roles.iter().any(|role| READ_BY_HOST.contains(role));
+    if !choices.is_empty() && (is_operators || *kind != ArgumentKind::Text) {
+        return Err("cannot have `choices`: only a plain text can".into());
+    }
+    let is_word = |text: &String| {
+        (1..=64).contains(&text.len())
+            && text.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
+    };
+    if choices.len() > MAX_CHOICES || !choices.iter().all(is_word) {
+        return Err(format!(
+            "may have at most {MAX_CHOICES} `choices`, each of 1 to 64 letters, digits, _, - and ."
+        ));
+    }
+    let mut defaults = argument.default.iter().chain(&argument.scheduled_default);
+    if !choices.is_empty() && defaults.any(|default| !choices.contains(default)) {
+        return Err("has a default that is not among its `choices`".into());
+    }
+    let Some(scheduled) = &argument.scheduled_default else { return Ok(()) };
+    if is_operators
+        || argument.required
+        || argument.needs_approval
+        || roles.iter().any(|role| *role != Identifier)
+    {
+        return Err("cannot have a `scheduled-default`: only the operator may give it".into());
+    }
+    match *kind == ArgumentKind::Flag && scheduled != "true" {
+        true => Err("is a flag, so its `scheduled-default` must be \"true\"".into()),
+        false => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+
+    fn check(mut argument: Value) -> Result<(), String> {
+        (argument["name"], argument["help"]) = (json!("a"), json!(""));
+        argument.as_object_mut().unwrap().entry("kind").or_insert(json!("text"));
+        let other = json!({"name": "b", "help": "", "kind": "text", "roles": ["store"]});
+        let manifest = json!({
+            "name": "own", "version": "1.0.0", "summary": "", "impact": "down",
+            "programs": ["service"], "arguments": [argument, other],
+        });
+        let manifest: Manifest = serde_json::from_value(manifest).unwrap();
+        check_values(&manifest.arguments[0]).and(check_roles(&manifest))
+    }
+
+    #[test]
+    fn rejects_declarations_that_do_not_fit() {
+        for (argument, why) in [
+            (json!({"roles": ["store"]}), "the only one"),
+            (json!({"roles": ["no-auth"]}), "be a flag"),
+            (json!({"roles": ["identifier"], "kind": "file"}), "be a text"),
+            (json!({"roles": ["service"]}), "be a `program`"),
+            (json!({"roles": ["conf-dir", "identifier"]}), "no other role"),
+            (json!({"roles": ["confirmation"], "default": "prod"}), "no default"),
+            (json!({"roles": ["admin-password"]}), "be `secret`"),
+            (json!({"choices": ["sh"], "program": true}), "only a plain text"),
+            (json!({"choices": ["a b"]}), "letters"),
+            (json!({"choices": ["a"], "default": "b"}), "not among"),
+            (json!({"scheduled-default": "shop", "roles": ["accept-loss"]}), "only the operator"),
+            (json!({"scheduled-default": "/a", "kind": "file"}), "only the operator"),
+            (json!({"scheduled-default": "yes", "kind": "flag"}), "must be"),
+        ] {
+            let message = check(argument).unwrap_err();
+            assert!(message.contains(why), "{message}");
+        }
+        assert_eq!(check(json!({"choices": ["a", "b"], "scheduled-default": "b"})), Ok(()));
+    }
+}

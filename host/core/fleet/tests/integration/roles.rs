@@ -1,0 +1,116 @@
+//! The server decides by roles: a renamed command is treated like the bundled one, and a released
+//! one as it was.
+use crate::fixtures::*;
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, Manifest, Permission};
+use quorate_fleet::{Needs, Role, ScheduleSpec, TaskRequest, needs_shell};
+use quorate_spec::{CommandRoles, legacy_names};
+use serde_json::{Value, json};
+
+fn bundled(name: &str) -> &'static Manifest {
+    BUNDLED.iter().find(|command| command.name == name).unwrap()
+}
+
+/// Returns the command as a release without roles described it.
+fn released(command: &Manifest) -> Manifest {
+    let mut old = Manifest { roles: None, heal_through: None, ..command.clone() };
+    for argument in &mut old.arguments {
+        (argument.roles, argument.scheduled_default) = (Vec::new(), None);
+        argument.needs_approval &= !legacy_names::OVERRIDES.contains(&argument.name.as_str());
+    }
+    old
+}
+
+/// Returns all decisions about a request with one argument.
+fn decisions(command: &Manifest, argument: &Argument) -> Value {
+    let roles = CommandRoles::of(command);
+    let cluster = cluster_spec(json!({"service": "s", "conf-dir": "c", "store": "b"}));
+    let (name, is_flag) = (&argument.name, argument.kind == ArgumentKind::Flag);
+    let value = if is_flag { json!(true) } else { json!("n1") };
+    let request: TaskRequest =
+        from_json(json!({"command": command.name, "arguments": {name: value}}));
+    let change = from_json(json!({
+        "kind": "assassinate", "dead": "n1", "also-dead": ["n1"], "accept-loss": ["n1"],
+        "allow-rack-change": true,
+    }));
+    let shell = ["word", "shop=2", "3 dc=a", "a;b"].map(|text| needs_shell(&roles, argument, text));
+    json!({
+        "shell": shell,
+        "approvals": request.declared_risks(command).len(),
+        "risks": request.planned_risks(&cluster, &roles, &change, |key, name| key == name),
+        "saved": cluster.saved_argument(&command.name, &roles, name),
+        "never-saved": roles.argument_has(name, ArgumentRole::NeverSaved),
+        "scheduled": request.scheduled_defaults(&cluster, command).len(),
+        "backup": roles.is_full_backup(|given| given == name),
+        "heal-through": roles.heal_through,
+    })
+}
+
+fn assert_same_decisions(convert: fn(&Manifest) -> Manifest) {
+    for command in BUNDLED.iter() {
+        assert!(command.roles.is_some(), "{}", command.name);
+        let other = convert(command);
+        for (own, others) in command.arguments.iter().zip(&other.arguments) {
+            let (name, flag) = (&command.name, &own.name);
+            assert_eq!(decisions(command, own), decisions(&other, others), "{name} --{flag}");
+        }
+    }
+}
+
+#[test]
+fn renamed_commands_get_the_same_decisions() {
+    assert_same_decisions(renamed);
+}
+
+#[test]
+fn released_commands_get_the_same_decisions() {
+    assert_same_decisions(released);
+}
+
+#[test]
+fn arguments_from_libraries_need_no_new_grant() {
+    for name in ["grow", "remove-node", "move-dc", "restore", "create"] {
+        let roles = CommandRoles::of(&Manifest { roles: None, ..bundled(name).clone() });
+        assert!(!roles.is_declared && roles.permissions().is_empty(), "{name}");
+    }
+    let needed = |name| CommandRoles::of(bundled(name)).permissions();
+    assert!(needed("restart").is_empty() && needed("grow").contains(&Permission::ExceptionFlags));
+}
+
+#[test]
+fn names_need_an_approval_only_without_roles() {
+    let flags = |declares_roles| {
+        let given =
+            json!({"accept-loss": ["shop"], "assume-stopped": true, "allow-rack-change": false});
+        let request = from_json(json!({"command": "own", "arguments": given}));
+        let new = submission("a", request, Needs { declares_roles, ..LIGHT });
+        let mut tasks = fleet_of(&["a"]).submit(&token("ann", Role::Operator), new, START).unwrap();
+        tasks.remove(0).approval.map(|approval| approval.flags.join(" "))
+    };
+    assert_eq!((flags(false), flags(true)), (Some("--accept-loss --assume-stopped".into()), None));
+}
+
+#[test]
+fn scheduled_default_needs_its_argument_and_yields_to_saved_values() {
+    let mut cluster = cluster_spec(json!({}));
+    let added = |cluster: &_, command: &Manifest| {
+        json!(request("repair").scheduled_defaults(cluster, command))
+    };
+    assert_eq!(added(&cluster, bundled("repair")), json!([["skip-twcs", true]]));
+    let script = Manifest { name: "repair".into(), ..command_with(json!([])) };
+    assert_eq!(added(&cluster, &script), json!([]));
+    cluster.arguments.insert("repair".into(), from_json(json!({"skip-twcs": false})));
+    assert_eq!(added(&cluster, bundled("repair")), json!([]));
+}
+
+#[test]
+fn role_and_not_name_sets_the_backup_deadline() {
+    let has_deadline = |command: Manifest| {
+        let mut fleet = fleet_of(&["a"]);
+        let spec = ScheduleSpec { request: request(&command.name), ..backup_schedule("@daily") };
+        let checked = (spec, LIGHT, Some(CommandRoles::of(&command)));
+        fleet.apply(&fleet.save_schedule(&admin(), "s", checked, START).unwrap(), START);
+        fleet.backup_deadline(&fleet.clusters["a"], None).is_some()
+    };
+    assert!(has_deadline(renamed(bundled("backup"))));
+    assert!(!has_deadline(Manifest { name: "backup".into(), ..bundled("restart").clone() }));
+}

@@ -1,0 +1,168 @@
+//! The roles of a command and of its arguments, resolved from its manifest. Every decision of the
+//! host about a kind of command or flag reads them.
+pub mod legacy_names;
+
+use quorate_contract::{Argument, ArgumentRole, ClusterChange, CommandRole, Manifest, Permission};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The roles by which the operator allows an exception from the topology check, with their effects.
+const EXCEPTIONS: [(ArgumentRole, &str); 5] = [
+    (ArgumentRole::AcceptLoss, "accepts data loss"),
+    (ArgumentRole::AcceptFewerReplicas, "accepts fewer replicas"),
+    (ArgumentRole::AcceptDataLoss, "removes a node without streaming"),
+    (ArgumentRole::AlsoDead, "ignores dead nodes"),
+    (ArgumentRole::AllowRackChange, "changes the number of racks"),
+];
+
+/// The resolved roles of one command. Jobs and schedules store them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", default)]
+pub struct CommandRoles {
+    /// The manifest declared the roles. Otherwise they were inferred from names.
+    #[serde(rename = "declared")]
+    pub is_declared: bool,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    command: BTreeSet<CommandRole>,
+    /// The roles of each argument that has any.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    arguments: BTreeMap<String, BTreeSet<ArgumentRole>>,
+    /// See [`Manifest::heal_through`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heal_through: Option<String>,
+}
+
+/// Returns `true` if the author has declared roles. The libraries' arguments bring along the roles
+/// of their old names, and those alone must not change a rebuilt plugin.
+fn declares_roles(manifest: &Manifest) -> bool {
+    let declares = |argument: &Argument| {
+        let is_new = |role| !legacy_names::has_role(&argument.name, role);
+        argument.scheduled_default.is_some() || argument.roles.iter().copied().any(is_new)
+    };
+    manifest.roles.is_some()
+        || manifest.heal_through.is_some()
+        || manifest.arguments.iter().any(declares)
+}
+
+impl CommandRoles {
+    /// Resolves the roles of a command: by its declarations, or by names if it has none.
+    pub fn of(manifest: &Manifest) -> Self {
+        if !declares_roles(manifest) {
+            let is_deletion = manifest.cluster_change == Some(ClusterChange::Delete);
+            let mut roles = Self::from_names(&manifest.name, is_deletion);
+            roles
+                .arguments
+                .retain(|name, _| manifest.arguments.iter().any(|own| own.name == *name));
+            return roles;
+        }
+        let with_roles = manifest.arguments.iter().filter(|argument| !argument.roles.is_empty());
+        Self {
+            is_declared: true,
+            command: manifest.roles.iter().flatten().copied().collect(),
+            arguments: with_roles
+                .map(|argument| (argument.name.clone(), argument.roles.iter().copied().collect()))
+                .collect(),
+            heal_through: manifest.heal_through.clone(),
+        }
+    }
+
+    /// Returns the roles for a stored record that has only the command's name.
+    pub fn of_released(command: &str) -> Self {
+        Self::from_names(command, false)
+    }
+
+    fn from_names(command: &str, is_deletion: bool) -> Self {
+        Self {
+            is_declared: false,
+            command: legacy_names::command_role(command).into_iter().collect(),
+            arguments: legacy_names::argument_roles(is_deletion),
+            heal_through: legacy_names::heal_through(command).map(str::to_owned),
+        }
+    }
+
+    /// Returns `true` if the command has this role.
+    pub fn has(&self, role: CommandRole) -> bool {
+        self.command.contains(&role)
+    }
+
+    /// Returns `true` if the argument of this name has this role.
+    pub fn argument_has(&self, name: &str, role: ArgumentRole) -> bool {
+        self.arguments.get(name).is_some_and(|roles| roles.contains(&role))
+    }
+
+    /// Returns the names of all arguments with this role.
+    pub fn arguments(&self, role: ArgumentRole) -> impl Iterator<Item = &str> {
+        let found = self.arguments.iter().filter(move |(_, roles)| roles.contains(&role));
+        found.map(|(name, _)| name.as_str())
+    }
+
+    /// Returns the name of the argument with a role that only one can have.
+    pub fn argument(&self, role: ArgumentRole) -> Option<&str> {
+        self.arguments(role).next()
+    }
+
+    /// Looks up the argument with this role in values by name.
+    pub fn value<'a, T>(
+        &self,
+        role: ArgumentRole,
+        values: &'a BTreeMap<String, T>,
+    ) -> Option<&'a T> {
+        values.get(self.argument(role)?)
+    }
+
+    /// Returns the flag with this role for a message, or the usual one if the command has none.
+    pub fn flag(&self, role: ArgumentRole) -> String {
+        format!("--{}", self.argument(role).unwrap_or_else(|| legacy_names::usual_name(role)))
+    }
+
+    /// Returns `true` if the command backs up all data of its targets with the given arguments.
+    pub fn is_full_backup(&self, is_given: impl Fn(&str) -> bool) -> bool {
+        let limits = [ArgumentRole::Keyspaces, ArgumentRole::NarrowsScope, ArgumentRole::OnlyReads];
+        self.has(CommandRole::Backup)
+            && !limits.into_iter().flat_map(|role| self.arguments(role)).any(is_given)
+    }
+
+    /// Returns `true` if the command changes nothing with the flags that are on.
+    pub fn only_reads(&self, is_on: impl Fn(&str) -> bool) -> bool {
+        self.has(CommandRole::OnlyReads) || self.arguments(ArgumentRole::OnlyReads).any(is_on)
+    }
+
+    /// Returns `true` if giving this argument overrides a safety check.
+    pub fn overrides_check(&self, argument: &Argument) -> bool {
+        argument.needs_approval
+            || EXCEPTIONS.iter().any(|(role, _)| self.argument_has(&argument.name, *role))
+            || !self.is_declared && legacy_names::OVERRIDES.contains(&argument.name.as_str())
+    }
+
+    /// Returns the grants that the declarations need.
+    pub fn permissions(&self) -> BTreeSet<Permission> {
+        let listed = [
+            Permission::OperatorArguments,
+            Permission::SkipConfirmation,
+            Permission::ExceptionFlags,
+        ];
+        let needed = listed.into_iter().filter(|permission| !self.scope(*permission).is_empty());
+        let is_backup = self.is_declared && self.has(CommandRole::Backup);
+        needed.chain(is_backup.then_some(Permission::ReportBackups)).collect()
+    }
+
+    /// Lists the declarations that rest on a grant, as the consent screen shows them.
+    pub fn scope(&self, permission: Permission) -> BTreeSet<String> {
+        use ArgumentRole::{Identifier, NewMachines, OnlyReads, ReplicationFactor};
+        let flags = |role| self.arguments(role).map(|name| format!("--{name}"));
+        if !self.is_declared {
+            BTreeSet::new()
+        } else if permission == Permission::OperatorArguments {
+            [Identifier, ReplicationFactor, NewMachines].into_iter().flat_map(flags).collect()
+        } else if permission == Permission::SkipConfirmation {
+            let always = self.has(CommandRole::OnlyReads).then(|| "any arguments".to_owned());
+            flags(OnlyReads).chain(always).collect()
+        } else if permission == Permission::ExceptionFlags {
+            let explained =
+                |(role, effect)| flags(role).map(move |flag| format!("{flag} ({effect})"));
+            EXCEPTIONS.into_iter().flat_map(explained).collect()
+        } else {
+            BTreeSet::new()
+        }
+    }
+}
