@@ -35,10 +35,10 @@ use quorate_catalog::plugins::{
 };
 use quorate_catalog::scripts::ScriptDirectories;
 use quorate_contract::Permission;
-use quorate_ports::{Clock, ComponentKind};
+use quorate_ports::{Clock, ComponentKind, Scopes};
 use quorate_registry::{OciReference, RegistryAccess, push};
 use quorate_store::Home;
-use quorate_views::timestamp;
+use quorate_views::{PluginSummary, timestamp};
 use quorate_wasm::{CompilerProcess, GuestLimits, WasmEngine, WasmEngineOptions};
 use std::{
     collections::BTreeSet,
@@ -70,6 +70,32 @@ pub struct InstalledPlugin {
 }
 
 impl InstalledPlugin {
+    /// Returns its entry in the document of `plugin list`.
+    pub fn summary(&self) -> PluginSummary {
+        let (entry, manifest) = (&self.entry, self.manifest.as_ref());
+        let implied = entry.implied_permissions(&self.name);
+        let scopes = entry.scopes.lists().map(|(scope, list)| (scope.to_string(), list.clone()));
+        PluginSummary {
+            name: self.name.to_string(),
+            own_name: manifest.ok().map(|manifest| manifest.name().into()),
+            kind: entry.kind.to_string(),
+            version: entry.version.to_string(),
+            summary: manifest.ok().map(|manifest| manifest.summary().into()),
+            source: entry.source.clone(),
+            sha256: entry.sha256.to_string(),
+            capabilities: entry.capabilities.clone(),
+            implied_permissions: implied.iter().map(ToString::to_string).collect(),
+            programs: entry.programs.clone(),
+            variables: entry.variables.clone(),
+            program_arguments: entry.program_arguments.clone(),
+            scopes: scopes.collect(),
+            signer: entry.signer.clone(),
+            by: entry.by.clone(),
+            at: timestamp(entry.at),
+            unusable: manifest.err().map(|error| error.message.clone()),
+        }
+    }
+
     /// Lists the plugins of a home directory, by name.
     pub(crate) fn list(home: &Path) -> Result<Vec<Self>, EngineError> {
         let listed = PluginStore::new(home).list()?.into_iter();
@@ -190,6 +216,7 @@ impl PluginManager {
             programs: &BTreeSet::new(),
             variables: &BTreeSet::new(),
             program_arguments: &BTreeSet::new(),
+            scopes: Scopes::EMPTY,
             signature: candidate.signature.as_ref(),
             installed_at: candidate.installed_at,
         };
@@ -261,6 +288,7 @@ impl PluginManager {
             programs: manifest.programs().iter().cloned().collect(),
             variables: manifest.variables(),
             program_arguments: manifest.program_arguments(),
+            scopes: manifest.scopes(),
             signer: candidate.signer.as_ref().ok().cloned(),
             by: current_operator(),
             at: candidate.installed_at,
@@ -286,6 +314,7 @@ impl PluginManager {
             programs: &entry.programs,
             variables: &entry.variables,
             program_arguments: &entry.program_arguments,
+            scopes: &entry.scopes,
             signature,
             installed_at: entry.at,
         };

@@ -1,13 +1,21 @@
 //! Checks each action of a command against what the operator granted.
 //!
 //! Capabilities are enforced by linking. This module enforces what lies within a capability: the
-//! programs and variables of `shell`, the words of `nodetool`, and each [`Permission`].
+//! programs and variables of `shell`, the words of `nodetool`, the [`Scopes`], and each
+//! [`Permission`].
+mod listed_scopes;
 mod nodetool_arguments;
 
+use crate::guest_error::printable;
 use quorate_contract::{DEFAULT_PASSWORD, Manifest, Permission};
-use quorate_ports::{ActionKind, ActionRequest, CallError, CqlCall};
+use quorate_ports::{
+    ActionKind, ActionRequest, CallError, CqlCall, DirectoryLimits, FileCall, Scope, Scopes,
+};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The length up to which a denial quotes its statement.
+const MAX_STATEMENT_CHARS: usize = 400;
 
 /// What a command may do within its capabilities.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,8 +83,14 @@ impl Permissions {
         let Self::Plugin { programs, variables, .. } = self else { return None };
         let denial = |&needed: &Permission| Some((needed, self.require(manifest, needed).err()?));
         let denials = Permission::ALL.iter().filter_map(denial).collect();
+        let scopes = Scopes::of(manifest);
         if manifest.programs.is_empty() {
-            return Some(ActionRules { programs: None, variables: BTreeSet::new(), denials });
+            return Some(ActionRules {
+                programs: None,
+                variables: BTreeSet::new(),
+                denials,
+                scopes,
+            });
         }
         let marked = manifest.arguments.iter().filter(|argument| argument.program);
         let named = marked.filter_map(|argument| program_of(arguments.get(&argument.name)?));
@@ -85,6 +99,7 @@ impl Permissions {
             programs: Some(granted.chain(named).map(str::to_owned).collect()),
             variables: manifest.variables.iter().chain(variables).cloned().collect(),
             denials,
+            scopes,
         })
     }
 }
@@ -97,6 +112,7 @@ pub(crate) struct ActionRules {
     variables: BTreeSet<String>,
     /// The message for each permission that the plugin lacks.
     denials: BTreeMap<Permission, String>,
+    scopes: Scopes,
 }
 
 impl ActionRules {
@@ -108,8 +124,34 @@ impl ActionRules {
         }
     }
 
+    /// Checks the login and the tables of a statement. A valid statement holds no password, so a
+    /// denial quotes it for `plugin why`.
+    pub(crate) fn check_statement(&self, call: &CqlCall) -> Result<(), CallError> {
+        let checked =
+            self.check_login(call).and(listed_scopes::check_statement(&self.scopes, call));
+        let Err(CallError::Denied(why)) = checked else { return checked };
+        let role = call.options.login.as_ref().map(|login| format!(" as {}", login.user));
+        let quoted = format!("statement{}: {}", role.unwrap_or_default(), call.statement);
+        let quoted = printable(&quoted.replace('\n', " "), MAX_STATEMENT_CHARS);
+        Err(CallError::Denied(format!("{why} ({quoted})")))
+    }
+
+    /// Checks all paths of a file call.
+    pub(crate) fn check_file(&self, call: &FileCall) -> Result<(), CallError> {
+        listed_scopes::check_file(&self.scopes, call)
+    }
+
+    /// Denies an item that the manifest's list excludes.
+    pub(crate) fn check_listed(&self, scope: Scope, item: &str) -> Result<(), CallError> {
+        listed_scopes::check(&self.scopes, scope, item)
+    }
+
+    pub(crate) fn directory_limits(&self) -> DirectoryLimits {
+        DirectoryLimits::of(&self.scopes)
+    }
+
     /// Checks the login of a statement. Every other usable password comes from the operator.
-    pub(crate) fn check_login(&self, call: &CqlCall) -> Result<(), CallError> {
+    fn check_login(&self, call: &CqlCall) -> Result<(), CallError> {
         match call.options.login.as_ref().is_some_and(|login| login.password == DEFAULT_PASSWORD) {
             true => self.require(Permission::DefaultLogin, "this login"),
             false => Ok(()),
@@ -121,10 +163,22 @@ impl ActionRules {
     /// # Errors
     /// `Denied`, with the grant that the action needs.
     pub(crate) fn check(&self, work: &ActionRequest) -> Result<(), CallError> {
+        if !work.secrets.is_empty() {
+            self.require(Permission::RemoteSecrets, "this use of a secret")?;
+        }
         match &work.kind {
-            ActionKind::Shell(argv) => self.check_shell(argv, &work.env).map_err(CallError::Denied),
+            ActionKind::Shell(argv) => {
+                // A handle is no harmless value, so a secret's variable always has to be listed.
+                let env = Vec::from_iter(work.env.iter().cloned().chain(work.secrets.env.clone()));
+                self.check_shell(argv, &env).map_err(CallError::Denied)
+            }
             ActionKind::Nodetool(args) => {
                 nodetool_arguments::check(args).map_err(CallError::Denied)?;
+                // A call with an option before its command is invalid, and does not get here.
+                self.check_listed(
+                    Scope::NodetoolCommands,
+                    args.first().map_or("", String::as_str),
+                )?;
                 nodetool_arguments::use_of_files(args)
                     .map_or(Ok(()), |call| self.require(Permission::NodetoolFiles, call))
             }

@@ -1,6 +1,6 @@
 //! A component's CQL statement, as it is journalled.
 use quorate_contract::{CqlOptions, wishes};
-use quorate_spec::{check_plugin_cql, split_at_secret_handle};
+use quorate_spec::{check_plugin_cql, cql_tables, split_at_secret_handle};
 use serde::{Deserialize, Serialize};
 
 const MAX_TIMEOUT_MS: u64 = 600_000;
@@ -45,6 +45,11 @@ impl CqlCall {
             return Err(format!("timeout-ms must be between 1 and {MAX_TIMEOUT_MS}"));
         }
         Ok(Self { statement, options, is_change })
+    }
+
+    /// Returns the tables and keyspaces that it uses; `None` if it may reach anything else.
+    pub fn tables(&self) -> Option<Vec<String>> {
+        cql_tables(&self.statement)
     }
 
     /// Returns the name of the call's interface.

@@ -1,6 +1,6 @@
 //! Host calls of a component and their answers. Both are journalled, so that an interrupted run can
 //! be replayed.
-use crate::{BackupCall, CqlCall, Exit, RepairCall};
+use crate::{ActionSecrets, BackupCall, CqlCall, DirectoryLimits, Exit, RepairCall};
 use core::fmt;
 use quorate_contract::{Claim, Condition, CqlRows, NodeFacts, OnLost, Topology, WaitResult};
 use serde::{Deserialize, Serialize};
@@ -67,7 +67,16 @@ impl PeerScript {
     pub fn to_work(&self) -> ActionRequest {
         let Self { node: _, text, interpreter, args, env, timeout_ms } = self.clone();
         let (kind, on_lost) = (ActionKind::Script { text, interpreter, args }, OnLost::Fail);
-        ActionRequest { kind, stdin: Vec::new(), env, timeout_ms, on_lost, internal: false }
+        ActionRequest {
+            kind,
+            stdin: Vec::new(),
+            env,
+            secrets: ActionSecrets::default(),
+            block: None,
+            timeout_ms,
+            on_lost,
+            internal: false,
+        }
     }
 }
 
@@ -81,6 +90,9 @@ pub struct PeerRead {
     pub path: String,
     /// The size above which the file is refused.
     pub max_bytes: u64,
+    /// The directories in which the file must be.
+    #[serde(default, skip_serializing_if = "DirectoryLimits::is_unlimited")]
+    pub limits: DirectoryLimits,
 }
 
 /// A call of `replicas`, `repairs`, `tunables` or `machines`.
@@ -196,6 +208,9 @@ pub struct ActionRequest {
     /// Variables added to its environment.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub env: Vec<(String, String)>,
+    /// The secrets that it gets.
+    #[serde(default, skip_serializing_if = "ActionSecrets::is_empty")]
+    pub secrets: ActionSecrets,
     /// Its own time limit in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
@@ -205,6 +220,9 @@ pub struct ActionRequest {
     /// Only the component gets the action's output.
     #[serde(default, skip_serializing_if = "is_false")]
     pub internal: bool,
+    /// The call for which the host chose this action, such as `service.stop`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub block: Option<String>,
 }
 
 fn is_false(value: &bool) -> bool {
@@ -376,7 +394,9 @@ impl fmt::Display for CallRequest {
             Self::Act(work) => match &work.kind {
                 ActionKind::Shell(argv) => f.write_str(&argv.join(" ")),
                 ActionKind::Nodetool(args) => write!(f, "nodetool {}", args.join(" ")),
-                ActionKind::Files(words) => write!(f, "files {}", words.join(" ")),
+                ActionKind::Files(words) => {
+                    write!(f, "files {}", DirectoryLimits::strip(words).join(" "))
+                }
                 ActionKind::Script { text, .. } => {
                     let text = String::from_utf8_lossy(text);
                     write!(f, "script {:?}", text.lines().next().unwrap_or_default())

@@ -1,5 +1,5 @@
 //! File operations that a component requests on a node, and the operator's files for upload.
-use crate::{ActionKind, ActionRequest, CallError, OnLost, Secret};
+use crate::{ActionKind, ActionRequest, ActionSecrets, CallError, DirectoryLimits, OnLost, Secret};
 use quorate_contract::{FileFacts, WriteOptions};
 
 /// A call of the interface `files`.
@@ -9,6 +9,10 @@ pub struct FileCall {
     pub path: String,
     /// The operation on the file.
     pub operation: FileOperation,
+    /// The directories in which all paths of the call must be.
+    pub limits: DirectoryLimits,
+    /// See [`ActionRequest::block`].
+    pub block: Option<String>,
 }
 
 /// An operation on a file.
@@ -49,6 +53,11 @@ pub trait UploadFile: Send + Sync {
 }
 
 impl FileCall {
+    /// Creates a call that may reach any directory.
+    pub fn new(path: String, operation: FileOperation) -> Self {
+        Self { path, operation, limits: DirectoryLimits::default(), block: None }
+    }
+
     /// Returns the action that represents this call in the journal: a verb, the path, and
     /// `NAME=VALUE` words. `content` is the digest and size of the data that a write or a put
     /// sends.
@@ -74,13 +83,16 @@ impl FileCall {
             }
             words.extend(dry_run.then(|| "dry-run".to_owned()));
         }
+        words.extend(self.limits.words());
         ActionRequest {
             kind: ActionKind::Files(words),
             stdin: Vec::new(),
             env: Vec::new(),
+            secrets: ActionSecrets::default(),
             timeout_ms: None,
             on_lost: OnLost::Again,
             internal: true,
+            block: self.block.clone(),
         }
     }
 

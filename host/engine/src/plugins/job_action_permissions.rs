@@ -177,6 +177,7 @@ impl ComponentLoader {
             programs: &granted.programs,
             variables: &granted.variables,
             program_arguments: &granted.program_arguments,
+            scopes: &granted.scopes,
             signature: signature.as_ref(),
             installed_at: granted.installed_at,
         };

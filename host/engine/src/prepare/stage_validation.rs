@@ -165,6 +165,8 @@ mod tests {
             (json!({"name": "b", "keeps-serving": true}), "needs impact load"),
             (json!({"name": "b", "read-only": true}), "needs keeps-serving"),
             (json!({"name": "b", "accept-fewer-replicas": ["shop"]}), "needs the change remove"),
+            (json!({"name": "c", "cluster-change": "create"}), "`cluster-change` in the manifest"),
+            (json!({"name": "c", "cluster-change": "delete"}), "`cluster-change` in the manifest"),
             (json!({"name": "look"}), "is defined twice"),
             (json!({"name": "../x"}), "letters"),
             (json!({"name": "b", "select": {"rest-of": "b"}}), "does not come before"),

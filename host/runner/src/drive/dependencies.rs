@@ -1,6 +1,6 @@
 //! The ports and inputs that the engine gives to a running job.
 use super::lease_renewal::LeaseConfig;
-use crate::action_io::upload_content::Uploads;
+use crate::action_io::{secret_values::SecretValues, upload_content::Uploads};
 use quorate_ports::{
     BackupHistory, Clock, Cluster, CommandHost, CqlStatements, InstructionSource, JournalWriter,
     Outputs, Provider, StrategyHost, Transport,
@@ -38,6 +38,8 @@ pub struct RunnerDeps {
     /// Variables of single nodes: in the environment of every action there. They may hold secrets,
     /// and aren't journalled.
     pub variables: BTreeMap<NodeId, Vec<(String, String)>>,
+    /// The values of the command's secret arguments, for the actions that ask for them.
+    pub secrets: SecretValues,
     /// The operator's files that the command may put on nodes.
     pub uploads: Uploads,
     /// The lease that the job needs; `None` if it takes no node down, or runs locally.

@@ -3,7 +3,7 @@ use super::{
     call_error,
     driver_link::{DriverLink, DriverMessage},
 };
-use crate::journal_writer::RunnerJournal;
+use crate::{journal_writer::RunnerJournal, past_calls::Divergence};
 use quorate_journal::{CallAnswer, CallRequest, LogLevel, Record, RecordValue};
 use quorate_ports::{CallError, StoreError};
 use quorate_ring::NodeId;
@@ -117,17 +117,9 @@ impl CallLog {
     }
 
     /// Ends a replay that made a different call than the interrupted run.
-    pub(crate) async fn abort_diverged(
-        &self,
-        call: u32,
-        before: &CallRequest,
-        now: Option<&CallRequest>,
-    ) -> ! {
-        let (before, now) = describe_divergence(before, now);
-        let text = format!(
-            "cannot replay the plugin: call {call} was `{before}` before the interruption, and is \
-             `{now}` now"
-        );
+    pub(crate) async fn abort_diverged(&self, divergence: Divergence) -> ! {
+        let text = divergence.to_string();
+        let Divergence { call, before, now } = divergence;
         // If the write fails, the job ends anyway.
         let _ = self.write(vec![Record::Diverged { node: self.node, call, before, now }]).await;
         self.link.end_run(DriverMessage::AbortRun(self.node, "diverged", text)).await
@@ -137,36 +129,4 @@ impl CallLog {
 /// Returns the record for a log line of a component.
 pub(crate) fn log(node: Option<NodeId>, level: LogLevel, text: String) -> Record {
     Record::Log { node, level, text }
-}
-
-/// Describes two requests so that the operator can tell them apart. `now` is `None` if the run has
-/// ended.
-fn describe_divergence(before: &CallRequest, now: Option<&CallRequest>) -> (String, String) {
-    let Some(now) = now else {
-        return (truncate_text(&before.to_string()), "end of the run".into());
-    };
-    let (text, other) = (before.to_string(), now.to_string());
-    let more = match (before, now) {
-        // Name the differing inputs without their values, which may be secret.
-        (CallRequest::Act(before), CallRequest::Act(now)) if text == other => [
-            ("input", before.stdin != now.stdin),
-            ("variables", before.env != now.env),
-            ("limits", before.timeout_ms != now.timeout_ms || before.on_lost != now.on_lost),
-            ("kind or text", before.kind != now.kind),
-        ]
-        .iter()
-        .filter(|(_, differs)| *differs)
-        .map(|(name, _)| format!(", with different {name}"))
-        .collect(),
-        _ => String::new(),
-    };
-    (truncate_text(&text), truncate_text(&other) + &more)
-}
-
-fn truncate_text(text: &str) -> String {
-    const MAX_CHARS: usize = 400;
-    match text.char_indices().nth(MAX_CHARS) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }

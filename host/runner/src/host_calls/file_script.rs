@@ -7,7 +7,7 @@ use super::{
 };
 use crate::action_io::upload_content::sha256;
 use quorate_contract::FileFacts;
-use quorate_ports::{ActionOutcome, CallError, Exit, Program, Query, Secret};
+use quorate_ports::{ActionOutcome, CallError, DirectoryLimits, Exit, Program, Query, Secret};
 use std::{sync::LazyLock, time::Duration};
 
 /// How long one try to fetch a copy may take.
@@ -34,10 +34,10 @@ pub(super) fn program(args: Vec<String>) -> Program {
 }
 
 /// Returns the query that prints a file. A file that grows meanwhile may exceed `max_bytes` by one.
-pub(super) fn print_query(path: &str, max_bytes: u64) -> Query {
+pub(super) fn print_query(path: &str, max_bytes: u64, limits: &DirectoryLimits) -> Query {
     let argv = ["sh", "-c", script_text(), "sh", "print", path, &format!("most={max_bytes}")];
     Query {
-        argv: argv.map(str::to_owned).into(),
+        argv: argv.into_iter().map(str::to_owned).chain(limits.words()).collect(),
         timeout: FETCH_TIMEOUT,
         max_output_bytes: MAX_ERROR_BYTES + max_bytes as usize,
         private_files: Vec::new(),
@@ -47,6 +47,7 @@ pub(super) fn print_query(path: &str, max_bytes: u64) -> Query {
 /// Returns the error that a failure of the script stands for.
 pub(super) fn script_error(stderr: &[u8], exit: Exit) -> CallError {
     let code = match exit {
+        DirectoryLimits::EXCEEDED => return CallError::Denied(failure_text(stderr, exit)),
         Exit::Code(3) => "absent",
         Exit::Code(4) => "too-large",
         Exit::Code(5) => "changed",

@@ -1,14 +1,14 @@
 # One call of the interface `files`, as an action: VERB PATH [NAME=VALUE]... New content comes on
 # standard input. The script prints a file's facts, each ended by NUL, and never its content. Each
 # verb may run again after it was killed. The exit status tells the error's code: 3 is `absent`, 4
-# `too-large`, 5 `changed`, and any other `file`.
+# `too-large`, 5 `changed`, 6 `denied`, and any other `file`.
 #
 # The verb `print` serves `peer-files`. It runs as a query, and prints only the file's content.
 umask 077
 export LC_ALL=C
 verb=$1 given=$2
 shift 2
-most= source= new= bytes= replaces= wish= backup= dry= at= staged= work= hasher=
+most= source= new= bytes= replaces= wish= backup= dry= at= staged= work= hasher= limited=
 # This script lies in JOB/NODE,STAGE,ATTEMPT,SEQ. Several nodes may share a file system.
 action=${0%/*}
 job=${action%/*}
@@ -35,6 +35,7 @@ for word; do
   mode=*) wish=${word#*=} ;;
   backup=*) backup=${word#*=} ;;
   from-mib=*) at=${word#*=} ;;
+  readable=* | writable=*) limited=1 ;;
   dry-run) dry=1 ;;
   staged) staged=$store/upload ;;
   *) fail "$word is no option of files" ;;
@@ -268,6 +269,43 @@ keep_copy() {
   fi
   tell "$store/$sha"
 }
+
+# Sets `real` to path $1 with its links followed, as far as the path exists.
+resolve() {
+  known=$1 missing=
+  # The dot keeps the shell from dropping line ends that a name ends with.
+  until real=$(readlink -fn "${known:-/}" 2>/dev/null && echo .); do
+    [ -n "$known" ] && [ ! -L "$known" ] || return 1
+    missing=/${known##*/}$missing known=${known%/*}
+  done
+  real=${real%.}
+  real=${real%/}$missing
+  case $real in *[[:cntrl:]]*) return 1 ;; esac
+}
+
+# Fails unless path $2 leads into a directory that one of the further words lists as $1.
+confine() {
+  access=$1 asked=$2
+  shift 2
+  resolve "$asked" || fail "a link in $asked can't be followed" 6
+  reached=$real
+  # A listed directory may itself be looked at, but not be replaced.
+  [ "$access" = writable ] || reached=$reached/
+  for word; do
+    [ "${word%%=*}" = "$access" ] && resolve "${word#*=}" || continue
+    case $reached in "$real"/*) return 0 ;; esac
+  done
+  fail "$asked leads out of the $access directories of the plugin's manifest" 6
+}
+
+if [ -n "$limited" ]; then
+  case $verb in
+  stat | read | print) confine readable "$given" "$@" ;;
+  *) confine writable "$given" "$@" ;;
+  esac
+  [ -z "$source" ] || confine readable "$source" "$@"
+  [ -z "$backup" ] || confine writable "$backup" "$@"
+fi
 
 case $verb in
 stat)

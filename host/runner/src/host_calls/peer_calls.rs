@@ -108,8 +108,9 @@ impl PeerCalls {
 
     async fn fetch(&self, read: &PeerRead) -> Result<Secret, CallError> {
         let (path, max_bytes) = (&read.path, read.max_bytes.min(MAX_READ_BYTES));
-        let output =
-            self.query(&read.node, |_, _| file_script::print_query(path, max_bytes)).await?;
+        let output = self
+            .query(&read.node, |_, _| file_script::print_query(path, max_bytes, &read.limits))
+            .await?;
         let content = Secret::new(output.stdout);
         if output.exit != Exit::Code(0) {
             return Err(file_script::script_error(&output.stderr, output.exit));

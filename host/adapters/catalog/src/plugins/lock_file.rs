@@ -2,7 +2,7 @@
 //! edit and keep under version control.
 use crate::CatalogError;
 use crate::plugins::{ComponentDigest, PluginName, datetime};
-use quorate_ports::{ComponentKind, UnixMs};
+use quorate_ports::{ComponentKind, Scopes, UnixMs};
 use semver::Version;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -55,6 +55,9 @@ pub struct LockEntry {
     /// The time of the installation.
     #[serde(with = "datetime::in_toml")]
     pub at: UnixMs,
+    /// The lists that narrow its capabilities. Those of the manifest must lie within them.
+    #[serde(default, skip_serializing_if = "Scopes::is_empty")]
+    pub scopes: Scopes,
 }
 
 /// The whole file.

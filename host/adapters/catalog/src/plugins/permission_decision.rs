@@ -3,7 +3,7 @@ use crate::plugins::{
     PluginPolicies, Signature,
     policy_file::{PolicyFile, PolicyRule},
 };
-use quorate_ports::UnixMs;
+use quorate_ports::{Scopes, UnixMs};
 use quorate_ssh::glob;
 use std::{collections::BTreeSet, fmt};
 
@@ -22,6 +22,8 @@ pub struct PermissionRequest<'a> {
     pub variables: &'a BTreeSet<String>,
     /// The arguments in which the operator may name a further program.
     pub program_arguments: &'a BTreeSet<String>,
+    /// The lists that narrow the capabilities.
+    pub scopes: &'a Scopes,
     /// A signature that was verified against its bytes.
     pub signature: Option<&'a Signature>,
     /// The time of its installation, at which the signer must have been allowed.
@@ -39,6 +41,8 @@ pub struct GrantedPermissions<'a> {
     pub variables: &'a BTreeSet<String>,
     /// Arguments that name a further program.
     pub program_arguments: &'a BTreeSet<String>,
+    /// The lists that narrow the capabilities.
+    pub scopes: &'a Scopes,
 }
 
 /// The reason why a plugin is refused, and the rule that refuses it.
@@ -87,6 +91,7 @@ impl GrantedPermissions<'_> {
                 format!("{} needs the capability {missing}, which is not granted", request.name),
             );
         }
+        scopes(request, &self.scopes.to_limits(), &location)?;
         if self.programs.is_empty() || !request.capabilities.contains("shell") {
             return Ok(());
         }
@@ -193,6 +198,8 @@ impl PolicyRule {
             location.deny("plugins", what)?;
         }
         self.authorize_before_running(request, location)?;
+        scopes(request, &self.scopes, location)?;
+        self.check_ways_around_scopes(request, location)?;
         if !request.capabilities.contains("shell") {
             return Ok(());
         }
@@ -210,6 +217,28 @@ impl PolicyRule {
             // A variable can make an allowed program run another.
             (None, Some(_)) => variables(request, &BTreeSet::new(), location),
         }
+    }
+
+    /// Refuses a capability that could void one of the rule's lists, unless the rule names it.
+    fn check_ways_around_scopes(
+        &self,
+        request: &PermissionRequest<'_>,
+        location: &RuleLocation<'_>,
+    ) -> Result<(), PermissionDenial> {
+        if self.capabilities.is_some() {
+            return Ok(());
+        }
+        for (scope, _) in self.scopes.lists() {
+            if let Some(wide) = request.scopes.grants_around(scope, request.capabilities).first() {
+                let what = format!(
+                    "{} needs the capability {wide}, which the policy's `{scope}` cannot limit; to \
+                     allow it anyway, add \"{wide}\" to `capabilities`",
+                    request.name
+                );
+                return location.deny(&format!("scopes.{scope}"), what);
+            }
+        }
+        Ok(())
     }
 
     /// Checks what is known before any code of a component runs: capabilities and signature.
@@ -289,6 +318,21 @@ impl PolicyRule {
             }
         }
     }
+}
+
+/// Checks that the plugin's lists lie within the allowed ones.
+fn scopes(
+    request: &PermissionRequest<'_>,
+    allowed: &Scopes,
+    location: &RuleLocation<'_>,
+) -> Result<(), PermissionDenial> {
+    let (name, excess) = (request.name, request.scopes.beyond(allowed, request.capabilities));
+    let Some((scope, entry)) = excess.first() else { return Ok(()) };
+    let what = match entry {
+        Some(entry) => format!("{name} has {entry} in its `{scope}`, which is not allowed"),
+        None => format!("{name} does not list its `{scope}`, but only listed ones are allowed"),
+    };
+    location.deny(&format!("scopes.{scope}"), what)
 }
 
 /// Checks that all programs are among the allowed ones; `None` allows any.

@@ -1,6 +1,7 @@
 //! Tests of policies and grants against plugins' requests.
 use crate::CatalogError;
 use crate::plugins::{GrantedPermissions, PermissionRequest, PluginPolicies};
+use quorate_ports::Scopes;
 use std::{collections::BTreeSet, fs, path::Path};
 use tempfile::TempDir;
 
@@ -89,6 +90,7 @@ fn each_policy_narrows_the_others() {
             programs: &programs,
             variables: &NONE,
             program_arguments: &NONE,
+            scopes: Scopes::EMPTY,
             signature: None,
             installed_at: 0,
         };
@@ -123,6 +125,7 @@ fn alias_does_not_escape_policy() {
             programs,
             variables: &NONE,
             program_arguments: &NONE,
+            scopes: Scopes::EMPTY,
             signature: None,
             installed_at: 0,
         };
@@ -152,6 +155,7 @@ fn grant_must_cover_whole_request() {
             programs,
             variables: &NONE,
             program_arguments: &NONE,
+            scopes: Scopes::EMPTY,
             signature: None,
             installed_at: 0,
         };
@@ -160,6 +164,7 @@ fn grant_must_cover_whole_request() {
             programs: granted_programs,
             variables: &NONE,
             program_arguments: &NONE,
+            scopes: Scopes::EMPTY,
         };
         let result =
             grant.check_covers(&request).err().map(|why| why.to_string()).unwrap_or_default();
@@ -202,6 +207,7 @@ fn require_signature_rejects_unsigned_plugin() {
         programs: &none,
         variables: &NONE,
         program_arguments: &NONE,
+        scopes: Scopes::EMPTY,
         signature: None,
         installed_at: 0,
     };
@@ -231,6 +237,7 @@ fn variables_and_program_arguments_need_permission() {
         programs,
         variables,
         program_arguments,
+        scopes: Scopes::EMPTY,
         signature,
         installed_at: 0,
     };
@@ -253,7 +260,13 @@ fn variables_and_program_arguments_need_permission() {
     let any = PermissionRequest { programs: &NONE, variables: &NONE, ..request };
     assert_eq!(key(policies(&["variables = []"]).unwrap().authorize(&any, None)), "variables");
 
-    let all = GrantedPermissions { capabilities, programs, variables, program_arguments };
+    let all = GrantedPermissions {
+        capabilities,
+        programs,
+        variables,
+        program_arguments,
+        scopes: Scopes::EMPTY,
+    };
     assert_eq!(key(all.check_covers(&request)), "");
     assert_eq!(
         key(GrantedPermissions { variables: &NONE, ..all }.check_covers(&request)),
@@ -261,4 +274,43 @@ fn variables_and_program_arguments_need_permission() {
     );
     let lacking = GrantedPermissions { program_arguments: &NONE, ..all };
     assert_eq!(key(lacking.check_covers(&request)), "plugin.clear.program-arguments");
+}
+
+#[test]
+fn policies_and_grants_limit_lists() {
+    let (limit, named) = ("scopes.tables = ['k']", "capabilities = ['cql', 'script']");
+    for (capabilities, listed, policy, denied) in [
+        ("cql", "tables = ['k.t']", limit, ""),
+        ("cql", "tables = ['k2']", limit, "scopes.tables"),
+        ("cql-change", "", limit, "scopes.tables"),
+        ("machines", "", limit, ""),
+        ("cql script", "tables = ['k']", limit, "scopes.tables"),
+        ("cql script", "tables = ['k']", &format!("{named}\n{limit}"), ""),
+        ("cql", "", &format!("[cluster.prod]\n{limit}"), "cluster.\"prod\".scopes.tables"),
+    ] {
+        let (capabilities, scopes) = (&words(capabilities), &toml::from_str(listed).unwrap());
+        let (programs, variables, program_arguments) = (&NONE, &NONE, &NONE);
+        let request = PermissionRequest {
+            name: "a",
+            own_name: "a",
+            capabilities,
+            programs,
+            variables,
+            program_arguments,
+            scopes,
+            signature: None,
+            installed_at: 0,
+        };
+        let result = policies(&[policy]).unwrap().authorize(&request, Some("prod"));
+        assert_eq!(result.err().map(|why| why.key).unwrap_or_default(), denied, "{request:?}");
+
+        let grant =
+            GrantedPermissions { capabilities, programs, variables, program_arguments, scopes };
+        assert_eq!(grant.check_covers(&request), Ok(()));
+        let unlisted = PermissionRequest { scopes: Scopes::EMPTY, ..request };
+        assert_eq!(grant.check_covers(&unlisted).is_ok(), listed.is_empty());
+    }
+    for invalid in ["scopes.tabels = []", "scopes.directories = ['']"] {
+        assert!(policies(&[invalid]).is_err(), "{invalid}");
+    }
 }

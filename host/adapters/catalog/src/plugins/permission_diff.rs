@@ -2,6 +2,7 @@
 //! again.
 use crate::plugins::{LockEntry, PluginManifest, Signature};
 use quorate_contract::ClusterChange;
+use quorate_spec::CommandRoles;
 use std::collections::BTreeSet;
 
 /// The capability by which programs run.
@@ -11,8 +12,8 @@ const SHELL: &str = "shell";
 /// approval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PermissionDiff {
-    /// The capabilities that have to be granted, by name: the new ones, and `shell` if the update
-    /// runs further programs, sets further variables, or takes a program in a further argument.
+    /// The capabilities that have to be granted, by name: the new ones, and those with a wider
+    /// list. For `shell`, these are the programs, the variables and the arguments with a program.
     pub capabilities: BTreeSet<String>,
     /// The reasons for those grants, one phrase each.
     pub reasons: Vec<String>,
@@ -63,6 +64,15 @@ pub fn diff_permissions(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Per
             capabilities.insert(SHELL.to_owned());
         }
     }
+    let limits = old_entry.scopes.to_limits();
+    for (scope, entry) in new_entry.scopes.beyond(&limits, &new_entry.capabilities) {
+        reasons.push(match entry {
+            Some(entry) => format!("it now has {entry} in its `{scope}`"),
+            None => format!("it is no longer limited to listed `{scope}`"),
+        });
+        let widened = scope.grants().iter().filter_map(|name| new_entry.capabilities.get(*name));
+        capabilities.extend(widened.cloned());
+    }
     PermissionDiff { capabilities, reasons, changes: changes(old, new) }
 }
 
@@ -88,6 +98,13 @@ fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
         changes.extend(
             more.map(|name| format!("its stage {name} can now run without the quorum check")),
         );
+        let (old_roles, new_roles) = (CommandRoles::of(old), CommandRoles::of(new));
+        for before in old.arguments.iter().filter(|argument| old_roles.overrides_check(argument)) {
+            let now = new.arguments.iter().find(|argument| argument.name == before.name);
+            if now.is_some_and(|argument| !new_roles.overrides_check(argument)) {
+                changes.push(format!("its flag --{} no longer needs an approval", before.name));
+            }
+        }
         let added = new.cluster_change.filter(|change| old.cluster_change != Some(*change));
         changes.extend(added.map(|change| match change {
             ClusterChange::Create => "it now creates a cluster".into(),
@@ -157,6 +174,7 @@ mod tests {
             signer: Some(signer.to_owned()).filter(|signer| !signer.is_empty()),
             by: String::new(),
             at: 0,
+            scopes: Default::default(),
         };
         let manifest = json!({"name": name, "version": "1.0.0", "summary": "s", "impact": impact});
         (entry, PluginManifest::from_json(ComponentKind::Command, &manifest).unwrap())
@@ -214,6 +232,44 @@ mod tests {
             assert_eq!(diff_permissions(revision(&new), revision(&new)), PermissionDiff::default());
             assert_eq!(diff_permissions(revision(&new), revision(&old)), PermissionDiff::default());
         }
+    }
+
+    #[test]
+    fn wider_list_needs_its_grant_again() {
+        let listing = |scopes| {
+            let mut listing = plugin(["cql files settings-change", "", "none", "", "clear"]);
+            listing.0.scopes = serde_json::from_value(scopes).unwrap();
+            listing
+        };
+        for (key, old, new, grant) in [
+            ("tables", Some("k.t"), Some("k"), "cql"),
+            ("tables", Some("k"), None, "cql"),
+            ("directories", Some("/a/b"), Some("/a"), "files"),
+            ("writable-directories", Some(""), Some("/a"), "files"),
+            ("settings", None, Some("num_tokens"), "settings-change"),
+        ] {
+            let scopes = |list: &str| json!({ key: Vec::from_iter(list.split_whitespace()) });
+            let [old, new] = [old, new].map(|list| listing(list.map_or(json!({}), scopes)));
+            let wider = diff_permissions(revision(&old), revision(&new));
+            assert_eq!(Vec::from_iter(wider.capabilities), [grant]);
+            assert!(wider.reasons[0].contains(key), "{:?}", wider.reasons);
+            assert_eq!(diff_permissions(revision(&new), revision(&old)), PermissionDiff::default());
+        }
+    }
+
+    #[test]
+    fn flag_loses_its_approval_only_with_consent() {
+        let [old, new] = [true, false].map(|is_needed| {
+            let mut version = plugin(["", "", "none", "", "clear"]);
+            let PluginManifest::Command(manifest) = &mut version.1 else { panic!("not a command") };
+            let flag =
+                json!({"name": "a", "kind": "flag", "help": "", "needs-approval": is_needed});
+            manifest.arguments.push(serde_json::from_value(flag).unwrap());
+            version
+        });
+        let changes = |old, new| diff_permissions(revision(old), revision(new)).changes;
+        assert_eq!(changes(&old, &new), ["its flag --a no longer needs an approval"]);
+        assert!(changes(&new, &old).is_empty());
     }
 
     #[test]

@@ -21,6 +21,7 @@ fn test_manifest(name: &str) -> PluginManifest {
 
 fn entry(bytes: &[u8]) -> LockEntry {
     LockEntry {
+        scopes: Default::default(),
         kind: COMMAND,
         version: "1.2.0".parse().unwrap(),
         own_name: None,

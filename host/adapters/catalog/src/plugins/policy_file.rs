@@ -1,7 +1,7 @@
 //! Reads the policy files that limit what plugins may do on this machine.
 use crate::plugins::{Signature, allowed_signers::AllowedSigners};
 use crate::{CatalogError, trusted_io::read_trusted};
-use quorate_ports::UnixMs;
+use quorate_ports::{Scopes, UnixMs};
 use serde::Deserialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,6 +36,7 @@ pub(crate) struct PolicyRule {
     pub(crate) programs: Option<BTreeSet<String>>,
     /// `None` allows no variable if `programs` is set, and any otherwise.
     pub(crate) variables: Option<BTreeSet<String>>,
+    pub(crate) scopes: Scopes,
     pub(crate) plugins: Option<BTreeSet<String>>,
     /// One of the signers must have signed the plugin.
     pub(crate) require_signature: bool,
@@ -49,6 +50,8 @@ struct PolicyToml {
     capabilities: Option<BTreeSet<String>>,
     programs: Option<BTreeSet<String>>,
     variables: Option<BTreeSet<String>>,
+    #[serde(default)]
+    scopes: Scopes,
     plugins: Option<BTreeSet<String>>,
     #[serde(default)]
     require_signature: bool,
@@ -66,6 +69,8 @@ struct RuleToml {
     capabilities: Option<BTreeSet<String>>,
     programs: Option<BTreeSet<String>>,
     variables: Option<BTreeSet<String>>,
+    #[serde(default)]
+    scopes: Scopes,
     plugins: Option<BTreeSet<String>>,
     #[serde(default)]
     require_signature: bool,
@@ -127,6 +132,7 @@ impl PolicyFile {
             capabilities: file.capabilities,
             programs: file.programs,
             variables: file.variables,
+            scopes: file.scopes,
             plugins: file.plugins,
             require_signature: file.require_signature,
             allowed_signers: signers.clone(),
@@ -159,11 +165,14 @@ impl RuleToml {
         // A relative path starts in the policy file's directory.
         let directory = path.parent().unwrap_or(Path::new("/"));
         let signers = signers.map(|signers| AllowedSigners::read(&directory.join(signers)));
-        let Self { capabilities, programs, variables, plugins, require_signature, .. } = self;
+        self.scopes.validate().map_err(|error| CatalogError::in_file(path, error.to_string()))?;
+        let Self { capabilities, programs, variables, scopes, plugins, require_signature, .. } =
+            self;
         Ok(PolicyRule {
             capabilities,
             programs,
             variables,
+            scopes,
             plugins,
             require_signature,
             signers: signers.transpose()?,

@@ -30,10 +30,10 @@ impl GuestState {
         let calls = self.begin_journalled_call(name)?;
         self.count_request(statement.len() + options.len())?;
         let rules = self.rules();
-        // A refusal is journalled without its statement, which may hold a password.
+        // An invalid call is journalled without its statement, which may hold a password.
         let checked = || {
             let call = CqlCall::new(statement, options, is_change).map_err(CallError::Invalid)?;
-            rules.map_or(Ok(()), |rules| rules.check_login(&call)).map(|()| call)
+            rules.map_or(Ok(()), |rules| rules.check_statement(&call)).map(|()| call)
         };
         let rows = match accept_or_refuse(&*calls, name, checked).await {
             Ok(call) => calls.cql(call).await,

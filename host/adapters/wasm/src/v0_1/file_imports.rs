@@ -67,10 +67,15 @@ impl GuestState {
         operation: Result<FileOperation, CallError>,
     ) -> ImportResult<FileResponse> {
         let calls = self.begin_journalled_call(name)?;
-        self.count_request(path.len() + size)?;
+        let limits = self.directory_limits();
+        self.count_request(
+            path.len() + size + limits.words().map(|word| word.len()).sum::<usize>(),
+        )?;
+        let rules = self.rules();
         let checked = || {
-            let call = FileCall { path, operation: operation? };
-            call.validate().map(|()| call)
+            let call = FileCall { path, operation: operation?, limits, block: None };
+            call.validate()?;
+            rules.map_or(Ok(()), |rules| rules.check_file(&call)).map(|()| call)
         };
         Ok(match accept_or_refuse(&*calls, name, checked).await {
             Ok(call) => calls.files(call).await.map_err(type_conversion::call_error),

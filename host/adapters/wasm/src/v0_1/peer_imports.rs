@@ -5,7 +5,7 @@ use super::{
     type_conversion,
 };
 use crate::guest_state::GuestState;
-use quorate_ports::{PeerRead, check_path};
+use quorate_ports::{PeerRead, Scope, check_path};
 
 impl peer_script::Host for GuestState {
     async fn query(
@@ -36,8 +36,15 @@ impl peer_files::Host for GuestState {
     async fn read(&mut self, node: String, path: String, max_bytes: u64) -> ImportResult<Vec<u8>> {
         const CALL: &str = "peer-files.read";
         let calls = self.begin_journalled_call(CALL)?;
-        self.count_request(node.len() + path.len())?;
-        let checked = || check_path(&path).map(|()| PeerRead { node, path, max_bytes });
+        let limits = self.directory_limits();
+        let listed: usize = limits.words().map(|word| word.len()).sum();
+        self.count_request(node.len() + path.len() + listed)?;
+        let rules = self.rules();
+        let checked = || {
+            check_path(&path)?;
+            rules.map_or(Ok(()), |rules| rules.check_listed(Scope::Directories, &path))?;
+            Ok(PeerRead { node, path, max_bytes, limits })
+        };
         let content = match accept_or_refuse(&*calls, CALL, checked).await {
             Ok(read) => calls.peer_read(read).await,
             Err(refused) => return Ok(Err(refused)),

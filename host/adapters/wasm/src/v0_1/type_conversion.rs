@@ -2,8 +2,8 @@
 use super::bindings::quorate::plugin::{log::Level, types};
 use quorate_contract::{ActionOptions, Claim, Condition, ErrorExtra, wishes};
 use quorate_ports::{
-    ActionKind, ActionOutcome, ActionRequest, CallError, CapturedOutput, Exit, LogLevel, OnLost,
-    PeerScript, ProgressCount,
+    ActionKind, ActionOutcome, ActionRequest, ActionSecrets, CallError, CapturedOutput, Exit,
+    LogLevel, OnLost, PeerScript, ProgressCount,
 };
 
 /// The maximum number of characters from the end of a stream that an error carries.
@@ -62,6 +62,7 @@ pub(super) fn peer_script(
 ) -> Result<PeerScript, CallError> {
     check_script(&text, &args)?;
     let (options, interpreter) = read_options(options, true)?;
+    check_no_secret(&options)?;
     if options.on_lost == OnLost::Expected {
         return Err(invalid("a peer script must only read, so on-lost cannot be `expected`"));
     }
@@ -80,6 +81,7 @@ fn check_script(text: &[u8], args: &[String]) -> Result<(), CallError> {
 pub(super) fn nodetool_work(args: Vec<String>, options: &str) -> Result<ActionRequest, CallError> {
     check_nodetool(&args)?;
     let (options, _) = read_options(options, false)?;
+    check_no_secret(&options)?;
     if !options.env.is_empty() {
         return Err(invalid(
             "nodetool calls may not set environment variables, because these could make it run \
@@ -113,8 +115,47 @@ fn check_nodetool(args: &[String]) -> Result<(), CallError> {
 }
 
 fn build_work(kind: ActionKind, stdin: Vec<u8>, options: ActionOptions) -> ActionRequest {
-    let ActionOptions { env, timeout_ms, on_lost, interpreter: _, internal } = options;
-    ActionRequest { kind, stdin, env: env.into_iter().collect(), timeout_ms, on_lost, internal }
+    let ActionOptions {
+        env,
+        secret_env,
+        secret_stdin,
+        timeout_ms,
+        on_lost,
+        interpreter: _,
+        internal,
+    } = options;
+    let secrets = ActionSecrets { env: secret_env, stdin: secret_stdin };
+    ActionRequest {
+        kind,
+        stdin,
+        env: env.into_iter().collect(),
+        secrets,
+        block: None,
+        timeout_ms,
+        on_lost,
+        internal,
+    }
+}
+
+fn check_no_secret(options: &ActionOptions) -> Result<(), CallError> {
+    match options.secret_env.is_empty() && options.secret_stdin.is_none() {
+        true => Ok(()),
+        false => Err(invalid("only `shell` and `script` take secret-env and secret-stdin")),
+    }
+}
+
+/// Checks that secrets are given as handles. Another text may be a password, so no error quotes it.
+fn check_handles(options: &ActionOptions) -> Result<(), CallError> {
+    let is_handle = |text: &String| text.starts_with("{quorate:secret:") && text.ends_with('}');
+    if !options.secret_env.values().chain(&options.secret_stdin).all(is_handle) {
+        return Err(invalid(
+            "secret-env and secret-stdin take only the handle of a secret argument",
+        ));
+    }
+    match options.secret_env.keys().find(|name| options.env.contains_key(*name)) {
+        Some(name) => Err(invalid(format!("the variable {name} is in both env and secret-env"))),
+        None => Ok(()),
+    }
 }
 
 /// The options, and the interpreter of a script, empty where none is named.
@@ -123,7 +164,8 @@ fn read_options(text: &str, is_script: bool) -> Result<(ActionOptions, String), 
         "" => ActionOptions::default(),
         text => wishes::read(text).map_err(|what| invalid(format!("options: {what}")))?,
     };
-    for (name, value) in &options.env {
+    check_handles(&options)?;
+    for (name, value) in options.env.iter().chain(&options.secret_env) {
         if !is_variable_name(name) {
             return Err(invalid(format!("env: '{name}' is not a valid variable name")));
         }

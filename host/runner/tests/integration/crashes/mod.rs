@@ -143,6 +143,7 @@ impl CrashScenario {
         let fences = Some(FenceConfig { leases: ports.clone(), shared_dir, own_nonce: Nonce(1) });
         let deps = RunnerDeps {
             statements: None,
+            secrets: Default::default(),
             backup_history: None,
             transport: ports.clone(),
             store: Arc::new(MemoryStore { records: journal, faults: DiskFaults(process.clone()) }),

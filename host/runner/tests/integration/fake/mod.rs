@@ -100,6 +100,7 @@ impl RunnerEnv {
         let operator = Arc::new(FakeOperator::default());
         let deps = RunnerDeps {
             statements: None,
+            secrets: Default::default(),
             backup_history: None,
             transport: cluster.clone(),
             store: store.clone(),

@@ -2,6 +2,7 @@
 mod node;
 mod peers;
 mod script;
+mod secrets;
 
 use crate::fake::{RunnerEnv, command};
 use quorate_contract::WriteOptions;
@@ -33,7 +34,7 @@ fn appending_job(root: &Path) -> RunnerEnv {
     let command = command(move |_, calls| {
         let path = path.clone();
         Box::pin(async move {
-            let ask = |operation| calls.files(FileCall { path: path.clone(), operation });
+            let ask = |operation| calls.files(FileCall::new(path.clone(), operation));
             let old = ask(FileOperation::Read(u64::MAX)).await.unwrap();
             let new = Secret::new([old.content.unwrap().expose(), b"more\n"].concat());
             let how = WriteOptions { replaces: old.facts.unwrap().sha256, ..Default::default() };
@@ -92,7 +93,7 @@ fn uploading_job(root: &Path, bytes: &[u8], render: bool) -> RunnerEnv {
     let digest = sha256(bytes);
     let operation =
         FileOperation::Put(digest.clone(), WriteOptions { render, ..Default::default() });
-    let call = FileCall { path: root.join("file").display().to_string(), operation };
+    let call = FileCall::new(root.join("file").display().to_string(), operation);
     let command = command(move |_, calls| {
         let call = call.clone();
         Box::pin(async move { Outcome::Done(format!("{:?}", calls.files(call).await)) })

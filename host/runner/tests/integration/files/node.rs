@@ -63,7 +63,9 @@ impl ReadyNode for &DirectoryNode {
         Self: 'a,
     {
         let Program::Script { text, args, .. } = &action.program else { panic!("no script") };
-        let answer = run(script_command(&self.root, text, &action.stdin).args(args));
+        let answer = run(script_command(&self.root, text, &action.stdin)
+            .args(args)
+            .envs(action.env.clone()));
         watch.on_output(OutputStream::Stdout, &answer.stdout).unwrap();
         watch.on_output(OutputStream::Stderr, &answer.stderr).unwrap();
         Box::pin(ready(Ok(ActionEnd::Exited(answer.exit))))

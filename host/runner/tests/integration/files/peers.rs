@@ -2,7 +2,7 @@
 use super::{journal, node::DirectoryNode, sha256};
 use crate::fake::{RunnerEnv, command};
 use quorate_contract::NODETOOL_CALL;
-use quorate_journal::{ExecutionSite, Record, action_usage};
+use quorate_journal::{DirectoryLimits, ExecutionSite, Record, action_usage};
 use quorate_ports::{CallError, Outcome, PeerRead, PeerScript, TransportErrorKind};
 use quorate_ring::NodeId;
 use quorate_runner::RetryOptions;
@@ -28,7 +28,14 @@ fn script(text: &str) -> PeerScript {
 }
 
 fn read(path: &Path, max_bytes: u64) -> Call {
-    Call::Read(PeerRead { node: String::new(), path: path.display().to_string(), max_bytes })
+    let directory = path.parent().unwrap().display().to_string();
+    let limits = DirectoryLimits { readable: [directory].into(), ..DirectoryLimits::default() };
+    Call::Read(PeerRead {
+        node: String::new(),
+        path: path.display().to_string(),
+        max_bytes,
+        limits,
+    })
 }
 
 /// A job of two nodes, in which the first makes one call to the second.
@@ -140,7 +147,7 @@ async fn script_runs_on_peer_and_is_replayed_from_journal() {
     assert_eq!((queries.len(), &queries[0].0), (1, &job.peer_key));
     assert!(!(queries[0].1.argv.concat() + &journal(&job.env)).contains("hunter2"));
     let usage = action_usage(&job.env.store.records.lock().unwrap()).unwrap();
-    assert_eq!((usage[0].capability, &usage[0].nodes), (Some("peer-script"), &[PEER].into()));
+    assert_eq!((usage[0].call.capability, &usage[0].nodes), (Some("peer-script"), &[PEER].into()));
 }
 
 #[tokio::test(start_paused = true)]
@@ -182,5 +189,18 @@ async fn local_jobs_and_non_targets_are_refused() {
             assert!(job.run().await.contains(why), "{why}");
             assert!(job.node.queries.lock().unwrap().is_empty());
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn link_out_of_listed_directory_is_denied() {
+    let root = tempfile::tempdir().unwrap();
+    let link = root.path().join("listed/link");
+    fs::create_dir(root.path().join("listed")).unwrap();
+    fs::write(root.path().join("private"), "hunter2").unwrap();
+    std::os::unix::fs::symlink("../private", &link).unwrap();
+    let mut job = PeerJob::new(root.path(), read(&link, 100));
+    for answer in [job.run().await, job.replay().await] {
+        assert!(answer.starts_with("denied: ") && answer.contains("leads out of"), "{answer}");
     }
 }

@@ -162,3 +162,41 @@ fn root_follows_foreign_link_only_to_its_owners_file() {
     assert_eq!(conf.text(ODD).unwrap(), "old");
     assert_eq!(conf.write(&made_by(owner), "new", &[]), Some(0));
 }
+
+#[test]
+fn links_do_not_lead_out_of_listed_directories() {
+    let conf = ConfDir::new();
+    for directory in ["ro", "rw", "rw2"] {
+        fs::create_dir(conf.path(directory)).unwrap();
+        fs::write(conf.path(directory).join("file"), "old").unwrap();
+    }
+    for (link, target) in [
+        ("listed", "ro"),
+        ("rw/out", "../rw2"),
+        ("rw/ro", "../ro/file"),
+        ("rw/dangling", "../rw2/new"),
+        ("rw/loop", "loop"),
+    ] {
+        symlink(target, conf.path(link)).unwrap();
+    }
+    for (call, status) in [
+        ("stat @rw", 0),
+        ("stat @rw/no/such/file", 0),
+        ("print @listed/file", 0),
+        ("read @rw/ro", 0),
+        ("copy @rw/copy source=@listed/file", 0),
+        ("stat @rw/out/no/such/file", 6),
+        ("stat @rw/loop", 6),
+        ("read @rw/out/file", 6),
+        ("remove @rw/ro", 6),
+        ("copy @rw/dangling source=@rw/file", 6),
+        ("copy @rw/stolen source=@rw/out/file", 6),
+        ("write @rw/file backup=@rw/out/new", 6),
+    ] {
+        let line = format!("{call} most=9 readable=@listed readable=@rw/ writable=@rw/");
+        let words = line.split(' ').map(|word| word.replace('@', conf.path("").to_str().unwrap()));
+        let output = script_command(conf.0.path(), SCRIPT.as_bytes(), b"").args(words).output();
+        assert_eq!(output.unwrap().status.code(), Some(status), "{call}");
+    }
+    assert_eq!(["rw2/new", "rw/stolen"].map(|name| conf.text(name)), [None, None]);
+}

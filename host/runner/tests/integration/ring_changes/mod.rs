@@ -211,6 +211,7 @@ impl Scenario {
             let faults = Arc::new(ScriptedOutputFaults::default());
             let deps = RunnerDeps {
                 statements: None,
+                secrets: Default::default(),
                 backup_history: None,
                 transport: process.clone(),
                 store: Arc::new(MemoryStore {
