@@ -5,6 +5,7 @@
 //! rule here, openly, if it no longer fits.
 #![allow(clippy::unwrap_used)]
 
+mod command_names;
 mod dependencies;
 mod documented_tests;
 mod exhaustive_matches;

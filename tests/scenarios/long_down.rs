@@ -13,7 +13,7 @@ async fn installed() -> TestEnv {
 }
 
 /// Kills a node, and dates its commit log and its log so many days back.
-async fn kill_days_ago(env: &TestEnv, node: usize, days: u64) {
+pub async fn kill_days_ago(env: &TestEnv, node: usize, days: u64) {
     env.kill_node(node).await;
     let disk = env.sim.disk(node);
     let time = SystemTime::now() - Duration::from_secs(days * 86_400);

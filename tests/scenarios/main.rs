@@ -79,6 +79,7 @@ mod provider_machines;
 mod reboots;
 mod released;
 mod remove_node;
+mod renamed;
 mod repair;
 mod repair_segments;
 mod repair_status;
