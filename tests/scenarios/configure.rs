@@ -121,3 +121,17 @@ async fn file_is_sent_with_mode_and_not_journalled() {
     assert_eq!(env.launch_counts(), [0, 0, 1]);
     env.shutdown_unharmed().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn simulated_settings_table_follows_the_yaml_at_a_start() {
+    let mut spec = TestEnv::small_spec(SimRelease::V4_1_9, 1, 1);
+    spec.cql = Some(quorate_sim::CqlSpec::default());
+    let env = TestEnv::from_spec(spec).await;
+    let yaml = env.sim.disk(0).conf().join("cassandra.yaml");
+    fs::write(&yaml, fs::read_to_string(&yaml).unwrap().replace("reads: 32", "reads: 64")).unwrap();
+    let query = ["SELECT value FROM system_views.settings WHERE name = 'concurrent_reads'"];
+    env.inspect("cql", &query).await.code(0).assert_stdout("32");
+    env.run_job("restart", &["--accept-outage", "shop"]).await.code(0);
+    env.inspect("cql", &query).await.code(0).assert_stdout("64");
+    env.shutdown().await;
+}

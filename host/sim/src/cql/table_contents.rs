@@ -13,17 +13,6 @@ use crate::seeded_rng::SeededRng;
 use crate::shared_state::World;
 use crate::sim_spec::{KeyspaceSpec, SimReplication};
 
-/// The rows of `system_views.settings`.
-pub(super) const SETTINGS: [&str; 7] = [
-    "cluster_name",
-    "endpoint_snitch",
-    "hinted_handoff_enabled",
-    "native_transport_port",
-    "num_tokens",
-    "partitioner",
-    "storage_port",
-];
-
 /// The cluster state against which one node answers a query.
 pub(super) struct QueryContext<'a> {
     pub(super) world: &'a World,
@@ -192,16 +181,6 @@ pub(super) fn pool(context: &QueryContext<'_>, row: usize, column: &str) -> Cell
         "active_tasks_limit" => scalar(1),
         "completed_tasks" => scalar(54),
         _ => scalar(0),
-    }
-}
-
-pub(super) fn setting(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
-    match SETTINGS[row] {
-        name if column == "name" => scalar(name),
-        "endpoint_snitch" => scalar("GossipingPropertyFileSnitch"),
-        "hinted_handoff_enabled" => scalar(true),
-        "num_tokens" => scalar(context.cluster.members[context.node].tokens.len()),
-        name => member(context, context.node, name),
     }
 }
 

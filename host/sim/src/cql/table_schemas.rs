@@ -5,6 +5,7 @@ use super::column_types::CqlType::{
 use super::column_types::{CellValue, CqlType};
 use super::error_response::ErrorResponse;
 use super::port_faults::CqlPortFault;
+use super::settings_table;
 use super::table_contents::{self, QueryContext};
 use crate::ring::finished_ranges::transfers_table;
 use crate::sim_spec::SimRelease;
@@ -215,7 +216,7 @@ impl SystemTable {
                 Self::new(DISK_USAGE, table_contents::table_rows(context), table_contents::table)
             }
             "settings" => {
-                Self::new(SETTINGS, 0..table_contents::SETTINGS.len(), table_contents::setting)
+                Self::new(SETTINGS, 0..settings_table::rows(context).len(), settings_table::cell)
             }
             _ if context.world.version_of(context.node) < SimRelease::V4_1_9 => return None,
             "gossip_info" => Self::new(GOSSIP_INFO, known_nodes(context), table_contents::gossip),

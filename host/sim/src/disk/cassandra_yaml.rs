@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::sim_spec::SimRelease;
 
 /// The keys of every release. A real node knows hundreds more.
-const KEYS: [&str; 28] = [
+const KEYS: [&str; 29] = [
     "allocate_tokens_for_keyspace",
     "authenticator",
     "authorizer",
@@ -23,6 +23,7 @@ const KEYS: [&str; 28] = [
     "concurrent_writes",
     "data_file_directories",
     "endpoint_snitch",
+    "hinted_handoff_enabled",
     "hints_directory",
     "initial_token",
     "listen_address",
@@ -71,6 +72,16 @@ impl YamlSettings {
 
     pub(super) fn values(&self, key: &str) -> &[String] {
         self.0.get(key).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the settings as Java prints them, except for nested ones.
+    pub(super) fn printed(&self) -> BTreeMap<String, String> {
+        let print = |(key, values): (&String, &Vec<String>)| match key.as_str() {
+            "seed_provider" | "client_encryption_options" => None,
+            "data_file_directories" => Some((key.clone(), format!("[{}]", values.join(", ")))),
+            _ => Some((key.clone(), values.first()?.clone())),
+        };
+        self.0.iter().filter_map(print).collect()
     }
 
     pub(super) fn data_directories(&self, home: &Path) -> Vec<PathBuf> {

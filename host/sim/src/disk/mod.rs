@@ -87,6 +87,11 @@ impl NodeDisk {
         self.process().settings.values(key).first().cloned()
     }
 
+    /// Returns the top-level settings that the last successful launch has read.
+    pub(crate) fn loaded_settings(&self) -> std::collections::BTreeMap<String, String> {
+        self.process().settings.printed()
+    }
+
     /// The data directories of the last launch that didn't fail.
     #[must_use]
     pub fn data_directories(&self) -> Vec<PathBuf> {

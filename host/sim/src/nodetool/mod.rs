@@ -152,7 +152,7 @@ pub(crate) fn is_call_of(argv: &[String], command: &str) -> bool {
     arguments(argv).words.first() == Some(&command)
 }
 
-const COMMANDS: [&str; 46] = [
+const COMMANDS: [&str; 54] = [
     "assassinate",
     "bootstrap",
     "cleanup",
@@ -175,13 +175,21 @@ const COMMANDS: [&str; 46] = [
     "gossipinfo",
     "import",
     "info",
+    "invalidatecountercache",
+    "invalidatekeycache",
+    "invalidaterowcache",
     "join",
     "listpendinghints",
     "listsnapshots",
     "netstats",
+    "proxyhistograms",
     "rebuild",
     "refresh",
+    "refreshsizeestimates",
+    "reloadlocalschema",
     "reloadseeds",
+    "reloadssl",
+    "reloadtriggers",
     "removenode",
     "repair",
     "ring",
@@ -227,8 +235,10 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
     let version = world.version_of(node);
     let too_new = (*command == "listpendinghints" && version < SimRelease::V4_1_9)
         || (*command == "cms" && version < SimRelease::V6_0_ALPHA2)
-        || (matches!(*command, "clientstats" | "import" | "getseeds" | "reloadseeds")
-            && version < SimRelease::V4_0_17);
+        || (matches!(
+            *command,
+            "clientstats" | "import" | "getseeds" | "reloadseeds" | "reloadssl"
+        ) && version < SimRelease::V4_0_17);
     if too_new || !COMMANDS.contains(command) {
         return unexpected(&parsed.words);
     }
@@ -300,6 +310,7 @@ impl CallContext<'_> {
             "gossipinfo" => ToolReply::out(self.gossipinfo()),
             "failuredetector" => ToolReply::out(self.failuredetector()),
             "info" => ToolReply::out(self.info()),
+            "proxyhistograms" => ToolReply::out(proxyhistograms()),
             "tpstats" => ToolReply::out(self.tpstats()),
             "listpendinghints" => ToolReply::out(self.listpendinghints()),
             "netstats" => ToolReply::out(self.netstats()),
@@ -317,7 +328,8 @@ impl CallContext<'_> {
             "listsnapshots" => ToolReply::out("Snapshot Details: \nThere are no snapshots\n"),
             "tablestats" => ToolReply::out(self.tablestats()),
             "version" => ToolReply::out(format!("ReleaseVersion: {}\n", self.version())),
-            // Without an installation there are no files to work on.
+            // The others print nothing. Caches and certificates are not simulated, and without an
+            // installation there are no files to work on.
             _ => ToolReply::out(""),
         }
     }
@@ -334,6 +346,19 @@ fn usage_error(why: &str) -> ToolReply {
 
 fn running(yes: bool) -> &'static str {
     if yes { "running\n" } else { "not running\n" }
+}
+
+/// Returns the latencies of a node that has coordinated no request lately.
+fn proxyhistograms() -> String {
+    let row = |label: &str, cells: [&str; 6]| {
+        format!("{label:<10}{}\n", cells.map(|cell| format!("{cell:>19}")).concat())
+    };
+    let kinds = ["Read", "Write", "Range", "CAS Read", "CAS Write", "View Write"];
+    let titles = kinds.map(|kind| format!("{kind} Latency"));
+    let head = row("Percentile", titles.each_ref().map(String::as_str)) + &row("", ["(micros)"; 6]);
+    let rows =
+        ["50%", "75%", "95%", "98%", "99%", "Min", "Max"].map(|label| row(label, ["0.00"; 6]));
+    format!("proxy histograms\n{head}{}\n", rows.concat())
 }
 
 fn usage() -> String {
