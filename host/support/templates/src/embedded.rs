@@ -1,4 +1,5 @@
 //! The embedded repository files, and which of them form the SDK of each language.
+use crate::rust_workspace::reduced_manifest;
 
 include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
@@ -20,8 +21,26 @@ pub(crate) fn files_in(directory: &str) -> impl Iterator<Item = (&'static str, &
 pub(crate) fn sdk_files(language: &str) -> Vec<(String, Vec<u8>)> {
     FILES
         .iter()
-        .filter_map(|(path, bytes)| Some((vendored_path(language, path)?, bytes.to_vec())))
+        .filter_map(|(path, bytes)| {
+            Some((vendored_path(language, path)?, vendored_bytes(path, bytes)))
+        })
         .collect()
+}
+
+/// Returns the content that a repository file has in a project.
+fn vendored_bytes(path: &str, bytes: &[u8]) -> Vec<u8> {
+    let (to_root, members): (&str, &[&str]) = match path {
+        "Cargo.toml" => ("", &["wit"]),
+        "plugins/Cargo.toml" => ("../", &["sdk/rust", "sdk/rust/derive"]),
+        _ => return bytes.to_vec(),
+    };
+    let is_member = |path: &str| {
+        path.strip_suffix("/Cargo.toml").is_some_and(|folder| members.contains(&folder))
+    };
+    let manifests = FILES.iter().filter(|(path, _)| is_member(path));
+    let manifests: String = manifests.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
+    let members = Vec::from_iter(members.iter().map(|member| format!("{to_root}{member}")));
+    reduced_manifest(&String::from_utf8_lossy(bytes), &members, &manifests).into()
 }
 
 /// Returns the path of a repository file within a project of this language, or `None` if the
@@ -37,6 +56,9 @@ pub(crate) fn vendored_path(language: &str, from: &str) -> Option<String> {
     if let Some(file) = from.strip_prefix("wit/0.1/") {
         return Some(format!("{WIT_DIR}{file}"));
     }
+    if let Some(file) = from.strip_prefix("wit/schema/") {
+        return Some(format!("{SDK_DIR}{file}"));
+    }
     let file = from.strip_prefix("sdk/")?.strip_prefix(language)?.strip_prefix("/quorate/")?;
     Some(format!("{SDK_DIR}{file}"))
 }
@@ -44,6 +66,32 @@ pub(crate) fn vendored_path(language: &str, from: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rust_workspaces_have_only_what_the_sdk_inherits() {
+        let files = std::collections::BTreeMap::from_iter(sdk_files("rust"));
+        let text = |path: &str| String::from_utf8_lossy(&files[&format!("{SDK_DIR}{path}")]);
+        let root = text("Cargo.toml");
+        for kept in ["members = [\"wit\"]", "\nedition = ", "\nschemars = ", "\nserde_json = "] {
+            assert!(root.contains(kept), "{root}");
+        }
+        for manifest in [root, text("plugins/Cargo.toml")] {
+            assert!(manifest.lines().count() < 25 && !manifest.contains("path ="), "{manifest}");
+        }
+    }
+
+    #[test]
+    fn projects_get_the_schema_and_its_types() {
+        for (language, types) in [
+            ("python", "quorate/contract.py"),
+            ("javascript", "quorate/contract.d.ts"),
+            ("go", "quorate/contract/contract.go"),
+        ] {
+            let files = std::collections::BTreeMap::from_iter(sdk_files(language));
+            assert!(files.contains_key(types), "{language}");
+            assert!(files.contains_key("quorate/contract.schema.json"), "{language}");
+        }
+    }
 
     #[test]
     fn all_sdks_have_the_same_version() {

@@ -6,6 +6,7 @@
 mod embedded;
 mod go_module;
 mod project_io;
+mod rust_workspace;
 mod sdk_error;
 mod sdk_lock;
 mod sdk_update;
