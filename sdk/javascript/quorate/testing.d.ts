@@ -4,6 +4,9 @@ import type { CqlOptions, Finished, Node, NodeFacts, Options, WriteOptions } fro
 /** The facts of a node that is up. */
 export const FACTS: NodeFacts;
 
+/** Returns the node `nNUMBER`, with an address of its own. `facts` override `FACTS`. */
+export function member(number: number, facts?: Partial<NodeFacts>): NodeFacts;
+
 /** Returns the result of a remote command with this exit status and output. */
 export function exited(code?: number, stderr?: string, stdout?: string): Finished;
 
@@ -16,7 +19,8 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `nodetool ARGS`, `shell ARGV`, `script [INTERPRETER] ARGS` | `exited(…)` |
  * | `peer-script KEY [INTERPRETER] ARGS` | `exited(…)` |
  * | `peer-read KEY PATH` | bytes, or a string |
- * | `wait CONDITION`, `refresh KEY`, `topology` | `NodeFacts` |
+ * | `wait CONDITION`, `refresh KEY` | `NodeFacts` |
+ * | `topology` | `NodeFacts`, or a list of them |
  * | `stat PATH` | `FileFacts`, or none for a missing file |
  * | `read PATH` | `{ bytes, facts }`; `bytes` may be a string |
  * | `write PATH`, `put PATH`, `copy SOURCE PATH` | `FileFacts` |
@@ -58,5 +62,19 @@ export class Scripted {
   /** Like `node`, in another stage. */
   nodeIn(stage: string, facts?: Partial<NodeFacts>): Node;
   /** Throws if an expected call was not made, or a remote command was created and never run. */
+  assertFinished(): void;
+}
+
+/**
+ * The targets of a job, in ring order, each with the script of its own runs. Every host answers
+ * `topology` with all of them, unless that call is next in its script.
+ */
+export class ScriptedCluster {
+  constructor(...nodes: [facts: NodeFacts, host: Scripted][]);
+  /** Returns the node with this key, in the stage `main`. */
+  node(key: string): Node;
+  /** Like `node`, in another stage. */
+  nodeIn(stage: string, key: string): Node;
+  /** Throws if a node has not made all calls of its script. */
   assertFinished(): void;
 }

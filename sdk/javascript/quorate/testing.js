@@ -13,6 +13,14 @@ export const FACTS = {
   version: '5.0.4',
 };
 
+/** Returns the node `nNUMBER`, with an address of its own; facts replace those of `FACTS`. */
+export function member(number, facts = {}) {
+  return { ...FACTS, key: `n${number}`, address: `192.0.2.${number}`, ...facts };
+}
+
+/** The nodes of the `ScriptedCluster` that a host belongs to. */
+const members = new WeakMap();
+
 /** An action that ended with this status and wrote this. */
 export function exited(code = 0, stderr = '', stdout = '') {
   const output = (text) => new Output(new TextEncoder().encode(text));
@@ -96,7 +104,9 @@ export class Scripted extends ScriptedInterfaces {
   }
 
   topology() {
-    return JSON.stringify(toContract({ cluster: 'test', nodes: [this.#next('topology')] }));
+    const isScripted = !members.has(this) || this.#script[0]?.[0] === 'topology';
+    const nodes = isScripted ? [this.#next('topology')].flat() : members.get(this);
+    return JSON.stringify(toContract({ cluster: 'test', nodes }));
   }
 
   refresh(key) {
@@ -129,5 +139,39 @@ export class Scripted extends ScriptedInterfaces {
 
   readPeer(key, path) {
     return bytes(this.#next(`peer-read ${key} ${path}`));
+  }
+}
+
+/** The targets of a job, each with the script of its own runs. See testing.d.ts. */
+export class ScriptedCluster {
+  #nodes;
+
+  constructor(...nodes) {
+    this.#nodes = nodes;
+    const all = nodes.map(([facts]) => facts);
+    for (const [, host] of nodes) members.set(host, all);
+  }
+
+  node(key) {
+    return this.nodeIn('main', key);
+  }
+
+  nodeIn(stage, key) {
+    const targetIndex = this.#nodes.findIndex(([facts]) => facts.key === key);
+    if (targetIndex < 0) throw new Error(`the cluster has no node \`${key}\``);
+    const [facts, host] = this.#nodes[targetIndex];
+    const node = host.nodeIn(stage, facts);
+    Object.assign(node.context, { targetIndex, targetCount: this.#nodes.length });
+    return node;
+  }
+
+  assertFinished() {
+    for (const [facts, host] of this.#nodes) {
+      try {
+        host.assertFinished();
+      } catch (cause) {
+        throw new Error(`${facts.key}: ${cause.message}`, { cause });
+      }
+    }
   }
 }

@@ -31,8 +31,9 @@ type Scripted struct {
 
 	BackupReports []string // the JSON of each `backups report`, in order
 
-	script []Reply
-	test   testing.TB
+	script  []Reply
+	test    testing.TB
+	members []quorate.NodeFacts // the nodes of this host's ScriptedCluster, if any
 }
 
 // Reply is a call that is expected, and its answer: an action's end or a node's facts, else an
@@ -42,7 +43,7 @@ type Reply struct {
 	Finished quorate.Finished
 	Facts    quorate.NodeFacts
 	Err      error
-	Value    any // the result of a call that interfaces.go lists
+	Value    any // the result of a call that interfaces.go lists; the nodes of `topology`
 }
 
 // Script makes a host that expects these calls, all of them.
@@ -114,10 +115,6 @@ func (s *Scripted) Sleep(durationMS int64) {
 
 func (s *Scripted) Now() int64     { return s.NowMS }
 func (s *Scripted) Random() uint64 { return 4 }
-
-func (s *Scripted) Topology() (string, error) {
-	return s.document("topology", `{"cluster":"test","nodes":[%s]}`)
-}
 
 func (s *Scripted) Refresh(key string) (string, error) { return s.document("refresh "+key, "%s") }
 
