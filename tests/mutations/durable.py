@@ -3,6 +3,7 @@ from mutations import Mutation
 
 ACTIONS = "host/runner/src/host_calls/action_runner.rs"
 WAY = "host/runner/src/host_calls/action_admission.rs"
+PAST_CALLS = "host/runner/src/past_calls.rs"
 REPLAY = "host/runner/src/replay.rs"
 RUNS = "host/runner/src/drive/node_runs.rs"
 HISTORY = "host/core/journal/src/run_history.rs"
@@ -11,7 +12,7 @@ DURABLE = [
     Mutation(
         "request-not-compared",
         "a command that was changed goes on in the middle of a node, told what another was told",
-        REPLAY,
+        PAST_CALLS,
         "        if call.request != *request {",
         "        if false {",
         by="runner/replay/replay_with_other_or_fewer_calls_diverges",
@@ -19,7 +20,7 @@ DURABLE = [
     Mutation(
         "left-overs-ignored",
         "a command that now does less than it had done counts as done",
-        REPLAY,
+        PAST_CALLS,
         "        if let Some(call) = self.pop_past_call() {",
         "        if let Some(call) = None::<PastCall> {",
         by="runner/replay/replay_with_other_or_fewer_calls_diverges",

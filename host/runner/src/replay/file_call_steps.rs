@@ -10,7 +10,6 @@ use quorate_journal::CallRequest;
 use quorate_ports::{
     ActionKind, ActionRequest, CallError, FileCall, FileOperation, FileResponse, HostCalls, Secret,
 };
-use std::sync::PoisonError;
 
 /// The call name under which refusals of file calls are journalled.
 const REFUSED_CALL_NAME: &str = "files";
@@ -62,12 +61,11 @@ impl Replay {
     /// Returns the journalled action of this call, if there is one. Its arguments hold the digest
     /// of the rendered text; `continue` may have other variables by now, or lack the template.
     fn journalled_render(&self, call: &FileCall) -> Option<ActionRequest> {
-        let past = self.past.lock().unwrap_or_else(PoisonError::into_inner);
-        let CallRequest::Act(work) = &past.front()?.request else { return None };
+        let CallRequest::Act(work) = self.past.next_request()? else { return None };
         let ActionKind::Files(words) = &work.kind else { return None };
         let value = |name| words.iter().find_map(|word| word.strip_prefix(name));
         let content = (value("sha256=")?, value("size=")?.parse().ok()?);
-        (call.to_work(Some(content)) == *work).then(|| work.clone())
+        (call.to_work(Some(content)) == work).then_some(work)
     }
 
     /// Journals an error that no action accounts for as a refusal.

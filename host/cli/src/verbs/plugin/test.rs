@@ -8,16 +8,18 @@ use super::{
 };
 use crate::{
     args::TestArgs,
+    error_output::ExitStatus,
     flags_to_spec, manifest_flags,
     ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_contract::Manifest;
 use quorate_engine::{
-    DryRun, DryRunResult, EngineError, PluginManager, SandboxedComponent, wrap_script,
+    CommandDryRun, DryRun, EngineError, MockAnswers, MockCluster, MockDefaults, PluginManager,
+    SandboxedComponent, StrategyDryRun, wrap_script,
 };
 use quorate_ports::Outcome;
 use quorate_spec::Spec;
-use quorate_views::{counted, stage_lines};
+use quorate_views::{PluginReport, counted, stage_lines};
 use std::{
     fs::{self, File},
     io::Read,
@@ -26,31 +28,26 @@ use std::{
 
 /// Tests a component. Returns the exit code.
 pub(crate) async fn test(plugins: &PluginManager, args: &TestArgs) -> Result<u8, EngineError> {
+    let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
     let dry_run = DryRun {
-        nodes: [args.dcs, args.racks, args.nodes],
-        state: args.state.clone(),
-        version: args.cassandra.clone(),
+        cluster: mock_cluster(args)?,
         granted: args.grant.iter().map(|name| parse_permission(name)).collect::<Result<_, _>>()?,
-        failing: args.failing.clone(),
-        files: args.node_file.iter().map(|text| parse_node_file(text)).collect::<Result<_, _>>()?,
-        printing: args
-            .printing
-            .iter()
-            .map(|text| parse_canned_output(text))
-            .collect::<Result<_, _>>()?,
+        crashes: !args.no_crashes,
     };
     let dir = tempfile::tempdir().map_err(EngineError::not_started)?;
     let offer = plugins.fetch(&component_file(dir.path(), &args.file)?, None)?;
     warn_if_stale(Path::new(&args.file));
     let component = with_compile_message(plugins.load_sandboxed(&offer, &dry_run.granted)).await?;
-    let result = match component {
+    match component {
         SandboxedComponent::Command(command) => {
             let manifest = command.manifest();
             print_line(&format!(
                 "command {} {}: {}",
                 manifest.name, manifest.version, manifest.summary
             ));
-            dry_run.run_command(&*command, &parse_spec(manifest, &args.words)?).await?
+            print_command(
+                dry_run.run_command(&*command, &parse_spec(manifest, &args.words)?).await?,
+            )
         }
         SandboxedComponent::Strategy(strategy) => {
             let manifest = strategy.manifest();
@@ -58,44 +55,75 @@ pub(crate) async fn test(plugins: &PluginManager, args: &TestArgs) -> Result<u8,
                 "strategy {} {}: {}",
                 manifest.name, manifest.version, manifest.summary
             ));
-            dry_run.run_strategy(&*strategy, &args.words).await?
-        }
-    };
-    match result {
-        DryRunResult::Command(policy, stages) => {
-            for (index, runs) in stages.iter().enumerate() {
-                if !policy.stages.is_empty() {
-                    print_line(
-                        &stage_lines(&policy, index, &counted(runs.len(), "node")).join("\n"),
-                    );
-                }
-                for TranscriptGroup { nodes, lines } in transcript::group_runs(runs) {
-                    print_line(&format!("on {}", nodes.join(", ")));
-                    lines.iter().for_each(|line| print_line(&format!("  {line}")));
-                }
-            }
-            for index in stages.len()..policy.stages.len() {
-                print_line(&stage_lines(&policy, index, "not begun after the failure").join("\n"));
-            }
-            let runs = stages.concat();
-            let failed = runs.iter().any(|(.., end)| matches!(end, Outcome::Failed { .. }));
-            if let Some(begin) = dry_run.unmatched_prefix(&runs) {
-                return Err(EngineError::usage(format!(
-                    "no remote command of the plugin begins with '{begin}'"
-                ))
-                .hint(
-                    "use the beginning of a line printed above, such as 'nodetool drain' or \
-                         'shell df'",
-                ));
-            }
-            Ok(u8::from(failed))
-        }
-        DryRunResult::Strategy(nodes, proposal, lines) => {
+            let StrategyDryRun { nodes, proposal, lines } =
+                dry_run.run_strategy(&*strategy, &args.words).await?;
             lines.iter().for_each(|(level, text)| print_line(&transcript::log_line(*level, text)));
             transcript::proposal_lines(&nodes, &proposal).iter().for_each(|line| print_line(line));
             Ok(0)
         }
     }
+}
+
+/// Prints a command's transcript. Returns the exit code.
+fn print_command(result: CommandDryRun) -> Result<u8, EngineError> {
+    let CommandDryRun { policy, stages, results, crashes, unmatched_prefix } = result;
+    for (index, runs) in stages.iter().enumerate() {
+        if !policy.stages.is_empty() {
+            print_line(&stage_lines(&policy, index, &counted(runs.len(), "node")).join("\n"));
+        }
+        for TranscriptGroup { nodes, lines } in transcript::group_runs(runs) {
+            print_line(&format!("on {}", nodes.join(", ")));
+            lines.iter().for_each(|line| print_line(&format!("  {line}")));
+        }
+    }
+    for index in stages.len()..policy.stages.len() {
+        print_line(&stage_lines(&policy, index, "not begun after the failure").join("\n"));
+    }
+    let report = PluginReport::new(results.report());
+    if !report.items.is_empty() {
+        print_line(&format!("report\n{}", report.text().trim_end()));
+    }
+    let failures = Vec::from_iter(stages.iter().flatten().filter_map(|(.., end)| match end {
+        Outcome::Failed { code, .. } => Some(code.as_str()),
+        Outcome::Done(_) | Outcome::Skipped(_) => None,
+    }));
+    if crashes > 0 && failures.contains(&"diverged") {
+        eprint_line("the plugin cannot continue after a crash; --no-crashes shows its other calls");
+        return Ok(1);
+    }
+    if let Some((begin, node)) = unmatched_prefix {
+        let place = node.map(|key| format!(" on {key}")).unwrap_or_default();
+        let what = format!("no remote command of the plugin{place} begins with '{begin}'");
+        return Err(EngineError::usage(what).hint(
+            "use the beginning of a line printed above, such as 'nodetool drain' or 'shell df'",
+        ));
+    }
+    if crashes > 0 {
+        let times = counted(crashes, "time");
+        eprint_line(&format!("simulated a crash {times}; every replay made the same calls"));
+    }
+    if failures.is_empty() && results.findings().next().is_some() {
+        return Ok(ExitStatus::Findings as u8);
+    }
+    Ok(u8::from(!failures.is_empty()))
+}
+
+fn mock_cluster(args: &TestArgs) -> Result<MockCluster, EngineError> {
+    let printing = args.printing.iter().map(|text| parse_canned_output(text));
+    let answers = MockAnswers {
+        failing: args.failing.clone(),
+        files: args.node_file.iter().map(|text| parse_node_file(text)).collect::<Result<_, _>>()?,
+        printing: printing.collect::<Result<_, _>>()?,
+    };
+    let defaults =
+        MockDefaults { state: args.state.clone(), version: args.cassandra.clone(), answers };
+    let Some(file) = &args.topology else {
+        return Ok(MockCluster::uniform([args.dcs, args.racks, args.nodes], defaults));
+    };
+    fs::read_to_string(file)
+        .map_err(EngineError::unreadable)
+        .and_then(|text| MockCluster::parse(&text, defaults))
+        .map_err(|error| error.at(file.display()))
 }
 
 /// Parses `BEGIN=FILE` into the prefix of an action and its output.
@@ -135,7 +163,7 @@ fn parse_spec(manifest: &Manifest, words: &[String]) -> Result<Spec, EngineError
 }
 
 /// Returns the path of the component. A script is first wrapped into a component in `dir`.
-fn component_file(dir: &Path, file: &str) -> Result<String, EngineError> {
+pub(super) fn component_file(dir: &Path, file: &str) -> Result<String, EngineError> {
     let path = Path::new(file);
     let mut begin = [0; 4];
     let read = File::open(path).and_then(|mut file| file.read_exact(&mut begin));

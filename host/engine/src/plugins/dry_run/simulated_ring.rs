@@ -7,7 +7,10 @@ use quorate_journal::{
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{PrimaryRanges, RepairProgress, StageNodes};
 use serde_json::{Value, json};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 /// A ring that never changes.
 pub(super) struct SimulatedRing {
@@ -18,11 +21,11 @@ pub(super) struct SimulatedRing {
 }
 
 impl SimulatedRing {
-    pub(super) fn new(topology: &Arc<Topology>) -> Self {
+    pub(super) fn new(topology: &Arc<Topology>, targets: &BTreeSet<NodeId>) -> Self {
         Self {
             ranges: PrimaryRanges::new(topology.clone()),
             repairs: RepairProgress::new(topology.clone(), topology.nodes.len()).into(),
-            nodes: topology.ids().map(|id| (id, true)).collect(),
+            nodes: targets.iter().map(|id| (*id, true)).collect(),
             topology: topology.clone(),
         }
     }

@@ -1,4 +1,5 @@
-//! The topology of the simulated nodes: one token each, and one keyspace.
+//! The topology of the simulated nodes: one token each.
+use super::mock_cluster::MockCluster;
 use crate::EngineError;
 use quorate_contract::NodeFacts;
 use quorate_ring::{
@@ -7,9 +8,8 @@ use quorate_ring::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Spreads the nodes evenly over the ring, with a keyspace `shop` of three replicas in each data
-/// center.
-pub(super) fn build_topology(facts: &[NodeFacts]) -> Result<Topology, EngineError> {
+/// Spreads the nodes evenly over the ring.
+pub(super) fn build_topology(cluster: &MockCluster) -> Result<Topology, EngineError> {
     let node = |facts: &NodeFacts| {
         let (state, address) = (&facts.state.0, &facts.address);
         Ok(Node {
@@ -22,26 +22,30 @@ pub(super) fn build_topology(facts: &[NodeFacts]) -> Result<Topology, EngineErro
             rack: Rack::new(&facts.rack),
             status: NodeStatus::from_letters(state).ok_or_else(|| {
                 EngineError::usage(format!(
-                    "invalid --state {state}: use a state from `nodetool status`, such as UN, DN \
+                    "invalid state {state}: use a state from `nodetool status`, such as UN, DN \
                      or UJ"
                 ))
             })?,
             version: facts.version.clone(),
         })
     };
-    let nodes: Vec<Node> = facts.iter().map(node).collect::<Result<_, EngineError>>()?;
+    let nodes: Vec<Node> = cluster.facts().iter().map(node).collect::<Result<_, EngineError>>()?;
     let step = u64::MAX / (nodes.len() as u64 + 1);
     let token = |id: u32| Token::Number(i64::MIN.wrapping_add_unsigned(step * (u64::from(id) + 1)));
     let owned = (0..nodes.len() as u32).map(|id| (token(id), NodeId(id))).collect();
-    let three = ReplicationFactor { total: 3, ..ReplicationFactor::default() };
-    let factors = nodes.iter().map(|node| (node.data_center.clone(), three)).collect();
-    let replication = Replication::NetworkTopology(factors);
+    let factor = |(dc, total): (&String, &u32)| {
+        (DataCenter::new(dc), ReplicationFactor { total: *total, transient: 0 })
+    };
+    let keyspace = |(name, factors): (&String, &BTreeMap<String, u32>)| Keyspace {
+        name: KeyspaceName::new(name),
+        replication: Replication::NetworkTopology(factors.iter().map(factor).collect()),
+    };
     Ok(Topology {
         cluster: ClusterName::new("test"),
         partitioner: Partitioner::Murmur3,
         gone: BTreeSet::new(),
         new_hosts: BTreeSet::new(),
-        keyspaces: vec![Keyspace { name: KeyspaceName::new("shop"), replication }],
+        keyspaces: cluster.keyspaces.iter().map(keyspace).collect(),
         inferred: Vec::new(),
         schema_versions: BTreeMap::new(),
         ring: TokenRing::new(owned, Vec::new())
