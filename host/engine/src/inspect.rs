@@ -3,6 +3,7 @@
 
 pub(crate) mod cluster_survey;
 pub(crate) mod fault_evidence;
+mod job_calls;
 pub(crate) mod plan_preview;
 pub(crate) mod port_prober;
 mod repair_status;

@@ -68,6 +68,12 @@ async fn output_and_exit_codes_equal_local_ones() {
     for key in ["cluster", "command", "state", "counts", "total_counts"] {
         assert_eq!(remote[key], local[key], "{key}");
     }
+    let (local, remote) = both("plugin list --output json", 0).await;
+    assert_eq!(remote.out, local.out);
+    let (local, remote) = both("plugin why last --output json", 0).await;
+    assert_eq!(events(&remote)[0]["actions"], events(&local)[0]["actions"]);
+    server.run("plugin why last").await.code(0).assert_stdout("built-in command: needs no grant");
+    server.run("plugin remove x").await.code(2).assert_stderr("`plugin remove` does not work");
     // The simulated CQL ports are closed.
     both("health -c prod --quick", 1).await.1.assert_stdout("0 of 3 nodes healthy");
     server.run("doctor -c prod").await.code(0);

@@ -1,4 +1,4 @@
-//! Routes that read a task's job: its nodes and calls, the reason for a wait, and the nodes' output.
+//! Routes that read a task's job: its nodes and calls, the reason for a wait, and the output.
 use super::call::Call;
 use crate::{files::output_files, http::reply::Reply, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
