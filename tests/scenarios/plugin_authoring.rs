@@ -1,6 +1,10 @@
-//! The verbs for plugin authors: `plugin new`, `build`, `wrap` and `test`.
-use crate::test_env::{CliOutput, TestEnv};
-use std::fs;
+//! The verbs for plugin authors: `plugin new`, `build`, `wrap`, `test` and `try`.
+use crate::{
+    component_cql::guests::guest,
+    test_env::{CliOutput, RunningCli, TestEnv, operator_command, send_signal},
+};
+use quorate_sim::SimRelease;
+use std::{fs, path::Path};
 
 async fn plugin(env: &TestEnv, words: &[&str]) -> CliOutput {
     env.run_cli(&[&["plugin"], words].concat()).await
@@ -19,8 +23,16 @@ async fn command_is_tested_without_nodes() {
         .assert_stdout("  nodetool drain\n")
         .assert_stdout("  shell service cassandra stop, retried if the result is unknown\n")
         .assert_stdout("  done: restarted");
-    let second = plugin(&env, &["test", file]).await.code(0);
-    assert_eq!(first.out, second.out, "it is the same text each time");
+    let second = plugin(&env, &["test", file, "--no-crashes"]).await.code(0);
+    assert_eq!(first.out, second.out, "it is the same text each time, and with crashes");
+    first.assert_stderr("every replay made the same calls");
+    plugin(&env, &["test", file, "--plugin-limit", "speed=1"]).await.code(2).assert_stderr("speed");
+    let topology = env.home.path().join("nodes.toml");
+    fs::write(&topology, "node = [{}, { failing = ['shell service cassandra start'] }]").unwrap();
+    let mixed =
+        plugin(&env, &["test", file, "--topology", topology.to_str().unwrap()]).await.code(1);
+    let (healthy, broken) = mixed.out.split_once("on node2\n").unwrap();
+    assert!(healthy.contains("  done: ") && broken.contains("  failed, "), "{}", mixed.out);
     plugin(&env, &["test", file, "--failing", "shell service cassandra start"])
         .await
         .code(1)
@@ -136,4 +148,40 @@ async fn procedure_is_tested_stage_by_stage() {
         .assert_stdout("2. repair  3 nodes, one task per replica at a time\n")
         .assert_stdout("  nodetool repair -full -st ");
     env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn strategy_shows_its_arguments_and_gets_the_facts_it_needs() {
+    let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
+    let file = env.home.path().join("strategy.wasm");
+    fs::write(&file, guest("hostile-plugins", "strategy")).unwrap();
+    plugin(&env, &["add", file.to_str().unwrap(), "--yes"]).await.code(0);
+    let info = plugin(&env, &["info", "misbehaves"]).await.code(0);
+    info.assert_stdout("--strategy-arg how=TEXT  How it misbehaves");
+    let flags = ["--dry-run", "--strategy", "misbehaves", "--strategy-arg", "how=nodes"];
+    let refused = env.run_job("restart", &flags).await;
+    refused.assert_stderr(r#""version":"5.0.4","seed":true,"load-bytes":"#);
+    env.shutdown().await;
+}
+
+/// The project's build wraps a script, which needs no compiler.
+#[tokio::test(flavor = "multi_thread")]
+async fn trial_builds_runs_and_leaves_nothing_after_ctrl_c() {
+    let [project, home, temporary] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let program = env!("CARGO_BIN_EXE_quorate");
+    let script = "#!/bin/sh\n# C* impact: none\nnodetool reloadssl && nodetool proxyhistograms\n";
+    crate::scripts::write(&project.path().join("latency"), script, 0o755);
+    let build = format!("'{program}' plugin wrap latency -o plugin.wasm");
+    fs::write(project.path().join("build.sh"), build).unwrap();
+    let words = ["plugin", "try", "--grant", "script", "--keep-running", "--", "-v"];
+    let mut command = operator_command(home.path(), Path::new(program), &words);
+    command.current_dir(&project).env("TMPDIR", temporary.path()).env("QUORATE_CLUSTER", "prod");
+    let mut trial = RunningCli::new(command.spawn().unwrap());
+    trial.wait_for_line("3 nodes done").await;
+    send_signal(&trial.child, "INT");
+    let output = trial.finish().await.assert_stderr("not a sandbox");
+    output.assert_stdout("(script)").assert_stdout("CAS Read Latency");
+    for directory in [home, temporary] {
+        assert_eq!(fs::read_dir(&directory).unwrap().count(), 0, "{directory:?}");
+    }
 }

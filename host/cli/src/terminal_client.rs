@@ -77,8 +77,19 @@ pub(crate) fn home() -> Result<Home, EngineError> {
     Ok(Home::open(&home_path()?)?)
 }
 
-/// Returns the path of that directory, which may not exist.
+/// The directory that replaces the operator's for the rest of this process.
+static TEMPORARY_HOME: std::sync::OnceLock<PathBuf> = std::sync::OnceLock::new();
+
+/// Keeps this process away from the operator's plugins, clusters and jobs from now on.
+pub(crate) fn use_temporary_home(path: PathBuf) {
+    TEMPORARY_HOME.get_or_init(|| path);
+}
+
+/// Returns the path of quorate's directory, which may not exist.
 pub(crate) fn home_path() -> Result<PathBuf, EngineError> {
+    if let Some(path) = TEMPORARY_HOME.get() {
+        return Ok(path.clone());
+    }
     Ok(match env::var_os("QUORATE_HOME").filter(|path| !path.is_empty()) {
         Some(path) => PathBuf::from(path),
         None => env::home_dir()

@@ -59,7 +59,7 @@ pub(crate) use notify::NotifyArgs;
 pub(crate) use order::{KeepArgs, OrderArgs};
 pub(crate) use plugin::{
     AddArgs, BuildArgs, ConsentArgs, InfoArgs, NewArgs, PluginArgs, PluginVerb, PushArgs, TestArgs,
-    UpdateArgs, UpdateSdkArgs, WrapArgs,
+    TryArgs, UpdateArgs, UpdateSdkArgs, WrapArgs,
 };
 pub(crate) use provider::ProviderArgs;
 pub(crate) use repairs::{RepairStatusArgs, RepairsArgs, RepairsVerb};

@@ -18,7 +18,7 @@ const LOCAL_VERBS: [&str; 7] =
     ["serve", SERVE_ALIAS, "demo", "completions", "man", SUCCESSOR_VERB, COMPILER_VERB];
 
 /// The subcommands of `plugin` that work on a project's files.
-const AUTHORING_VERBS: [&str; 6] = ["new", "build", "update-sdk", "wrap", "push", "test"];
+const AUTHORING_VERBS: [&str; 7] = ["new", "build", "update-sdk", "wrap", "push", "test", "try"];
 
 /// The flags whose value may begin with a dash, and so may be the word `--server`.
 const FLAGS_WITH_ANY_VALUE: [&str; 4] =

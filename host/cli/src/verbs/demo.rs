@@ -15,6 +15,9 @@ use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimRelease, SimSpec};
 use quorate_views::counted;
 use std::ffi::OsString;
 
+/// The command that shows an order of nodes at work.
+pub(super) const DEMO_COMMAND: &str = "restart";
+
 /// Runs the demo. Returns the exit code.
 pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     if args.rf > args.racks * args.nodes {
@@ -70,7 +73,7 @@ async fn restart(
     signals: &mut SignalReceiver,
     say: fn(&str),
 ) -> Result<u8, EngineError> {
-    let mut line = vec!["restart".to_owned(), "--seed-host".into(), sim.seed(), "-F".into()];
+    let mut line = vec![DEMO_COMMAND.to_owned(), "--seed-host".into(), sim.seed(), "-F".into()];
     line.extend([
         sim.ssh_config().display().to_string(),
         "--dc-parallel".into(),
@@ -78,10 +81,20 @@ async fn restart(
         "2s".into(),
     ]);
     say(&format!("$ {} {}", invoked_path(), line.join(" ")));
-    line.insert(0, "quorate".into());
     line.extend(display_flags(show));
+    run_and_judge(sim, line, signals, say).await
+}
+
+/// Runs a command with its flags, and says whether it kept the quorum. Returns the exit code.
+pub(super) async fn run_and_judge(
+    sim: &Sim,
+    mut line: Vec<String>,
+    signals: &mut SignalReceiver,
+    say: fn(&str),
+) -> Result<u8, EngineError> {
+    line.insert(0, "quorate".into());
     // The demo never uses the cluster of `QUORATE_CLUSTER`.
-    line.push(format!("--cluster={}", quorate_spec::NO_CLUSTER));
+    line.insert(2, format!("--cluster={}", quorate_spec::NO_CLUSTER));
     // Run exactly the printed command line. While its job runs, signals go to that job and not to
     // this listener.
     let code = tokio::select! {

@@ -33,7 +33,13 @@ pub(super) fn warn_if_stale(component: &Path) {
 
 /// Builds a project. Returns the exit code.
 pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u8, EngineError> {
-    let directory = Path::new(&args.directory);
+    let component = run_build_script(Path::new(&args.directory)).await?;
+    print_line(&describe::offer_text(&plugins.fetch(&component, None)?));
+    Ok(0)
+}
+
+/// Runs a project's `build.sh`. Returns the path of the component.
+pub(super) async fn run_build_script(directory: &Path) -> Result<String, EngineError> {
     if !directory.join("build.sh").is_file() {
         return Err(EngineError::usage("cannot build the plugin: build.sh not found")
             .at(directory.display())
@@ -56,7 +62,5 @@ pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u
             EngineError::not_started(format!("build.sh failed ({status})")).at(directory.display())
         );
     }
-    let component = directory.join("plugin.wasm").display().to_string();
-    print_line(&describe::offer_text(&plugins.fetch(&component, None)?));
-    Ok(0)
+    Ok(directory.join("plugin.wasm").display().to_string())
 }

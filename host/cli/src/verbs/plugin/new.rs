@@ -69,6 +69,7 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, EngineError> {
     print_line(&format!("  cd {}", target.display()));
     print_line("  quorate plugin build               # creates plugin.wasm");
     print_line("  quorate plugin test plugin.wasm    # dry run on mock nodes");
+    print_line("  quorate plugin try                 # builds it, and runs it on a demo cluster");
     print_line("  quorate plugin add plugin.wasm     # installs it");
     Ok(0)
 }

@@ -1,0 +1,172 @@
+//! `plugin try`: builds a plugin, installs it in a temporary home, and runs it on a demo cluster.
+use super::{add::install, build::run_build_script, plugins, test::component_file};
+use crate::{
+    args::{
+        AddArgs, AddressingArgs, CqlArgs, HostArgs, NodetoolArgs, ProviderArgs, SshArgs, TryArgs,
+    },
+    control::{
+        detach,
+        signals::{SignalReceiver, stop_requested},
+    },
+    error_output::ExitStatus,
+    manifest_flags,
+    terminal_client::{home_path, use_temporary_home},
+    ui::stdout_stderr::{eprint_line, flush_all},
+    verbs::{
+        demo::{DEMO_COMMAND, demo_spec, invoked_path, run_and_judge},
+        demo_ring::quoted,
+    },
+};
+use clap::{Arg, Args, Command, parser::ValueSource};
+use quorate_contract::Manifest;
+use quorate_engine::{EngineError, PluginManifest};
+use quorate_sim::{Sim, SimSpec};
+use std::{fs, io::Write, path::Path};
+
+/// The racks of each data center, and the replication factor there.
+const RACKS: usize = 3;
+
+/// The end of the demo's `ssh_config`: it connects directly to its own nodes, and to no other host.
+const ONLY_DEMO_NODES: &str = "    ProxyCommand none\nHost *\n    ProxyCommand false\n";
+
+const NO_SANDBOX: &str = "warning: the demo's nodes are not a sandbox. What the plugin may run, \
+    read or change on a node, it does on this machine, under your account.";
+
+/// Tries a plugin. Returns the exit code of its job.
+pub(super) async fn try_plugin(args: &TryArgs) -> Result<u8, EngineError> {
+    let source = match Path::new(&args.source) {
+        project if project.is_dir() => run_build_script(project).await?,
+        _ => args.source.clone(),
+    };
+    // From here on, a stop signal must remove the directory and the cluster first.
+    let mut signals = SignalReceiver::new();
+    detach::forbid_detach();
+    let directory = tempfile::tempdir().map_err(EngineError::not_started)?;
+    use_temporary_home(directory.path().join("home"));
+    let line = tokio::select! {
+        biased;
+        _ = signals.next() => return Ok(ExitStatus::Stopped as u8),
+        line = install_for_trial(component_file(directory.path(), &source)?, args) => line?,
+    };
+    let layout = SimSpec::uniform(args.dcs.into(), RACKS, args.nodes.into());
+    let mut spec = demo_spec(layout, "trial", RACKS);
+    (spec.version, spec.spares) = (args.cassandra_version.into(), 0);
+    let sim = Sim::start(spec).await.map_err(EngineError::not_started)?;
+    let code = run_on(&sim, line, args.keep_running, &mut signals).await;
+    sim.stop().await.map_err(EngineError::lost)?;
+    directory.close().map_err(EngineError::lost)?;
+    if code.is_ok() && !args.keep_running {
+        eprint_line("The demo cluster and its job are removed. To keep them, add --keep-running.");
+    }
+    code
+}
+
+/// Installs the plugin after the author's consent. Returns the command that runs it, with flags.
+async fn install_for_trial(source: String, args: &TryArgs) -> Result<Vec<String>, EngineError> {
+    let TryArgs { name, consent, limits, words, .. } = args.clone();
+    let add = AddArgs { source, name, consent, limits };
+    let (name, manifest) = install(&plugins()?, &add, |name| {
+        eprint_line(NO_SANDBOX);
+        // Output is queued by now, and the question is not.
+        flush_all();
+        format!("run {name} on this machine")
+    })
+    .await?;
+    let mut line = match manifest {
+        PluginManifest::Command(manifest) => {
+            refuse_access_flags(&manifest, &words)?;
+            [vec![name.to_string()], words].concat()
+        }
+        PluginManifest::Strategy(_) => {
+            let head = [DEMO_COMMAND.into(), format!("--strategy={name}"), "--stable=1s".into()];
+            head.into_iter()
+                .chain(words.iter().map(|word| format!("--strategy-arg={word}")))
+                .collect()
+        }
+    };
+    line.splice(
+        1..1,
+        add.limits.plugin_limit.iter().map(|limit| format!("--plugin-limit={limit}")),
+    );
+    Ok(line)
+}
+
+/// Refuses the flags that could lead a job to other hosts or machines than the demo's.
+fn refuse_access_flags(manifest: &Manifest, words: &[String]) -> Result<(), EngineError> {
+    let groups: [fn(Command) -> Command; 6] = [
+        HostArgs::augment_args,
+        AddressingArgs::augment_args,
+        SshArgs::augment_args,
+        NodetoolArgs::augment_args,
+        CqlArgs::augment_args,
+        ProviderArgs::augment_args,
+    ];
+    let access = groups.into_iter().fold(Command::new("access"), |command, add| add(command));
+    let command = manifest_flags::subcommand(manifest).no_binary_name(true).ignore_errors(true);
+    // Only a request for help or for the version is an error here, and that starts no job.
+    let Ok(matches) = command.clone().try_get_matches_from(words) else { return Ok(()) };
+    let is_refused = |flag: &&Arg| {
+        let id = flag.get_id().as_str();
+        let gives_access = id == manifest_flags::DESCRIPTION_ID
+            || access.get_arguments().any(|known| known.get_id() == id);
+        gives_access
+            && flag.get_long() != Some("sudo")
+            && matches.value_source(id) == Some(ValueSource::CommandLine)
+    };
+    match command.get_arguments().find(is_refused).and_then(Arg::get_long) {
+        Some(flag) => Err(EngineError::usage(format!(
+            "`plugin try` takes no --{flag}: it reaches only its own demo cluster"
+        ))
+        .hint("to run the plugin on another cluster, install it with `quorate plugin add`")),
+        None => Ok(()),
+    }
+}
+
+/// Runs the command on the cluster. Returns the exit code.
+async fn run_on(
+    sim: &Sim,
+    mut line: Vec<String>,
+    keeps_running: bool,
+    signals: &mut SignalReceiver,
+) -> Result<u8, EngineError> {
+    let config = sim.ssh_config().display().to_string();
+    fs::File::options()
+        .append(true)
+        .open(&config)
+        .and_then(|mut file| file.write_all(ONLY_DEMO_NODES.as_bytes()))
+        .map_err(|error| EngineError::not_started(error).at(&config))?;
+    let access = format!("--seed-host {} -F {}", sim.seed(), quoted(&config));
+    let again = format!("{} {} {access}", quoted(&invoked_path()), line[0]);
+    line.splice(1..1, ["--seed-host".into(), sim.seed(), "-F".into(), config.clone()]);
+    let (version, nodes) = (sim.spec().version, sim.nodes().len());
+    eprint_line(&format!("Simulating {nodes} nodes of Cassandra {version} in this process."));
+    let code = run_and_judge(sim, line, signals, eprint_line).await?;
+    if keeps_running && !stop_requested() {
+        let home = quoted(&home_path()?.to_string_lossy());
+        eprint_line("The cluster stays up until you press Ctrl-C. In another terminal, try:");
+        eprint_line(&format!("  export QUORATE_HOME={home}; unset QUORATE_CLUSTER QUORATE_SERVER"));
+        eprint_line(&format!("  {} plugin why last", quoted(&invoked_path())));
+        eprint_line(&format!("  ssh -F {} {} nodetool status", quoted(&config), sim.seed()));
+        eprint_line(&format!("To run it again, add your flags to: {again}"));
+        signals.next().await;
+    }
+    Ok(code)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refuses_flags_that_reach_other_hosts() {
+        let manifest = r#"{"name": "hello", "version": "1.0.0", "summary": "s", "impact": "down"}"#;
+        let manifest = serde_json::from_str(manifest).unwrap();
+        let check = |line: &str| {
+            refuse_access_flags(&manifest, &Vec::from_iter(line.split(' ').map(String::from)))
+        };
+        for line in ["-c prod", "--seed-host=a", "-v --host a", "-vF a", "-J a", "--provider ec2"] {
+            assert!(check(line).unwrap_err().message.contains("only its own demo"), "{line}");
+        }
+        assert!(check("-v --sudo --dc-filter dc1 --stop-after 1").is_ok());
+    }
+}
