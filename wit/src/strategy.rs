@@ -6,6 +6,7 @@ use serde_json::Value;
 
 /// The answer of a strategy's `describe`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct StrategyManifest {
     /// The strategy's name, as typed: letters, digits, dashes and underscores.
@@ -21,13 +22,29 @@ pub struct StrategyManifest {
     /// changes.
     #[serde(default)]
     pub dynamic: bool,
+    /// The facts that the host has to read for this strategy, once, when a job is created.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<StrategyFact>,
     /// The oldest host version that it runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
 }
 
+/// A fact about the nodes that costs a query, and is therefore read only on request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum StrategyFact {
+    /// Fills [`StrategyNode::seed`].
+    Seeds,
+    /// Fills [`StrategyNode::load_bytes`].
+    Load,
+}
+
 /// What `propose` is called with: the whole of what a strategy knows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct StrategyView {
     /// The cluster's name.
@@ -40,6 +57,7 @@ pub struct StrategyView {
 
 /// A target of the job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct StrategyNode {
     /// The number by which the answer names it.
@@ -60,6 +78,16 @@ pub struct StrategyNode {
     /// The least number of further nodes that may go out in any replica set of this node; absent
     /// where no replica set limits it.
     pub slack: Option<u32>,
+    /// Cassandra's release when the topology was last read, if it is known: `5.0.4`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// `true` if the node was a seed when the job was created. Needs [`StrategyFact::Seeds`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seed: Option<bool>,
+    /// The size of the node's data when the job was created, if `nodetool status` showed it. Needs
+    /// [`StrategyFact::Load`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_bytes: Option<u64>,
 }
 
 impl StrategyNode {
@@ -71,6 +99,7 @@ impl StrategyNode {
 
 /// The answer of `propose`. Nodes that no group names aren't started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Proposal {
     /// Groups in order: one starts when the one before it is confirmed.
@@ -79,6 +108,7 @@ pub struct Proposal {
 
 /// Nodes that may be out together, as far as the strategy is concerned.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Group {
     /// Ids of nodes that wait, the preferred ones first.

@@ -15,6 +15,7 @@ pub(crate) mod ring_changes;
 mod ringless_jobs;
 pub(crate) mod secret_arguments;
 pub(crate) mod stage_validation;
+mod strategy_facts;
 pub(crate) mod targets;
 pub(crate) mod upload_arguments;
 pub(crate) mod window_validation;

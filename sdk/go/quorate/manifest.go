@@ -95,6 +95,7 @@ type StrategyManifest struct {
 	Arguments   []Argument `json:"arguments,omitempty"`
 	Dynamic     bool       `json:"dynamic,omitempty"` // asked again whenever a node is confirmed
 	MinimumHost string     `json:"minimum-host,omitempty"`
+	Needs       []string   `json:"needs,omitempty"` // the facts to read: `seeds`, `load`
 }
 
 // Args are arguments by name. One that wasn't given and has no default is the zero value, and
@@ -233,6 +234,13 @@ type StrategyNode struct {
 	Phase          string  `json:"phase"`            // `waiting`, `running`, `confirming`, `done`, `skipped`, `failed`, …
 	PastDurationMS *int64  `json:"past-duration-ms"` // what the command took the last time, where that is known
 	Slack          *uint32 `json:"slack"`            // the least number of further nodes that may go out beside it
+
+	// Cassandra's release, or empty if it is unknown.
+	Version string `json:"version"`
+	// True if the node was a seed when the job was created. Needs must list `seeds`.
+	Seed bool `json:"seed"`
+	// The size of its data when the job was created, if known. Needs must list `load`.
+	LoadBytes *uint64 `json:"load-bytes"`
 }
 
 // IsWaiting tells whether it hasn't been started: nothing else may be proposed.

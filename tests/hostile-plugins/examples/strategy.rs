@@ -1,7 +1,7 @@
 //! A strategy that misbehaves as its argument `how` says.
 #![cfg(target_family = "wasm")]
 use quorate_sdk::{
-    ArgumentKind, StrategyView, argument,
+    ArgumentKind, StrategyFact, StrategyView, argument,
     guest::{
         bindings::quorate::plugin::{log, types::Error},
         strategy_bindings::{self, exports::quorate::plugin::strategy_plugin::Guest},
@@ -16,6 +16,7 @@ impl Guest for Component {
         let mut manifest =
             quorate_sdk::strategy_manifest("misbehaves", "0.1.0", "A strategy for tests");
         manifest.arguments = vec![argument("how", ArgumentKind::Text, "How it misbehaves")];
+        manifest.needs = vec![StrategyFact::Seeds, StrategyFact::Load];
         quorate_sdk::guest::describe(&manifest)
     }
 
@@ -44,6 +45,7 @@ impl Guest for Component {
                 std::thread::sleep(std::time::Duration::from_millis(1));
                 Ok(String::new())
             }
+            "nodes" => Err(refused(serde_json::to_string(&view.nodes).unwrap())),
             "peek" => Err(refused(peek())),
             "large" => Ok(" ".repeat(9 << 20)),
             "large-refusal" => Err(refused(" ".repeat(9 << 20))),

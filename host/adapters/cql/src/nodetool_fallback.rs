@@ -249,6 +249,13 @@ impl Cluster for CqlFirstCluster {
         self.nodetool.metadata_members(observer)
     }
 
+    fn loads<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        self.nodetool.loads(observer)
+    }
+
     fn net_stats<'a>(
         &'a self,
         node: &'a NodeHost,

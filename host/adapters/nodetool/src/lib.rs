@@ -219,6 +219,16 @@ impl Cluster for Nodetool {
         Box::pin(async move { Ok(read_schema_versions::read_schema(self, node).await?) })
     }
 
+    fn loads<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        Box::pin(async move {
+            let rows = self.query(observer, &["status"], parse::status).await?;
+            Ok(rows.iter().filter_map(|row| Some((row.address, row.load_bytes()?))).collect())
+        })
+    }
+
     fn net_stats<'a>(
         &'a self,
         node: &'a NodeHost,

@@ -18,7 +18,7 @@ pub(crate) struct OrderArgs {
     pub(crate) strategy: Option<String>,
     /// Argument for the strategy plugin
     ///
-    /// May be repeated.
+    /// May be repeated. `quorate plugin info NAME` lists those of an installed strategy.
     #[arg(long, value_name = "NAME=VALUE")]
     pub(crate) strategy_arg: Vec<String>,
     /// Work on several clusters at the same time

@@ -125,6 +125,12 @@ pub trait Cluster: Send + Sync {
         observer: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>>;
 
+    /// Returns the size in bytes of the data of each node for which `observer` knows it.
+    fn loads<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>>;
+
     /// Returns the state that a node reports about itself.
     fn own_state<'a>(&'a self, node: &'a NodeHost)
     -> BoxFuture<'a, Result<OwnState, ClusterError>>;

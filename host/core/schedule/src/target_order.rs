@@ -28,7 +28,7 @@ impl WavePlan {
         let order = change.ordered(topology, targets);
         let bound = WaveBound { waves: order.len(), bottleneck: Bottleneck::RingChange };
         let waves = order.iter().map(|node| [*node].into()).collect();
-        Self { order, waves, held: Vec::new(), bound }
+        Self { order, waves, held: Vec::new(), bound, pauses: Vec::new() }
     }
 }
 
@@ -49,7 +49,7 @@ fn best_plan(
     let mut best: Option<WavePlan> = None;
     let mut attempt = |order: Vec<NodeId>| {
         let (waves, held) = simulate_waves(topology, guard, policy, &order, None);
-        let found = WavePlan { order, waves, held, bound: bound.clone() };
+        let found = WavePlan { order, waves, held, bound: bound.clone(), pauses: Vec::new() };
         let rank = |waves: &WavePlan| (waves.held.len(), waves.waves.len());
         let enough =
             found.waves.len() <= bound.waves || found.waves.len() * targets.len() > MAX_DECISIONS;
@@ -69,7 +69,13 @@ fn best_plan(
             }
         }
     }
-    best.unwrap_or(WavePlan { order: racks, waves: Vec::new(), held: Vec::new(), bound })
+    best.unwrap_or(WavePlan {
+        order: racks,
+        waves: Vec::new(),
+        held: Vec::new(),
+        bound,
+        pauses: Vec::new(),
+    })
 }
 
 /// Rack after rack within a data center, the data centers taking turns, so that a limit on the

@@ -25,6 +25,37 @@ pub struct WavePlan {
     pub held: Vec<(NodeId, HoldReason)>,
     /// No order needs fewer waves than this.
     pub bound: WaveBound,
+    /// The points at which a strategy's component stops the job.
+    pub pauses: Vec<PlannedPause>,
+}
+
+/// A stop of the job after a group of a strategy's proposal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PlannedPause {
+    /// The number of nodes in this group and in those before it.
+    pub after_nodes: usize,
+    /// The last wave with a node of the group, from 1; `None` if none of them can start now.
+    pub after_wave: Option<usize>,
+}
+
+/// Returns the pauses of a proposal. A job does not stop when no target is left.
+fn planned_pauses(
+    proposed: &CheckedProposal,
+    waves: &[Vec<NodeId>],
+    targets: usize,
+) -> Vec<PlannedPause> {
+    let numbered =
+        (1..).zip(waves).flat_map(|(number, wave)| wave.iter().map(move |node| (*node, number)));
+    let wave_of: BTreeMap<NodeId, usize> = numbered.collect();
+    let (mut pauses, mut after_nodes) = (Vec::new(), 0);
+    for group in &proposed.groups {
+        after_nodes += group.nodes.len();
+        if group.pause_after && after_nodes < targets {
+            let after_wave = group.nodes.iter().filter_map(|node| wave_of.get(node).copied()).max();
+            pauses.push(PlannedPause { after_nodes, after_wave });
+        }
+    }
+    pauses
 }
 
 /// Simulates the job. Each wave tries `order` from its front.
@@ -127,6 +158,7 @@ impl WavePlan {
             waves: proposed.groups.len(),
             bottleneck: Bottleneck::Groups(proposed.groups.len()),
         };
-        (Self { order, waves, held, bound }, proposed)
+        let pauses = planned_pauses(&proposed, &waves, targets.len());
+        (Self { order, waves, held, bound, pauses }, proposed)
     }
 }

@@ -56,6 +56,9 @@ impl PlanView<'_> {
             strategy_name(created),
             self.dc_order_text()
         );
+        if let Some(pauses) = self.pauses_text() {
+            let _ = writeln!(text, "pauses   {pauses}");
+        }
         let is_one_pass = created.policy.stages.is_empty();
         if is_one_pass {
             let _ = writeln!(
@@ -86,6 +89,20 @@ impl PlanView<'_> {
             let _ = writeln!(text, "warning  {warning}");
         }
         text + &if is_one_pass { self.waves_text(waves) } else { self.stages_text() } + FOOTER
+    }
+
+    /// Says when the strategy stops the job; `None` if it never does.
+    fn pauses_text(&self) -> Option<String> {
+        let first = counted(self.waves.pauses.first()?.after_nodes, "node");
+        let more = match self.waves.pauses.len() - 1 {
+            0 => String::new(),
+            more => format!(" and {}", counted(more, "more time")),
+        };
+        let stages = match self.created.policy.stages.is_empty() {
+            true => "",
+            false => ", in each stage in which it orders all targets",
+        };
+        Some(format!("the strategy stops the job after {first}{more}{stages}"))
     }
 
     /// Counts the new hosts or machines of each rack.
@@ -141,6 +158,9 @@ impl PlanView<'_> {
                     more => format!(" and {more} more"),
                 };
                 let _ = writeln!(text, "  {place}  {}{more}", names[..shown].join(" "));
+            }
+            if waves.pauses.iter().any(|pause| pause.after_wave == Some(number)) {
+                text.push_str("  then the job stops, until you continue it\n");
             }
         }
         if !waves.held.is_empty() {
@@ -199,6 +219,10 @@ impl PlanView<'_> {
             "stages": self.stages_json(),
             "warnings": warnings,
         });
+        if let Some(text) = self.pauses_text() {
+            let counts = Vec::from_iter(self.waves.pauses.iter().map(|pause| pause.after_nodes));
+            plan["pauses"] = json!({ "after_nodes": counts, "text": text });
+        }
         if let Some(forecast) = self.forecast() {
             plan["windows"] = forecast_json(created, &forecast);
         }

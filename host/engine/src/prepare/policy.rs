@@ -103,6 +103,8 @@ pub(crate) async fn draft_policy(
                 version: host.manifest().version.clone(),
                 digest: host.digest().to_owned(),
                 arguments,
+                seeds: None,
+                loads: Default::default(),
             };
             (Some(component), Some(host))
         }

@@ -12,6 +12,7 @@ pub fn strategy_view(
     job: &Job,
     slack: &BTreeMap<NodeId, u32>,
 ) -> StrategyView {
+    let component = definition.strategy.as_ref();
     let state = |id: NodeId| match job.not_up().get(&id) {
         Some(Some(status)) => status.to_string(),
         Some(None) => "??".into(),
@@ -28,9 +29,12 @@ pub fn strategy_view(
             phase: phase.as_str().into(),
             past_duration_ms: definition.durations.get(&id).copied(),
             slack: slack.get(&id).copied(),
+            version: node.version.clone(),
+            seed: component.and_then(|component| Some(component.seeds.as_ref()?.contains(&id))),
+            load_bytes: component.and_then(|component| component.loads.get(&id).copied()),
         }
     };
-    let arguments = definition.strategy.as_ref().map(|strategy| strategy.arguments.clone());
+    let arguments = component.map(|component| component.arguments.clone());
     StrategyView {
         cluster: job.topology().cluster.to_string(),
         arguments: arguments.unwrap_or_default(),

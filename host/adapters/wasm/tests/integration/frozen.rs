@@ -64,6 +64,9 @@ async fn frozen_strategy_still_proposes() {
         phase: phase.into(),
         past_duration_ms: None,
         slack: None,
+        version: None,
+        seed: None,
+        load_bytes: None,
     };
     let view = StrategyView {
         cluster: "test".into(),

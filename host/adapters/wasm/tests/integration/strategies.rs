@@ -28,6 +28,9 @@ fn view(count: u32, arguments: Value) -> StrategyView {
         phase: "waiting".into(),
         past_duration_ms: Some(1_000 + u64::from(id)),
         slack: Some(1),
+        version: None,
+        seed: None,
+        load_bytes: None,
     };
     StrategyView {
         cluster: "test".into(),

@@ -26,8 +26,8 @@ pub struct StatusRow {
     pub status: NodeStatus,
     /// Broadcast address; a port is dropped.
     pub address: Address,
-    /// As printed, in the node's locale: `104,11 KiB`; `?` if it is unknown or unreadable. Nothing
-    /// depends on it.
+    /// As printed, in the node's locale: `104,11 KiB`; `?` if it is unknown or unreadable. No
+    /// safety rule depends on it.
     pub load: String,
     /// How many tokens; `None` in the single-token form, which prints the token itself.
     pub tokens: Option<u32>,
@@ -41,6 +41,18 @@ pub struct StatusRow {
     pub rack: Rack,
     /// From the block's header.
     pub data_center: DataCenter,
+}
+
+impl StatusRow {
+    /// Returns the load in bytes, or `None` if it is unknown. Cassandra prints at most two
+    /// decimals, after a point or a comma, and its units are powers of 1024.
+    pub fn load_bytes(&self) -> Option<u64> {
+        let (number, unit) = self.load.split_once(' ')?;
+        let power = "bKMGTP".find(unit.chars().next()?)?;
+        let number: f64 = number.replace(',', ".").parse().ok()?;
+        (number.is_finite() && number >= 0.0)
+            .then_some((number * (1_u64 << (10 * power)) as f64) as u64)
+    }
 }
 
 /// Reads the members of the ring off the output of `nodetool status`.
@@ -249,7 +261,7 @@ impl StatusHeader {
         Err("a host id or `null`".into())
     }
 
-    /// Takes the load, on which nothing depends: `?`, a value with a unit, or whatever precedes the
+    /// Takes the load: `?`, a value with a unit, or whatever precedes the
     /// next column's position.
     fn load<'a>(&self, i: usize, row: &'a str, rest: &mut &'a str) -> String {
         let mut after = *rest;
@@ -385,6 +397,9 @@ mod tests {
         assert_eq!((rows[0].load.as_str(), rows[0].owns.as_str()), ("?", "?"));
         let rows = vnodes(&format!("UN  ::1  283,93 KiB  4       99,9%     {HOST}  r")).unwrap();
         assert_eq!((rows[0].load.as_str(), rows[0].owns.as_str()), ("283,93 KiB", "99,9%"));
+        let bytes = |load: &str| StatusRow { load: load.into(), ..rows[0].clone() }.load_bytes();
+        assert_eq!(["7 bytes", "1,5 KiB", "2.5 TB"].map(bytes), [7, 1536, 5 << 39].map(Some));
+        assert_eq!(["?", "-1 bytes", "NaN KiB"].map(bytes), [None; 3]);
         let rows = vnodes(&format!("UN  ::1  ٢٨٣٫٩٣ KiB  4       ٩٩٫٩٪     {HOST}  r")).unwrap();
         assert_eq!(rows[0].owns, "٩٩٫٩٪");
     }

@@ -85,7 +85,7 @@ impl ComponentLoader {
 
     /// A strategy keeps no state between its answers, so that it may be replaced at any time.
     async fn replace_strategy(&self, view: &JobView) -> Result<Option<[Record; 2]>, EngineError> {
-        let Some(StrategyComponent { name, version, digest, arguments }) =
+        let Some(StrategyComponent { name, version, digest, arguments, .. }) =
             &view.definition.strategy
         else {
             return Ok(None);

@@ -396,6 +396,13 @@ impl Cluster for FakePorts {
         panic!("no gate limits {gauge:?}")
     }
 
+    fn loads<'a>(
+        &'a self,
+        _: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        unreachable!("a running job reads no loads")
+    }
+
     fn net_stats<'a>(
         &'a self,
         node: &'a NodeHost,

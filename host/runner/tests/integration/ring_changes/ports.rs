@@ -190,6 +190,13 @@ impl Cluster for Process {
         })
     }
 
+    fn loads<'a>(
+        &'a self,
+        _: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        unreachable!("a running job reads no loads")
+    }
+
     fn net_stats<'a>(&'a self, host: &'a NodeHost) -> Answer<'a, NetStats> {
         self.ask(host, |world, node| {
             let mode = match world.ring.states[node] {
