@@ -14,20 +14,26 @@
  */
 
 import type { Backups } from './backups.js';
+import type { Settings } from './blocks.js';
+import type * as contract from './contract.js';
 import type { Cql } from './cql.js';
 import type { Files, Upload } from './files.js';
 import type { Machines, NewMachine } from './machines.js';
 import type { Repairs } from './repairs.js';
 import type { Replicas } from './replicas.js';
+import type { Results } from './results.js';
 
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
 export { ServiceCommand } from './service.js';
 export type { BackupContext, Backups, RingRecord } from './backups.js';
+export type { CassandraPaths, SettingValue, Settings } from './blocks.js';
 export type { Cql, CqlLogin, CqlOptions, CqlRows, CqlValue } from './cql.js';
 export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
 export type { Machine, Machines, NewMachine } from './machines.js';
 export type { RemainingRanges, RepairKind, Repairs, RingState } from './repairs.js';
 export type { Claimed, Keyspace, Range, Replicas, Unmet } from './replicas.js';
+export type { NodeValue, Results } from './results.js';
+export type { contract };
 
 /** The version of this SDK. */
 export const VERSION: string;
@@ -51,82 +57,18 @@ export type Impact = 'none' | 'load' | 'down';
 export type ClusterChange = 'create' | 'delete';
 
 /** One argument, given as `--NAME`. */
-export interface Argument {
-  /** Lower-case letters, digits and dashes. */
-  name: string;
-  /** `duration` is typed as `90s` and given as milliseconds, `file` is given as its text. */
-  kind: 'text' | 'integer' | 'flag' | 'duration' | 'file' | 'upload';
-  /** One line for `--help`. */
-  help: string;
-  required?: boolean;
-  /** Text, as it would be typed. */
-  default?: string;
-  /** May be given more than once. */
-  repeated?: boolean;
-  /** Taken without `--NAME`, with all that follows `--`. */
-  trailing?: boolean;
-  /** A single text that is typed without `--NAME`. A command has at most one. */
-  positional?: boolean;
-  /**
-   * One text, given as `file:PATH`, `env:NAME` or `exec:COMMAND`. Its value is a handle, which
-   * stands for a password in `Node.cql`.
-   */
-  secret?: boolean;
-  /** Names of arguments that can't be given beside this one. */
-  conflicts?: string[];
-  /** The value is a command line, whose first word `shell` may run. */
-  program?: boolean;
-  /** `quorate set` can change the value while the job runs: see `Node.tuned`. */
-  tunable?: boolean;
-  /** The value lists hosts that are to join the cluster; they become targets. */
-  newHosts?: boolean;
-  /** Giving it overrides a safety check. On a server, that needs an admin or a second operator. */
-  needsApproval?: boolean;
-}
+export interface Argument extends contract.Argument {}
 
 /** What a strategy says of itself. */
-export interface StrategyManifest {
-  /** As typed: letters, digits, dashes and underscores. */
-  name: string;
-  version: string;
-  /** One line for `--help`. */
-  summary: string;
-  arguments?: Argument[];
-  /** Asked again whenever a node is confirmed, not only when the map of the cluster changes. */
-  dynamic?: boolean;
-  minimumHost?: string;
-}
+export interface StrategyManifest extends contract.StrategyManifest {}
 
 /** What a command says of itself. */
-export interface Manifest extends Omit<StrategyManifest, 'dynamic'> {
-  impact: Impact;
-  /** Names of the stages that may have less impact. */
-  lighterStages?: string[];
-  /** The strategy used where none is given. */
-  strategy?: string;
-  /** Whether clusters run at the same time where nothing is said. */
-  clusterParallel?: boolean;
-  /** Whether data centers run at the same time where nothing is said. */
-  dcParallel?: boolean;
-  /** Conditions beyond the host's own that must hold before a node counts as back. */
-  gates?: string[];
-  /** Programs that `shell` may run; none: any. */
-  programs?: string[];
-  /** Environment variables that it sets for those programs. */
-  variables?: string[];
-  /** The command creates or deletes a whole cluster. */
-  clusterChange?: ClusterChange;
-  /** The command imports CQL, but can work without it. */
-  optionalCql?: boolean;
-  /** If new hosts are listed, the job runs on them alone and reads no ring. */
-  optionalRing?: boolean;
-  /** The runs' standard output is the command's answer, and is printed unchanged. */
-  report?: boolean;
+export interface Manifest extends Omit<contract.Manifest, 'permissions'> {
   /** The permissions that it needs besides its imports, such as `report-repairs`. */
-  permissions?: string[];
+  permissions?: (contract.Permission | (string & {}))[];
 }
 
-/** One pass over nodes, with the members of the contract's `Stage` in camel case: `noWayBack`. */
+/** One pass over nodes, with any members. `contract.Stage` has exactly those that the host knows. */
 export interface Stage {
   name: string;
   impact?: Impact;
@@ -156,21 +98,7 @@ export interface Stage {
 }
 
 /** A change of the ring. The host starts one run at a time, and only while the change is safe. */
-export interface RingChange {
-  kind: 'join' | 'replace' | 'leave' | 'remove' | 'assassinate' | 'stop';
-  /** The key of the dead node that is replaced or removed. */
-  dead?: string;
-  /** The keys of other dead nodes, which do not hold the change. */
-  alsoDead?: string[];
-  /** Keyspaces that may lose the ranges of which no live replica is left. */
-  acceptLoss?: string[];
-  /** The change may add or remove a rack. */
-  allowRackChange?: boolean;
-  /** The stage's joins add whole data centers, or its leaves remove them. */
-  wholeDataCenter?: boolean;
-  /** The time without a streamed byte after which the host reports a stall. */
-  stallMs?: number;
-}
+export interface RingChange extends contract.RingChange {}
 
 /** The input of a plan. `targets` and `newHosts` are keys. */
 export interface PlanContext {
@@ -193,12 +121,14 @@ export function skipped(summary: string): Outcome;
 
 /** A statement for the last line of the job. */
 export type ResultNote =
-  | { kind: 'partial' | 'next-step'; text: string }
+  | { kind: 'partial' | 'product' | 'next-step'; text: string }
   | { kind: 'share'; of: string; billionths: number };
 /** States that the job's result is partial. */
 export function partialResult(text: string): ResultNote;
 /** States that this fraction of a subject, from 0 to 1, is covered. */
 export function coveredShare(of: string, fraction: number): ResultNote;
+/** Names what the job has made, such as a backup. */
+export function product(text: string): ResultNote;
 /** Names a step that must follow the job. */
 export function nextStep(text: string): ResultNote;
 
@@ -206,8 +136,8 @@ export function nextStep(text: string): ResultNote;
 export class Failure extends Error {
   constructor(code: string, message: string, extra?: Failure['extra']);
   code: string;
-  /** Of one that the host tells: the end of what an action had printed, and when it gave up. */
-  extra: { stdout?: string; stderr?: string; timeoutMs?: number; gate?: string };
+  /** The remedy and the argument at fault, or the details of a failed call to the host. */
+  extra: contract.ErrorExtra;
 }
 
 /**
@@ -224,28 +154,7 @@ export function command(
 export function strategy(manifest: StrategyManifest, propose: (view: View, args: Args) => Group[]): void;
 
 /** A node as the cluster shows it. */
-export interface NodeFacts {
-  key: string;
-  hostId?: string;
-  address: string;
-  dataCenter: string;
-  rack: string;
-  /** Two letters, as `nodetool status` prints them: `UN`, `DN`, `UJ`, … */
-  state: string;
-  /** Cassandra's release, where it is known: `5.0.4`. */
-  version?: string;
-  /** The node's own report, set only by `Node.refresh`. */
-  live?: {
-    /** The gossip generation: about when Cassandra started, in seconds since 1970. */
-    generation?: number;
-    /** Whether the node accepts CQL clients. */
-    serving?: boolean;
-    /** The mode from `nodetool netstats`: `NORMAL`. */
-    mode?: string;
-    /** Identifies the current boot of the machine. */
-    boot?: string;
-  };
-}
+export interface NodeFacts extends contract.NodeFacts {}
 
 /** What is kept of a stream. The whole of it is on the operator's disk. */
 export class Output {
@@ -281,17 +190,8 @@ export class Finished {
 }
 
 /** What belongs to an action beside its program. */
-export interface Options {
-  timeoutMs?: number;
-  /** What to do where it can't be known whether it ended; `fail` where nothing is said. */
-  onLost?: 'fail' | 'again' | 'expected';
-  /** Variables added to the environment of a program or a script. */
-  env?: Record<string, string>;
+export interface Options extends contract.ActionOptions {
   stdin?: string | Uint8Array;
-  /** Runs a script in place of what its first line says. */
-  interpreter?: string;
-  /** The output is for the command, and shown to nobody. */
-  internal?: boolean;
 }
 
 /**
@@ -314,21 +214,7 @@ export class Node {
   constructor(host: unknown, facts: NodeFacts, context: Node['context']);
   /** The node as it was when the run began. */
   readonly facts: NodeFacts;
-  readonly context: {
-    job: string;
-    stage: string;
-    attempt: number;
-    cluster: string;
-    timeoutMs?: number;
-    /** The number of the job's targets that take no part in this stage; absent if 0. */
-    leftOut?: number;
-    newHosts?: string[];
-    /** The node's position among the stage's targets; absent if 0. */
-    targetIndex?: number;
-    targetCount?: number;
-    /** When the job was created, in milliseconds since 1970. */
-    createdMs?: number;
-  };
+  readonly context: Omit<contract.RunContext, 'arguments'>;
   /** The keys of the new hosts that were not in the ring when the job was created. */
   get newHosts(): string[];
   /** Cassandra's release when the run began, where it was known. */
@@ -345,6 +231,22 @@ export class Node {
   get cql(): Cql;
   /** The machines of the cluster's provider. wit/world.wit must import `machines`. */
   get machines(): Machines;
+  /** Cassandra's paths and settings. wit/world.wit must import `settings`, or `settings-change` to edit. */
+  get settings(): Settings;
+  /** Values for later stages, and the job's report. wit/world.wit must import `results`. */
+  get results(): Results;
+  /**
+   * Refuses a node that is down while it joins, or is being removed or replaced. A stop and a start
+   * check this too; call it first if the command changes something before them.
+   */
+  checkMayStart(): void;
+  /**
+   * Checks the service, drains the node if it is up, stops Cassandra, and verifies the stop.
+   * wit/world.wit must import `service`, and the stage needs the impact `down`.
+   */
+  stopCassandra(options?: { drain?: boolean }): void;
+  /** Starts Cassandra. Call `waitHealthy` afterwards. */
+  startCassandra(): void;
   /** Returns a copy of `args` with the changes made by `quorate set`. wit/world.wit must import `tunables`. */
   tuned(args: Args): Args;
   /** A line for the person who watches. `warning` is `warn`, and another level `info`. */
@@ -430,6 +332,12 @@ export interface StrategyNode {
   pastDurationMs?: number;
   /** The least number of further nodes that may go out in any replica set of this node. */
   slack?: number;
+  /** Cassandra's release, if it is known. */
+  version?: string;
+  /** True if the node was a seed when the job was created. `needs` must list `seeds`. */
+  seed?: boolean;
+  /** The size of its data when the job was created, if known. `needs` must list `load`. */
+  loadBytes?: number;
 }
 
 /** The whole of what a strategy knows: the targets, in the same order at every call. */
@@ -439,9 +347,4 @@ export interface View {
 }
 
 /** Nodes that may be out together. A group starts when the one before it is confirmed. */
-export interface Group {
-  /** Ids, the preferred ones first. */
-  nodes: number[];
-  maxOut?: number;
-  pauseAfter?: boolean;
-}
+export interface Group extends contract.Group {}

@@ -22,6 +22,11 @@ from .backups import BackupContext as BackupContext
 from .backups import Backups as Backups
 from .backups import BackupsHost
 from .backups import RingRecord as RingRecord
+from .blocks import CassandraPaths as CassandraPaths
+from .blocks import ServiceHost, SettingsHost
+from .blocks import Settings as Settings
+from .blocks import SettingValue as SettingValue
+from .contract import Condition, RunContext
 from .cql import DEFAULT_PASSWORD as DEFAULT_PASSWORD
 from .cql import RANDOM_PASSWORD as RANDOM_PASSWORD
 from .cql import Cql as Cql
@@ -61,6 +66,10 @@ from .result_notes import ResultNote as ResultNote
 from .result_notes import covered_share as covered_share
 from .result_notes import next_step as next_step
 from .result_notes import partial_result as partial_result
+from .result_notes import product as product
+from .results import NodeValue as NodeValue
+from .results import Results as Results
+from .results import ResultsHost
 from .sent import Failure as Failure
 from .sent import as_bytes, as_document, known_level, limit_ms, part, size_limit, told, whole_ms, words
 from .service import ServiceCommand as ServiceCommand
@@ -259,11 +268,11 @@ class Call:
 class Node:
     """The node that a command runs on, and through it everything that the host does for it."""
 
-    def __init__(self, host: Host, facts: NodeFacts, context: dict[str, Any]) -> None:
+    def __init__(self, host: Host, facts: NodeFacts, context: RunContext | dict[str, Any]) -> None:
         self._host = host
         self.facts = facts
         """The node as it was when the run began."""
-        self.context = context
+        self.context = cast(RunContext, context)
         """Members of the contract's `RunContext`: `job`, `stage`, `attempt`, `timeout-ms`, …"""
         self.notes: list[ResultNote] = []
         """The notes that this run has added."""
@@ -314,6 +323,30 @@ class Node:
         """The machines of the cluster's provider. wit/world.wit must import `machines`."""
         return Machines(cast(MachinesHost, self._host))
 
+    @property
+    def settings(self) -> Settings:
+        """Cassandra's paths and settings. wit/world.wit must import `settings`, or `settings-change` to edit."""
+        return Settings(cast(SettingsHost, self._host))
+
+    @property
+    def results(self) -> Results:
+        """Values for later stages, and the job's report. wit/world.wit must import `results`."""
+        return Results(cast(ResultsHost, self._host))
+
+    def check_may_start(self) -> None:
+        """Refuses a node that is down while it joins, or is being removed or replaced. A stop and a
+        start check this too; call it first if the command changes something before them."""
+        cast(ServiceHost, self._host).check_may_start()
+
+    def stop_cassandra(self, *, drain: bool = True) -> None:
+        """Checks the service, drains the node if it is up, stops Cassandra, and verifies the stop.
+        wit/world.wit must import `service`, and the stage needs the impact `down`."""
+        cast(ServiceHost, self._host).stop_cassandra(bool(drain))
+
+    def start_cassandra(self) -> None:
+        """Starts Cassandra. Call `wait_healthy` afterwards."""
+        cast(ServiceHost, self._host).start_cassandra()
+
     def tuned(self, args: Args) -> Args:
         """Returns a copy of `args` with the changes made by `quorate set`. wit/world.wit must
         import `tunables`."""
@@ -360,7 +393,7 @@ class Node:
         the code `timed-out` where the limit passes."""
         return self.wait({"condition": "healthy"}, timeout_ms)
 
-    def wait(self, condition: dict[str, Any], timeout_ms: float | None = None) -> NodeFacts:
+    def wait(self, condition: Condition | dict[str, Any], timeout_ms: float | None = None) -> NodeFacts:
         """The same for any `Condition` of the contract: `{"condition": "mode", "is": "NORMAL"}`."""
         what, limit = f"waiting until {condition['condition']}", limit_ms(timeout_ms)
         text = _because(what, lambda: self._host.wait(json.dumps(condition), limit))
@@ -391,10 +424,20 @@ class Node:
         timeout_ms: float | None = None,
         on_lost: OnLost = "fail",
         internal: bool = False,
+        secret_env: dict[str, str] | None = None,
+        secret_stdin: str | None = None,
     ) -> Call:
         """A program with its arguments; no shell splits or expands them. The output of an
-        `internal` one is for the command, and shown to nobody."""
-        options = _options(env=env, timeout_ms=timeout_ms, on_lost=on_lost, internal=internal)
+        `internal` one is for the command, and shown to nobody. `secret_env` and `secret_stdin` take
+        the handles of secret arguments, and need the permission `remote-secrets`."""
+        options = _options(
+            env=env,
+            timeout_ms=timeout_ms,
+            on_lost=on_lost,
+            internal=internal,
+            secret_env=secret_env,
+            secret_stdin=secret_stdin,
+        )
         return self._call(
             _title(*argv), lambda: self._host.shell(words(argv), as_bytes(stdin), options())
         )
@@ -409,6 +452,8 @@ class Node:
         timeout_ms: float | None = None,
         on_lost: OnLost = "fail",
         internal: bool = False,
+        secret_env: dict[str, str] | None = None,
+        secret_stdin: str | None = None,
     ) -> Call:
         """A script of the command's own text; without an interpreter its first line decides, else
         `sh`."""
@@ -418,6 +463,8 @@ class Node:
             on_lost=on_lost,
             internal=internal,
             interpreter=interpreter,
+            secret_env=secret_env,
+            secret_stdin=secret_stdin,
         )
         return self._call(
             "script",
@@ -469,6 +516,12 @@ class StrategyNode:
     past_duration_ms: int | None = None
     slack: int | None = None
     """The least number of further nodes that may go out in any replica set of this node."""
+    version: str | None = None
+    """Cassandra's release, if it is known."""
+    seed: bool | None = None
+    """True if the node was a seed when the job was created. The strategy's `needs` must list `seeds`."""
+    load_bytes: int | None = None
+    """The size of its data when the job was created, if known. The strategy's `needs` must list `load`."""
 
     @property
     def is_waiting(self) -> bool:
@@ -501,6 +554,8 @@ def _options(
     env: dict[str, str] | None = None,
     interpreter: str | None = None,
     internal: bool = False,
+    secret_env: dict[str, str] | None = None,
+    secret_stdin: str | None = None,
 ) -> Callable[[], str]:
     """The contract's `ActionOptions`, without what says nothing. Its texts are looked at when the
     action runs, as the words are."""
@@ -510,6 +565,8 @@ def _options(
         on_lost=None if on_lost == "fail" else on_lost,
         interpreter=interpreter or None,
         internal=internal or None,
+        secret_env=secret_env or None,
+        secret_stdin=secret_stdin,
     )
 
     def written() -> str:

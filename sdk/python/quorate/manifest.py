@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Literal, Sequence, TypeVar, get_args
 
+from .contract import Argument, ArgumentRole, CommandHelp, CommandRole, PlanContext, Stage
 from .documents import from_document
 from .files import Upload
 from .sent import Failure, as_document
@@ -16,7 +17,8 @@ if TYPE_CHECKING:
 Impact = Literal["none", "load", "down"]
 ClusterChange = Literal["create", "delete"]
 ArgumentKind = Literal["text", "integer", "flag", "duration", "file", "upload"]
-Plan = Callable[["Args", dict[str, Any]], Sequence[dict[str, Any]]]
+Stages = Sequence[Stage | dict[str, Any]]
+Plan = Callable[["Args", PlanContext], Stages] | Callable[["Args", dict[str, Any]], Stages]
 T = TypeVar("T")
 
 
@@ -105,6 +107,11 @@ def argument(
     new_hosts: bool = False,
     positional: bool = False,
     needs_approval: bool = False,
+    roles: Sequence[ArgumentRole] = (),
+    choices: Sequence[str] = (),
+    scheduled_default: str | None = None,
+    heading: str | None = None,
+    value_name: str | None = None,
 ) -> dict[str, Any]:
     """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
     `program` is a command line, whose first word `shell` may run. `quorate set` can change a
@@ -113,7 +120,7 @@ def argument(
     or `exec:COMMAND`; its value is a handle, which stands for a password in `Node.cql`. A
     `positional` is a single text that is typed without `--NAME`; a command has at most one. An
     argument with `needs_approval` overrides a safety check: on a server, it needs an admin or a
-    second operator."""
+    second operator. `contract.Argument` describes the other parameters."""
     _check_name("argument", name)
     _check_word(f"the kind of the argument {name}", kind, ArgumentKind)
     return as_document(
@@ -131,6 +138,11 @@ def argument(
         new_hosts=new_hosts or None,
         positional=positional or None,
         needs_approval=needs_approval or None,
+        roles=_list(roles) or None,
+        choices=_list(choices) or None,
+        scheduled_default=scheduled_default,
+        heading=heading,
+        value_name=value_name,
     )
 
 
@@ -157,7 +169,7 @@ def command(
     version: str,
     summary: str,
     impact: Impact,
-    arguments: Sequence[dict[str, Any]] = (),
+    arguments: Sequence[Argument | dict[str, Any]] = (),
     strategy: str | None = None,
     cluster_parallel: bool = False,
     dc_parallel: bool = False,
@@ -173,6 +185,16 @@ def command(
     optional_ring: bool = False,
     report: bool = False,
     permissions: Sequence[str] = (),
+    nodetool_commands: Sequence[str] = (),
+    tables: Sequence[str] = (),
+    writable_tables: Sequence[str] = (),
+    directories: Sequence[str] = (),
+    writable_directories: Sequence[str] = (),
+    settings: Sequence[str] = (),
+    roles: Sequence[CommandRole] | None = None,
+    heal_through: str | None = None,
+    help: CommandHelp | None = None,
+    no_canary: str | None = None,
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -186,8 +208,9 @@ def command(
     `variables` names the environment variables that it sets for its programs. `cluster_change` says
     that the command creates or deletes a whole cluster. With `optional_cql`, it imports CQL but can
     work without it. With `optional_ring`, a job that lists new hosts runs on them alone and reads
-    no ring. With `report`, the runs' standard output is the answer, and is printed unchanged.
-    `permissions` names what it needs besides its imports, such as `report-repairs`.
+    no ring. With `report`, standard output has only the answer: remote output, then the report.
+    `permissions` names what it needs besides its imports, such as `report-repairs`. Give `roles`,
+    even if the list is empty. `contract.Manifest` describes it and the other parameters.
     """
     _check_name("command", name)
     _check_word("impact", impact, Impact)
@@ -211,6 +234,16 @@ def command(
         optional_ring=optional_ring or None,
         report=report or None,
         permissions=_list(permissions) or None,
+        nodetool_commands=_list(nodetool_commands) or None,
+        tables=_list(tables) or None,
+        writable_tables=_list(writable_tables) or None,
+        directories=_list(directories) or None,
+        writable_directories=_list(writable_directories) or None,
+        settings=_list(settings) or None,
+        roles=None if roles is None else _list(roles),
+        heal_through=heal_through,
+        help=help,
+        no_canary=no_canary,
         minimum_host=minimum_host,
     )
     return lambda run: _export(Exported(manifest, run, check, plan))
@@ -221,12 +254,14 @@ def strategy(
     name: str,
     version: str,
     summary: str,
-    arguments: Sequence[dict[str, Any]] = (),
+    arguments: Sequence[Argument | dict[str, Any]] = (),
     dynamic: bool = False,
     minimum_host: str | None = None,
+    needs: Sequence[str] = (),
 ) -> Callable[[Propose], Propose]:
     """Makes a function the strategy of this component. A `dynamic` one is asked again whenever a
-    node is confirmed, not only when the map of the cluster changes."""
+    node is confirmed, not only when the map of the cluster changes. `needs` lists the facts that the
+    host has to read for it: `seeds`, `load`."""
     _check_name("strategy", name)
     manifest = as_document(
         name=name,
@@ -234,6 +269,7 @@ def strategy(
         summary=summary,
         arguments=_list(arguments),
         dynamic=dynamic,
+        needs=_list(needs) or None,
         minimum_host=minimum_host,
     )
     return lambda propose: _export(Exported(manifest, propose))

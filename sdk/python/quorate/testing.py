@@ -4,17 +4,28 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, replace
-from typing import Any, Union
+from typing import Any, Callable, Union
 
 from quorate import Claimed, Content, CqlRows, Failure, FileFacts, Finished, Machine, Node, NodeFacts, Output
+from quorate import CassandraPaths, Done, NodeValue, Outcome
 from quorate.scripted_interfaces import ScriptedInterfaces
 
 Reply = Union[
-    Finished, Failure, NodeFacts, FileFacts, Content, Claimed, CqlRows, Machine, bytes, list[Any], dict[str, Any], None
+    Finished, Failure, NodeFacts, FileFacts, Content, Claimed, CqlRows, Machine, bytes, list[Any], dict[str, Any], None,
+    CassandraPaths, bool,
 ]
 
 FACTS = NodeFacts("n1", "192.0.2.1", "dc1", "r1", "UN", None, "5.0.4")
 """A node that is up."""
+
+
+def member(number: int, **facts: Any) -> NodeFacts:
+    """Returns the node `nNUMBER`, with an address of its own; facts replace those of `FACTS`."""
+    return replace(FACTS, **{"key": f"n{number}", "address": f"192.0.2.{number}", **facts})
+
+
+def _document(facts: NodeFacts) -> dict[str, Any]:
+    return {name.replace("_", "-"): value for name, value in asdict(facts).items()}
 
 
 def exited(code: int = 0, stderr: str = "", stdout: str = "") -> Finished:
@@ -29,7 +40,8 @@ class Scripted(ScriptedInterfaces):
     Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
     `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`,
     `peer-script KEY [INTERPRETER] ARGS`, and `peer-read KEY PATH`, whose reply is bytes.
-    `ScriptedInterfaces` lists the calls about files, replicas, tunables, CQL and machines.
+    The reply to `topology` is one node's facts, or a list of them.
+    `ScriptedInterfaces` and `ScriptedResults` list the other calls.
     """
 
     def __init__(self, *script: tuple[str, Reply]) -> None:
@@ -44,6 +56,7 @@ class Scripted(ScriptedInterfaces):
         self.now_ms = 1_767_225_600_000
         """What `now` gives: the begin of 2026, and later by each sleep."""
         self._nodes: list[Node] = []
+        self._members: list[NodeFacts] = []
 
     def node(self, **facts: Any) -> Node:
         """The node `n1` on this host; facts replace those of `FACTS`."""
@@ -71,7 +84,7 @@ class Scripted(ScriptedInterfaces):
         return reply
 
     def _facts(self, call: str) -> dict[str, Any]:
-        return {name.replace("_", "-"): value for name, value in asdict(self._next(call)).items()}
+        return _document(self._next(call))
 
     def _act(self, call: str, options: str) -> Finished:
         self.options.append(json.loads(options))
@@ -94,7 +107,10 @@ class Scripted(ScriptedInterfaces):
         return 4
 
     def topology(self) -> str:
-        return json.dumps({"cluster": "test", "nodes": [self._facts("topology")]})
+        is_scripted = not self._members or (self._script and self._script[0][0] == "topology")
+        reply = self._next("topology") if is_scripted else self._members
+        nodes = [reply] if isinstance(reply, NodeFacts) else reply
+        return json.dumps({"cluster": "test", "nodes": [_document(facts) for facts in nodes]})
 
     def refresh(self, key: str) -> str:
         return json.dumps(self._facts(f"refresh {key}"))
@@ -120,3 +136,61 @@ class Scripted(ScriptedInterfaces):
 
     def read_peer(self, key: str, path: str, max_bytes: int) -> bytes:
         return self._next(f"peer-read {key} {path}")
+
+
+class ScriptedCluster:
+    """The targets of a job, in ring order, each with the script of its own runs.
+
+    Every host answers `topology` with all of them, unless that call is next in its script.
+    """
+
+    def __init__(self, *nodes: tuple[NodeFacts, Scripted]) -> None:
+        self._nodes = nodes
+        for _, host in nodes:
+            host._members = [facts for facts, _ in nodes]
+            host._targets = [facts.key for facts, _ in nodes]
+
+    def node(self, key: str) -> Node:
+        """Returns the node with this key, in the stage `main`."""
+        return self.node_in("main", key)
+
+    def node_in(self, stage: str, key: str) -> Node:
+        """Returns the node with this key, in this stage."""
+        for index, (facts, host) in enumerate(self._nodes):
+            if facts.key == key:
+                node = host.node_in(stage, **vars(facts))
+                node.context.update({"target-index": index, "target-count": len(self._nodes)})
+                return node
+        raise AssertionError(f"the cluster has no node `{key}`")
+
+    def only_node_in(self, stage: str, key: str) -> Node:
+        """Returns the node with this key, as the only one of a stage with `once`."""
+        node = self.node_in(stage, key)
+        self._nodes[node.context["target-index"]][1]._begin_run(1)
+        targets = node.results.targets()
+        node.context.update({"target-index": 0, "target-count": 1, "left-out": len(targets) - 1, "targets": targets})
+        return node
+
+    def run_stage(self, stage: str, run: Callable[[Node], Outcome]) -> list[Outcome | Failure]:
+        """Runs a stage on every node, and returns the outcomes. Later stages can read its values."""
+        outcomes: list[Outcome | Failure] = []
+        values = []
+        for facts, host in self._nodes:
+            host._begin_run(len(self._nodes))
+            try:
+                outcomes.append(run(self.node_in(stage, facts.key)))
+                values.append(NodeValue(facts.key, "done" if isinstance(outcomes[-1], Done) else "skipped", host.value))
+            except Failure as failure:
+                outcomes.append(failure)
+                values.append(NodeValue(facts.key, "failed"))
+        for _, host in self._nodes:
+            host._stages[stage] = values
+        return outcomes
+
+    def assert_finished(self) -> None:
+        """Fails the test if a node has not made all calls of its script."""
+        for facts, host in self._nodes:
+            try:
+                host.assert_finished()
+            except AssertionError as error:
+                raise AssertionError(f"{facts.key}: {error}") from None
