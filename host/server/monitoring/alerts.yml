@@ -173,6 +173,14 @@ groups:
           summary: The last complete backup of {{ $labels.cluster }} is too old.
           description: Run `quorate schedule list -c {{ $labels.cluster }}`.
 
+      - alert: QuorateCheckHasFindings
+        expr: quorate_check_findings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The check {{ $labels.command }} has findings on {{ $labels.cluster }}.
+          description: Find its job with `quorate jobs -c {{ $labels.cluster }}`, or open the dashboard.
+
       - alert: QuorateFindingOpen
         expr: quorate_findings{state="open"} > 0
         for: 15m

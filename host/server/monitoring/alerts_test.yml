@@ -331,6 +331,21 @@ tests:
               summary: The last complete backup of prod is too old.
               description: Run `quorate schedule list -c prod`.
 
+  - name: QuorateCheckHasFindings
+    interval: 1m
+    input_series:
+      - series: quorate_check_findings{cluster="prod",command="drift"}
+        values: _x10 2x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateCheckHasFindings, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateCheckHasFindings
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, command: drift}
+            exp_annotations:
+              summary: The check drift has findings on prod.
+              description: Find its job with `quorate jobs -c prod`, or open the dashboard.
+
   - name: QuorateFindingOpen
     interval: 1m
     input_series:

@@ -12,7 +12,7 @@ use std::{
 };
 
 /// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
-const METRICS: [(&str, &str); 37] = [
+const METRICS: [(&str, &str); 38] = [
     ("build_info", "The version of the server."),
     ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
     ("journal_records_total", "Records in the server's journal."),
@@ -35,6 +35,7 @@ const METRICS: [(&str, &str); 37] = [
     ("repair_deadline_timestamp_seconds", "Time from which a table of the keyspace is overdue."),
     ("backup_complete_timestamp_seconds", "Start of the cluster's last complete backup."),
     ("backup_overdue", "1 if the cluster's schedule has made no complete backup in time."),
+    ("check_findings", "Findings of the checks that have an alarm, by command."),
     ("findings", "Findings of self-healing that have not ended, by rule and state."),
     ("heal_breaker_tripped", "1 if no rule acts until an admin resets the breaker."),
     ("heal_rule_demoted", "1 for a rule that only proposes, because it has failed twice."),
@@ -83,6 +84,13 @@ impl Samples {
         self.add("cluster_unavailable_nodes", &[own], unavailable as u32);
         for (result, count) in &cluster.ended_tasks {
             self.add("tasks_ended_total", &[own, ("result", result)], *count as f64);
+        }
+        let mut findings = BTreeMap::<&str, usize>::new();
+        for alarm in &cluster.check_alarms {
+            *findings.entry(&alarm.check.command).or_default() += alarm.findings.count;
+        }
+        for (command, count) in findings {
+            self.add("check_findings", &[own, ("command", command)], count as f64);
         }
         let probes = lock(&live.probes);
         for (address, health) in &cluster.health {

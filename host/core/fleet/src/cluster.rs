@@ -1,5 +1,5 @@
 //! A cluster of the server, its suspension, and the limits on settings that arrive over REST.
-use crate::{health::NodeHealth, refusal::Refusal};
+use crate::{check::CheckAlarm, health::NodeHealth, refusal::Refusal};
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
 use quorate_spec::{
     BUNDLED_PROVIDERS, ClusterSpec, PROVIDER_SETTING, SECRET_FLAGS, SecretReference, SettingKind,
@@ -85,6 +85,9 @@ pub struct Cluster {
     /// Its backup was last reported as overdue.
     #[serde(default)]
     pub is_backup_overdue: bool,
+    /// The checks whose latest result has findings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub check_alarms: Vec<CheckAlarm>,
     /// The number of its tasks that have ended, by result.
     pub ended_tasks: BTreeMap<String, u64>,
 }

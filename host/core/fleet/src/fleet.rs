@@ -161,6 +161,7 @@ impl Fleet {
         let expired = self.clusters.values().filter(has_expired);
         records.extend(expired.map(|it| Record::SuspensionEnded { cluster: it.name.clone() }));
         records.extend(self.alarm_records(now, limits));
+        records.extend(self.expired_check_records(now));
         records.extend(self.healing_records());
         records.retain(|it| it.cluster().is_none_or(|it| self.leads_cluster(limits.instance, it)));
         records
@@ -248,6 +249,12 @@ impl Fleet {
             }
             Record::BackupAlarm { cluster, is_overdue } => {
                 self.change_cluster(cluster, |it| it.is_backup_overdue = *is_overdue);
+            }
+            Record::CheckAlarm { cluster, alarm, change } => {
+                self.change_cluster(cluster, |cluster| {
+                    cluster.check_alarms.retain(|other| other.check != alarm.check);
+                    cluster.check_alarms.extend(change.is_active().then(|| (**alarm).clone()));
+                });
             }
             Record::Blind { is_blind, pool } => {
                 let pool = pool.as_deref().unwrap_or(DEFAULT_POOL);

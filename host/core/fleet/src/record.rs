@@ -1,5 +1,6 @@
 //! The records of the server's journal, which is also its event stream and its audit log.
 use crate::{
+    check::{CheckAlarm, CheckAlarmChange},
     check_in::record::CheckInRecord,
     cluster::{ClusterNode, RepairAlarm, Suspension},
     healing::finding::HealingRecord,
@@ -107,6 +108,8 @@ pub enum Record {
     BackupAlarm { cluster: String, is_overdue: bool },
     /// A cluster has lost its last schedule of complete backups, and with it their alarm.
     BackupUnscheduled { cluster: String, schedule: String },
+    /// A check has reported findings, or its alarm has ended.
+    CheckAlarm { cluster: String, alarm: Box<CheckAlarm>, change: CheckAlarmChange },
     /// Most clusters of a pool have stopped answering, or answer again. `None` is the default pool.
     Blind {
         is_blind: bool,
@@ -161,6 +164,7 @@ impl Record {
             | Self::StressStopped { cluster }
             | Self::RepairAlarm { cluster, .. }
             | Self::BackupAlarm { cluster, .. }
+            | Self::CheckAlarm { cluster, .. }
             | Self::BackupUnscheduled { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),
             Self::Healing(record) => record.cluster(),

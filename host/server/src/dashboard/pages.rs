@@ -13,6 +13,7 @@ mod job_timeline;
 mod jobs;
 pub(super) mod plan;
 mod queues;
+mod reports;
 pub(super) mod run;
 mod schedules;
 mod task_table;

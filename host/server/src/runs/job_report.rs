@@ -1,9 +1,9 @@
 //! Reads from a job's view what the fleet needs to know about it.
-use quorate_fleet::{JobReport, StopReason, TaskResult};
+use quorate_fleet::{JobFindings, JobReport, StopReason, TaskResult};
 use quorate_journal::{DueNotice, HoldCause, JobView, NoticeKind};
 use quorate_ring::NodeId;
 use quorate_schedule::{ChangeKind, Impact, JobEnd, NodePhase, StagePolicy, StopCause};
-use quorate_views::{has_partial_result, notice_text};
+use quorate_views::{has_partial_result, notice_text, quoted_findings};
 
 /// Returns `true` if a run has begun and not ended.
 pub(super) fn has_unfinished_run(view: &JobView) -> bool {
@@ -87,6 +87,7 @@ pub(super) fn report(view: &JobView) -> JobReport {
     } else {
         StopReason::Other
     };
+    let count = view.results.findings().count();
     JobReport {
         runs: job.run_number(),
         result,
@@ -96,5 +97,6 @@ pub(super) fn report(view: &JobView) -> JobReport {
         starts: job.start_count(),
         is_parkable: is_parkable(view),
         holds_queue: is_half_done || job.nodes().values().any(|run| run.out),
+        findings: (count > 0).then(|| JobFindings { count, texts: quoted_findings(view) }),
     }
 }

@@ -1,6 +1,6 @@
 //! The page of one cluster.
 use super::{
-    cluster_coverage, cluster_nodes, findings::findings_notice, queues::suspension_notice,
+    cluster_coverage, cluster_nodes, findings::findings_notice, queues::suspension_notice, reports,
     schedules::schedule_table, task_table::task_table,
 };
 use crate::{
@@ -108,6 +108,7 @@ fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
             (notice(Tone::Warn, html! { b { "A saved setting is wrong: " } (sentence(error)) }))
         }
         (cluster_coverage::notices(status.cluster))
+        (reports::check_notices(status.cluster))
         (suspension_notice(context, status.cluster))
     }
 }

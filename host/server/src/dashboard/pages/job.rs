@@ -2,7 +2,7 @@
 use super::{
     job_actions,
     job_nodes::JobNodes,
-    job_timeline,
+    job_timeline, reports,
     task_table::{queue_reason, task_badge},
 };
 use crate::{
@@ -61,6 +61,7 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
             progress = format!(" {}/{}", overview.counts.finished(), overview.counts.targets);
             html! {
                 #job-notices { (job_notices(task, view, &overview, is_partial)) }
+                (reports::job_report(view))
                 (progress_card(task, &overview, now))
                 .columns #columns {
                     div { (nodes.grid()) }
@@ -132,7 +133,9 @@ fn job_notices(
         };
     }
     let tone = match view.job.end() {
-        Some(JobEnd::Completed) if is_partial => Tone::Warn,
+        Some(JobEnd::Completed) if is_partial || view.results.findings().next().is_some() => {
+            Tone::Warn
+        }
         Some(JobEnd::Completed) => Tone::Ok,
         Some(JobEnd::Stopped { .. }) => Tone::Pause,
         Some(JobEnd::Failed { .. }) | None => Tone::Bad,
