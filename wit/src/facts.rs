@@ -6,6 +6,7 @@ use serde_json::Value;
 
 /// A node as the cluster shows it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct NodeFacts {
     /// The job's own name of the node: stable for as long as the job lives.
@@ -29,6 +30,7 @@ pub struct NodeFacts {
 
 /// What a node has just told of itself. What the node didn't tell is absent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct LiveFacts {
     /// The gossip generation: about when the process began, in seconds since 1970.
@@ -43,6 +45,7 @@ pub struct LiveFacts {
 
 /// Status and state as `nodetool status` prints them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct NodeState(
     /// Two letters: `UN`, `DN`, `UJ`, …
@@ -51,6 +54,7 @@ pub struct NodeState(
 
 /// Every node of the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct Topology {
     /// The cluster's name.
@@ -61,6 +65,7 @@ pub struct Topology {
 
 /// What `run` is called with beside the node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct RunContext {
     /// The job's id.
@@ -91,10 +96,15 @@ pub struct RunContext {
     /// When the job was created, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub created_ms: u64,
+    /// The keys of all targets of the job, in a stage with `once`. In other stages each node would
+    /// hold a copy, so their runs call `results.targets` if they need one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub targets: Option<Vec<String>>,
 }
 
 /// What `cluster.wait` waits for on the current node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, tag = "condition", rename_all = "kebab-case")]
 pub enum Condition {
     /// Every gate of the node holds in one observation round.
@@ -164,6 +174,7 @@ impl fmt::Display for Condition {
 
 /// How a wait ended well.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct WaitResult {
     /// Milliseconds waited.

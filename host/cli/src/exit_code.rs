@@ -1,10 +1,19 @@
 //! Computes the exit code of this process from the results of its jobs.
 use crate::error_output::ExitStatus;
 use quorate_engine::{JobOutcome, LaunchOutcome, NotStartedReason};
+use quorate_journal::JobView;
 use quorate_schedule::JobEnd;
 
 /// Returns the exit code for one job.
-pub(crate) fn job_exit_code(end: Option<&JobEnd>) -> u8 {
+pub(crate) fn job_exit_code(view: &JobView, end: Option<&JobEnd>) -> u8 {
+    match end_exit_code(end) {
+        0 if view.results.findings().next().is_some() => ExitStatus::Findings as u8,
+        code => code,
+    }
+}
+
+/// Returns the exit code for a job without findings.
+pub(crate) fn end_exit_code(end: Option<&JobEnd>) -> u8 {
     match end {
         Some(JobEnd::Completed) => 0,
         Some(JobEnd::Failed { .. }) => ExitStatus::NodeFailed as u8,
@@ -17,7 +26,7 @@ pub(crate) fn job_exit_code(end: Option<&JobEnd>) -> u8 {
 pub(crate) fn combined_exit_code(ended: &[JobOutcome]) -> u8 {
     // The result of a job that was handed to another process is not known yet.
     let local = ended.iter().filter(|job| !job.is_handed_over);
-    local.map(|job| job_exit_code(job.end.as_ref())).fold(0, more_severe)
+    local.map(|job| job_exit_code(&job.view, job.end.as_ref())).fold(0, more_severe)
 }
 
 /// Returns the exit code for a request, some of whose jobs may not have started.
@@ -31,11 +40,13 @@ pub(crate) fn request_exit_code(launched: &LaunchOutcome) -> u8 {
 }
 
 /// Returns the more severe of two exit codes. From most to least severe: lost, failed, invalid, not
-/// started, stopped.
+/// started, stopped, findings.
 pub(crate) fn more_severe(one: u8, other: u8) -> u8 {
-    use ExitStatus::{Lost, NodeFailed, NotStarted, Stopped, Usage};
+    use ExitStatus::{Findings, Lost, NodeFailed, NotStarted, Stopped, Usage};
     let weight = |code: u8| {
-        [Stopped, NotStarted, Usage, NodeFailed, Lost].iter().position(|it| *it as u8 == code)
+        [Findings, Stopped, NotStarted, Usage, NodeFailed, Lost]
+            .iter()
+            .position(|it| *it as u8 == code)
     };
     if weight(other) > weight(one) { other } else { one }
 }
@@ -51,5 +62,7 @@ mod tests {
         assert_eq!(more_severe(4, 1), 1);
         assert_eq!(more_severe(1, 5), 5);
         assert_eq!(more_severe(0, 0), 0);
+        assert_eq!(more_severe(0, 6), 6);
+        assert_eq!(more_severe(6, 4), 4);
     }
 }

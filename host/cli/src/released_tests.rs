@@ -1,6 +1,6 @@
 //! The verbs, flags and exit codes of released versions, as `tests/golden` lists them.
 use crate::{
-    args::Cli, command_catalog::CommandCatalog, error_output, exit_code::job_exit_code,
+    args::Cli, command_catalog::CommandCatalog, error_output, exit_code::end_exit_code,
     invoked_name::ProgramName, with_commands,
 };
 use clap::{Arg, ArgAction, Command, CommandFactory};
@@ -116,10 +116,10 @@ fn released_exit_codes_keep_their_meaning() {
     for line in golden_lines("exit-codes.txt").concat() {
         let (code, meaning) = line.split_once(' ').unwrap();
         let today = match meaning {
-            "job completed" => job_exit_code(Some(&JobEnd::Completed)),
-            "job failed" => job_exit_code(Some(&JobEnd::Failed { failed: 1, left: 0 })),
-            "job stopped" => job_exit_code(Some(&JobEnd::Stopped { left: 1 })),
-            "job left running" => job_exit_code(None),
+            "job completed" => end_exit_code(Some(&JobEnd::Completed)),
+            "job failed" => end_exit_code(Some(&JobEnd::Failed { failed: 1, left: 0 })),
+            "job stopped" => end_exit_code(Some(&JobEnd::Stopped { left: 1 })),
+            "job left running" => end_exit_code(None),
             "usage error" => of_error(EngineError::usage("")),
             "could not start" => of_error(EngineError::not_started("")),
             "could not read" => of_error(EngineError::unreadable("")),

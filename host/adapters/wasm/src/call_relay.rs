@@ -2,10 +2,12 @@
 //!
 //! Each guest has a stack of its own, and keeps every page of it that was ever touched. A host call
 //! goes deep, down to an SSH handshake, so polling it there would cost that memory for every node.
-use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, Topology, WaitResult};
+use quorate_contract::{
+    Condition, CqlRows, NodeFacts, ResultNote, RunResult, Topology, WaitResult,
+};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
-    JobCall, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
+    JobCall, JobValues, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use std::{
     future::{pending, poll_fn},
@@ -136,6 +138,14 @@ impl HostCalls for CallRelay {
 
     fn record_notes(&self, notes: Vec<ResultNote>) -> BoxFuture<'_, Result<(), CallError>> {
         self.relay(move |calls| calls.record_notes(notes))
+    }
+
+    fn job_values(&self) -> Arc<JobValues> {
+        self.calls.job_values()
+    }
+
+    fn set_result(&self, result: RunResult) {
+        self.calls.set_result(result);
     }
 
     fn progress(&self, text: String, part: Option<ProgressCount>) {

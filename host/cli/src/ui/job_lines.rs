@@ -4,11 +4,13 @@ use crate::{
     clock::now,
     exit_code::job_exit_code,
     invoked_name::with_invoked_name,
-    ui::stdout_stderr::print_line,
+    ui::stdout_stderr::{print_answer, print_line, print_result_line},
 };
 use quorate_journal::{JobView, JournalEntry};
 use quorate_schedule::JobEnd;
-use quorate_views::{end_paragraph, ended_json, event_json, event_line, interrupted_lines};
+use quorate_views::{
+    PluginReport, end_paragraph, ended_json, event_json, event_line, interrupted_lines, report_json,
+};
 
 /// Prints a record, if the verbosity calls for it.
 pub(crate) fn print_record(show: &DisplayArgs, view: &JobView, record: &JournalEntry) {
@@ -21,14 +23,27 @@ pub(crate) fn print_record(show: &DisplayArgs, view: &JobView, record: &JournalE
     }
 }
 
-/// Prints how a run of a job ended; `None` if it was interrupted.
+/// Prints the texts, tables and findings of a job's runs, if there are any.
+pub(crate) fn print_plugin_report(output: OutputFormat, view: &JobView) {
+    let text = match output {
+        OutputFormat::Text => Some(PluginReport::new(view.results.report()).text()),
+        OutputFormat::Json => report_json(view, now()).map(|event| format!("{event}\n")),
+    };
+    print_answer(&text.unwrap_or_default());
+}
+
+/// Prints a job's report, and how its run ended. If it was interrupted, `end` is `None`, and the
+/// process that continues the job prints the report.
 pub(crate) fn print_job_end(output: OutputFormat, view: &JobView, end: Option<&JobEnd>) {
+    if end.is_some() {
+        print_plugin_report(output, view);
+    }
     if output == OutputFormat::Json {
-        let event = ended_json(view, now(), end, job_exit_code(end));
-        return print_line(&with_invoked_name(&event.to_string()));
+        let event = ended_json(view, now(), end, job_exit_code(view, end));
+        return print_result_line(&with_invoked_name(&event.to_string()));
     }
     let job = &view.definition.job;
-    print_line(&with_invoked_name(&format!("job {job}: {}", end_paragraph(view, end))));
+    print_result_line(&with_invoked_name(&format!("job {job}: {}", end_paragraph(view, end))));
     if end.is_none() {
         interrupted_lines(view).iter().for_each(|line| print_line(line));
     }

@@ -2,7 +2,7 @@
 use crate::{
     control::job_access::{JobAccess, NodeOutput},
     invoked_name::{ProgramName, with_server_flag},
-    ui::stdout_stderr::{eprint_line, escape_controls, is_report_mode, print_line, print_raw},
+    ui::stdout_stderr::{eprint_line, is_report_mode, print_answer, print_line},
 };
 use quorate_engine::EngineError;
 use quorate_journal::JobView;
@@ -56,7 +56,7 @@ fn print_report(access: &dyn JobAccess, view: &JobView) -> Result<(), EngineErro
         while let piece @ [_, ..] = &access.read(&output, bytes.len() as u64, 1 << 20)?[..] {
             bytes.extend_from_slice(piece);
         }
-        print_raw(escape_controls(&String::from_utf8_lossy(&bytes)).as_bytes().to_vec());
+        print_answer(&String::from_utf8_lossy(&bytes));
     }
     Ok(())
 }

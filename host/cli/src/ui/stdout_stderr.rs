@@ -241,6 +241,21 @@ pub(crate) fn print_line(line: &str) {
     print(&OUT, stdout(), format!("{}\n", escape_controls(line)).into_bytes(), MAX_QUEUED_BYTES);
 }
 
+/// Like [`print_line`], for the result of a job, which is never dropped for a slow reader.
+pub(crate) fn print_result_line(line: &str) {
+    match is_report_mode() {
+        true => eprint_line(line),
+        false => print_answer(&format!("{line}\n")),
+    }
+}
+
+/// Prints the answer of a command on standard output. It is never dropped for a slow reader.
+pub(crate) fn print_answer(text: &str) {
+    if !text.is_empty() {
+        print(&OUT, stdout(), escape_controls(text).into_owned().into_bytes(), usize::MAX);
+    }
+}
+
 /// Prints a line of a node's output on standard output.
 pub(crate) fn print_node_output(line: &str) {
     print(

@@ -1,11 +1,12 @@
-//! `logs`: prints the output of a job's nodes.
+//! `logs`: prints the output of a job's nodes, and the report of its command.
 use crate::{
-    args::{DisplayArgs, LogsArgs},
+    args::{DisplayArgs, LogsArgs, OutputFormat},
     control::job_access::{JobAccess, LocalJobs, NodeOutput},
     invoked_name::with_invoked_name,
     terminal_client::{Passwords, open_session},
     ui::{
         displayed_job::DisplayedJob,
+        job_lines::print_plugin_report,
         stdout_stderr::{TerminalFilter, eprint_line, has_reader, print_line},
     },
 };
@@ -53,7 +54,7 @@ pub(crate) fn print_stored(
     let [out, err] = streams.map(|stream| access.nodes_with_output(view, stream));
     let (used, job) =
         ([(streams[0], "out", out?), (streams[1], "err", err?)], &view.definition.job);
-    let mut silent = true;
+    let mut silent = view.results.report().next().is_none();
     for node in &view.definition.targets {
         for (stream, name, _) in used.iter().filter(|(.., nodes)| nodes.contains(node)) {
             print_line(&format!("==> {} {name} <==", view.key(*node)));
@@ -62,6 +63,7 @@ pub(crate) fn print_stored(
             silent = false;
         }
     }
+    print_plugin_report(OutputFormat::Text, view);
     if silent && !view.job.failed_nodes().is_empty() {
         eprint_line(&with_invoked_name(&format!(
             "no node printed anything; see why nodes failed with `quorate show {job}`"
@@ -89,7 +91,10 @@ pub(crate) async fn follow_all(
                 false => return Ok(0),
             },
         };
-        let Some((_, event)) = event else { return Ok(0) };
+        let Some((_, event)) = event else {
+            print_plugin_report(OutputFormat::Text, &displayed.view);
+            return Ok(0);
+        };
         match event {
             RunnerEvent::Output { node, stream, skipped, bytes } => {
                 let lines = displayed.push_output(node, stream, skipped, &bytes);

@@ -3,12 +3,12 @@ use crate::{
     args::{DisplayArgs, OutputFormat, ShowArgs},
     invoked_name::with_server_flag,
     terminal_client::{Passwords, open_session},
-    ui::stdout_stderr::print_line,
+    ui::stdout_stderr::{print_answer, print_line},
 };
 use quorate_engine::EngineError;
 use quorate_journal::JournalEntry;
 use quorate_store::JobLock;
-use quorate_views::{Timeline, TimelineExtent, job_json, job_report};
+use quorate_views::{PluginReport, Timeline, TimelineExtent, job_json, job_report};
 use serde_json::Value;
 
 /// Prints a job. Returns the exit code.
@@ -34,6 +34,10 @@ pub(crate) fn print_job(
         OutputFormat::Text => {
             print_line(&with_server_flag(&job_report(&timeline.view, running)));
             print_line(&with_server_flag(timeline.text().trim_end()));
+            let report = PluginReport::new(timeline.view.results.report());
+            if !report.items.is_empty() {
+                print_answer(&format!("\nreport\n{}", report.text()));
+            }
         }
         OutputFormat::Json => {
             let mut object = job_json(&timeline.view, running);

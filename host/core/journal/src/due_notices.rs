@@ -152,6 +152,7 @@ impl NoticeState {
             | Record::BackupReported { .. }
             | Record::Repaired { .. }
             | Record::Noted { .. }
+            | Record::Returned { .. }
             | Record::Streams { .. }
             | Record::Observed { .. }
             | Record::Log { .. }

@@ -2,7 +2,7 @@
 //! messages.
 use crate::{
     ActionClose, ActionId, BootId, Exit, GrantRecord, JobDefinition, JournalEntry, LogLevel, Nonce,
-    NoticeState, ProgressCount, Record, ResultNotes, Roster,
+    NoticeState, ProgressCount, Record, ResultNotes, Roster, RunResults,
     record::{FORMAT, OLDEST},
 };
 use quorate_ring::NodeId;
@@ -46,6 +46,8 @@ pub struct JobView {
     pub messages: Vec<JobMessage>,
     /// The notes on the job's result.
     pub notes: ResultNotes,
+    /// The values of the runs, and the report.
+    pub results: RunResults,
     /// The state of the job's notices.
     pub notices: NoticeState,
     /// The job was exported, and continues elsewhere.
@@ -145,6 +147,7 @@ impl JobView {
             progress_counts: BTreeMap::new(),
             messages: Vec::new(),
             notes: ResultNotes::default(),
+            results: RunResults::default(),
             notices: NoticeState::new(created),
             handed_over: false,
             copy_nonce: None,
@@ -228,6 +231,7 @@ impl JobView {
             Record::ComponentReplaced(replacement) => replacement.apply_to(&mut self.definition),
             Record::Corrected(correction) => correction.apply_to(&mut self.definition),
             Record::Noted { node, notes } => self.notes.set(&self.job, *node, notes),
+            Record::Returned { node, result } => self.results.set(*node, (**result).clone()),
             Record::Streams { node, state } => {
                 self.notices.set_streams(*node, state, entry.at);
                 // This record may be written after the end of its run.
@@ -277,6 +281,7 @@ impl JobView {
     ) -> Result<(), IllegalTransition> {
         self.job.apply(transition, at)?;
         self.notes.apply(&self.job, transition);
+        self.results.apply(transition);
         self.forget_ended_streams(at);
         self.notices.set_halted(self.job.paused().is_some() || self.job.stopping().is_some(), at);
         if let Transition::Proposed(proposed) = transition {

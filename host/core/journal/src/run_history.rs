@@ -145,6 +145,7 @@ impl RunHistory {
                 | Record::BackupReported { .. }
                 | Record::Repaired { .. }
                 | Record::Noted { .. }
+                | Record::Returned { .. }
                 | Record::Streams { .. }
                 | Record::Log { .. }
                 | Record::Progress { .. }

@@ -38,6 +38,9 @@ pub struct JobSummary {
     state_if_idle: String,
     /// The reasons why the result is partial.
     partial: Vec<String>,
+    /// The number of findings in its report.
+    #[serde(default)]
+    pub findings: usize,
 }
 
 impl JobSummary {
@@ -58,6 +61,7 @@ impl JobSummary {
             state_if_running: job_state_word(view, true).into(),
             state_if_idle: job_state_word(view, false).into(),
             partial: JobResult::new(view, view.job.end()).partial,
+            findings: view.results.findings().count(),
         }
     }
 
@@ -88,6 +92,9 @@ impl JobSummary {
             "counts": phase_counts_json(self.counts),
             "total_counts": phase_counts_json(self.total_counts),
         });
+        if self.findings > 0 {
+            value["findings"] = json!(self.findings);
+        }
         if self.is_partial() {
             value["partial"] = json!(self.partial);
         }

@@ -75,8 +75,9 @@ impl Driver {
                     });
                 }
                 let run = self.run_record(&transition, at);
+                let result = self.results.apply(&transition);
                 batch.records.push(JournalEntry { at, record: Record::Step(transition) });
-                batch.records.extend(run.map(|record| JournalEntry { at, record }));
+                batch.records.extend(run.or(result).map(|record| JournalEntry { at, record }));
                 continue;
             }
             self.flush(&mut batch).await?;

@@ -1,6 +1,7 @@
 //! The channels between a run and the driver: messages to the driver, and the state it publishes.
 use super::token_ranges::PrimaryRanges;
 use crate::{machine_directory::MachineStatus, repair_progress::StageNodes};
+use quorate_contract::RunResult;
 use quorate_ring::NodeId;
 use quorate_schedule::{GateFailure, JobEvent, Outcome};
 use serde_json::Value;
@@ -18,7 +19,13 @@ pub(crate) enum DriverMessage {
     /// An event for the job.
     Event(JobEvent),
     /// The command of this attempt ended. `unknown` is set if its effect on the node is not known.
-    RunEnded { node: NodeId, attempt: u32, outcome: Outcome, unknown: bool },
+    RunEnded {
+        node: NodeId,
+        attempt: u32,
+        outcome: Outcome,
+        unknown: bool,
+        result: Option<RunResult>,
+    },
     /// Wake this run when the node is healthy.
     WaitHealthy(NodeId, oneshot::Sender<()>),
     /// Send this run the node's last gate failure.
