@@ -1,15 +1,14 @@
-//! What a component asks of a node, and how a run ends.
+//! The options of remote commands, and the outcome of a run.
 use crate::{Remedy, is_default};
 use alloc::{collections::BTreeMap, string::String};
 use serde::{Deserialize, Serialize};
 
-/// What belongs to an action beside its program: the text `options` of `nodetool`, `shell` and
-/// `script`.
+/// The `options` document of `nodetool`, `shell` and `script`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct ActionOptions {
-    /// Variables added to its environment.
+    /// Variables that are added to the action's environment.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
     /// Variables that get the value of a secret argument, each given as the argument's handle.
@@ -18,22 +17,22 @@ pub struct ActionOptions {
     /// The handle of a secret argument whose value becomes the first line of standard input.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_stdin: Option<String>,
-    /// Its own time limit in milliseconds.
+    /// The action's time limit in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
-    /// What to do when it is lost.
+    /// The policy for an action whose result is lost.
     #[serde(default, skip_serializing_if = "is_default")]
     pub on_lost: OnLost,
-    /// What runs a script, where its own first line shouldn't decide. Other actions have none.
+    /// The program that runs a script, overriding its first line. Only scripts take one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interpreter: Option<String>,
-    /// What it prints is for the component: nobody is shown it, and it isn't among the outputs. The
-    /// job's journal keeps what the component gets of it.
+    /// Hides the output from the operator, and leaves it out of the job's outputs. The journal
+    /// keeps the part that the component receives.
     #[serde(default, skip_serializing_if = "is_default")]
     pub internal: bool,
 }
 
-/// What to do when it can't be known whether an action ended.
+/// The policy for an action of which the host cannot find out whether it ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -41,15 +40,15 @@ pub enum OnLost {
     /// The node fails.
     #[default]
     Fail,
-    /// Run it again as a new attempt: for what may run twice.
+    /// The action runs again as a new attempt. Use this only if it is safe to run twice.
     Again,
-    /// The action takes its own shell away (a reboot): another boot of the node is its end. A node
-    /// that runs on for the action's time limit after it is an error, `no-reboot`; five minutes
-    /// where it has none.
+    /// The action is expected to kill its own shell, as a reboot does, and ends when the node has
+    /// booted again. The error is `no-reboot` if the node keeps running for the action's time
+    /// limit, or for five minutes if there is no limit.
     Expected,
 }
 
-/// The member `extra` of an action that ended by itself. There is nothing in it yet.
+/// The `extra` member of a finished action. It has no members yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -60,16 +59,16 @@ pub struct FinishedExtra {}
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct ErrorExtra {
-    /// After how many milliseconds the host gave up, where it did (`timed-out`).
+    /// The time in milliseconds after which the host gave up. Set with the code `timed-out`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
-    /// What kept the node from being healthy when a `wait` timed out: `not-serving`, `hints`, …
+    /// The gate that kept the node unhealthy when a `wait` timed out: `not-serving`, `hints`, …
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gate: Option<String>,
-    /// The end of what an action had printed on standard output until then.
+    /// The end of the action's standard output at the time of the error.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub stdout: String,
-    /// The same of standard error.
+    /// The end of the action's standard error at the time of the error.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub stderr: String,
     /// The step that helps after a command's failure.
@@ -83,14 +82,14 @@ pub struct ErrorExtra {
     pub value: Option<String>,
 }
 
-/// How a run ended well. What a newer component says besides is passed over: its work is done, and
-/// the node mustn't count as failed for a word too many.
+/// The outcome of a successful run. Unknown members from a newer component are ignored, because
+/// they must not fail a node whose work is done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Told", into = "Told")]
+#[serde(from = "OutcomeDocument", into = "OutcomeDocument")]
 pub enum Outcome {
-    /// The command did its work; what it did, in a few words.
+    /// The command did its work. The text is a short summary.
     Done(String),
-    /// There was nothing to do on this node; the reason.
+    /// There was nothing to do on this node. The text is the reason.
     Skipped(String),
 }
 
@@ -102,7 +101,7 @@ impl schemars::JsonSchema for Outcome {
 
     /// The document also has `notes`, which the host reads separately.
     fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        let mut schema = Told::json_schema(generator);
+        let mut schema = OutcomeDocument::json_schema(generator);
         let notes = generator.subschema_for::<alloc::vec::Vec<crate::ResultNote>>();
         schema.ensure_object()["properties"]["notes"] = notes.into();
         schema
@@ -112,7 +111,7 @@ impl schemars::JsonSchema for Outcome {
 /// The JSON document that a successful run returns.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-struct Told {
+struct OutcomeDocument {
     status: Status,
     #[serde(default)]
     summary: String,
@@ -127,8 +126,8 @@ enum Status {
     Skipped,
 }
 
-impl From<Told> for Outcome {
-    fn from(Told { status, summary }: Told) -> Self {
+impl From<OutcomeDocument> for Outcome {
+    fn from(OutcomeDocument { status, summary }: OutcomeDocument) -> Self {
         match status {
             Status::Done => Self::Done(summary),
             Status::Skipped => Self::Skipped(summary),
@@ -136,7 +135,7 @@ impl From<Told> for Outcome {
     }
 }
 
-impl From<Outcome> for Told {
+impl From<Outcome> for OutcomeDocument {
     fn from(outcome: Outcome) -> Self {
         match outcome {
             Outcome::Done(summary) => Self { status: Status::Done, summary },
@@ -146,12 +145,12 @@ impl From<Outcome> for Told {
 }
 
 impl Outcome {
-    /// The command did its work.
+    /// Reports that the command did its work.
     pub fn done(what: impl Into<String>) -> Self {
         Self::Done(what.into())
     }
 
-    /// There was nothing to do on this node.
+    /// Reports that there was nothing to do on this node.
     pub fn skipped(reason: impl Into<String>) -> Self {
         Self::Skipped(reason.into())
     }
@@ -164,7 +163,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn options_hold_what_differs_from_none() {
+    fn options_omit_default_values() {
         let none = ActionOptions::default();
         assert_eq!(serde_json::to_string(&none).unwrap(), "{}");
         let all = json!({
@@ -179,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outcome_is_a_word_and_a_summary() {
+    fn outcome_has_status_and_summary() {
         let text = r#"{"status":"skipped","summary":"other version"}"#;
         let read: Outcome = serde_json::from_str(text).unwrap();
         assert_eq!(read, Outcome::Skipped("other version".into()));

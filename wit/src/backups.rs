@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// The facts by which the ring of a backup is recognised. A command stores them with the backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "kebab-case")]
 pub struct RingRecord {
     /// A name that the command has given the ring. Records with the same id are of one ring, even
@@ -19,6 +20,7 @@ pub struct RingRecord {
 
 /// A node of a [`RingRecord`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct RingRecordMember {
     /// The node's host id.
@@ -32,6 +34,7 @@ pub struct RingRecordMember {
 
 /// The answer of `backups.context`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "kebab-case")]
 pub struct BackupContext {
     /// The job's ring, without an id.
@@ -41,8 +44,9 @@ pub struct BackupContext {
     pub has_approvals: bool,
 }
 
-/// Says whether another job may still need its snapshots.
+/// The state of another job, which shows whether that job may still need its snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum JobState {
     /// The job runs, or can be continued.
@@ -56,6 +60,7 @@ pub enum JobState {
 
 /// A fact for the history of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, tag = "event", rename_all = "kebab-case")]
 pub enum BackupReport {
     /// This job makes a backup. It counts once the job is done on all nodes of the ring.
@@ -77,6 +82,7 @@ pub enum BackupReport {
 
 /// The new state of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum BackupChange {
     /// A file is missing or damaged.

@@ -1,4 +1,4 @@
-//! What the host tells a component about the cluster, and what a component can wait for.
+//! Facts about the cluster, and the conditions that a component can wait for.
 use alloc::{boxed::Box, collections::BTreeMap, string::String, vec::Vec};
 use core::fmt;
 use serde::{Deserialize, Serialize};
@@ -9,37 +9,37 @@ use serde_json::Value;
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct NodeFacts {
-    /// The job's own name of the node: stable for as long as the job lives.
+    /// The node's identifier within the job. It never changes during the job.
     pub key: String,
-    /// Cassandra's host id, where the cluster knows one.
+    /// Cassandra's host id, if the cluster knows one.
     pub host_id: Option<String>,
     /// The address that gossip shows.
     pub address: String,
-    /// Data center.
+    /// The node's data center.
     pub data_center: String,
-    /// Rack.
+    /// The node's rack.
     pub rack: String,
-    /// State when these facts were read.
+    /// The node's state when these facts were read.
     pub state: NodeState,
-    /// Cassandra's release version, where it is known: `5.0.4`.
+    /// Cassandra's release version, if it is known: `5.0.4`.
     pub version: Option<String>,
-    /// What only `refresh` tells.
+    /// Facts that only `refresh` returns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Box<LiveFacts>>,
 }
 
-/// What a node has just told of itself. What the node didn't tell is absent.
+/// Facts that were just read from the node itself. A fact that the node did not report is absent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct LiveFacts {
-    /// The gossip generation: about when the process began, in seconds since 1970.
+    /// The gossip generation: roughly the start of the process, in seconds since 1970.
     pub generation: Option<u64>,
     /// Whether the node accepts CQL clients.
     pub serving: Option<bool>,
     /// The mode of `nodetool netstats`: `NORMAL`.
     pub mode: Option<String>,
-    /// Tells this boot of the machine from others.
+    /// An identifier of the machine's current boot.
     pub boot: Option<String>,
 }
 
@@ -63,7 +63,7 @@ pub struct Topology {
     pub nodes: Vec<NodeFacts>,
 }
 
-/// What `run` is called with beside the node.
+/// The context that `run` receives with the node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -76,12 +76,12 @@ pub struct RunContext {
     pub attempt: u32,
     /// The cluster's name.
     pub cluster: String,
-    /// The command's arguments by name; those not given and without a default are absent.
+    /// The command's arguments by name. An argument with neither a value nor a default is absent.
     pub arguments: BTreeMap<String, Value>,
-    /// The time limit of a node in milliseconds, where the operator set one.
+    /// The time limit for one node in milliseconds, if the operator set one.
     pub timeout_ms: Option<u64>,
-    /// How many of the job's targets take no part in this stage: those that `select` doesn't give,
-    /// that a person has skipped earlier, or that have left the ring.
+    /// The number of the job's targets that take no part in this stage, because `select` excludes
+    /// them, the operator has skipped them earlier, or they have left the ring.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub left_out: u32,
     /// The keys of the new hosts that were not in the ring when the job was created.
@@ -102,7 +102,7 @@ pub struct RunContext {
     pub targets: Option<Vec<String>>,
 }
 
-/// What `cluster.wait` waits for on the current node.
+/// A condition of the current node that `cluster.wait` can wait for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, tag = "condition", rename_all = "kebab-case")]
@@ -116,14 +116,14 @@ pub enum Condition {
     },
     /// Another node's `status` doesn't list the node.
     Left {},
-    /// The node's `netstats` tell this mode.
+    /// `nodetool netstats` shows this mode on the node.
     Mode {
         /// `NORMAL`, `DRAINED`, `LEAVING`, …
         is: String,
     },
     /// The node's Cassandra answers with this release.
     Version {
-        /// `5.0.4`.
+        /// The release: `5.0.4`.
         is: String,
     },
     /// The node shows one schema version for each release.
@@ -134,24 +134,24 @@ pub enum Condition {
     NoRepair {},
     /// The node has few pending compactions.
     PendingCompactions {
-        /// Fewer than so many.
+        /// The number of pending compactions must be less than this.
         below: u64,
     },
-    /// No Cassandra answers on the node, whose shell does.
+    /// The node's shell answers, but Cassandra does not.
     Stopped {},
     /// Nothing shows that the job's `--service` would fail to stop or start Cassandra on the node.
     /// If it is certain to fail, the wait fails at once with the code `service`.
     ServiceControllable {},
     /// The node's shell answers.
     Reachable {},
-    /// The node's machine was started anew.
+    /// The node's machine has rebooted.
     BootChanged {
-        /// The boot that `refresh` told before.
+        /// The `boot` that `refresh` returned before the reboot.
         from: String,
     },
 }
 
-/// The condition's name as JSON has it, then its value: `version 5.0.4`.
+/// Formats the condition's JSON name, followed by its value: `version 5.0.4`.
 impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -172,12 +172,12 @@ impl fmt::Display for Condition {
     }
 }
 
-/// How a wait ended well.
+/// The result of a successful wait.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct WaitResult {
-    /// Milliseconds waited.
+    /// The duration of the wait in milliseconds.
     pub waited_ms: u64,
     /// The node as it is now.
     pub node: NodeFacts,

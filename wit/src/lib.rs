@@ -1,13 +1,13 @@
 //! The JSON types of the plugin contract `quorate:plugin` 0.1.
 //!
-//! Shapes that can't change live in the folder `0.1`; what is certain to grow crosses the
-//! boundary as JSON of the types here. Host and components use the same crate, natively and
-//! compiled to WebAssembly, so only `serde` may enter.
+//! The WIT files in the folder `0.1` define the types that never change. Data that will grow
+//! crosses the boundary as JSON, with the types of this crate. Both the native host and the
+//! WebAssembly components link this crate, so `serde` must stay its only required dependency.
 //!
-//! A host reads a document of an older component, and a component one of a newer host: unknown
-//! members are ignored in what the host tells (facts, contexts, views) and refused in what a
-//! component asks for (manifests, plan, condition, proposal), where ignoring one would ignore a
-//! wish.
+//! A host must read the documents of older components, and a component those of newer hosts.
+//! Unknown members are therefore ignored in documents from the host (facts, contexts, views). They
+//! are refused in a component's requests (manifests, plans, conditions, proposals), because the
+//! host would otherwise silently ignore a part of the request.
 #![no_std]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -63,8 +63,9 @@ pub const CONTRACT: &str = "0.1.0";
 /// counts the node as out until its command has run again.
 pub const STAYS_OUT: &str = "stays-out";
 
-/// As the last argument of a script, this word stands for the words that call nodetool on the node,
-/// with the operator's path, port and login. A password is in a file that one of the words names.
+/// A placeholder for the last argument of a script. The host replaces it with the node's nodetool
+/// command line, including the operator's path, port and login. A password is passed in a file that
+/// the command line names.
 pub const NODETOOL_CALL: &str = "{quorate:nodetool}";
 
 /// The [`NodeState`] of a new host that has not begun to join, and of a node that has left.

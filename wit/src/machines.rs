@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// A machine that a plan needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct NewMachine {
     /// The data center of its node.
@@ -14,11 +15,12 @@ pub struct NewMachine {
 
 /// A machine that the cluster owns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct Machine {
     /// Its name, unique among the cluster's machines.
     pub name: String,
-    /// The provider's id of it.
+    /// The provider's id of the machine.
     pub id: String,
     /// The IP address of its node.
     pub address: String,

@@ -1,9 +1,9 @@
-//! What a component says of itself.
+//! The manifest, in which a command describes itself.
 use crate::{ArgumentRole, CommandHelp, CommandRole, Permission, is_default};
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
-/// The answer of `describe`.
+/// A command's description of itself, returned by `describe`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -17,32 +17,34 @@ pub struct Manifest {
     /// Arguments that the command takes, in the order in which `--help` shows them.
     #[serde(default)]
     pub arguments: Vec<Argument>,
-    /// The strategy used where none is given; the host's default (`topology`) when absent.
+    /// The command's default strategy. If absent, the host's default applies: `topology`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strategy: Option<String>,
-    /// Whether clusters run at the same time where nothing is said.
+    /// Whether clusters run at the same time by default.
     #[serde(default)]
     pub cluster_parallel: bool,
-    /// Whether data centers run at the same time where nothing is said.
+    /// Whether data centers run at the same time by default.
     #[serde(default)]
     pub dc_parallel: bool,
-    /// What the command does to the node that it runs on.
+    /// The command's effect on the node that it runs on.
     pub impact: Impact,
-    /// The names of the stages that may have less impact. Whoever installs the command is shown
-    /// them, since no guard stands before a stage with the impact `none`.
+    /// The names of the stages that may have less impact. They are shown at installation, because
+    /// the guard does not check a stage with the impact `none`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub lighter_stages: Vec<String>,
-    /// Conditions beyond the host's own that must hold before a node counts as back, each as
-    /// `--gate` takes it: `new-process`. A host refuses to run a command that names a gate which it
-    /// doesn't know.
+    /// Conditions that must hold, besides the host's own, before a node counts as healthy again.
+    /// Each has the syntax of `--gate`: `new-process`. The host refuses to run a command with an
+    /// unknown gate.
     #[serde(default)]
     pub gates: Vec<String>,
-    /// Programs that it runs through `shell`, as the first word of their command lines, shown to
-    /// the person who installs it: others are denied to it. Empty: any program.
+    /// The programs that the command runs through `shell`, each as the first word of a command
+    /// line. They are shown at installation, and others are denied. An empty list allows any
+    /// program.
     #[serde(default)]
     pub programs: Vec<String>,
-    /// Environment variables that it sets for those programs, shown beside them. A variable can
-    /// make a program run another one, so others are denied. Ignored if `programs` is empty.
+    /// The environment variables that the command sets for `programs`, and that are shown with
+    /// them. Others are denied, because a variable can make a program run another one. Ignored if
+    /// `programs` is empty.
     #[serde(default, skip_serializing_if = "is_default")]
     pub variables: Vec<String>,
     /// The only commands that it gives to `nodetool`. Empty: any command.
@@ -62,7 +64,7 @@ pub struct Manifest {
     /// The directories in which it reads, writes and removes files.
     #[serde(default, skip_serializing_if = "is_default")]
     pub writable_directories: Vec<String>,
-    /// The oldest host version that it runs on.
+    /// The oldest host version that the component runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
     /// The command creates or deletes a whole cluster.
@@ -80,7 +82,8 @@ pub struct Manifest {
     /// report of `results`. Progress goes to standard error.
     #[serde(default, skip_serializing_if = "is_default")]
     pub report: bool,
-    /// The permissions that it needs besides its imports. Whoever installs it must grant them.
+    /// The permissions that the command needs besides its imports. They must be granted at
+    /// installation.
     #[serde(default, skip_serializing_if = "is_default")]
     pub permissions: Vec<Permission>,
     /// The keys of cassandra.yaml that `settings-change` may edit. A key also covers its children,
@@ -113,14 +116,15 @@ pub enum ClusterChange {
     Delete,
 }
 
-/// What a command does to its node, and with that how it is guarded. The greater does more.
+/// A command's effect on its node, which decides how the node is guarded. The variants are ordered
+/// from the least effect to the greatest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Impact {
-    /// The node serves as before; the strategy alone decides.
+    /// The node serves as before. The strategy alone decides when it runs.
     None,
-    /// The node serves, slower; guarded as `down`.
+    /// The node serves more slowly. It is guarded as for `down`.
     Load,
     /// The node stops serving for a while.
     Down,
@@ -131,14 +135,14 @@ pub enum Impact {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Argument {
-    /// Its name: `--NAME` on the command line and the key in `RunContext::arguments`.
+    /// The argument's name: `--NAME` on the command line, and the key in `RunContext::arguments`.
     pub name: String,
-    /// What it takes.
+    /// The type of the value.
     pub kind: ArgumentKind,
-    /// Must be given.
+    /// The argument must be given.
     #[serde(default)]
     pub required: bool,
-    /// Value used where it isn't given.
+    /// The value that applies if the argument is not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<String>,
     /// One line for `--help`.
@@ -149,10 +153,10 @@ pub struct Argument {
     /// The placeholder for the value in `--help`, such as `DIR`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub value_name: Option<String>,
-    /// May be given more than once; its value is a list.
+    /// The argument may be given more than once, and its value is a list.
     #[serde(default)]
     pub repeated: bool,
-    /// Taken without `--NAME`, and takes all that follows `--`.
+    /// The argument has no `--NAME`, and takes all words after `--`.
     #[serde(default)]
     pub trailing: bool,
     /// A single text that is typed without `--NAME`. A command has at most one.
@@ -161,7 +165,7 @@ pub struct Argument {
     /// The value never appears in a log, a journal, an event or an error.
     #[serde(default)]
     pub secret: bool,
-    /// `quorate set JOB NAME=VALUE` may change the value; `plan` is asked whether it makes sense.
+    /// `quorate set JOB NAME=VALUE` may change the value. The host calls `plan` to validate it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub tunable: bool,
     /// The value is a command line, whose first word `shell` may run besides the manifest's
@@ -175,7 +179,7 @@ pub struct Argument {
     /// Giving it overrides a safety check. On a server, that needs an admin or a second operator.
     #[serde(default, skip_serializing_if = "is_default")]
     pub needs_approval: bool,
-    /// Its meanings to the host.
+    /// The argument's meanings to the host.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<ArgumentRole>,
     /// The only values that a text takes; empty for any. On a server they need no `--allow-shell`.
@@ -184,7 +188,7 @@ pub struct Argument {
     /// The default in the jobs of a server's schedule; `true` for a flag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheduled_default: Option<String>,
-    /// Names of arguments that can't be given beside this one.
+    /// The names of arguments that cannot be combined with this one.
     #[serde(default)]
     pub conflicts: Vec<String>,
 }
@@ -214,11 +218,11 @@ pub enum ArgumentKind {
     Text,
     /// A whole number.
     Integer,
-    /// Given or not; its value is a boolean.
+    /// A switch. The value is `true` if it is given.
     Flag,
-    /// A duration such as `90s` or `10m`; its value is milliseconds.
+    /// A duration such as `90s` or `10m`. The value is in milliseconds.
     Duration,
-    /// A file on the operator's machine: the host reads it, the value is its text.
+    /// A file on the operator's machine. The host reads it, and the value is its text.
     File,
     /// A file on the operator's machine that `files.put` may send to nodes; the value is an
     /// [`Upload`](crate::Upload).

@@ -1,4 +1,4 @@
-//! Permissions that no import stands for.
+//! Permissions that do not correspond to an imported interface.
 use core::fmt;
 use serde::{Deserialize, Serialize};
 

@@ -6,16 +6,17 @@ use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// What `plan` is called with.
+/// The context that `plan` receives.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanContext {
-    /// The cluster's name; empty where no ring is read yet. `plan` is called so first, to check the
-    /// arguments: what it refuses then is told as a mistake in the command line.
+    /// The cluster's name. It is empty in the first call of `plan`, which checks the arguments
+    /// before the ring is read. A failure of that call is reported as a usage error.
     pub cluster: String,
     /// The command's arguments by name.
     pub arguments: BTreeMap<String, Value>,
-    /// Every node of the cluster, then the new hosts; empty where no ring is read yet.
+    /// Every node of the cluster, followed by the new hosts. Empty before the ring is read.
     #[serde(default, skip_serializing_if = "is_default")]
     pub nodes: Vec<NodeFacts>,
     /// The keys of the job's targets.
@@ -26,40 +27,44 @@ pub struct PlanContext {
     pub new_hosts: Vec<String>,
 }
 
-/// The answer of `plan`.
+/// The result of `plan`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PlanDocument {
-    /// Stages in order; empty: one stage named `main` over all targets.
+    /// The stages in order. An empty list means one stage named `main` over all targets.
     #[serde(default)]
     pub stages: Vec<Stage>,
 }
 
 /// One pass over nodes. A stage begins when the one before it has ended on all its nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", schemars(extend("required" = ["name"])))]
 pub struct Stage {
-    /// The name, which `run` is told: a part of every action's id.
+    /// The stage's name. It is passed to `run`, and is part of every action's id.
     pub name: String,
-    /// What the stage does, in one line for `quorate plan`.
+    /// A one-line description for `quorate plan`.
     #[serde(skip_serializing_if = "is_default")]
     pub summary: String,
-    /// Replaces the manifest's impact; less only where the manifest's `lighter-stages` allow it.
+    /// Overrides the manifest's impact. It may be lower only if `lighter-stages` names this stage.
     #[serde(skip_serializing_if = "is_default")]
     pub impact: Option<Impact>,
-    /// Which of the job's targets take part.
+    /// The targets that take part.
     #[serde(skip_serializing_if = "is_default")]
     pub select: Select,
     /// Only one of the selected nodes takes part: one that is up, if any is.
     #[serde(skip_serializing_if = "is_default")]
     pub once: bool,
-    /// With `once` and the impact `none`: where that node fails, up to two others are tried.
+    /// With `once` and the impact `none`: if the chosen node fails, up to two others are tried.
     #[serde(skip_serializing_if = "is_default")]
     pub again_elsewhere: bool,
-    /// `one`, `topology`, `quorum` or `all`; absent: the operator's strategy, else the manifest's.
+    /// `one`, `topology`, `quorum` or `all`. The default is the operator's strategy, then the
+    /// manifest's.
     #[serde(skip_serializing_if = "is_default")]
     pub strategy: Option<String>,
-    /// Most nodes at a time, whatever more the operator allows.
+    /// The maximum number of nodes at a time, even if the operator allows more.
     #[serde(skip_serializing_if = "is_default")]
     pub max_concurrency: Option<u32>,
     /// With the impact `none`: runs take turns by `replicas.claim`, and the job needs the lease.
@@ -81,27 +86,28 @@ pub struct Stage {
     /// observed only if there is a gate, and a failure stops the stage only with `--max-failures`.
     #[serde(skip_serializing_if = "is_default")]
     pub read_only: bool,
-    /// Gates besides the manifest's. A stage with the impact `none` has neither.
+    /// Gates in addition to the manifest's. A stage with the impact `none` has no gates of either
+    /// kind.
     #[serde(skip_serializing_if = "is_default")]
     pub gates: Vec<String>,
-    /// The cluster is read anew before the nodes are selected.
+    /// The topology is read again before the nodes are selected.
     #[serde(skip_serializing_if = "is_default")]
     pub refresh: bool,
     /// The job stops before the stage with this text, until `quorate continue`.
     #[serde(skip_serializing_if = "is_default")]
     pub pause: Option<String>,
-    /// What can't be taken back once the stage begins. The job stops before the stage, until a
-    /// person says `--yes-through`.
+    /// A description of the stage's irreversible effect. The job stops before the stage until the
+    /// operator passes `--yes-through`.
     #[serde(skip_serializing_if = "is_default")]
     pub no_way_back: Option<String>,
-    /// A run may leave its node without a part of its data. Where the host ends such a run, the
-    /// node stays out as after the code [`STAYS_OUT`](crate::STAYS_OUT).
+    /// A run may leave its node without a part of its data. If the host ends such a run, the node
+    /// stays out as after the code [`STAYS_OUT`](crate::STAYS_OUT).
     #[serde(skip_serializing_if = "is_default")]
     pub risks_data: bool,
-    /// The stage begins no sooner than so many milliseconds after the one before it has ended.
+    /// The minimum time between the end of the previous stage and this one, in milliseconds.
     #[serde(skip_serializing_if = "is_default")]
     pub soak_ms: u64,
-    /// What follows where a node fails.
+    /// The policy after a node has failed.
     #[serde(skip_serializing_if = "is_default")]
     pub after_failure: AfterFailure,
     /// With the impact `load` or `down`: each run changes the ring in this way.
@@ -136,12 +142,13 @@ pub struct Stage {
 }
 
 impl Stage {
-    /// A stage over all targets, with the manifest's impact; the rest by struct update.
+    /// Creates a stage over all targets, with the manifest's impact. Set other fields with struct
+    /// update syntax.
     pub fn new(name: &str, summary: &str) -> Self {
         Self { name: name.into(), summary: summary.into(), ..Self::default() }
     }
 
-    /// A stage that leaves its nodes serving, and runs on all of them at once.
+    /// Creates a stage that leaves its nodes serving, and runs on all of them at once.
     pub fn at_once(name: &str, summary: &str) -> Self {
         Self {
             impact: Some(Impact::None),
@@ -151,9 +158,11 @@ impl Stage {
     }
 }
 
-/// The targets that fulfil all that is given, when the stage begins. A target that has failed in an
-/// earlier stage is selected by `failed-of` alone, and one that a person has skipped never.
+/// A filter that selects the targets that meet all given criteria when the stage begins. Only
+/// `failed-of` selects a target that failed in an earlier stage. A target that the operator has
+/// skipped is never selected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Select {
     /// The nodes with these keys.
@@ -180,19 +189,20 @@ pub struct Select {
     /// The nodes that this earlier stage didn't select.
     #[serde(skip_serializing_if = "is_default")]
     pub rest_of: Option<String>,
-    /// No more than so many of them; those that are up come first.
+    /// The maximum number of nodes to select. Nodes that are up come first.
     #[serde(skip_serializing_if = "is_default")]
     pub first: Option<u32>,
 }
 
-/// What follows where a node fails in a stage.
+/// The policy after a node has failed in a stage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum AfterFailure {
-    /// No later stage begins until the node has run again or a person has skipped it.
+    /// No later stage begins until the node has run again or the operator has skipped it.
     #[default]
     Stop,
-    /// The job goes on without the node, and ends as failed. Where the stage has an impact,
-    /// `--max-failures` still bounds it.
+    /// The job continues without the node, and ends as failed. If the stage has an impact,
+    /// `--max-failures` still applies.
     GoOn,
 }

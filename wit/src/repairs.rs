@@ -5,11 +5,12 @@ use serde::{Deserialize, Serialize};
 
 /// The tokens after `start`, up to and including `end`. It may wrap around the ring.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct TokenSpan {
-    /// A token as nodetool takes it.
+    /// The start token, exclusive, in nodetool's format.
     pub start: String,
-    /// Another token.
+    /// The end token, inclusive, in nodetool's format.
     pub end: String,
 }
 
@@ -21,6 +22,7 @@ impl From<&Range> for TokenSpan {
 
 /// One repair for which Cassandra has reported success.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct RepairedRanges {
     /// The keyspace.
@@ -53,6 +55,7 @@ impl RepairedRanges {
 
 /// The repair that a run wants. A journalled repair counts if it did at least as much.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct RepairQuery {
     /// The keyspace.
@@ -77,6 +80,7 @@ pub struct RepairQuery {
 /// The ranges that are not repaired yet. None crosses a token of the current ring, and each has at
 /// least two replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct RemainingRanges {
     /// The node's work: its primary ranges at the start of the stage, as far as it still holds
@@ -96,6 +100,7 @@ pub struct RemainingRanges {
 
 /// The ring as the job knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct RingState {
     /// Changes when tokens, members or keyspaces change.

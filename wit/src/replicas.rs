@@ -3,67 +3,75 @@ use crate::is_default;
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
-/// A keyspace whose replicas follow from the ring.
+/// A keyspace whose replicas can be computed from the ring.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct Keyspace {
     /// The name, without quotes.
     pub name: String,
-    /// Replicas of each range, over all data centers.
+    /// The number of replicas of each range, over all data centers.
     pub replicas: u32,
 }
 
-/// The tokens behind `start`, up to and including `end`. A range whose end isn't greater than its
-/// start wraps around the ring.
+/// The tokens after `start`, up to and including `end`. The range wraps around the ring if its end
+/// is not greater than its start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct Range {
-    /// A token as nodetool takes it.
+    /// The start token, exclusive, in nodetool's format.
     pub start: String,
-    /// The same.
+    /// The end token, inclusive, in nodetool's format.
     pub end: String,
     /// Keys of the replicas in all data centers.
     pub replicas: Vec<String>,
 }
 
-/// Nodes that a run wants for itself, all of them or none.
+/// A request for the exclusive use of nodes. A run gets all of them or none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Claim {
     /// The keys of the nodes.
     pub nodes: Vec<String>,
-    /// Limits of gauges that each node should keep, as `--gate` takes them: `no-repair`,
+    /// The limits of gauges that each node should meet, in the syntax of `--gate`: `no-repair`,
     /// `pending-compactions<21`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub gates: Vec<String>,
-    /// How long the gates are waited for once the run has the nodes, in milliseconds.
+    /// The maximum wait for the gates after the run has got the nodes, in milliseconds.
     #[serde(default)]
     pub patience_ms: u64,
 }
 
-/// The run has the nodes, whatever is said of them here: the command decides what follows.
+/// A granted claim. The run holds the nodes even if some are down or miss a gate, and the command
+/// decides how to proceed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct Claimed {
-    /// Keys of those that the current node doesn't show as `UN`. No gate was waited for then.
+    /// The keys of the claimed nodes that the current node does not show as `UN`. If there are any,
+    /// the host has not waited for the gates.
     #[serde(default, skip_serializing_if = "is_default")]
     pub down: Vec<String>,
-    /// Gates that didn't hold when the patience was over. A gate that has outlasted one patience
-    /// isn't waited for again until its value rises, or it has held; a repair always is.
+    /// The gates that still did not hold after `patience_ms`. The host does not wait for such a
+    /// gate again until its value rises or it has held once. The host always waits for a running
+    /// repair.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unmet: Vec<Unmet>,
 }
 
 /// A gate that doesn't hold on a claimed node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct Unmet {
     /// The node's key.
     pub node: String,
-    /// The gate, as it was asked for.
+    /// The gate, as the claim spelled it.
     pub gate: String,
-    /// The gauge's value; absent where the node didn't tell it.
+    /// The gauge's value. Absent if the node did not report it.
     pub value: Option<u64>,
-    /// For people.
+    /// A description for the operator.
     pub text: String,
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 /// The change of the ring that each run of a stage makes. The host starts one run at a time, in the
 /// order of `select.keys`, and only while its rule for topology changes holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct RingChange {
     /// The kind of change.
@@ -13,7 +14,7 @@ pub struct RingChange {
     /// The key of the dead node that is replaced or removed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dead: Option<String>,
-    /// The keys of other dead nodes, which do not hold the change. Not for `join` and `leave`.
+    /// The keys of other dead nodes, which do not block the change. Not for `join` and `leave`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub also_dead: Vec<String>,
     /// Keyspaces that may lose the ranges of which no live replica is left.
@@ -49,6 +50,7 @@ impl RingChange {
 
 /// The kinds of [`RingChange`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ChangeKind {
     /// The run's node, a new host, bootstraps.

@@ -1,10 +1,10 @@
-//! What a strategy's component says of itself, is asked, and answers.
+//! The manifest, input and result of a strategy.
 use crate::{Argument, NodeState};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The answer of a strategy's `describe`.
+/// A strategy's description of itself, returned by `describe`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -18,14 +18,14 @@ pub struct StrategyManifest {
     /// Arguments that the strategy takes, in the order in which `--help` shows them.
     #[serde(default)]
     pub arguments: Vec<Argument>,
-    /// Whether it is asked again whenever a node is confirmed, not only when the map of the cluster
-    /// changes.
+    /// If `true`, `propose` is called again whenever a node is confirmed. Otherwise it is called
+    /// again only when the topology changes.
     #[serde(default)]
     pub dynamic: bool,
     /// The facts that the host has to read for this strategy, once, when a job is created.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<StrategyFact>,
-    /// The oldest host version that it runs on.
+    /// The oldest host version that the component runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
 }
@@ -42,14 +42,14 @@ pub enum StrategyFact {
     Load,
 }
 
-/// What `propose` is called with: the whole of what a strategy knows.
+/// The input of `propose`. A strategy has no other information.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct StrategyView {
     /// The cluster's name.
     pub cluster: String,
-    /// The strategy's arguments by name; those not given and without a default are absent.
+    /// The strategy's arguments by name. An argument with neither a value nor a default is absent.
     pub arguments: BTreeMap<String, Value>,
     /// The targets of the job and no other nodes, in the same order at every call.
     pub nodes: Vec<StrategyNode>,
@@ -60,23 +60,23 @@ pub struct StrategyView {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct StrategyNode {
-    /// The number by which the answer names it.
+    /// The number that identifies the node in a proposal.
     pub id: u32,
-    /// The job's own name of the node: stable for as long as the job lives.
+    /// The node's identifier within the job. It never changes during the job.
     pub key: String,
-    /// Data center.
+    /// The node's data center.
     pub data_center: String,
-    /// Rack. Racks of two data centers may have the same name.
+    /// The node's rack. Racks of two data centers may have the same name.
     pub rack: String,
-    /// State as last seen.
+    /// The node's last observed state.
     pub state: NodeState,
-    /// Where the job is with it: `waiting`, `running`, `confirming`, `done`, `skipped`, `failed`. A
-    /// newer host may have further words.
+    /// The node's phase in the job: `waiting`, `running`, `confirming`, `done`, `skipped` or
+    /// `failed`. A newer host may add phases.
     pub phase: String,
-    /// Milliseconds that the command took on this node the last time, where that is known.
+    /// The duration of the command's last run on this node in milliseconds, if it is known.
     pub past_duration_ms: Option<u64>,
-    /// The least number of further nodes that may go out in any replica set of this node; absent
-    /// where no replica set limits it.
+    /// The number of additional nodes that may go out in this node's tightest replica set. Absent
+    /// if no replica set imposes a limit.
     pub slack: Option<u32>,
     /// Cassandra's release when the topology was last read, if it is known: `5.0.4`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -91,33 +91,33 @@ pub struct StrategyNode {
 }
 
 impl StrategyNode {
-    /// Whether it hasn't been started: nothing else may be proposed.
+    /// Returns `true` if the node has not been started. Only such nodes may be proposed.
     pub fn is_waiting(&self) -> bool {
         self.phase == "waiting"
     }
 }
 
-/// The answer of `propose`. Nodes that no group names aren't started.
+/// The result of `propose`. Nodes that are in no group are not started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Proposal {
-    /// Groups in order: one starts when the one before it is confirmed.
+    /// The groups in order. A group starts when the previous one is confirmed.
     pub groups: Vec<Group>,
 }
 
-/// Nodes that may be out together, as far as the strategy is concerned.
+/// Nodes that the strategy allows to be out together.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Group {
-    /// Ids of nodes that wait, the preferred ones first.
+    /// The ids of waiting nodes, in order of preference.
     pub nodes: Vec<u32>,
-    /// The most nodes of this group that are out at the same time, 1 at least; absent: as many as
-    /// the guard admits.
+    /// The maximum number of this group's nodes that are out at the same time; at least 1. If
+    /// absent, as many as the guard admits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_out: Option<u32>,
-    /// The job stops after this group, and `continue` goes on with the next.
+    /// The job stops after this group, and `continue` resumes with the next.
     #[serde(default)]
     pub pause_after: bool,
 }
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_view_is_written_as_it_is_read_and_further_members_are_ignored() {
+    fn view_round_trips_and_ignores_unknown_members() {
         let read: StrategyView = serde_json::from_value(view()).unwrap();
         assert!(read.nodes[0].is_waiting());
         assert_eq!(serde_json::to_value(&read).unwrap(), view());
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proposal_is_read_with_its_defaults() {
+    fn proposal_has_defaults() {
         let read: Proposal = serde_json::from_value(json!({
             "groups": [{"nodes": [1]}, {"nodes": [2, 3], "max-out": 2, "pause-after": true}],
         }))
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wish_that_is_not_known_is_an_error_and_not_ignored() {
+    fn proposal_rejects_unknown_members() {
         for (wrong, what) in [
             (json!({"groups": [], "after": 1}), "after"),
             (json!({"groups": [{"nodes": [1], "max_out": 2}]}), "max_out"),

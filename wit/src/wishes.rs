@@ -1,35 +1,35 @@
-//! Reads what a component asks for: a wish that isn't known is an error, but for those that it can
-//! do without.
+//! Strict parsing of a component's requests. An unknown member is an error, unless the component
+//! has marked it as optional.
 use serde::de::DeserializeOwned;
 use serde_json::{Error, Value};
 
-/// The member that holds wishes which a host may pass over.
+/// The member that holds the requests which a host may ignore.
 const OPTIONAL: &str = "optional";
 
-/// Reads a document of a component's. Any object in it may have a member `optional`, an object with
-/// wishes that the component can do without: a host that knows one of them heeds it, and this one
-/// knows none yet.
+/// Parses a document from a component. Any object in it may have a member `optional`: an object
+/// with requests that the component can do without. A host honours those that it knows, and this
+/// host knows none yet.
 ///
 /// # Errors
-/// It isn't such a document, or wishes for something that isn't known.
+/// The text is not a valid `T`, or has an unknown member.
 pub fn read<T: DeserializeOwned>(text: &str) -> Result<T, Error> {
     if !text.contains(OPTIONAL) {
         return serde_json::from_str(text);
     }
     let mut document: Value = serde_json::from_str(text)?;
-    pass_over(&mut document);
+    remove_optional(&mut document);
     serde_json::from_value(document)
 }
 
-fn pass_over(value: &mut Value) {
+fn remove_optional(value: &mut Value) {
     match value {
         Value::Object(members) => {
             if members.get(OPTIONAL).is_some_and(Value::is_object) {
                 members.remove(OPTIONAL);
             }
-            members.values_mut().for_each(pass_over);
+            members.values_mut().for_each(remove_optional);
         }
-        Value::Array(values) => values.iter_mut().for_each(pass_over),
+        Value::Array(values) => values.iter_mut().for_each(remove_optional),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }
@@ -40,7 +40,7 @@ mod tests {
     use crate::{ActionOptions, Manifest, Proposal};
 
     #[test]
-    fn only_what_a_component_can_do_without_is_passed_over() {
+    fn ignores_only_optional_members() {
         let proposal =
             r#"{"groups": [{"nodes": [1], "optional": {"soak-ms": 5}}], "optional": {"a": 1}}"#;
         assert_eq!(read::<Proposal>(proposal).unwrap().groups[0].nodes, [1]);

@@ -1,101 +1,101 @@
-//! The command's arguments, read by type.
+//! Typed access to a command's arguments.
 use crate::{Argument, Failure, Upload};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// The arguments by name. One that wasn't given and has no default is absent.
+/// The arguments by name. An argument with neither a value nor a default is absent.
 ///
-/// The host has checked the values against the manifest; a name that the manifest doesn't have and
-/// a value of another type mean that manifest and code disagree: a [`Failure`] with the code
-/// `usage`.
+/// The host has checked the values against the manifest. An undeclared name or a wrong type
+/// therefore means that manifest and code disagree, and is a [`Failure`] with the code `usage`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Args {
     values: BTreeMap<String, Value>,
-    /// The manifest's names; none in tests, where any name will do.
+    /// The names that the manifest declares. `None` allows any name, as in tests.
     declared: Option<Vec<String>>,
 }
 
 impl Args {
-    /// Takes what the host's context holds.
+    /// Wraps the arguments from the host's context.
     pub fn new(arguments: BTreeMap<String, Value>) -> Self {
         Self { values: arguments, declared: None }
     }
 
-    /// The same arguments, of which only those of the manifest can be asked for.
+    /// Restricts lookups to the arguments that the manifest declares.
     #[must_use]
     pub fn declared(self, manifest: &[Argument]) -> Self {
         let names = manifest.iter().map(|one| one.name.clone()).collect();
         Self { declared: Some(names), ..self }
     }
 
-    /// A text, or a file's text.
+    /// Returns a text argument, or the content of a file argument.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn text(&self, name: &str) -> Result<Option<&str>, Failure> {
         self.read(name, "text", Value::as_str)
     }
 
-    /// Every text of a repeated argument; empty where none was given.
+    /// Returns the texts of a repeated argument, or an empty list if none was given.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn texts(&self, name: &str) -> Result<Vec<String>, Failure> {
         self.read_all(name, "a list of strings", |one| one.as_str().map(ToOwned::to_owned))
     }
 
-    /// Whether a flag was given.
+    /// Returns `true` if the flag was given.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn flag(&self, name: &str) -> Result<bool, Failure> {
         Ok(self.read(name, "a flag", Value::as_bool)?.unwrap_or(false))
     }
 
-    /// A whole number.
+    /// Returns an integer argument.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn integer(&self, name: &str) -> Result<Option<i64>, Failure> {
         self.read(name, "an integer", Value::as_i64)
     }
 
-    /// Every whole number of a repeated argument; empty where none was given.
+    /// Returns the integers of a repeated argument, or an empty list if none was given.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn integers(&self, name: &str) -> Result<Vec<i64>, Failure> {
         self.read_all(name, "a list of integers", Value::as_i64)
     }
 
-    /// A duration in milliseconds.
+    /// Returns a duration in milliseconds.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn duration_ms(&self, name: &str) -> Result<Option<u64>, Failure> {
         self.read(name, "a duration", Value::as_u64)
     }
 
-    /// Every duration of a repeated argument, in milliseconds; empty where none was given.
+    /// Returns the durations of a repeated argument in milliseconds, or an empty list if none was
+    /// given.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn durations_ms(&self, name: &str) -> Result<Vec<u64>, Failure> {
         self.read_all(name, "a list of durations", Value::as_u64)
     }
 
-    /// A file of the operator's that may be put on nodes.
+    /// Returns a file from the operator's machine that may be sent to nodes.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn upload(&self, name: &str) -> Result<Option<Upload>, Failure> {
         self.read(name, "an upload", |one| serde_json::from_value(one.clone()).ok())
     }
 
-    /// Every upload of a repeated argument; empty where none was given.
+    /// Returns the uploads of a repeated argument, or an empty list if none was given.
     ///
     /// # Errors
-    /// A value of another type.
+    /// The value has another type.
     pub fn uploads(&self, name: &str) -> Result<Vec<Upload>, Failure> {
         self.read_all(name, "a list of uploads", |one| serde_json::from_value(one.clone()).ok())
     }
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_read_by_type_and_absent_ones_are_none() {
+    fn reads_typed_and_absent_values() {
         let args = args(json!({"t": "x", "l": ["a", "b"], "f": true, "n": -3, "d": 1500}));
         assert_eq!(args.text("t"), Ok(Some("x")));
         assert_eq!(args.texts("l"), Ok(vec!["a".into(), "b".into()]));
@@ -156,14 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn a_value_of_another_type_names_the_argument() {
+    fn type_error_names_the_argument() {
         let failure = args(json!({"d": "90s"})).duration_ms("d").unwrap_err();
         assert_eq!(failure, Failure::usage("argument d is not a duration"));
         assert!(args(json!({"l": ["a", 1]})).texts("l").is_err());
     }
 
     #[test]
-    fn a_name_that_the_manifest_does_not_have_is_a_failure() {
+    fn rejects_undeclared_argument() {
         let days = crate::argument("days", crate::ArgumentKind::Integer, "h");
         let args = args(json!({"days": 3})).declared(&[days]);
         assert_eq!(args.integer("days"), Ok(Some(3)));

@@ -1,12 +1,12 @@
-//! Arguments as a type of the author's.
+//! Arguments as a struct that the plugin defines.
 use crate::{Args, Argument, ArgumentKind, Failure, Upload, argument};
 use std::time::Duration;
 
-/// What a command or a strategy takes, as a type: derived for a struct, a field for each argument.
+/// The arguments of a command or a strategy. Derive it for a struct with a field for each argument.
 ///
-/// The name of a field is that of its flag, its documentation is the flag's help. What the flag
-/// takes follows from the field's type ([`ArgumentValue`]); a field that is neither an `Option`, a
-/// `Vec` nor a `bool` has to be given, unless it has a default.
+/// A field's name becomes the flag's name, and its doc comment the flag's help. The field's type
+/// decides which values the flag takes ([`ArgumentValue`]). A flag is required unless it has a
+/// default, or its field is an `Option`, a `Vec` or a `bool`.
 ///
 /// ```
 /// use quorate_sdk::{Arguments, ServiceCommand};
@@ -30,28 +30,31 @@ use std::time::Duration;
 /// assert_eq!(flags, ["service", "unless-version", "wait-timeout", "quick"]);
 /// ```
 ///
-/// `#[argument(file)]` has the host read a file, whose text is the value; `#[argument(trailing)]`
-/// takes all that follows `--`. `quorate set` may change an `#[argument(tunable)]`, whose newest
-/// value [`Node::tuned`](crate::Node::tuned) gives. An [`Upload`] is a file to put on nodes.
-/// `#[argument(program)]` is a command line, whose first word `shell` may run.
-/// `#[argument(new_hosts)]` lists hosts that are to join the cluster; they become targets.
-/// `#[argument(secret)]` is a password, of which the command gets only a handle for CQL calls.
+/// - `#[argument(file)]`: the host reads a file, whose text becomes the value.
+/// - `#[argument(trailing)]`: all words after `--`.
+/// - `#[argument(tunable)]`: `quorate set` may change the value, and
+///   [`Node::tuned`](crate::Node::tuned) returns the newest.
+/// - `#[argument(program)]`: a command line, whose first word `shell` may run.
+/// - `#[argument(new_hosts)]`: hosts that are to join the cluster. They become targets.
+/// - `#[argument(secret)]`: a password, of which the command gets only a handle, for example for
+///   CQL calls.
+/// - A field of the type [`Upload`]: a file to send to nodes.
 ///
 /// `#[argument(role = Identifier)]` adds an [`ArgumentRole`](crate::ArgumentRole), and
 /// `#[argument(choice = "a", choice = "b")]` lists the only values. `scheduled_default = "…"` is
 /// the default in a server's schedules, and `needs_approval` asks for a second operator there.
 /// `#[argument(heading = "Tuning", value_name = "DIR")]` lay the flag out in `--help`.
 pub trait Arguments: Sized {
-    /// For the manifest.
+    /// Describes the arguments for the manifest.
     fn describe() -> Vec<Argument>;
-    /// Reads what the host gives.
+    /// Reads the values that the host has passed.
     ///
     /// # Errors
-    /// A value of another type, or one that is missing.
+    /// A value is missing or has another type.
     fn read(args: &Args) -> Result<Self, Failure>;
 }
 
-/// Arguments that are read one by one.
+/// Passes the arguments through, for a command that reads them by name.
 impl Arguments for Args {
     fn describe() -> Vec<Argument> {
         Vec::new()
@@ -64,16 +67,16 @@ impl Arguments for Args {
 
 /// A type that an argument's value can have.
 pub trait ArgumentValue: Sized {
-    /// What the flag takes.
+    /// Describes a flag that takes this type.
     fn describe(name: &str, help: &str) -> Argument;
     /// Reads the value.
     ///
     /// # Errors
-    /// It has another type, or is missing.
+    /// A value is missing or has another type.
     fn read(args: &Args, name: &str) -> Result<Self, Failure>;
 }
 
-/// Whether the flag is given.
+/// A switch, which is `true` if it is given.
 impl ArgumentValue for bool {
     fn describe(name: &str, help: &str) -> Argument {
         argument(name, ArgumentKind::Flag, help)
@@ -84,7 +87,7 @@ impl ArgumentValue for bool {
     }
 }
 
-/// The types that may be given more than once.
+/// Implements [`ArgumentValue`] for lists, whose flags may be repeated.
 macro_rules! repeated {
     ($($type:ty, $kind:ident, $read:expr;)*) => {$(
         impl ArgumentValue for Vec<$type> {
@@ -111,7 +114,7 @@ repeated! {
     };
 }
 
-/// The types that may also be left out, as an `Option`.
+/// Implements [`ArgumentValue`] for a required value, and for an `Option` of it.
 macro_rules! single {
     ($($type:ty, $kind:ident, $read:expr;)*) => {$(
         impl ArgumentValue for Option<$type> {
@@ -187,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_is_an_argument() {
+    fn each_field_becomes_an_argument() {
         let plain = |name: &str, kind, help: &str| argument(name, kind, help);
         let expected = [
             Argument { required: true, ..plain("text", ArgumentKind::Text, "A text") },

@@ -1,18 +1,18 @@
-//! Actions: what is asked for and what comes back.
+//! The inputs, results and errors of actions.
 use crate::Failure;
 use core::fmt;
 use quorate_contract::{ActionOptions, ErrorExtra};
 
-/// What belongs to an action beside its program.
+/// The standard input and the options of an action.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Request {
     /// Standard input; nodetool has none.
     pub stdin: Vec<u8>,
-    /// Environment, time limit, and the rest.
+    /// The environment, the time limit and other options.
     pub options: ActionOptions,
 }
 
-/// How a program ended.
+/// The way in which a program ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
     /// Its exit status.
@@ -30,34 +30,34 @@ impl fmt::Display for Exit {
     }
 }
 
-/// What is kept of a stream. The whole of it is on the operator's disk.
+/// The captured part of an output stream. The complete stream is on the operator's disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Output {
     /// The first bytes.
     pub head: Vec<u8>,
-    /// The last bytes, where the stream was longer than the head; else empty.
+    /// The last bytes if the stream was longer than the head, and otherwise empty.
     pub tail: Vec<u8>,
-    /// Bytes of the whole stream.
+    /// The size of the complete stream in bytes.
     pub total_bytes: u64,
 }
 
 impl Output {
-    /// A stream that is kept whole.
+    /// Creates an output that is not truncated.
     pub fn whole(bytes: impl Into<Vec<u8>>) -> Self {
         let head = bytes.into();
         Self { total_bytes: head.len() as u64, head, tail: Vec::new() }
     }
 
-    /// Whether bytes between head and tail are left out.
+    /// Returns `true` if bytes between head and tail are missing.
     pub fn is_truncated(&self) -> bool {
         self.total_bytes > (self.head.len() + self.tail.len()) as u64
     }
 
-    /// All of it as text.
+    /// Returns the complete output as text.
     ///
     /// # Errors
-    /// Its middle is left out (code `truncated`): half a list mustn't pass for a whole one. `head`
-    /// and `tail` are there all the same.
+    /// Code `truncated` if the middle is missing, so that a partial list is not mistaken for a
+    /// complete one. `head` and `tail` remain available.
     pub fn text(&self) -> Result<String, Failure> {
         if self.is_truncated() {
             let message =
@@ -67,7 +67,7 @@ impl Output {
         Ok(self.joined())
     }
 
-    /// The last line that isn't blank, without control characters and cut after 200 characters.
+    /// Returns the last non-blank line, without control characters and cut after 200 characters.
     /// systemd's closing "See … for details." is ignored if another line comes before it.
     pub fn last_line(&self) -> Option<String> {
         match self.is_truncated() && !self.tail.is_empty() {
@@ -76,7 +76,7 @@ impl Output {
         }
     }
 
-    /// Bytes are joined first: a character may stand where both ends meet.
+    /// Joins head and tail before decoding them, because a character may span both.
     fn joined(&self) -> String {
         String::from_utf8_lossy(&[self.head.as_slice(), &self.tail].concat()).into_owned()
     }
@@ -91,10 +91,10 @@ fn last_line(text: &str) -> Option<String> {
     (!line.is_empty()).then_some(line)
 }
 
-/// An action that ran to its end, well or not.
+/// An action that has exited, successfully or not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finished {
-    /// Status or signal.
+    /// The exit status or the signal.
     pub exit: Exit,
     /// Standard output.
     pub stdout: Output,
@@ -103,12 +103,12 @@ pub struct Finished {
 }
 
 impl Finished {
-    /// Whether it ended with status 0.
+    /// Returns `true` if the exit status is 0.
     pub fn succeeded(&self) -> bool {
         self.exit == Exit::Code(0)
     }
 
-    /// `exit status 3: LAST LINE OF STDERR`, or the exit alone where stderr is empty.
+    /// Returns `exit status 3: LAST LINE OF STDERR`, or only the exit if stderr is empty.
     pub fn describe(&self) -> String {
         match self.stderr.last_line() {
             Some(line) => format!("{}: {line}", self.exit),
@@ -117,25 +117,25 @@ impl Finished {
     }
 }
 
-/// Why the host has no result of a call.
+/// The reason why a call to the host has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CallError {
-    /// A short word for programs: `denied`, `invalid`, `timed-out`, `lost`, … A newer host may have
-    /// more.
+    /// A machine-readable code: `denied`, `invalid`, `timed-out`, `lost`, … A newer host may add
+    /// codes.
     pub code: String,
-    /// For people.
+    /// A description for the operator.
     pub message: String,
-    /// What belongs to it: the end of what an action had printed, say.
+    /// Details, such as the end of the action's output.
     pub extra: Box<ErrorExtra>,
 }
 
 impl CallError {
-    /// An error without anything more.
+    /// Creates an error without details.
     pub fn new(code: impl Into<String>, message: impl Into<String>) -> Self {
         Self { code: code.into(), message: message.into(), extra: Box::default() }
     }
 
-    /// The host gave up after this many milliseconds.
+    /// Creates the error for a call that timed out after `ms` milliseconds.
     pub fn timed_out(ms: u64) -> Self {
         let extra = ErrorExtra { timeout_ms: Some(ms), ..ErrorExtra::default() };
         let time = match ms % 1000 {
@@ -145,13 +145,13 @@ impl CallError {
         Self { extra: Box::new(extra), ..Self::new("timed-out", format!("timed out after {time}")) }
     }
 
-    /// It can't be known whether it happened.
+    /// Creates the error for a call that may or may not have taken effect.
     pub fn lost(why: impl fmt::Display) -> Self {
         Self::new("lost", format!("result unknown: {why}"))
     }
 }
 
-/// With the last line that the action had printed, if any.
+/// Includes the last line of the action's output, if there is one.
 impl fmt::Display for CallError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_line_comes_from_the_tail_where_there_is_one() {
+    fn last_line_prefers_the_tail() {
         let output = Output {
             head: b"first\n".to_vec(),
             tail: b"ne\n\x1b[31mboom\x1b[0m \n\n".to_vec(),
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn half_an_output_does_not_pass_for_a_whole_one() {
+    fn text_rejects_truncated_output() {
         let (head, tail) = "one\nzw€i".as_bytes().split_at(7);
         let mut output = Output { head: head.into(), tail: tail.into(), total_bytes: 10 };
         assert_eq!(output.text().as_deref(), Ok("one\nzw€i"));
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_is_described_with_what_stderr_said_last() {
+    fn exit_description_includes_last_stderr_line() {
         let mut finished = Finished {
             exit: Exit::Code(3),
             stdout: Output::default(),
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_tells_what_was_printed_last() {
+    fn call_error_includes_last_output_line() {
         let mut error = CallError::timed_out(500);
         assert_eq!(error.to_string(), "timed out after 500 ms");
         error.extra.stdout = "one\ntwo\n".into();
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_host_told_is_passed_on() {
+    fn failure_keeps_details_of_call_error() {
         let mut error = CallError::timed_out(5);
         error.extra.stdout = "half\n".into();
         let failure = Failure::from(error.clone()).because("cleanup");

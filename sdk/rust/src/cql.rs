@@ -1,4 +1,4 @@
-//! Puts text into CQL statements.
+//! Quoting of text for CQL statements.
 
 /// Returns `text` as a string literal.
 ///

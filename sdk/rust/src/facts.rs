@@ -1,9 +1,9 @@
-//! Questions about a node's facts.
+//! Helpers for a node's facts.
 use quorate_contract::NodeFacts;
 
-/// What commands ask of [`NodeFacts`].
+/// Convenience methods for [`NodeFacts`].
 pub trait NodeFactsExt {
-    /// Whether gossip shows the node up (`U` in `nodetool status`), whatever it does in the ring.
+    /// Returns `true` if gossip shows the node as up (`U` in `nodetool status`), in any ring state.
     fn is_up(&self) -> bool;
 }
 

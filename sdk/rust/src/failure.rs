@@ -1,25 +1,25 @@
-//! How a run fails.
+//! The error type of commands and strategies.
 use core::fmt;
 use quorate_contract::{ErrorExtra, Remedy};
 
-/// A run that failed.
+/// The reason why a run failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// A short word for programs: `exit`, `usage`, …
+    /// A machine-readable code: `exit`, `usage`, …
     pub code: String,
-    /// For people.
+    /// A description for the operator.
     pub message: String,
     /// The remedy and the argument at fault, or the details of a failed call to the host.
     pub extra: Box<ErrorExtra>,
 }
 
 impl Failure {
-    /// A failure.
+    /// Creates a failure from a code and a message.
     pub fn new(code: impl Into<String>, message: impl Into<String>) -> Self {
         Self { code: code.into(), message: message.into(), extra: Box::default() }
     }
 
-    /// The arguments make no sense: code `usage`.
+    /// Creates the failure for invalid arguments: code `usage`.
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new("usage", message)
     }
@@ -51,7 +51,7 @@ impl Failure {
         self.for_argument(name)
     }
 
-    /// The same failure with words in front of its message.
+    /// Prefixes the message with context.
     #[must_use]
     pub fn because(mut self, what: impl fmt::Display) -> Self {
         self.message = format!("{what}: {}", self.message);

@@ -27,8 +27,8 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Every interface of the contract. A component imports those whose functions it calls: the others
-/// are left out when it is linked.
+/// Bindings for every interface of the contract. A component imports only those whose functions it
+/// calls, because the linker removes the others.
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 pub mod bindings {
     wit_bindgen::generate!({
@@ -62,7 +62,7 @@ pub mod bindings {
     });
 }
 
-/// The world of strategies.
+/// Bindings for the world `strategy`.
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 pub mod strategy_bindings {
     wit_bindgen::generate!({
@@ -80,7 +80,7 @@ pub mod strategy_bindings {
 #[derive(Clone, Copy, Debug)]
 pub struct Real;
 
-/// `describe`.
+/// Implements the export `describe`.
 pub fn describe(manifest: &impl Serialize) -> String {
     match serde_json::to_string(manifest) {
         Ok(text) => text,
@@ -88,12 +88,12 @@ pub fn describe(manifest: &impl Serialize) -> String {
     }
 }
 
-/// `describe` of a command.
+/// Implements the export `describe` of a command.
 pub fn describe_command(manifest: &Manifest) -> String {
     describe(manifest)
 }
 
-/// `plan`.
+/// Implements the export `plan`.
 pub fn plan(
     context: &str,
     plan: impl FnOnce(&PlanContext) -> Result<PlanDocument, Failure>,
@@ -109,7 +109,7 @@ fn encode_plan(plan: PlanDocument) -> Result<String, Error> {
     written(plan)
 }
 
-/// `propose`.
+/// Implements the export `propose`.
 pub fn propose<A: Arguments>(
     manifest: &StrategyManifest,
     view: &str,
@@ -129,7 +129,7 @@ fn encode_proposal(proposal: Proposal) -> Result<String, Error> {
     written(proposal)
 }
 
-/// `run`.
+/// Implements the export `run`.
 pub fn run<A: Arguments>(
     manifest: &Manifest,
     node: &str,
@@ -161,7 +161,7 @@ fn finish_run(node: Node<Real>, outcome: Outcome) -> Result<String, Error> {
     written(document)
 }
 
-/// Reads a document of the host's.
+/// Parses a document from the host.
 fn given<T: for<'a> serde::Deserialize<'a>>(what: &str, text: &str) -> Result<T, Failure> {
     serde_json::from_str(text).map_err(|error| {
         Failure::new("contract", format!("cannot parse {what} from quorate: {error}"))
@@ -180,7 +180,7 @@ impl From<Failure> for Error {
         let Failure { code, message, extra } = failure;
         let extra = match *extra == ErrorExtra::default() {
             true => String::new(),
-            // It holds nothing that JSON can't.
+            // Serializing these fields cannot fail.
             false => serde_json::to_string(&extra).unwrap_or_default(),
         };
         Self { code, message, extra }
@@ -434,7 +434,7 @@ fn contract(message: String) -> CallError {
 
 fn call_error(error: Error) -> CallError {
     let Error { code, message, extra } = error;
-    // What can't be read of it isn't worth losing the rest for.
+    // Keep the code and the message even if the details cannot be parsed.
     let extra = serde_json::from_str(&extra).unwrap_or_default();
     CallError { code, message, extra }
 }

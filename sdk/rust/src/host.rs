@@ -1,4 +1,4 @@
-//! What a component can ask of its host: one trait per permission.
+//! The host's interfaces, with one trait for each permission.
 use crate::{BackupContext, BackupReport, CallError, Finished, JobState, Request, RingRecord};
 use quorate_contract::{
     Claim, Claimed, Condition, CqlOptions, CqlRows, FileFacts, Keyspace, Machine, NodeFacts, Range,
@@ -7,46 +7,47 @@ use quorate_contract::{
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// The level of a line for the person who watches.
+/// The level of a log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Level {
     /// Shown on request.
     Debug,
-    /// Shown.
+    /// Shown by default.
     Info,
-    /// Shown, marked.
+    /// Shown and marked as a warning.
     Warn,
-    /// Shown, marked.
+    /// Shown and marked as an error.
     Error,
 }
 
-/// Always granted.
+/// Logging, time, random numbers and facts about the cluster. Always granted.
 pub trait Host {
-    /// A line for the person who watches.
+    /// Logs a line for the operator.
     fn log(&self, level: Level, text: &str);
-    /// A short phrase about what this node does now, and how far it is: `done` of `total`, which is
-    /// 0 where that isn't known.
+    /// Reports this node's current activity in a short phrase, and its progress as `done` of
+    /// `total`. A `total` of 0 means that the progress is unknown.
     fn progress(&self, text: &str, done: u64, total: u64);
-    /// Sleeps; survives a crash of the host.
+    /// Sleeps. The sleep survives a crash of the host.
     fn sleep_ms(&self, duration_ms: u64);
-    /// Milliseconds since 1970, the same on replay.
+    /// Returns the time in milliseconds since 1970. A replay gets the same value.
     fn now_ms(&self) -> u64;
-    /// Seeded from the run's id, the same on replay.
+    /// Returns a random number, seeded from the run's id. A replay gets the same value.
     fn random(&self) -> u64;
-    /// Every node of the cluster.
+    /// Returns every node of the cluster.
     ///
     /// # Errors
-    /// The host couldn't say.
+    /// The host cannot provide the topology.
     fn topology(&self) -> Result<Topology, CallError>;
-    /// A node's facts, read anew.
+    /// Reads a node's current facts.
     ///
     /// # Errors
-    /// The node is unknown or couldn't be asked.
+    /// The node is unknown or cannot be queried.
     fn refresh(&self, node: &str) -> Result<NodeFacts, CallError>;
-    /// Waits for a condition of the current node; no limit of its own where `timeout_ms` is absent.
+    /// Waits for a condition of the current node. Without `timeout_ms`, the wait has no time limit
+    /// of its own.
     ///
     /// # Errors
-    /// The limit passed, or the node can't be watched.
+    /// The wait timed out, or the node cannot be observed.
     fn wait(&self, condition: &Condition, timeout_ms: Option<u64>)
     -> Result<WaitResult, CallError>;
 }
@@ -56,7 +57,7 @@ pub trait Nodetool {
     /// Runs nodetool; the host adds path, host, port and credentials.
     ///
     /// # Errors
-    /// The action didn't come about or its end isn't known. A non-zero exit is no error.
+    /// The action did not run, or its result is unknown. A non-zero exit is not an error.
     fn run_nodetool(&self, args: &[String], request: &Request) -> Result<Finished, CallError>;
 }
 
@@ -65,16 +66,16 @@ pub trait Shell {
     /// Runs a program with its arguments; no shell splits or expands them.
     ///
     /// # Errors
-    /// The action didn't come about or its end isn't known. A non-zero exit is no error.
+    /// The action did not run, or its result is unknown. A non-zero exit is not an error.
     fn run_shell(&self, argv: &[String], request: &Request) -> Result<Finished, CallError>;
 }
 
-/// The permission to run scripts of the component's own text on the current node.
+/// The permission to run the component's own scripts on the current node.
 pub trait Script {
-    /// Runs a script, in whatever encoding it is.
+    /// Runs a script, which may have any encoding.
     ///
     /// # Errors
-    /// The action didn't come about or its end isn't known. A non-zero exit is no error.
+    /// The action did not run, or its result is unknown. A non-zero exit is not an error.
     fn run_script(
         &self,
         text: &[u8],
@@ -86,39 +87,39 @@ pub trait Script {
 /// A file that was read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Content {
-    /// All of the file.
+    /// The file's complete content.
     pub bytes: Vec<u8>,
-    /// The file's digest, and the rest.
+    /// The file's digest and other metadata.
     pub facts: FileFacts,
 }
 
 /// The permission to read and write files on the current node. Paths are absolute.
 ///
-/// Errors have the codes of actions, and `absent`, `too-large`, `changed` (the file isn't the one
-/// that was expected, and nothing was written) and `file` (whatever else the node said).
+/// Errors have the codes of actions, or `absent`, `too-large`, `changed` (the file is not the
+/// expected one, and nothing was written) or `file` (any other error from the node).
 pub trait Files {
-    /// What lies at a path, if anything does.
+    /// Returns the metadata of a path, or `None` if the path does not exist.
     fn stat(&self, path: &str) -> Result<Option<FileFacts>, CallError>;
-    /// A whole file of at most so many bytes.
+    /// Reads a whole file of at most `max_bytes`.
     fn read(&self, path: &str, max_bytes: u64) -> Result<Content, CallError>;
-    /// Replaces a file at once.
+    /// Replaces a file atomically.
     fn write_atomic(
         &self,
         path: &str,
         bytes: &[u8],
         options: &WriteOptions,
     ) -> Result<FileFacts, CallError>;
-    /// The same with the operator's file that has this digest.
+    /// Replaces a file atomically with the operator's upload that has this digest.
     fn put(&self, sha256: &str, path: &str, options: &WriteOptions)
     -> Result<FileFacts, CallError>;
-    /// The same with another file of the node.
+    /// Replaces a file atomically with a copy of another file on the node.
     fn copy(
         &self,
         source: &str,
         path: &str,
         options: &WriteOptions,
     ) -> Result<FileFacts, CallError>;
-    /// Removes a file that has this digest. A file that is gone already is no error.
+    /// Removes a file that has this digest. A missing file is not an error.
     fn remove(&self, path: &str, sha256: &str) -> Result<(), CallError>;
 }
 
@@ -133,7 +134,7 @@ pub trait PeerFiles {
     fn read_peer(&self, node: &str, path: &str, max_bytes: u64) -> Result<Vec<u8>, CallError>;
 }
 
-/// The permission to run scripts of the component's own text on any target of the job.
+/// The permission to run the component's own scripts on any target of the job.
 pub trait PeerScript {
     /// Runs a script on the target with the key `node`. See
     /// [`Node::peer_script`](crate::Node::peer_script).
@@ -185,24 +186,25 @@ pub trait Machines {
     fn delete_machine(&self, key: &str) -> Result<(), CallError>;
 }
 
-/// Token ranges, and turns on their replicas. Always granted.
+/// Token ranges, and exclusive claims on their replicas. Always granted.
 pub trait Replicas {
-    /// The keyspaces whose replicas follow from the ring.
+    /// Returns the keyspaces whose replicas can be computed from the ring.
     ///
     /// # Errors
-    /// The host couldn't say.
+    /// The host cannot provide the keyspaces.
     fn keyspaces(&self) -> Result<Vec<Keyspace>, CallError>;
-    /// The current node's primary ranges of a keyspace.
+    /// Returns the current node's primary ranges of a keyspace.
     ///
     /// # Errors
-    /// The keyspace is unknown, or its replicas are.
+    /// The keyspace or its replicas are unknown.
     fn ranges(&self, keyspace: &str) -> Result<Vec<Range>, CallError>;
-    /// Waits until this run alone has these nodes. A job that pauses or stops does so here.
+    /// Waits until this run holds the nodes exclusively. A pause or stop of the job takes effect
+    /// here.
     ///
     /// # Errors
     /// The stage has no `claims`, the run has a claim already, or a node or a gate is unknown.
     fn claim(&self, claim: &Claim) -> Result<Claimed, CallError>;
-    /// Ends the claim; nobody gets its nodes for so many milliseconds.
+    /// Releases the claim. No run gets its nodes for the next `rest_ms` milliseconds.
     ///
     /// # Errors
     /// The run has no claim.
@@ -255,11 +257,11 @@ pub trait Backups {
     fn report_backups(&self, report: &BackupReport) -> Result<(), CallError>;
 }
 
-/// Arguments that a person may change while the job runs. Always granted.
+/// Arguments that the operator may change while the job runs. Always granted.
 pub trait Tunables {
-    /// The newest values of the arguments that were changed.
+    /// Returns the newest values of the arguments that were changed.
     ///
     /// # Errors
-    /// The host couldn't say.
+    /// The host cannot provide the values.
     fn changed(&self) -> Result<BTreeMap<String, Value>, CallError>;
 }

@@ -1,8 +1,8 @@
-//! Writes commands and strategies for quorate.
+//! The SDK for writing quorate commands and strategies in Rust.
 //!
-//! A command is a small deterministic program: it gets a node, asks the host for one action after
-//! another, looks at what came back and decides. It can reach nothing that the host doesn't hand
-//! it.
+//! A command is a small deterministic program. It receives a node, asks the host to run one action
+//! at a time, and decides the next step from the result. It has access only to what the host
+//! provides.
 //!
 //! ```
 //! use quorate_sdk::{Args, Failure, Healthy, Host, Node, Outcome, ServiceControl};
@@ -15,16 +15,16 @@
 //! }
 //! ```
 //!
-//! **The bounds on `H` are the permissions.** [`Host`] is always granted. Whoever also wants
-//! [`Nodetool`], [`Shell`] or [`Script`] names it; the built component imports exactly the
-//! interfaces whose functions are called, and the host shows them to the person who installs it.
+//! **The bounds on `H` are the permissions.** [`Host`] is always granted. Add [`Nodetool`],
+//! [`Shell`] or [`Script`] if the command needs them. The built component imports exactly the
+//! interfaces whose functions it calls, and the host shows them at installation.
 //!
 //! Logic is generic over the host, so it is tested natively against [`testing::Scripted`]. Keep it
 //! in a file of its own, and turn it into a component in `lib.rs` with [`export_command!`], which
 //! expands to nothing in a native build.
 //!
-//! A strategy is smaller still: a function from the targets of a job to groups of them. It has no
-//! host, for there is nothing that it may ask; [`export_strategy!`] turns it into a component.
+//! A strategy is a function that divides the targets of a job into groups. It has no host, because
+//! it may not make any request. [`export_strategy!`] turns it into a component.
 //!
 //! ```
 //! use quorate_sdk::{Args, Failure, Group, Proposal, StrategyView};
@@ -41,7 +41,8 @@
 //! }
 //! ```
 //!
-//! To end one run is a [`Failure`]; a panic is a trap, which names the function and little else.
+//! Return a [`Failure`] to fail a run. A panic becomes a trap, which reports little more than the
+//! function's name.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -65,7 +66,7 @@ pub mod words;
 #[doc(hidden)]
 pub mod guest;
 
-// The derive macro names this crate by its own name, also within it.
+// The derive macros emit paths with this crate's name, which must also resolve inside the crate.
 extern crate self as quorate_sdk;
 
 pub use args::Args;
@@ -112,20 +113,21 @@ impl From<Healthy> for Condition {
     }
 }
 
-/// The plan of most commands: one stage over all targets.
+/// Returns the plan of most commands: one stage over all targets.
 ///
 /// # Errors
-/// None; the signature is that of a plan.
+/// Never fails. The `Result` matches the signature of a `plan` function.
 pub fn one_stage(_: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument::default())
 }
 
 /// Makes the crate a component that exports one command. Expands to nothing in a native build.
 ///
-/// `manifest: fn() -> Manifest`, `run: fn(&Node<H>, &A) -> Result<Outcome, Failure>`, where `A` is
-/// [`Args`] or any type with [`Arguments`], and, where the command has more than one stage or
-/// checks its arguments before anything is touched,
-/// `plan: fn(&PlanContext) -> Result<PlanDocument, Failure>`.
+/// - `manifest: fn() -> Manifest`.
+/// - `run: fn(&Node<H>, &A) -> Result<Outcome, Failure>`, where `A` is [`Args`] or any type that
+///   implements [`Arguments`].
+/// - `plan: fn(&PlanContext) -> Result<PlanDocument, Failure>`. It is needed only for several
+///   stages, or to check the arguments before any node is touched.
 #[macro_export]
 macro_rules! export_command {
     (manifest: $manifest:path, run: $run:path $(,)?) => {
@@ -158,10 +160,10 @@ macro_rules! export_command {
 
 /// Makes the crate a component that exports one strategy. Expands to nothing in a native build.
 ///
-/// `manifest: fn() -> StrategyManifest` and
-/// `propose: fn(&StrategyView, &A) -> Result<Proposal, Failure>`, where `A` is [`Args`] or any type
-/// with [`Arguments`]; a failure's message is shown to the operator and ends the job's
-/// starts.
+/// - `manifest: fn() -> StrategyManifest`.
+/// - `propose: fn(&StrategyView, &A) -> Result<Proposal, Failure>`, where `A` is [`Args`] or any
+///   type that implements [`Arguments`]. After a failure, the operator sees its message and the job
+///   starts no more nodes.
 #[macro_export]
 macro_rules! export_strategy {
     (manifest: $manifest:path, propose: $propose:path $(,)?) => {

@@ -1,7 +1,7 @@
-//! Short ways to write a manifest: the rest by struct update.
+//! Constructors for manifests and arguments. Set other fields with struct update syntax.
 use quorate_contract::{Argument, ArgumentKind, Impact, Manifest, StrategyManifest};
 
-/// A manifest without arguments, gates and programs.
+/// Creates a command's manifest without arguments, gates or programs.
 pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Manifest {
     Manifest {
         name: name.into(),
@@ -35,8 +35,8 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
     }
 }
 
-/// A manifest of a strategy without arguments, asked again only when the map of the cluster
-/// changes.
+/// Creates the manifest of a strategy that has no arguments, and is called again only when the
+/// topology changes.
 pub fn strategy_manifest(name: &str, version: &str, summary: &str) -> StrategyManifest {
     StrategyManifest {
         name: name.into(),
@@ -49,7 +49,7 @@ pub fn strategy_manifest(name: &str, version: &str, summary: &str) -> StrategyMa
     }
 }
 
-/// An optional argument without a default, given once as `--NAME`.
+/// Creates an optional argument without a default, given once as `--NAME`.
 pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
     Argument {
         name: name.into(),

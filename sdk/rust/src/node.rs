@@ -6,7 +6,7 @@ use crate::{
 use core::{cell::RefCell, mem};
 use std::rc::Rc;
 
-/// The current node, and through it everything that the host does for it.
+/// The current node, with access to the host's operations on it.
 #[derive(Clone, Debug)]
 pub struct Node<H> {
     host: H,
@@ -16,20 +16,21 @@ pub struct Node<H> {
     notes: Rc<RefCell<Vec<ResultNote>>>,
 }
 
-/// Titles of the actions that were made and dropped without being run.
+/// The titles of the actions that were dropped without being run.
 type NeverRun = Rc<RefCell<Vec<String>>>;
 
 impl<H: Host> Node<H> {
-    /// A node as the host hands it over; commands get theirs ready-made.
+    /// Creates a node from the host's data. The SDK does this before it calls a command.
     pub fn new(host: H, facts: NodeFacts, context: RunContext) -> Self {
         Self { host, facts, context, never_run: NeverRun::default(), notes: Rc::default() }
     }
 
-    /// The end of a run asks for it, since a run mustn't tell that it did its work where it didn't:
-    /// `let _ = node.nodetool(["drain"]);` does nothing, and the compiler doesn't warn of it.
+    /// Checks that every prepared action was run. The SDK calls this at the end of a run, so that
+    /// the run cannot report work that it has not done: `let _ = node.nodetool(["drain"]);` does
+    /// nothing, and the compiler does not warn about it.
     ///
     /// # Errors
-    /// An action was made and never run.
+    /// An action was prepared but never run.
     pub fn check_calls(&self) -> Result<(), Failure> {
         match self.never_run.borrow().first() {
             Some(title) => {
@@ -44,37 +45,37 @@ impl<H: Host> Node<H> {
         Call { title, request: Request::default(), act }
     }
 
-    /// The node as it was when the run began.
+    /// Returns the node's facts from the start of the run.
     pub fn facts(&self) -> &NodeFacts {
         &self.facts
     }
 
-    /// The job, the stage, the attempt and the node's time limit.
+    /// Returns the run's context: the job, the stage, the attempt and the node's time limit.
     pub fn context(&self) -> &RunContext {
         &self.context
     }
 
-    /// What is granted to every command: topology, time, chance.
+    /// Returns the host, which gives every command the topology, the time and random numbers.
     pub fn host(&self) -> &H {
         &self.host
     }
 
-    /// What the node does now, in a short phrase: the board shows the newest.
+    /// Reports the node's current activity in a short phrase. The board shows the newest.
     pub fn progress(&self, text: &str) {
         self.host.progress(text, 0, 0);
     }
 
-    /// The same with how far it is: `done` of `total`, in whatever unit.
+    /// Reports the current activity with its progress: `done` of `total`, in any unit.
     pub fn progress_of(&self, text: &str, done: u64, total: u64) {
         self.host.progress(text, done, total);
     }
 
-    /// A line for the person who watches.
+    /// Logs a line for the operator.
     pub fn info(&self, text: &str) {
         self.host.log(Level::Info, text);
     }
 
-    /// A marked line for the person who watches.
+    /// Logs a warning for the operator.
     pub fn warn(&self, text: &str) {
         self.host.log(Level::Warn, text);
     }
@@ -89,15 +90,15 @@ impl<H: Host> Node<H> {
         self.notes.borrow().clone()
     }
 
-    /// Sleeps; costs nothing and survives a crash of the host.
+    /// Sleeps without using resources. The sleep survives a crash of the host.
     pub fn sleep_ms(&self, duration_ms: u64) {
         self.host.sleep_ms(duration_ms);
     }
 
-    /// This node's facts, read anew.
+    /// Reads this node's current facts.
     ///
     /// # Errors
-    /// The node couldn't be asked.
+    /// The node cannot be queried.
     pub fn refresh(&self) -> Result<NodeFacts, Failure> {
         let facts = self.host.refresh(&self.facts.key);
         facts.map_err(|error| Failure::from(error).because("refresh"))
@@ -106,7 +107,7 @@ impl<H: Host> Node<H> {
     /// Waits until a condition of this node holds: `node.wait(Healthy, None)`.
     ///
     /// # Errors
-    /// The limit passed (code `timed-out`), or the node can't be watched.
+    /// The wait timed out (code `timed-out`), or the node cannot be observed.
     pub fn wait(
         &self,
         condition: impl Into<Condition>,
@@ -118,10 +119,10 @@ impl<H: Host> Node<H> {
         })
     }
 
-    /// The command's arguments as they are now, with what `quorate set` has changed.
+    /// Returns the command's current arguments, including the changes made by `quorate set`.
     ///
     /// # Errors
-    /// The host couldn't say.
+    /// The host cannot provide the values.
     pub fn tuned(&self) -> Result<Args, Failure>
     where
         H: Tunables,
@@ -131,7 +132,7 @@ impl<H: Host> Node<H> {
         Ok(Args::new(arguments))
     }
 
-    /// nodetool with these arguments; the host adds path, host, port and credentials.
+    /// Prepares a nodetool call. The host adds path, host, port and credentials.
     pub fn nodetool<S: Into<String>>(&self, args: impl IntoIterator<Item = S>) -> Call<'_>
     where
         H: Nodetool,
@@ -145,7 +146,7 @@ impl<H: Host> Node<H> {
         self.call(title, Box::new(act))
     }
 
-    /// A program with its arguments; no shell splits or expands them.
+    /// Prepares a call of a program. No shell splits or expands the arguments.
     pub fn shell<S: Into<String>>(&self, argv: impl IntoIterator<Item = S>) -> Call<'_>
     where
         H: Shell,
@@ -154,8 +155,8 @@ impl<H: Host> Node<H> {
         self.call(argv.join(" "), Box::new(move |request| self.host.run_shell(&argv, request)))
     }
 
-    /// A script of the command's own text, in whatever encoding it is. Its own first line says what
-    /// runs it, else `sh` does; or [`Call::interpreter`] does.
+    /// Prepares one of the command's own scripts, which may have any encoding. The interpreter is
+    /// the one set by [`Call::interpreter`], then the one in the script's first line, then `sh`.
     pub fn script<S: Into<String>>(
         &self,
         text: impl Into<Vec<u8>>,
@@ -194,10 +195,11 @@ impl<H: Host> Node<H> {
     }
 }
 
-/// Runs an action. A closure, so that only a component that makes one of it imports its interface.
+/// A closure that runs an action. Only a component that creates the closure imports the action's
+/// interface.
 type Act<'a> = Box<dyn FnOnce(&Request) -> Result<Finished, CallError> + 'a>;
 
-/// What an action is called, which is kept where it is dropped without being run.
+/// An action's title, which is recorded if the action is dropped without being run.
 struct Title {
     text: String,
     is_run: bool,
@@ -212,7 +214,8 @@ impl Drop for Title {
     }
 }
 
-/// An action that runs when it is asked for its end. A run that drops one before fails at its end.
+/// A prepared action, which [`Call::finish`] or [`Call::check`] runs. If it is dropped instead, the
+/// run fails at its end.
 #[must_use = "nothing runs before `check` or `finish`"]
 pub struct Call<'a> {
     title: Title,
@@ -221,19 +224,19 @@ pub struct Call<'a> {
 }
 
 impl Call<'_> {
-    /// Replaces what its failures call it; the whole command line otherwise.
+    /// Sets the action's name in failure messages. The default is the whole command line.
     pub fn titled(mut self, title: impl Into<String>) -> Self {
         self.title.text = title.into();
         self
     }
 
-    /// Gives it standard input.
+    /// Sets the action's standard input.
     pub fn stdin(mut self, bytes: impl Into<Vec<u8>>) -> Self {
         self.request.stdin = bytes.into();
         self
     }
 
-    /// Adds a variable to its environment.
+    /// Adds a variable to the action's environment.
     pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.request.options.env.insert(name.into(), value.into());
         self
@@ -252,34 +255,34 @@ impl Call<'_> {
         self
     }
 
-    /// Limits its time in milliseconds.
+    /// Sets the action's time limit in milliseconds.
     pub fn timeout_ms(mut self, timeout_ms: Option<u64>) -> Self {
         self.request.options.timeout_ms = timeout_ms;
         self
     }
 
-    /// Says what to do when it is lost.
+    /// Sets the policy that applies if the action's result is lost.
     pub fn on_lost(mut self, on_lost: OnLost) -> Self {
         self.request.options.on_lost = on_lost;
         self
     }
 
-    /// Says what runs a script, where its own first line shouldn't decide.
+    /// Sets the program that runs a script, overriding the script's first line.
     pub fn interpreter(mut self, program: impl Into<String>) -> Self {
         self.request.options.interpreter = Some(program.into());
         self
     }
 
-    /// Keeps what it prints from people: it is for the command alone.
+    /// Hides the output from the operator. Only the command receives it.
     pub fn internal(mut self) -> Self {
         self.request.options.internal = true;
         self
     }
 
-    /// Runs it to its end, whatever its exit.
+    /// Runs the action to completion, and accepts any exit status.
     ///
     /// # Errors
-    /// It didn't come about, or its end isn't known.
+    /// The action did not run, or its result is unknown.
     pub fn finish(mut self) -> Result<Finished, Failure> {
         self.title.is_run = true;
         let title = mem::take(&mut self.title.text);
@@ -287,10 +290,11 @@ impl Call<'_> {
         finished.map_err(|error| Failure::from(error).because(title))
     }
 
-    /// Runs it to its end, which must be exit status 0.
+    /// Runs the action to completion, and requires exit status 0.
     ///
     /// # Errors
-    /// Another exit (code `exit`, with the last line of stderr), and those of [`Call::finish`].
+    /// Code `exit`, with the last line of stderr, for any other exit. Also the errors of
+    /// [`Call::finish`].
     pub fn check(self) -> Result<Finished, Failure> {
         let title = self.title.text.clone();
         succeeded(title, self.finish()?)
@@ -321,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn an_action_that_is_dropped_was_never_run() {
+    fn detects_dropped_action() {
         let host = Scripted::new([("nodetool drain", ok()), ("shell a", exit(1, ""))]);
         let node = host.node("UN");
         node.nodetool(["drain"]).timeout_ms(Some(5)).check().unwrap();

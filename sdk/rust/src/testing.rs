@@ -1,4 +1,4 @@
-//! For native tests of logic: a host that plays a script to a command, and views for a strategy.
+//! Helpers for native tests: a scripted host for commands, and views for strategies.
 mod blocks;
 mod cluster;
 mod interfaces;
@@ -20,8 +20,8 @@ use std::{
     rc::Rc,
 };
 
-/// Answers calls in the order of its script and fails the test on any other. Clones share one
-/// script, so that a test keeps one and gives the other away.
+/// A mock host that answers calls in the order of its script, and fails the test on any other call.
+/// Clones share one script, so a test can keep one clone and pass another to the command.
 ///
 /// Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
 /// `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `sleep 500`, `stat PATH`,
@@ -55,36 +55,36 @@ struct State {
     stage_values: BTreeMap<String, Vec<crate::NodeValue<String>>>,
 }
 
-/// The time at which a script begins, in milliseconds since 1970. It passes by each sleep.
+/// The initial time of a script, in milliseconds since 1970. Each sleep advances the clock.
 pub const BEGIN_OF_2026: u64 = 1_767_225_600_000;
 
-/// What a call is answered with.
+/// The reply to a scripted call.
 #[derive(Clone, Debug)]
 pub enum Reply {
     /// The action ended.
     Finished(Finished),
-    /// The effect didn't come about.
+    /// The call failed.
     Error(CallError),
     /// A wait ended, or facts were read.
     Node(NodeFacts),
-    /// Any other document of the contract; `null` where a call gives nothing.
+    /// Any other document of the contract, or `null` for a call that returns nothing.
     Json(Value),
     /// A file was read.
     Content(Content),
 }
 
-/// An action that ended with status 0 and printed this.
+/// Returns the reply of an action that prints `stdout` and exits with status 0.
 pub fn printed(stdout: &str) -> Reply {
     let (stdout, stderr) = (Output::whole(stdout), Output::default());
     Reply::Finished(Finished { exit: Exit::Code(0), stdout, stderr })
 }
 
-/// An action that ended with status 0 and printed nothing.
+/// Returns the reply of an action that prints nothing and exits with status 0.
 pub fn ok() -> Reply {
     exit(0, "")
 }
 
-/// An action that ended with a status and wrote to stderr.
+/// Returns the reply of an action that prints `stderr` and exits with status `code`.
 pub fn exit(code: i32, stderr: &str) -> Reply {
     Reply::Finished(Finished {
         exit: Exit::Code(code),
@@ -103,7 +103,7 @@ pub fn rows(columns: &[&str], rows: &[Vec<Value>]) -> Reply {
     Reply::Json(serde_json::json!({ "columns": columns, "rows": rows }))
 }
 
-/// Facts of a node `n1` in a state such as `UN`.
+/// Returns the facts of a node `n1` in a state such as `UN`.
 pub fn facts(state: &str) -> NodeFacts {
     NodeFacts {
         key: "n1".into(),
@@ -118,18 +118,18 @@ pub fn facts(state: &str) -> NodeFacts {
 }
 
 impl Scripted {
-    /// A host that expects these calls.
+    /// Creates a host that expects these calls.
     pub fn new(script: impl IntoIterator<Item = (&'static str, Reply)>) -> Self {
         let script = script.into_iter().map(|(call, reply)| (call.to_owned(), reply)).collect();
         Self(Rc::new(RefCell::new(State { script, now_ms: BEGIN_OF_2026, ..State::default() })))
     }
 
-    /// The node `n1` in this state on this host.
+    /// Returns the node `n1` in this state, connected to this host.
     pub fn node(&self, state: &str) -> Node<Self> {
         self.node_in("main", state)
     }
 
-    /// The same in a stage of this name.
+    /// Returns a node like [`Scripted::node`], in the given stage.
     pub fn node_in(&self, stage: &str, state: &str) -> Node<Self> {
         let context = RunContext {
             job: "job".into(),
@@ -148,51 +148,52 @@ impl Scripted {
         Node::new(self.clone(), facts(state), context)
     }
 
-    /// Progress as `> PHRASE`, with `DONE/TOTAL` where that is known, and log lines as
-    /// `LEVEL: TEXT`, in order.
+    /// Returns the progress and log lines in order. Progress is `> PHRASE`, with `DONE/TOTAL` if
+    /// that is known. A log line is `LEVEL: TEXT`.
     pub fn lines(&self) -> Vec<String> {
         self.0.borrow().lines.clone()
     }
 
-    /// What belonged to each shell and script call, in order.
+    /// Returns the input and options of each shell and script call, in order.
     pub fn requests(&self) -> Vec<Request> {
         self.0.borrow().requests.clone()
     }
 
-    /// The bytes and options of each `write`, `put` and `copy`, in order; only `write` has bytes.
+    /// Returns the bytes and options of each `write`, `put` and `copy`, in order. Only `write` has
+    /// bytes.
     pub fn written(&self) -> Vec<(Vec<u8>, WriteOptions)> {
         self.0.borrow().written.clone()
     }
 
-    /// The options of each CQL statement, in order.
+    /// Returns the options of each CQL statement, in order.
     pub fn cql_options(&self) -> Vec<CqlOptions> {
         self.0.borrow().cql_options.clone()
     }
 
-    /// The argument of each `backups report`, in order.
+    /// Returns the argument of each `backups report`, in order.
     pub fn backup_reports(&self) -> Vec<BackupReport> {
         self.0.borrow().backup_reports.clone()
     }
 
-    /// The argument of each `repairs add`, in order.
+    /// Returns the argument of each `repairs add`, in order.
     pub fn repaired(&self) -> Vec<RepairedRanges> {
         self.0.borrow().repaired.clone()
     }
 
-    /// The argument of each `repairs remaining`, in order.
+    /// Returns the argument of each `repairs remaining`, in order.
     pub fn repair_queries(&self) -> Vec<RepairQuery> {
         self.0.borrow().repair_queries.clone()
     }
 
-    /// The time limits of nodetool calls and waits, in order.
+    /// Returns the time limits of nodetool calls and waits, in order.
     pub fn limits(&self) -> Vec<Option<u64>> {
         self.0.borrow().limits.clone()
     }
 
-    /// Fails the test where expected calls didn't come.
+    /// Checks that all expected calls were made.
     ///
     /// # Panics
-    /// With the calls that are left.
+    /// Some calls were not made. The message lists them.
     pub fn assert_finished(&self) {
         let left: Vec<_> = self.0.borrow().script.iter().map(|(call, _)| call.clone()).collect();
         assert!(left.is_empty(), "expected calls were not made: {left:?}");
@@ -235,7 +236,8 @@ impl Scripted {
     }
 }
 
-/// A target that waits, is `UN`, and of which nothing more is known. Its key is `n` and its id.
+/// Returns a waiting target in the state `UN`, without optional facts. Its key is `n` followed by
+/// its id.
 pub fn target(id: u32, data_center: &str, rack: &str) -> StrategyNode {
     StrategyNode {
         id,
@@ -252,7 +254,7 @@ pub fn target(id: u32, data_center: &str, rack: &str) -> StrategyNode {
     }
 }
 
-/// These targets, in this order. Arguments go to the strategy beside it, by [`args`].
+/// Returns a view of these targets, in this order. Pass the arguments separately, with [`args`].
 pub fn view(nodes: impl IntoIterator<Item = StrategyNode>) -> StrategyView {
     StrategyView {
         cluster: "test".into(),
@@ -261,7 +263,7 @@ pub fn view(nodes: impl IntoIterator<Item = StrategyNode>) -> StrategyView {
     }
 }
 
-/// Arguments from pairs of name and value.
+/// Creates arguments from pairs of name and value.
 pub fn args<const N: usize>(pairs: [(&str, Value); N]) -> crate::Args {
     crate::Args::new(pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
 }

@@ -1,11 +1,11 @@
 //! Splits a command line into words as a shell does, without expanding anything.
 
-/// Blanks separate words. Between `'…'` everything is taken as it is; between `"…"` everything but
-/// `\"` and `\\`; elsewhere `\` takes the next character as it is. `$`, `*`, `~`, `;` and the like
-/// mean nothing.
+/// Splits `line` at blanks. Text in `'…'` is literal. Text in `"…"` is literal except for `\"` and
+/// `\\`. Elsewhere, `\` escapes the next character. `$`, `*`, `~`, `;` and the like have no special
+/// meaning.
 ///
 /// # Errors
-/// A quote that isn't closed, or a `\` at the end.
+/// A quote is not closed, or the line ends with `\`.
 pub fn split(line: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
@@ -45,7 +45,7 @@ mod tests {
     use super::split;
 
     #[test]
-    fn words_are_split_and_quotes_hold_them_together() {
+    fn splits_words_outside_quotes() {
         for (line, words) in [
             ("service cassandra {verb}", &["service", "cassandra", "{verb}"][..]),
             ("  a\t b ", &["a", "b"]),
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_open_is_an_error() {
+    fn rejects_unclosed_quote_or_escape() {
         for line in ["'a", "\"a", "\"a\\", "a\\"] {
             assert!(split(line).is_err(), "{line}");
         }

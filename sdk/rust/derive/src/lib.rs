@@ -8,14 +8,14 @@ use syn::{
     spanned::Spanned,
 };
 
-/// Makes a command's arguments of a struct's fields, one of each.
+/// Derives a command's arguments from a struct, one for each field.
 #[proc_macro_derive(Arguments, attributes(argument))]
 pub fn arguments(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     let input = syn::parse_macro_input!(input as DeriveInput);
     expand(&input).unwrap_or_else(|error| error.to_compile_error()).into()
 }
 
-/// Makes a command's stages of an enum's variants.
+/// Derives a command's stages from an enum's variants.
 #[proc_macro_derive(Stages, attributes(stage))]
 pub fn stages(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     let input = syn::parse_macro_input!(input as DeriveInput);
@@ -46,7 +46,7 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
     })
 }
 
-/// How one field is described, and how it is read.
+/// Generates the code that describes a field, and the code that reads it.
 fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
     let (ident, ty) = (&field.ident, &field.ty);
     let name = ident.as_ref().map(ToString::to_string).unwrap_or_default();
@@ -115,7 +115,7 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
     Ok((described, read))
 }
 
-/// The documentation in one line, without the full stop at its end.
+/// Returns the doc comment as one line, without its final full stop.
 fn help(attributes: &[Attribute]) -> String {
     let line = |attribute: &Attribute| match &attribute.meta {
         Meta::NameValue(doc) if doc.path.is_ident("doc") => match &doc.value {
