@@ -50,7 +50,25 @@ impl Installation {
         shell: &impl NodeShell,
         conf_dir: &str,
     ) -> Result<Self, TransportError> {
-        let script = ["look() (\n", Paths::SCRIPT, ")\n", include_str!("installation/read.sh")];
+        Self::search(shell, conf_dir, "").await
+    }
+
+    /// Like [`Self::read`], and also tries the installation of the login's nodetool. That may be a
+    /// mere client, so a file that it lacks proves nothing.
+    pub(crate) async fn read_for_logs(
+        shell: &impl NodeShell,
+        conf_dir: &str,
+    ) -> Result<Self, TransportError> {
+        Self::search(shell, conf_dir, "nodetool_path=$(command -v nodetool)\n").await
+    }
+
+    async fn search(
+        shell: &impl NodeShell,
+        conf_dir: &str,
+        prelude: &str,
+    ) -> Result<Self, TransportError> {
+        let script =
+            [prelude, "look() (\n", Paths::SCRIPT, ")\n", include_str!("installation/read.sh")];
         let query = script_query(&script.concat(), &[conf_dir], Duration::from_secs(30));
         Ok(Self::parse(&String::from_utf8_lossy(&shell.query(query).await?.stdout)))
     }
@@ -59,10 +77,9 @@ impl Installation {
     fn parse(output: &str) -> Self {
         let (_, answer) = output.split_once("\nquorate-paths\n").unwrap_or_default();
         let (head, rest) = answer.split_once("\nquorate-yaml\n").unwrap_or_default();
-        // An option that moves the storage directory is known only to a running process.
-        let has_own_storage = head.ends_with("\nquorate-own-storage");
+        let is_storage_unknown = head.ends_with("\nquorate-unknown-storage");
         let paths = Paths::parse(head).ok().map(|paths| Paths {
-            storage_dir: paths.storage_dir.filter(|_| !has_own_storage),
+            storage_dir: paths.storage_dir.filter(|_| !is_storage_unknown),
             ..paths
         });
         let yaml = match rest.rsplit_once("\nquorate-end\n") {
@@ -91,13 +108,17 @@ pub(crate) mod tests {
     use quorate_ports::Exit;
     use std::{fs, path::Path, process::Command};
 
-    /// A made-up machine whose /proc, /etc and /var are in this directory.
+    /// A made-up machine whose /proc, /etc and /var are in this directory. Its file `environment`
+    /// has the login's variables, in which `ROOT` stands for the directory.
     pub(crate) struct LocalShell<'a>(pub(crate) &'a Path);
 
     impl NodeShell for LocalShell<'_> {
         async fn query(&self, query: Query) -> Result<QueryOutput, TransportError> {
             let mut shell = Command::new("sh");
             shell.env_clear().envs([("PATH", "/usr/bin:/bin"), ("TZ", "UTC")]);
+            let variables = fs::read_to_string(self.0.join("environment")).unwrap_or_default();
+            let variables = variables.replace("ROOT", self.0.to_str().unwrap());
+            shell.envs(variables.lines().filter_map(|line| line.split_once('=')));
             let end =
                 shell.env("QUORATE_TEST_PROC", self.0).args(&query.argv[1..]).output().unwrap();
             let exit = Exit::Code(end.status.code().unwrap());

@@ -2,6 +2,7 @@
 look() (
   set +eu
 . ./../lib/lifecycle/src/daemon.sh
+. ./../lib/lifecycle/src/usual_conf.sh
 . ./../lib/lifecycle/src/look.sh
 )
 

@@ -67,6 +67,13 @@ impl RunBlocks {
         })))
     }
 
+    /// Returns `true` if the run has stopped Cassandra, and has not tried to start it. A command
+    /// that runs programs may have done so in its own way.
+    pub(crate) fn has_left_node_stopped(&self, capabilities: &[Capability]) -> bool {
+        let runners = [Capability::Shell, Capability::Script];
+        self.state.awaits_start && !runners.iter().any(|runner| capabilities.contains(runner))
+    }
+
     /// Denies a stop or a start on a node that the job counts as available.
     pub(crate) fn check_step(&self, step: ServiceStep) -> Result<(), CallError> {
         if self.counts_as_out || step == ServiceStep::CheckMayStart {
@@ -84,6 +91,7 @@ impl RunBlocks {
 #[derive(Clone)]
 pub(crate) struct BlockState {
     service: ServiceBlock,
+    awaits_start: bool,
     /// The arguments of [`Paths::find`].
     search: Args,
     uses_paths: bool,
@@ -114,7 +122,8 @@ impl BlockState {
             .map(|(_, value)| (Paths::argument().name, value));
         let search = Args::new(conf_dir.into_iter().collect());
         Paths::check(&search)?;
-        Ok(Self { service: ServiceBlock::new(command.into()), search, uses_paths, paths: None })
+        let service = ServiceBlock::new(command.into());
+        Ok(Self { service, awaits_start: false, search, uses_paths, paths: None })
     }
 
     pub(crate) fn control_service<H: Host + Nodetool + Script + Shell + Clone>(
@@ -126,7 +135,10 @@ impl BlockState {
         if self.uses_paths && matches!(step, ServiceStep::Stop { .. }) {
             self.paths(node)?;
         }
-        self.service.take(node, step)
+        self.awaits_start &= step != ServiceStep::Start;
+        self.service.take(node, step)?;
+        self.awaits_start |= matches!(step, ServiceStep::Stop { .. });
+        Ok(())
     }
 
     /// Searches once in a run.

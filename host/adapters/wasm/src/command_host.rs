@@ -135,6 +135,11 @@ impl WasmCommand {
         store.data_mut().result = buffer;
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
+        let blocks = store.data_mut().blocks.take();
+        if blocks.is_some_and(|blocks| blocks.has_left_node_stopped(&self.capabilities)) {
+            let text = "the plugin has stopped Cassandra on this node, and has not started it";
+            calls.log(quorate_ports::LogLevel::Warn, text.into());
+        }
         let result = std::mem::take(&mut store.data_mut().result).finish();
         if result != RunResult::default() {
             calls.set_result(result);

@@ -1,5 +1,6 @@
 # Finds out when the Cassandra of a node that is down last served.
-# $1 and $2 are the directories of its logs and its commit log. Empty means that of a package.
+# $1 and $2 are the directories of its logs and its commit log, and $3 is that of its configuration.
+# Each is empty if it is unknown.
 # Prints lines that begin with "downtime": `seconds N`, or `at-least N` if only failed starts left
 # traces; `unknown WHY`.
 #
@@ -20,7 +21,13 @@ newest_first() {
   ls -t "$1" 2>/dev/null | grep -E "$2"
 }
 
-logs=${1:-${CASSANDRA_LOG_DIR:-}} commit_log=${2:-$system/var/lib/cassandra/commitlog}
+logs=${1:-${CASSANDRA_LOG_DIR:-}} commit_log=$2 conf=${3:-${CASSANDRA_CONF:-}}
+# The logs may be readable although the directory of the configuration is closed.
+home=${CASSANDRA_HOME:-} conf=${conf%/}
+[ -n "$home" ] || [ ! -f "${conf%/*}/bin/cassandra" ] || home=${conf%/*}
+[ -n "$logs" ] || logs=$home/logs
+[ -n "$commit_log" ] || [ ! -d "$home/data/commitlog" ] || commit_log=$home/data/commitlog
+: "${commit_log:=$system/var/lib/cassandra/commitlog}"
 [ -d "$logs" ] || logs=$system/var/log/cassandra
 
 # The newest logs, oldest first, each after a line with the time of its last change.

@@ -54,14 +54,16 @@ impl Downtime {
     }
 
     async fn try_read(shell: &impl NodeShell, conf_dir: &str) -> Result<Self, TransportError> {
-        let installation = Installation::read(shell, conf_dir).await?;
+        let installation = Installation::read_for_logs(shell, conf_dir).await?;
         let paths = installation.paths.as_ref();
         let logs = paths.and_then(|paths| paths.log.as_ref()?.strip_suffix("/system.log"));
         let commit_log = match installation.directories() {
             Some(directories) => directories.commitlog().ok(),
             None => paths.and_then(|paths| Some(paths.storage_dir.clone()? + "/commitlog")),
         };
-        let arguments = [logs, commit_log.as_deref()].map(Option::unwrap_or_default);
+        let conf_dir = paths.map_or(conf_dir, |paths| paths.conf_dir.as_str());
+        let arguments =
+            [logs, commit_log.as_deref(), Some(conf_dir)].map(Option::unwrap_or_default);
         let answer =
             shell.query(script_query(SCRIPT, &arguments, Duration::from_secs(120))).await?;
         Ok(Self {

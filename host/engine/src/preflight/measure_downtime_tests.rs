@@ -90,6 +90,24 @@ fn commit_log_is_found_through_the_yaml() {
 }
 
 #[test]
+fn tarball_is_found_without_its_yaml_and_beside_an_unused_package() {
+    let node = TestNode::new();
+    node.write("own/bin/cassandra", 0, "");
+    node.write("own/data/commitlog/CommitLog-7-1.log", 11 * DAY, "");
+    for variable in ["CASSANDRA_HOME=ROOT/own", "CASSANDRA_CONF=ROOT/own/conf"] {
+        node.write("environment", 0, variable);
+        node.expect_too_long("11 days");
+    }
+    for path in ["own/bin/nodetool", "own/conf/cassandra.yaml", "etc/cassandra/cassandra.yaml"] {
+        node.write(path, 0, "");
+    }
+    let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+    fs::set_permissions(node.0.path().join("own/bin/nodetool"), executable).unwrap();
+    node.write("environment", 0, "PATH=ROOT/own/bin:/usr/bin:/bin");
+    node.expect_too_long("11 days");
+}
+
+#[test]
 fn failed_start_does_not_make_node_fresh() {
     let node = TestNode::new();
     node.write(NEW_SEGMENT, HOUR, "");

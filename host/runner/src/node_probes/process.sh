@@ -41,10 +41,10 @@ if [ "$init" = systemd ] &&
   echo "process pending"
 fi
 
-[ -d "$conf" ] || conf=$own_conf
-[ -d "$conf" ] || conf=$(usual_conf)
+usual=$(nodetool_path=$(command -v nodetool) usual_conf)
 for directory in "$logs" "${CASSANDRA_LOG_DIR:-}" "${conf:+$conf/../logs}" \
-  "${CASSANDRA_HOME:+$CASSANDRA_HOME/logs}" "$system/var/log/cassandra" "$system/opt/cassandra/logs"; do
+  "${CASSANDRA_HOME:+$CASSANDRA_HOME/logs}" "${usual:+${usual%/*}/logs}" \
+  "$system/var/log/cassandra" "$system/opt/cassandra/logs"; do
   log=$directory/system.log
   if [ -z "$directory" ] || [ ! -r "$log" ]; then continue; fi
   changed=$(stat -L -c %Y "$log" 2>/dev/null || date -r "$log" +%s) || continue
@@ -55,7 +55,7 @@ for directory in "$logs" "${CASSANDRA_LOG_DIR:-}" "${conf:+$conf/../logs}" \
 done
 
 # docs/reference/unrepaired-nodes.md describes these lines.
-for directory in "$conf" "$own_conf" "$(usual_conf)"; do
+for directory in "$conf" "$own_conf" "$usual"; do
   file=$directory/cassandra-env.sh
   if [ -z "$directory" ] || [ ! -f "$file" ]; then continue; fi
   for limit in until-repaired until-joined; do

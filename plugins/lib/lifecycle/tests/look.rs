@@ -59,13 +59,13 @@ fn the_running_process_tells_its_paths() {
 }
 
 #[test]
-fn directory_beside_nodetool_is_the_last_resort() {
+fn directory_beside_nodetool_is_not_guessed() {
     let machine = Machine::new();
     machine.write("own/conf/cassandra.yaml", "");
     machine.write("own/bin/nodetool", "");
     let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
     fs::set_permissions(machine.rooted("@/own/bin/nodetool"), executable).unwrap();
-    assert!(machine.look(&["paths"]).unwrap().starts_with("conf @/own/conf\n"));
+    assert!(machine.look(&["paths"]).unwrap_err().contains("set --conf-dir"));
     machine.write("proc/etc/cassandra/cassandra.yaml", "");
     assert!(machine.look(&["paths"]).unwrap().starts_with("conf @/proc/etc/cassandra\n"));
 }
@@ -168,4 +168,15 @@ fn working_directory_is_that_of_the_process() {
     machine.link("a/bin", "proc/7/cwd");
     assert_eq!(machine.look(&["working-directory", "@/a/conf"]).unwrap(), "@/a/bin\n");
     assert_eq!(machine.look(&["working-directory", "@/b/conf"]).unwrap(), "\n");
+}
+
+#[test]
+fn bundled_scripts_search_the_usual_directories() {
+    let machine = Machine::new();
+    machine.write("etc/cassandra/cassandra.yaml", "");
+    let mut sh = Command::new("sh");
+    sh.args(["-euc", ". ./shared/data.sh; look paths"]).current_dir("../../scripts");
+    sh.env_clear().env("PATH", env!("PATH")).env("QUORATE_TEST_PROC", machine.rooted("@"));
+    let end = sh.output().unwrap();
+    assert!(end.stdout.starts_with(machine.rooted("conf @/etc/cassandra\n").as_bytes()), "{end:?}");
 }

@@ -45,6 +45,15 @@ async fn service_needs_a_node_that_counts_as_out() {
 }
 
 #[tokio::test]
+async fn stop_without_a_start_is_reported() {
+    for (taken, warns) in [(["start", "stop"], true), (["stop", "start"], false)] {
+        let calls = installed_node();
+        results(steps(&["paths", taken[0], taken[1]]), &calls).await;
+        assert_eq!(calls.lines().iter().any(|line| line.contains("has not started it")), warns);
+    }
+}
+
+#[tokio::test]
 async fn settings_withhold_secrets() {
     let read = "read concurrent_reads;data_file_directories;num_tokens;client_encryption_options;\
         client_encryption_options.keystore_password";

@@ -8,6 +8,8 @@ export LC_ALL
 machine() {
   no_data=$1 commit_log=$2
   shift 2
+  # A package's directory is a wrong guess if the login names another installation.
+  case $no_data:${CASSANDRA_CONF:-}${CASSANDRA_HOME:-} in no:* | : | :/usr/share/cassandra) ;; *) set -- ;; esac
   if [ -n "$(cassandra_cmdlines)" ]; then
     echo "fact process yes"
   elif sees_all_processes; then

@@ -236,6 +236,22 @@ mod tests {
     }
 
     #[test]
+    fn other_installation_says_nothing_about_the_data() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        create(&root.join("environment"), "CASSANDRA_HOME=ROOT/gone");
+        assert_eq!(agreed_has_data(root, "num_tokens: 4\n"), None);
+
+        create(&root.join("old/nb-1-big-Data.db"), "");
+        for (variables, has_data) in [("", Some(true)), ("CASSANDRA_CONF=ROOT/closed", None)] {
+            create(&root.join("environment"), variables);
+            let guess = ["machine", "", "", root.to_str().unwrap()];
+            let output = block_on(run_script(&LocalShell(root), &guess)).unwrap();
+            assert_eq!(parse_machine(&output).unwrap().has_data, has_data);
+        }
+    }
+
+    #[test]
     fn notices_one_missing_directory_of_several() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
