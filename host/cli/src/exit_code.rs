@@ -40,13 +40,13 @@ pub(crate) fn request_exit_code(launched: &LaunchOutcome) -> u8 {
 }
 
 /// Returns the more severe of two exit codes. From most to least severe: lost, failed, invalid, not
-/// started, stopped, findings.
+/// started, stopped, any other failure such as a signal, findings.
 pub(crate) fn more_severe(one: u8, other: u8) -> u8 {
     use ExitStatus::{Findings, Lost, NodeFailed, NotStarted, Stopped, Usage};
     let weight = |code: u8| {
-        [Findings, Stopped, NotStarted, Usage, NodeFailed, Lost]
-            .iter()
-            .position(|it| *it as u8 == code)
+        let known = [Stopped, NotStarted, Usage, NodeFailed, Lost];
+        let rank = known.iter().position(|status| *status as u8 == code);
+        (code != 0, code != Findings as u8, rank)
     };
     if weight(other) > weight(one) { other } else { one }
 }
@@ -64,5 +64,7 @@ mod tests {
         assert_eq!(more_severe(0, 0), 0);
         assert_eq!(more_severe(0, 6), 6);
         assert_eq!(more_severe(6, 4), 4);
+        assert_eq!([more_severe(6, 137), more_severe(137, 6), more_severe(0, 137)], [137; 3]);
+        assert_eq!(more_severe(6, 0), 6);
     }
 }

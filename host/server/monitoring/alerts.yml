@@ -179,7 +179,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The check {{ $labels.command }} has findings on {{ $labels.cluster }}.
-          description: Find its job with `quorate jobs -c {{ $labels.cluster }}`, or open the dashboard.
+          description: Run `quorate findings -c {{ $labels.cluster }}`.
 
       - alert: QuorateFindingOpen
         expr: quorate_findings{state="open"} > 0

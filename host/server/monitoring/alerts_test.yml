@@ -344,7 +344,7 @@ tests:
           - exp_labels: {severity: warning, cluster: prod, command: drift}
             exp_annotations:
               summary: The check drift has findings on prod.
-              description: Find its job with `quorate jobs -c prod`, or open the dashboard.
+              description: Run `quorate findings -c prod`.
 
   - name: QuorateFindingOpen
     interval: 1m

@@ -51,6 +51,11 @@ async fn write_a_report() {
     let alarms =
         || [get("/metrics").contains(metric), get("/api/v1/clusters/prod").contains(FINDING)];
     assert_eq!(alarms(), [true; 2]);
+    let listed = as_operator("findings").await.code(0).out;
+    assert!(listed.contains(FINDING) && !listed.contains("no findings"), "{listed}");
+    as_operator("findings dismiss last").await.code(0);
+    assert_eq!(alarms(), [false; 2]);
+    as_operator(DRIFT).await.code(6);
 
     fs::write(&yaml, stock).unwrap();
     let clean = as_operator(&format!("{DRIFT} --output json")).await.code(0).out;

@@ -33,6 +33,11 @@ pub(crate) enum FindingsVerb {
     },
     /// Keep the server from acting on a finding while its fault lasts
     Decline(FindingArg),
+    /// End the alarm of a plugin's check without a clean run
+    Dismiss {
+        /// The task that last reported the check's findings
+        task: String,
+    },
     /// Let the server act again after its breaker has tripped
     Reset {
         /// Instead, let this cluster's rules act again after their failures

@@ -99,6 +99,7 @@ pub(super) const EXAMPLES: &[&str] = &[
     "findings show f12",
     "findings accept f12",
     "findings decline f12",
+    "findings dismiss last",
     "findings reset",
     "findings reset -c prod",
     "check-in script --url https://quorate.example:8742 --ca ca.pem",
@@ -203,10 +204,10 @@ pub(crate) fn invalid_example(manifest: &Manifest) -> Option<String> {
             return Some(format!("its example `{example}` lacks a closing quote"));
         };
         let words = words.iter().take_while(|word| !["|", "<", ">"].contains(&word.as_str()));
-        let words = join_jvm_options(words.map(OsString::from).collect());
         // A saved cluster may supply the required arguments.
         let command =
             manifest_flags::without_required_arguments(manifest_flags::subcommand(manifest));
+        let words = join_jvm_options(&command, &Vec::from_iter(words.map(OsString::from)));
         let error = command.no_binary_name(true).try_get_matches_from(words).err()?.to_string();
         let why = error.lines().next().unwrap_or_default().trim_start_matches("error: ");
         Some(format!("its example `{example}` is invalid: {why}"))

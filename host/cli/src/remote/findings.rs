@@ -1,15 +1,18 @@
-//! `findings`: lists the faults that a server has found, and accepts or declines one.
+//! `findings`: lists the faults that a server or its checks have found, and decides about one.
 use super::{
     api_client::{ApiClient, encoded, with_query},
     listing::{cell, print_as, print_text, time_cell, titled_table},
     received::Received,
+    task::task_path,
 };
 use crate::args::{FindingArg, FindingsArgs, FindingsVerb};
 use quorate_engine::EngineError;
 use quorate_fleet::FINDING_STATES;
 use quorate_rest::{Choice, Cluster, Decision, Finding, Healing, Reset};
+use quorate_views::counted;
 use serde::de::IgnoredAny;
 use serde_json::json;
+use std::collections::BTreeMap;
 
 pub(super) fn run(args: FindingsArgs, client: &ApiClient) -> Result<(), EngineError> {
     let path = |it: &FindingArg| format!("/findings/{}", encoded(&it.finding));
@@ -21,6 +24,7 @@ pub(super) fn run(args: FindingsArgs, client: &ApiClient) -> Result<(), EngineEr
         match &args.verb {
             None => return list(&args, client),
             Some(FindingsVerb::Reset { name }) => return reset(name.as_deref(), client),
+            Some(FindingsVerb::Dismiss { task }) => return dismiss(task, client),
             Some(FindingsVerb::Show(it)) => (it.format, client.get(&path(it))?, details_text),
             Some(FindingsVerb::Accept { finding: it, diagnosed }) => {
                 (it.format, decide(it, Choice::Accept, diagnosed.as_ref())?, accepted_text)
@@ -42,11 +46,19 @@ fn reset(cluster: Option<&str>, client: &ApiClient) -> Result<(), EngineError> {
     Ok(())
 }
 
+fn dismiss(task: &str, client: &ApiClient) -> Result<(), EngineError> {
+    client.call("DELETE", &task_path(task, "/alarm"), &[], None)?;
+    print_text("the alarm is dismissed; the check's next finding raises it again");
+    Ok(())
+}
+
 fn list(args: &FindingsArgs, client: &ApiClient) -> Result<(), EngineError> {
-    if let Some(cluster) = &args.cluster {
+    let mut clusters: Vec<Received<Cluster>> = match &args.cluster {
         // A wrong name must not look like a healthy cluster.
-        client.get::<Cluster>(&format!("/clusters/{}", encoded(cluster)))?;
-    }
+        Some(name) => vec![client.get(&format!("/clusters/{}", encoded(name)))?],
+        None => client.list("/clusters")?,
+    };
+    clusters.retain(|cluster| !cluster.check_alarms.is_empty());
     let states = FINDING_STATES.into_iter().filter(|state| args.all || *state != "ended");
     let query = states.map(|state| ("state", state.to_owned()));
     let path = with_query("/findings", query.chain(args.cluster.clone().map(|it| ("cluster", it))));
@@ -57,8 +69,25 @@ fn list(args: &FindingsArgs, client: &ApiClient) -> Result<(), EngineError> {
     }
     let mut status = Received::<Healing>::read(json)?;
     status.json["findings"] = json!(findings);
-    print_as(args.format, &list_text(&findings, &status), status.json);
+    let alarms = clusters.iter().map(|cluster| (&cluster.name, &cluster.json["check_alarms"]));
+    status.json["check_alarms"] = json!(BTreeMap::from_iter(alarms));
+    let alarm_lines = Vec::from_iter(clusters.iter().flat_map(|cluster| alarm_lines(cluster)));
+    print_as(args.format, &list_text(&findings, &status, &alarm_lines), status.json);
     Ok(())
+}
+
+/// Describes the alarms of a cluster's checks.
+fn alarm_lines(cluster: &Cluster) -> Vec<String> {
+    let mut lines = Vec::new();
+    for alarm in &cluster.check_alarms {
+        let (name, check, task) = (cell(&cluster.name), cell(&alarm.check), cell(&alarm.task));
+        let (count, time) = (counted(alarm.findings, "finding"), time_cell(&alarm.reported));
+        lines.push(format!("{name}: `{check}` reported {count} at {time} UTC"));
+        lines.extend(alarm.texts.iter().map(|text| format!("  {}", cell(text))));
+        lines.push(format!("  for the report, run `quorate logs {task}`"));
+        lines.push(format!("  a clean run ends this alarm, or `quorate findings dismiss {task}`"));
+    }
+    lines
 }
 
 /// Returns the state, or for an ended finding the reason of its end.
@@ -66,13 +95,17 @@ fn state(finding: &Finding) -> String {
     cell(finding.end.as_ref().unwrap_or(&finding.state))
 }
 
-fn list_text(findings: &[Received<Finding>], status: &Healing) -> String {
+fn list_text(findings: &[Received<Finding>], status: &Healing, alarm_lines: &[String]) -> String {
     let breaker = status.breaker.as_ref().map(|why| format!("self-healing is stopped: {why}"));
     let demoted = status.demoted.iter().map(|it| {
         let (rule, cluster) = (cell(&it.rule), cell(&it.cluster));
         format!("{rule} only proposes in {cluster} until `quorate findings reset -c {cluster}`")
     });
     let mut lines = Vec::from_iter(breaker.into_iter().chain(demoted));
+    lines.extend_from_slice(alarm_lines);
+    if findings.is_empty() && !alarm_lines.is_empty() {
+        return lines.join("\n");
+    }
     lines.extend((!lines.is_empty()).then(String::new));
     let Some(first) = findings.first() else {
         lines.push(

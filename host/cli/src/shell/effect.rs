@@ -135,7 +135,9 @@ impl<'a> Call<'a> {
             ["continue" | "resume" | "set" | "skip" | "cancel"]
             | ["jobs", "export"]
             | ["machines", "delete"] => change_of("job", Subject::Job),
-            ["queue", "front" | "approve"] => change_of("task", Subject::Job),
+            ["queue", "front" | "approve"] | ["findings", "dismiss"] => {
+                change_of("task", Subject::Job)
+            }
             ["cluster", "add" | "set" | "remove"] => change_of("name", Subject::Cluster),
             ["schedule", "add" | "run" | "pause" | "resume" | "remove"] => {
                 change_of("name", Subject::Schedule)
@@ -184,6 +186,7 @@ mod tests {
             ("queue approve k1", Subject::Job("k1".into())),
             ("schedule run s", Subject::Schedule("s".into())),
             ("findings accept f1", Subject::Finding("f1".into())),
+            ("findings dismiss k1", Subject::Job("k1".into())),
             ("findings reset", Subject::AllClusters),
         ] {
             assert_eq!(effect(&commands, line), Effect::Change(vec![subject]), "{line}");

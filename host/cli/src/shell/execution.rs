@@ -52,10 +52,6 @@ pub(super) struct Execution<'a> {
 /// The name of a site, and the result of preparing the line for it.
 type Preparation = (String, Result<PreparedLine, EngineError>);
 
-fn worse(one: u8, other: u8) -> u8 {
-    if one == 0 { other } else { more_severe(one, other) }
-}
-
 impl Execution<'_> {
     /// Runs the line. Returns the most severe exit code.
     pub(super) fn run(&self, selections: Vec<Selection>) -> u8 {
@@ -67,7 +63,7 @@ impl Execution<'_> {
             while let Some(batch) = self.next_batch(&arrivals, is_alone, &mut code) {
                 if let Err(error) = self.confirm_all(&batch, is_alone, &output) {
                     let error = if runs.is_empty() { error } else { error.others_started() };
-                    code = worse(code, report(&error, None));
+                    code = more_severe(code, report(&error, None));
                     break;
                 }
                 for prepared in batch {
@@ -83,7 +79,7 @@ impl Execution<'_> {
             for (run, is_change) in runs {
                 let own = run.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
                 is_touched |= is_change && !UNTOUCHED_CODES.contains(&own);
-                code = worse(code, own);
+                code = more_severe(code, own);
             }
             match is_touched && UNTOUCHED_CODES.contains(&code) {
                 true => ExitStatus::NodeFailed as u8,
@@ -122,7 +118,7 @@ impl Execution<'_> {
             match arrivals.recv_timeout(POLL_INTERVAL) {
                 Err(RecvTimeoutError::Disconnected) => break,
                 _ if self.children.is_interrupted() => {
-                    *code = worse(*code, signal_exit_code(Signal::INT));
+                    *code = more_severe(*code, signal_exit_code(Signal::INT));
                     return None;
                 }
                 Ok((_, Ok(prepared))) => {
@@ -131,7 +127,8 @@ impl Execution<'_> {
                     batch.push(prepared);
                 }
                 Ok((name, Err(error))) => {
-                    *code = worse(*code, report(&error, (!is_alone).then_some(name.as_str())));
+                    *code =
+                        more_severe(*code, report(&error, (!is_alone).then_some(name.as_str())));
                 }
                 Err(RecvTimeoutError::Timeout) => {}
             }
@@ -233,6 +230,6 @@ impl Execution<'_> {
             printed.map_or(Ok(()), |printed| output.copy(printed, label))
         });
         let code = self.children.wait(child)?;
-        Ok(worse(code, copied.map_or_else(|error| report(&error, label), |()| 0)))
+        Ok(more_severe(code, copied.map_or_else(|error| report(&error, label), |()| 0)))
     }
 }

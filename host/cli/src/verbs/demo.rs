@@ -103,10 +103,8 @@ pub(super) async fn run_and_judge(
     };
     let losses = sim.quorum_losses();
     say(&verdict(&losses));
-    match (code, losses.is_empty()) {
-        (0, false) => Ok(ExitStatus::NodeFailed as u8),
-        _ => Ok(code),
-    }
+    let is_done = [0, ExitStatus::Findings as u8].contains(&code);
+    Ok(if is_done && !losses.is_empty() { ExitStatus::NodeFailed as u8 } else { code })
 }
 
 /// Completes a layout of nodes with a name, CQL, files, spares and the keyspace `shop`.

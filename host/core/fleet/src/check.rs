@@ -36,8 +36,8 @@ pub enum CheckAlarmChange {
     Repeated,
     /// The check has completed without a finding.
     Cleared,
-    /// Nobody runs the check any more.
-    Expired,
+    /// An operator has ended the alarm without a clean run.
+    Dismissed,
 }
 
 impl CheckAlarmChange {

@@ -1,14 +1,15 @@
 //! Raises an alarm for the findings of a job, and ends it after a clean run of the same check.
+//!
+//! Time alone ends no alarm, because a monitor would take that for a clean result.
 use crate::{
     check::{CheckAlarm, CheckAlarmChange, JobFindings},
     cluster::Cluster,
     fleet::Fleet,
     record::Record,
+    refusal::Refusal,
     task::Task,
+    token::Token,
 };
-
-/// The lifetime of an alarm whose check has no schedule. Such a check may never run again.
-const UNSCHEDULED_LIFETIME_MS: u64 = 7 * 24 * 3_600_000;
 
 fn record(cluster: &Cluster, alarm: CheckAlarm, change: CheckAlarmChange) -> Record {
     Record::CheckAlarm { cluster: cluster.name.clone(), alarm: Box::new(alarm), change }
@@ -44,21 +45,19 @@ impl Fleet {
         vec![record(cluster, alarm, change)]
     }
 
-    /// Returns the records that end the old alarms of checks without a schedule.
-    pub(crate) fn expired_check_records(&self, now: u64) -> Vec<Record> {
-        let mut records = Vec::new();
-        for cluster in self.clusters.values() {
-            for alarm in &cluster.check_alarms {
-                let mut specs = self.schedules.values().map(|schedule| &schedule.spec);
-                if now >= alarm.reported_at + UNSCHEDULED_LIFETIME_MS
-                    && !specs.any(|spec| {
-                        spec.cluster == cluster.name && spec.request.to_check() == alarm.check
-                    })
-                {
-                    records.push(record(cluster, alarm.clone(), CheckAlarmChange::Expired));
-                }
-            }
-        }
-        records
+    /// Returns the record that ends the alarm whose latest findings are those of `task`. So nobody
+    /// dismisses newer findings than they have read.
+    ///
+    /// # Errors
+    /// There is no such alarm, or the caller may not run its command.
+    pub fn dismiss_check_alarm(&self, caller: &Token, task: &Task) -> Result<Record, Refusal> {
+        let cluster = self.cluster_for(caller, &task.cluster)?;
+        caller.check_command(&task.request.command)?;
+        let Some(alarm) = cluster.check_alarms.iter().find(|alarm| alarm.task == task.id) else {
+            let message = format!("task {} has no alarm, or a later task has it now", task.id);
+            let hint = format!("see `quorate findings -c {}`", cluster.name);
+            return Err(Refusal::conflict("wrong-state", message, &hint));
+        };
+        Ok(record(cluster, alarm.clone(), CheckAlarmChange::Dismissed))
     }
 }

@@ -161,7 +161,6 @@ impl Fleet {
         let expired = self.clusters.values().filter(has_expired);
         records.extend(expired.map(|it| Record::SuspensionEnded { cluster: it.name.clone() }));
         records.extend(self.alarm_records(now, limits));
-        records.extend(self.expired_check_records(now));
         records.extend(self.healing_records());
         records.retain(|it| it.cluster().is_none_or(|it| self.leads_cluster(limits.instance, it)));
         records

@@ -54,6 +54,14 @@ pub(super) async fn decide(call: Call) -> Result<Reply, Problem> {
     .await
 }
 
+pub(super) async fn dismiss(call: Call) -> Result<Reply, Problem> {
+    let task = call.task().await?;
+    call.commit(move |fleet, token, _| {
+        Ok((vec![fleet.dismiss_check_alarm(token, &task)?], Reply::no_content()))
+    })
+    .await
+}
+
 pub(super) async fn status(call: Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&healing_json(&call.state.fleet(), &call.token)))
 }

@@ -168,6 +168,8 @@ pub(super) const ROUTES: &[Route] = &[
         .query(&[("revision", Kind::Number(1, MAX_INTEGER), "The one you read; 1 by default")]),
     api!(POST "/tasks/{task}/front", Operator, task_control::front, Json(schema::<Task>),
         "Move a task to the front of its queue"),
+    api!(DELETE "/tasks/{task}/alarm", Operator, findings::dismiss, Nothing,
+        "Dismiss the alarm for a task's findings"),
     api!(GET "/tasks/{task}/events", Viewer, task_stream::events, EVENTS,
         "Follow a task, with the events of `--output json`")
         .query(&[AFTER, FOLLOW, OUTPUT, ("verbose", Kind::Number(0, 2), "The number of -v")]),

@@ -62,6 +62,8 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("POST tasks/{task}/continue", OperatorsInScope, 202),
     ("POST tasks/{task}/approve", OperatorsInScope, 200),
     ("POST tasks/{task}/front", OperatorsInScope, 200),
+    // The task has no findings.
+    ("DELETE tasks/{task}/alarm", OperatorsInScope, 409),
     ("GET tasks/{task}/events", ViewersInScope, 200),
     ("GET tasks/{task}/journal", ViewersInScope, 200),
     ("GET tasks/{task}/job", ViewersInScope, 200),

@@ -31,8 +31,8 @@ fn check_alarm(alarm: &CheckAlarm, change: CheckAlarmChange) -> Event {
             format!("`{check}` has {count}: {texts}; see `quorate logs {task}`")
         }
         CheckAlarmChange::Cleared => format!("`{check}` has no findings any more"),
-        CheckAlarmChange::Expired => {
-            format!("the alarm of `{check}` has expired, because no schedule runs that check")
+        CheckAlarmChange::Dismissed => {
+            format!("the alarm of `{check}` is dismissed, although the check has not passed")
         }
     };
     let details = json!({

@@ -1,8 +1,8 @@
 //! The alarms for the findings of jobs.
 use crate::fixtures::*;
 use quorate_fleet::{
-    CheckAlarmChange::{self, Cleared, Expired, Raised, Repeated},
-    Fleet, JobFindings, JobReport, Record, RunOutcome, ScheduleSpec, TaskRequest, TaskResult,
+    CheckAlarmChange::{self, Cleared, Dismissed, Raised, Repeated},
+    Fleet, JobFindings, JobReport, Record, RunOutcome, TaskRequest, TaskResult,
 };
 use serde_json::json;
 
@@ -67,15 +67,18 @@ fn older_task_does_not_clear_newer_findings() {
 }
 
 #[test]
-fn only_alarm_without_schedule_expires() {
+fn alarm_lasts_until_its_latest_task_is_dismissed() {
     let mut fleet = fleet_of(&["a"]);
-    let spec = ScheduleSpec { request: request("scheduled"), ..backup_schedule("0 0 20 * *") };
-    fleet.apply(&fleet.save_schedule(&admin(), "s", (spec, LIGHT, None), START).unwrap(), START);
-    for command in ["once", "scheduled"] {
-        run(&mut fleet, &request(command), found("one"));
-    }
-    for (now, expected) in [(START + 7 * DAY - 1, &[][..]), (START + 7 * DAY, &[Expired])] {
-        assert_eq!(changes(commit(&mut fleet, now, |fleet| fleet.tick(now, &LIMITS))), expected);
-    }
-    assert_eq!(fleet.clusters["a"].check_alarms[0].check.command, "scheduled");
+    let [older, latest] = ["one", "two"].map(|text| {
+        let id = start(&mut fleet, &request("drift"));
+        let task = fleet.tasks[&id].clone();
+        finish(&mut fleet, &id, found(text));
+        task
+    });
+    let now = START + 365 * DAY;
+    assert_eq!(changes(commit(&mut fleet, now, |fleet| fleet.tick(now, &LIMITS))), []);
+    assert_eq!(fleet.dismiss_check_alarm(&admin(), &older).unwrap_err().code, "wrong-state");
+    let dismiss = |fleet: &Fleet| vec![fleet.dismiss_check_alarm(&admin(), &latest).unwrap()];
+    assert_eq!(changes(commit(&mut fleet, now, dismiss)), [Dismissed]);
+    assert_eq!(run(&mut fleet, &request("drift"), found("two")), [Raised]);
 }

@@ -51,6 +51,10 @@ pub(super) fn check_notices(cluster: &Cluster) -> Markup {
                     code { (alarm.check.command_line()) } " in job " (job_link(&alarm.task))
                 }
                 @for text in &alarm.findings.texts { p { (text) } }
+                p {
+                    "This alarm ends with a clean run of the check, or with "
+                    code { "quorate findings dismiss " (alarm.task) } "."
+                }
             }))
         }
     }
