@@ -84,6 +84,7 @@ fn action(node: &str, argv: &[&str]) -> Action {
         private_files: Vec::new(),
         fence: None,
         known_actions: None,
+        has_secrets: false,
     }
 }
 

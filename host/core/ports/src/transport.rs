@@ -90,6 +90,8 @@ pub struct Action {
     /// Has the node refuse the action if another copy of the job has run something there that this
     /// copy doesn't know of. `None`: no check is needed.
     pub known_actions: Option<KnownActions>,
+    /// It gets a secret argument, which it may print. So the node keeps no output if it is lost.
+    pub has_secrets: bool,
 }
 
 /// The actions on one node, in one stage, that a copy of a job can account for.

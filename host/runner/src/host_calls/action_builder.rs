@@ -65,6 +65,7 @@ impl ActionBuilder {
             fence: self.fence.clone().map(|fence| Fence { is_first_action: is_first, ..fence }),
             // Jobs without a nonce share their directory with other jobs of the same id.
             known_actions: known.filter(|_| self.nonce.is_some()),
+            has_secrets: !work.secrets.is_empty(),
         };
         action.digest = action_digest(&action, &self.variables, &work.secrets, self.mark);
         self.secrets.fill_in(&work.secrets, &mut action);

@@ -78,6 +78,9 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Transpo
     // $3, if set, is the program that starts a new session.
     head.push_str(&format!("exec ${{3:+\"$3\"}} {program}\n}}\n"));
     let mut stage = String::from(STAGE_START);
+    if action.has_secrets {
+        stage.push_str("true >\"$dir/has-secrets\" || return 1\n");
+    }
     if let Some(text) = text {
         stage.push_str(&format!(
             "printf %s {} >\"$dir/script.$$\" || return 1\n",
@@ -239,6 +242,7 @@ mod tests {
             private_files: Vec::new(),
             fence: None,
             known_actions: None,
+            has_secrets: false,
         }
     }
 

@@ -24,6 +24,12 @@ lapse() {
   say "$lapsed"
   exit 0
 }
+# Removes the files of a lost action that may hold secrets. Call it only if no supervisor can still
+# start the program, which would then run without its input.
+remove_secrets() {
+  rm -rf "$dir"/bundle.* "$dir"/stdin.* "$dir"/private.* 2>/dev/null
+  [ ! -e "$dir/has-secrets" ] || rm -f "$dir/out" "$dir/err" 2>/dev/null
+}
 # Goes on where the node runs since the action was written down, or the action had ended before the
 # node was started anew. Otherwise nothing of it runs any more, and a claim that hadn't come to the
 # disk may be gone. Given: boot, which it was then; empty where that isn't known.
@@ -31,6 +37,7 @@ outlast() {
   [ -n "$boot" ] && [ ! -s "$dir/status" ] || return 0
   boots
   [ "$boot" = "$booted" ] || {
+    remove_secrets
     say "lost the node has rebooted, and has no record of how the command ended"
     exit 0
   }

@@ -7,6 +7,7 @@ unshared "$root/actions" "$key" || fault "$shared"
 boots
 if [ -n "$boot" ] && [ "$boot" != "$booted" ]; then
   # Nothing outlives that.
+  remove_secrets
   say done
   exit 0
 fi
@@ -19,6 +20,7 @@ fi
 # it is seen here, or sees this.
 said=$({ true >"$dir/run/ended"; } 2>&1) || fault "${said:-cannot write $dir/run/ended; is the disk full?}"
 if [ -s "$dir/status" ] || [ -e "$dir/run/unstarted" ]; then
+  remove_secrets
   say done
   exit 0
 fi
@@ -38,8 +40,10 @@ while [ -z "$program" ]; do
   [ -z "$program" ] || break
   if ! supervised; then
     # It may have ended, or given up, since it was last looked for.
-    [ ! -s "$dir/pid" ] || [ -s "$dir/status" ] || [ -e "$dir/run/unstarted" ] ||
+    [ ! -s "$dir/pid" ] || [ -s "$dir/status" ] || [ -e "$dir/run/unstarted" ] || {
+      remove_secrets
       fault "its supervisor process is gone, and did not record what it started"
+    }
     break
   fi
   [ "$waited" -lt 100 ] || fault "its supervisor process is running, but has not recorded what it started"
@@ -69,4 +73,5 @@ if runs; then
     nap
   done
 fi
+remove_secrets
 say done

@@ -99,7 +99,9 @@ fn timed_out_or_lost_action_leaves_no_private_files() {
         );
         assert_eq!(seen_in_files(node.home.path(), &secret), Vec::<PathBuf>::new());
 
-        let mut lost = action(&["sh", "-c", "echo $$; sleep 100", "sh", &file.placeholder()]);
+        let text = r#"printf '%s\n' $$ "$KEY"; sleep 100"#;
+        let mut lost = action(&["sh", "-c", text, "sh", &file.placeholder()]);
+        (lost.env, lost.has_secrets) = (vec![("KEY".into(), secret.clone())], true);
         lost.id.seq = 2;
         lost.private_files = vec![file];
         let mut attached = node.deliver(&lost, OutputOffsets::default());
@@ -111,12 +113,53 @@ fn timed_out_or_lost_action_leaves_no_private_files() {
         let pid = fs::read_to_string(node.directory(&lost).join("pid")).unwrap();
         Command::new("kill").args(["-KILL", pid.split(' ').next().unwrap()]).status().unwrap();
         assert!(matches!(attached.finish().last, Some(Frame::Lost(_))), "{}", node.shell);
-        assert_eq!(seen_in_files(node.home.path(), &secret).len(), 1);
+        assert_eq!(seen_in_files(node.home.path(), &secret), Vec::<PathBuf>::new());
         let forgotten = node.run_script(forget(&lost.id, None).unwrap(), b"").finish();
         assert_eq!(forgotten.last, Some(Frame::Done), "{}", node.shell);
-        assert_eq!(seen_in_files(node.home.path(), &secret), Vec::<PathBuf>::new());
-        let group = format!("-{}", program.trim());
+        let group = format!("-{}", program.lines().next().unwrap());
         Command::new("kill").args(["-KILL", "--", &group]).status().unwrap();
+    }
+}
+
+#[test]
+fn next_contact_removes_secrets_of_a_lost_action() {
+    let (from, earlier) = (OutputOffsets::default(), &BootId("another".into()));
+    for node in nodes() {
+        for (seq, boot, status, is_ended, has_secrets) in [
+            (1, earlier, "", false, true),
+            (2, earlier, "", true, true),
+            (3, &UNKNOWN, "ex", false, true),
+            (4, &UNKNOWN, "", true, true),
+            (5, &UNKNOWN, "exit 0", true, true),
+            (6, earlier, "", true, false),
+        ] {
+            let mut action = Action { has_secrets, ..sh("echo s3cret; echo s3cret >&2") };
+            action.id.seq = seq;
+            assert_eq!(node.deliver(&action, from).finish().code(), 0);
+            // A power cut can undo the supervisor's last changes.
+            let directory = node.directory(&action);
+            for (name, text) in [("status", status), ("bundle.7", "s3cret"), ("stdin.7", "s3cret")]
+            {
+                fs::write(directory.join(name), text).unwrap();
+            }
+            let past = PastAction {
+                id: action.id.clone(),
+                digest: action.digest.clone(),
+                boot: boot.clone(),
+                output_lengths: [0; 2],
+                claimed: true,
+                close: None,
+            };
+            let script = match is_ended {
+                true => end(&past, None, Duration::ZERO),
+                false => attach(ClaimRef { boot, ..claim(&action) }, None, from),
+            };
+            let last = node.run_script(script.unwrap(), b"").finish().last;
+            assert!(matches!(last, Some(Frame::Done | Frame::Lost(_))), "{seq}: {last:?}");
+            // The output of other actions stays, for inspection.
+            let left = seen_in_files(&directory, "s3cret");
+            assert_eq!(left.len(), if has_secrets { 0 } else { 2 }, "{} {left:?}", node.shell);
+        }
     }
 }
 

@@ -302,6 +302,7 @@ pub(crate) fn action(argv: &[&str]) -> Action {
         private_files: Vec::new(),
         fence: None,
         known_actions: None,
+        has_secrets: false,
     }
 }
 

@@ -139,6 +139,7 @@ while :; do
     exit:[0-9]* | timeout:[0-9]*) say "status $1 $2" ;;
     *)
       # A power cut may take what was written last.
+      remove_secrets
       say "lost its exit status was only partly written"
       exit 0
       ;;
@@ -159,6 +160,7 @@ while :; do
     # Writing is how this loop learns that nobody listens any more.
     [ $((quiet % 5)) -ne 0 ] || say beat
     if ! supervised && [ ! -s "$dir/status" ] && { [ -s "$dir/pid" ] || [ "$quiet" -gt 35 ]; }; then
+      [ ! -s "$dir/pid" ] || remove_secrets
       say "lost its supervisor process is gone (killed, or the node rebooted) and left no exit status"
       exit 0
     fi
