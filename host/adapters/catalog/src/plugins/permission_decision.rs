@@ -3,7 +3,7 @@ use crate::plugins::{
     PluginPolicies, Signature,
     policy_file::{PolicyFile, PolicyRule},
 };
-use quorate_ports::{Scopes, UnixMs};
+use quorate_ports::{Scope, Scopes, UnixMs};
 use quorate_ssh::glob;
 use std::{collections::BTreeSet, fmt};
 
@@ -229,7 +229,12 @@ impl PolicyRule {
             return Ok(());
         }
         for (scope, _) in self.scopes.lists() {
-            if let Some(wide) = request.scopes.grants_around(scope, request.capabilities).first() {
+            let mut around = request.scopes.grants_around(scope, request.capabilities);
+            // A directory of the plugin's own choice may hold the SSTables of any table.
+            if scope == Scope::Tables && self.scopes.list(Scope::Directories).is_none() {
+                around.extend(Scope::Directories.grants());
+            }
+            if let Some(wide) = around.iter().find(|name| request.capabilities.contains(**name)) {
                 let what = format!(
                     "{} needs the capability {wide}, which the policy's `{scope}` cannot limit; to \
                      allow it anyway, add \"{wide}\" to `capabilities`",

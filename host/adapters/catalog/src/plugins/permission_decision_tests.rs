@@ -284,6 +284,13 @@ fn policies_and_grants_limit_lists() {
         ("cql", "tables = ['k2']", limit, "scopes.tables"),
         ("cql-change", "", limit, "scopes.tables"),
         ("machines", "", limit, ""),
+        ("peer-files", "directories = ['/var']", limit, "scopes.tables"),
+        (
+            "peer-files",
+            "directories = ['/a']",
+            &format!("{limit}\nscopes.directories = ['/a']"),
+            "",
+        ),
         ("cql script", "tables = ['k']", limit, "scopes.tables"),
         ("cql script", "tables = ['k']", &format!("{named}\n{limit}"), ""),
         ("cql", "", &format!("[cluster.prod]\n{limit}"), "cluster.\"prod\".scopes.tables"),
