@@ -1,5 +1,6 @@
 //! What a grant lets a plugin run, and what a node's output may do to a terminal.
 mod consent;
+mod declarations;
 mod dry_run;
 
 use crate::{

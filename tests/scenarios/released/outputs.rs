@@ -44,8 +44,8 @@ async fn released_calls_keep_exit_codes_and_json_keys() {
         let old_lock = text(&calls.with_file_name("plugins.lock"));
         let lock = env.home.path().join(".quorate/plugins.lock");
         fs::write(&lock, &old_lock).unwrap();
-        // It has the imports that the released `restart` had.
-        fs::rename(write_guest(env, "widens"), env.home.path().join("restart.wasm")).unwrap();
+        // The grants of the released `restart` cover its imports.
+        fs::rename(write_guest(env, "acts"), env.home.path().join("restart.wasm")).unwrap();
 
         for call in json_lines(&recorded.relocate(&text(&calls))) {
             let line = call["args"].as_str().unwrap();
