@@ -3,7 +3,9 @@
 use quorate_fixtures::{ClusterFixture, created_record, view_of};
 use quorate_journal::{JobView, JournalEntry, Record, Remedy, ResultNote};
 use quorate_ring::NodeId;
-use quorate_schedule::{FailureAdvice, JobEnd, Outcome, Policy, Transition};
+use quorate_schedule::{
+    ChangeViolation, FailureAdvice, JobEnd, Outcome, Policy, StopCause, Transition,
+};
 use quorate_views::{end_line, end_paragraph, event_line, job_report};
 
 const NODE: NodeId = NodeId(0);
@@ -113,4 +115,27 @@ fn last_line_names_the_declared_product() {
     view.apply(&JournalEntry { at: 1_000, record }).unwrap();
     assert!(end_line(&view, Some(&JobEnd::Completed)).ends_with("; saved as a7"));
     assert!(!end_line(&view, view.job.end()).contains("a7"));
+}
+
+fn declare_roles(view: &mut JobView) {
+    let roles = r#"{"declared": true, "arguments": {"lose": ["accept-loss"]}}"#;
+    view.definition.command.roles = serde_json::from_str(roles).unwrap();
+}
+
+#[test]
+fn sentences_count_only_without_roles() {
+    let mut view = failed_with("ring", "it has changed: start a new job");
+    assert!(end_line(&view, view.job.end()).contains("a retry cannot help"));
+    declare_roles(&mut view);
+    assert!(end_line(&view, view.job.end()).contains("to retry the failed nodes"));
+}
+
+#[test]
+fn refused_change_names_the_commands_own_flag() {
+    let mut view = failed_with("ring", "refused");
+    declare_roles(&mut view);
+    let violation = ChangeViolation::NoSource(NODE, quorate_ring::KeyspaceName::new("shop"));
+    let cause = StopCause::ChangeRefused(violation.text(view.job.topology()));
+    let line = event_line(&view, &entry(Transition::Stopping { cause }), 0).unwrap();
+    assert!(line.contains("(to accept the loss: --lose shop)"), "{line}");
 }
