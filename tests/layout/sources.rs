@@ -1,7 +1,7 @@
 //! Parses our sources into syntax trees, without their tests.
 use crate::{
     files::lines_without_tests,
-    workspace::{member_folders, root},
+    workspace::{member_folders, member_folders_of, root},
 };
 use std::{
     collections::BTreeMap,
@@ -27,8 +27,19 @@ pub(crate) struct SourceFile {
 
 impl CrateSources {
     /// Every library and program of ours below `host/`, and the contract.
-    pub(crate) fn all() -> Vec<Self> {
-        let folders = member_folders().into_values().map(|folder| folder.join("src"));
+    pub(crate) fn host() -> Vec<Self> {
+        Self::read_packages(member_folders())
+    }
+
+    /// Parses the workspace of the plugins: commands, strategies, libraries and the Rust SDK.
+    pub(crate) fn plugins() -> Vec<Self> {
+        let packages = member_folders_of("plugins/Cargo.toml");
+        assert!(packages.contains_key("quorate-sdk"), "the SDK has left the plugins' workspace");
+        Self::read_packages(packages)
+    }
+
+    fn read_packages(packages: BTreeMap<String, PathBuf>) -> Vec<Self> {
+        let folders = packages.into_values().map(|folder| folder.join("src"));
         let crates: Vec<Self> =
             folders.filter(|src| src.is_dir()).map(|src| Self::read(&src)).collect();
         assert!(crates.len() > 10, "these can't be all crates");

@@ -60,11 +60,17 @@ fn list(value: &Value) -> &[Value] {
 
 /// Returns the folder of each of our packages, by name. This is much quicker than the graph.
 pub(crate) fn member_folders() -> BTreeMap<String, PathBuf> {
+    member_folders_of("Cargo.toml")
+}
+
+/// Returns the folder of each package, by name, in the workspace with this manifest.
+pub(crate) fn member_folders_of(workspace_manifest: &str) -> BTreeMap<String, PathBuf> {
     let entry = |package: &Value| {
         let manifest = Path::new(package["manifest_path"].as_str().unwrap());
         (package["name"].as_str().unwrap().to_owned(), manifest.parent().unwrap().to_owned())
     };
-    list(&metadata(&["--no-deps"])["packages"]).iter().map(entry).collect()
+    let members = metadata(&["--no-deps", "--manifest-path", workspace_manifest]);
+    list(&members["packages"]).iter().map(entry).collect()
 }
 
 impl DependencyGraph {

@@ -3,7 +3,10 @@
 //! Before a file is written, a marker is created next to it. The marker stays until the node is
 //! healthy or the file is restored. Its name contains no job id, so any later attempt or job can
 //! see that the file is untried, and what the node last ran with.
-use crate::{drafts::FileDraft, owner};
+use crate::{
+    drafts::{ABSENT_SUFFIX, FileDraft},
+    owner,
+};
 use quorate_lifecycle::Process;
 use quorate_sdk::{
     Failure, FileFacts, Files, Host, Node, NodeFactsExt, Nodetool, Script, Shell, WriteOptions,
@@ -11,8 +14,6 @@ use quorate_sdk::{
 
 /// Suffix of a marker that is a copy of the old file.
 const OLD_COPY_SUFFIX: &str = ".quorate-was";
-/// Suffix of an empty marker, which records that there was no file.
-pub(crate) const ABSENT_SUFFIX: &str = ".quorate-was-absent";
 
 /// All files of one node that a request concerns.
 pub(crate) struct FileChangeSet<'a, H> {

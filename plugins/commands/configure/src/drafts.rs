@@ -1,16 +1,17 @@
 //! Computes the new contents of a node's files from a request, before anything is written.
 use crate::{
-    change::ABSENT_SUFFIX,
     diff, jvm_faults,
     jvm_files::{ENV_SCRIPT, JvmFiles},
     owner,
+    reading::{MAX_TEXT_BYTES, read_yaml, refused},
     request::{ConfigureRequest, FileUpload},
 };
-use quorate_confedit::{Refusal, Yaml, jvm};
+use quorate_confedit::jvm;
 use quorate_lifecycle::{Paths, Release, require_no_start_limit, setting_edits};
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
-pub(crate) const MAX_TEXT_BYTES: u64 = 1 << 20;
+/// Suffix of the empty marker beside a new file, which records that there was none.
+pub(crate) const ABSENT_SUFFIX: &str = ".quorate-was-absent";
 
 /// The current and the intended state of one file.
 pub(crate) struct FileDraft {
@@ -54,7 +55,7 @@ impl FileDraft {
         if request.edits_jvm() {
             let old = JvmFiles::read(node, paths)?;
             let mut new = old.clone();
-            warnings.extend(new.edit(request)?);
+            warnings.extend(new.edit(&request.jvm_set, &request.jvm_unset)?);
             // A sent file can be read only once it is on the node: `uploads` checks the sum.
             if !request.sends_jvm_file() {
                 warnings.extend(jvm_faults::check(host, (&old, &new), paths, request)?);
@@ -206,15 +207,4 @@ fn require_no_start_block(host: &impl Files, path: &str) -> Result<(), Failure> 
          added it first"
     );
     Err(Failure::new("refused", why).because(path))
-}
-
-pub(crate) fn read_yaml(host: &impl Files, path: &str) -> Result<(Yaml, FileFacts), Failure> {
-    let content = host.read(path, MAX_TEXT_BYTES)?;
-    let text = String::from_utf8(content.bytes)
-        .map_err(|_| Failure::new("refused", format!("{path} isn't UTF-8")))?;
-    Ok((Yaml::parse(&text).map_err(|refusal| refused(path, &refusal))?, content.facts))
-}
-
-pub(crate) fn refused(path: &str, refusal: &Refusal) -> Failure {
-    Failure::new("refused", refusal.to_string()).because(path)
 }

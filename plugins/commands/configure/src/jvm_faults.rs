@@ -1,24 +1,13 @@
 //! Combinations of JVM options with which the JVM or the stock cassandra-env.sh refuses to start.
 use crate::{
     jvm_files::{ENV_SCRIPT, JvmFiles, TextFile},
+    jvm_unlocks::known_unlock,
     request::{ConfigureRequest, SKIP_JVM_CHECK},
 };
 use quorate_confedit::jvm;
 use quorate_lifecycle::Paths;
 use quorate_sdk::{Failure, Files, Remedy};
 
-const UNLOCK_EXPERIMENTAL: &str = "-XX:+UnlockExperimentalVMOptions";
-const UNLOCK_DIAGNOSTIC: &str = "-XX:+UnlockDiagnosticVMOptions";
-/// Common options that are locked in every Java that Cassandra runs on.
-const LOCKED: [(&str, &str); 7] = [
-    ("-XX:G1NewSizePercent", UNLOCK_EXPERIMENTAL),
-    ("-XX:G1MaxNewSizePercent", UNLOCK_EXPERIMENTAL),
-    ("-XX:G1MixedGCLiveThresholdPercent", UNLOCK_EXPERIMENTAL),
-    ("-XX:G1OldCSetRegionThresholdPercent", UNLOCK_EXPERIMENTAL),
-    ("-XX:DebugNonSafepoints", UNLOCK_DIAGNOSTIC),
-    ("-XX:G1SummarizeRSetStatsPeriod", UNLOCK_DIAGNOSTIC),
-    ("-XX:GuaranteedSafepointInterval", UNLOCK_DIAGNOSTIC),
-];
 const G1: &str = "-XX:+UseG1GC";
 const COLLECTORS: [&str; 6] = [
     G1,
@@ -35,12 +24,6 @@ struct JvmFault {
     text: String,
     /// `false` if the node may start all the same.
     is_certain: bool,
-}
-
-/// Returns the unlock option that must precede the option, if the option is a well-known one.
-pub(crate) fn known_unlock(option: &str) -> Option<&'static str> {
-    let name = jvm::name(option);
-    LOCKED.into_iter().find(|(locked, _)| *locked == name).map(|(_, unlock)| unlock)
 }
 
 /// Refuses a change that keeps the node from starting under every Java. Returns warnings about

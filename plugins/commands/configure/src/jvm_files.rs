@@ -4,9 +4,8 @@
 //! `jvmNN-server.options` that fits its Java. Which Java the next start uses is unknown, so an edit
 //! has to be right for each of them.
 use crate::{
-    drafts::{MAX_TEXT_BYTES, refused},
-    jvm_faults,
-    request::ConfigureRequest,
+    jvm_unlocks::known_unlock,
+    reading::{MAX_TEXT_BYTES, refused},
     script,
 };
 use quorate_confedit::jvm;
@@ -114,14 +113,18 @@ impl JvmFiles {
     }
 
     /// Applies `--jvm` and `--unset`. Returns warnings.
-    pub(crate) fn edit(&mut self, request: &ConfigureRequest) -> Result<Vec<String>, Failure> {
+    pub(crate) fn edit(
+        &mut self,
+        set: &[String],
+        unset: &[String],
+    ) -> Result<Vec<String>, Failure> {
         let mut warnings = Vec::new();
-        for option in &request.jvm_unset {
+        for option in unset {
             warnings.extend(self.differs_in_case(option));
             self.all_mut().filter(|file| file.has(option)).try_for_each(|it| it.unset(option))?;
         }
         // The place of an option depends on those of the unlock options.
-        let mut options: Vec<_> = request.jvm_set.iter().collect();
+        let mut options: Vec<_> = set.iter().collect();
         options.sort_by_key(|option| !jvm::is_unlock(option));
         for option in options {
             warnings.extend(self.differs_in_case(option));
@@ -167,7 +170,7 @@ impl JvmFiles {
     /// Returns the unlock option that an option is known to need, else those that precede it in
     /// a `jvmNN-server.options`.
     fn needed_unlocks(&self, option: &str) -> Vec<String> {
-        if let Some(unlock) = jvm_faults::known_unlock(option) {
+        if let Some(unlock) = known_unlock(option) {
             return vec![unlock.into()];
         }
         let name = jvm::name(option);

@@ -2,9 +2,9 @@
 //! in the node's turn, between the write and the drain.
 use crate::{
     change::FileChangeSet,
-    drafts::{read_yaml, refused},
     jvm_faults,
     jvm_files::{JvmFiles, TextFile},
+    reading::{read_yaml, refused},
     request::ConfigureRequest,
     settings,
 };

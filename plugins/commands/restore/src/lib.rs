@@ -10,6 +10,7 @@ mod schema_differences;
 mod schema_report;
 mod stages;
 mod stream;
+mod stream_options;
 mod table_schema;
 
 pub use logic::run;

@@ -1,5 +1,5 @@
 //! The arguments and the stages of `restore`.
-use crate::stream::StreamOptions;
+use crate::stream_options::StreamOptions;
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_membership::flags;
@@ -25,6 +25,7 @@ pub fn manifest() -> Manifest {
     let excluding = |other: &str, argument| Argument { conflicts: vec![other.into()], ..argument };
     let [store, bandwidth] = StoreOptions::arguments("off");
     let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`")
+        .with_value_name("TAG")
         .with_role(ArgumentRole::Identifier);
     let download =
         "Command that copies $REMOTE_DIR to $LOCAL_DIR on the node; logged, so use no secrets";
@@ -33,10 +34,11 @@ pub fn manifest() -> Manifest {
         Argument { required: true, ..tag },
         excluding("download", store),
         excluding("download", bandwidth),
-        argument("download", Text, download),
+        argument("download", Text, download).with_value_name("COMMAND"),
         excluding("download", stream),
         argument("roles", Flag, "With --stream: also restore the roles and their permissions"),
         argument("source-dc", Text, "With --stream: load only the nodes of this data center")
+            .with_value_name("NAME")
             .with_role(ArgumentRole::Identifier),
         argument("accept-incomplete", Flag, "With --stream: accept a backup that lacks nodes"),
         argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)")
@@ -47,7 +49,8 @@ pub fn manifest() -> Manifest {
             needs_approval: true,
             ..argument("other-ring", Flag, "Continue even if nodes joined or left since the backup")
         },
-        argument("from-cluster", Text, "Accept a backup from the cluster with this name"),
+        argument("from-cluster", Text, "Accept a backup from the cluster with this name")
+            .with_value_name("NAME"),
     ];
     Manifest {
         arguments: [own, Transfer::arguments("Keyspace to restore (required without --stream)")]

@@ -6,6 +6,7 @@ use crate::{
     schema,
     schema_report::{SchemaReport, check_differences, with_snapshot},
     stages::RestoreOptions,
+    stream_options::StreamOptions,
     table_schema::SaiIndex,
 };
 use quorate_backup_store::{Backup, DOWNLOAD_SCRIPT, Part, Store};
@@ -13,47 +14,13 @@ use quorate_lifecycle::{DirectorySettings, Line, Paths, Release};
 use quorate_membership::endpoint::Endpoint;
 use quorate_node_data::{answer, step};
 use quorate_sdk::{
-    Args, Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Nodetool, Outcome, Replicas,
+    Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Nodetool, Outcome, Replicas,
     ResultNote, Script, Stages,
 };
 
 /// Cassandra's own keyspaces, except that of the roles.
 const INTERNAL_KEYSPACES: &str = "system(_schema|_distributed|_traces|_cluster_metadata|_accord)?";
 const ROLES: &str = "system_auth";
-
-/// The flags of `--stream`.
-pub(crate) struct StreamOptions<'a> {
-    has_roles: bool,
-    source_dc: Option<&'a str>,
-    accepts_incomplete: bool,
-    loader: Option<&'a str>,
-}
-
-impl<'a> StreamOptions<'a> {
-    /// Returns `None` without `--stream`.
-    pub(crate) fn read(args: &'a Args) -> Result<Option<Self>, Failure> {
-        let options = Self {
-            has_roles: args.flag("roles")?,
-            source_dc: args.text("source-dc")?,
-            accepts_incomplete: args.flag("accept-incomplete")?,
-            loader: args.text("loader")?,
-        };
-        if options.loader.is_some_and(|name| !["sstableloader", "jmx"].contains(&name)) {
-            return Err(
-                Failure::usage("--loader must be sstableloader or jmx").for_argument("loader")
-            );
-        }
-        let has_any =
-            options.has_roles || options.source_dc.is_some() || options.accepts_incomplete;
-        match args.flag("stream")? {
-            true => Ok(Some(options)),
-            false if has_any => {
-                Err(Failure::usage("--roles, --source-dc and --accept-incomplete need --stream"))
-            }
-            false => Ok(None),
-        }
-    }
-}
 
 /// The stages in which a node works on its share of the backup.
 #[derive(Clone, Copy, PartialEq, Eq, Stages)]

@@ -1,11 +1,5 @@
 //! Checks which release can read a node's SSTables, and replaces them with the snapshot's.
-use crate::{
-    matrix,
-    options::{STORAGE_MODE, STORAGE_MODES},
-    record::UpgradeRecord,
-    server::UpgradeHost,
-    yaml,
-};
+use crate::{matrix, permissions::UpgradeHost, record::UpgradeRecord};
 use quorate_lifecycle::{Line, Release};
 use quorate_sdk::{Failure, Node, OnLost};
 
@@ -44,26 +38,6 @@ pub(crate) fn require_old_names(
         "SSTables have UUIDs in their names: first add `uuid_sstable_identifiers_enabled: true` \
          to the old cassandra.yaml, ~/.quorate-upgrade/HOST_ID/{}/yaml",
         record.tag
-    );
-    Err(Failure::new("not-ready", what))
-}
-
-/// Fails if the old yaml has the mode `CASSANDRA_4`, in which 5.0 refuses its own SSTable format.
-pub(crate) fn require_old_mode(
-    node: &Node<impl UpgradeHost>,
-    record: &UpgradeRecord,
-) -> Result<(), Failure> {
-    if !record.from.has_storage_mode() || !has_formats_of_5(node, record)? {
-        return Ok(());
-    }
-    let path = record.old_yaml(node)?;
-    if yaml::storage_mode(&yaml::read(node, record, &path)?, &record.paths)? != STORAGE_MODES[0] {
-        return Ok(());
-    }
-    let what = format!(
-        "Cassandra {} cannot read SSTables in format oa in mode {}, which the old cassandra.yaml \
-         sets: first set {STORAGE_MODE} in {path} to the node's current mode",
-        record.from, STORAGE_MODES[0]
     );
     Err(Failure::new("not-ready", what))
 }

@@ -1,9 +1,9 @@
 //! Reasons why the new release may not start. Only a certain one refuses a node.
-use crate::{options::UpgradeOptions, server::UpgradeHost};
+use crate::{
+    options::{IGNORE_FLAG, UpgradeOptions},
+    permissions::UpgradeHost,
+};
 use quorate_sdk::Node;
-
-/// The flag that turns every finding into a warning.
-pub(crate) const IGNORE_FLAG: &str = "ignore-startup-check";
 
 pub(crate) struct StartupFinding {
     pub(crate) text: String,

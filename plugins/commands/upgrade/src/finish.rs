@@ -1,7 +1,8 @@
 //! The stages after the last install: `settle`, the storage modes and `sstables`.
 use crate::{
     options::{STORAGE_MODE, STORAGE_MODES, UpgradeOptions},
-    server::{self, UpgradeHost},
+    permissions::UpgradeHost,
+    server,
     yaml::{self, parse, refused},
 };
 use quorate_lifecycle::{Paths, Process, Release, Started, try_start};

@@ -2,11 +2,10 @@
 use crate::{
     java,
     options::UpgradeOptions,
+    permissions::UpgradeHost,
     prepare::{UpgradeState, already_on_release, ensure_snapshot},
     record::{UpgradePhase, UpgradeRecord},
-    rollback,
-    server::{self, UpgradeHost},
-    yaml,
+    rollback, server, yaml,
 };
 use quorate_lifecycle::{Started, try_start};
 use quorate_sdk::{Failure, Node, Outcome, Remedy};

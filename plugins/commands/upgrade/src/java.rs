@@ -1,5 +1,5 @@
 //! Records a node's Java and heap before an upgrade, and restores the old Java on a rollback.
-use crate::{matrix, options::UpgradeOptions, record::UpgradeRecord, server::UpgradeHost};
+use crate::{matrix, options::UpgradeOptions, permissions::UpgradeHost, record::UpgradeRecord};
 use quorate_lifecycle::ScriptReport;
 use quorate_sdk::{Failure, Node};
 

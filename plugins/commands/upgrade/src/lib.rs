@@ -9,6 +9,7 @@ mod forward;
 mod java;
 mod matrix;
 mod options;
+mod permissions;
 mod prepare;
 mod record;
 mod rollback;
@@ -17,7 +18,7 @@ mod stages;
 mod trial;
 mod yaml;
 
-pub use server::UpgradeHost;
+pub use permissions::UpgradeHost;
 pub use stages::{manifest, plan, run};
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

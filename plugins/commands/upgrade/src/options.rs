@@ -1,5 +1,5 @@
 //! The command's arguments.
-use crate::{findings::IGNORE_FLAG, matrix};
+use crate::matrix;
 use quorate_install::Installer;
 use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{
@@ -13,6 +13,8 @@ use quorate_service::Service;
 pub(crate) const STORAGE_MODE: &str = "storage_compatibility_mode";
 /// Its values in the order in which a cluster passes them. The first is the default.
 pub(crate) const STORAGE_MODES: [&str; 3] = ["CASSANDRA_4", "UPGRADING", "NONE"];
+/// The flag that turns every startup finding into a warning.
+pub(crate) const IGNORE_FLAG: &str = "ignore-startup-check";
 const ROLL_BACK_MINUTES: u64 = 10;
 
 /// The arguments, checked.
@@ -40,6 +42,7 @@ impl<'a> UpgradeOptions<'a> {
             ..argument(name, kind, help)
         };
         let to = argument("to", Text, "Cassandra version to install, such as 5.0.4")
+            .with_value_name("VERSION")
             .with_role(ArgumentRole::Identifier);
         let from_snapshot = argument(
             "from-snapshot",

@@ -5,9 +5,9 @@ use crate::{
     java::JavaFacts,
     matrix,
     options::UpgradeOptions,
+    permissions::UpgradeHost,
     record::{UpgradePhase, UpgradeRecord},
-    server::{self, UpgradeHost},
-    trial,
+    server, trial,
 };
 use quorate_lifecycle::{
     Paths, Release, check_tag, clear_snapshot, repairs_by_itself, require_no_start_limit,

@@ -1,6 +1,6 @@
 //! The record of an upgrade that is stored on the node. From it a later attempt or job learns the
 //! old release, its configuration and its directories, even while no Cassandra runs.
-use crate::server::UpgradeHost;
+use crate::permissions::UpgradeHost;
 use quorate_install::{InstallTarget, Installer};
 use quorate_lifecycle::{Directories, Line, Paths, Release, ScriptReport};
 use quorate_sdk::{Failure, Node, OnLost};

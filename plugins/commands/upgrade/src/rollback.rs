@@ -2,9 +2,10 @@
 use crate::{
     data, java,
     options::UpgradeOptions,
+    permissions::UpgradeHost,
     prepare::already_on_release,
     record::{DirectoryLayout, UpgradePhase, UpgradeRecord},
-    server::{self, UpgradeHost},
+    server, yaml,
 };
 use quorate_lifecycle::{Release, StartLimit, StartLimits, Started, start_limit_ms, try_start};
 use quorate_repair::embedded::{NodeRepair, forget_segments};
@@ -128,7 +129,7 @@ fn needs_snapshot(
     if record.phase != UpgradePhase::Restoring {
         let Some(why) = data::describe_unreadable(node, record, &record.from)? else {
             data::require_old_names(node, record)?;
-            return data::require_old_mode(node, record).map(|()| false);
+            return yaml::require_old_mode(node, record).map(|()| false);
         };
         if !options.from_snapshot {
             let way =

@@ -1,16 +1,11 @@
 //! Finds out which Cassandra release runs on a node, and stops it before an install.
-use crate::{java, record::UpgradeRecord};
+use crate::{java, permissions::UpgradeHost, record::UpgradeRecord};
 use quorate_lifecycle::Release;
-use quorate_repair::embedded::SegmentHost;
-use quorate_sdk::{Failure, Files, Node, NodeFactsExt, OnLost, Shell};
+use quorate_sdk::{Failure, Node, NodeFactsExt, OnLost};
 use quorate_service::Service;
 
 /// How long a Cassandra that may be half started gets for its drain.
 const DRAIN_TIMEOUT_MS: u64 = 300_000;
-
-/// Every permission that an upgrade needs.
-pub trait UpgradeHost: SegmentHost + Shell + Files {}
-impl<H: SegmentHost + Shell + Files> UpgradeHost for H {}
 
 /// The release that runs now. The code `exit` says that no Cassandra answers.
 pub(crate) fn release(node: &Node<impl UpgradeHost>) -> Result<Release, Failure> {

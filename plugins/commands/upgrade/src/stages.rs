@@ -2,8 +2,8 @@
 use crate::{
     finish, forward, matrix,
     options::{STORAGE_MODE, STORAGE_MODES, UpgradeOptions},
+    permissions::UpgradeHost,
     prepare, rollback,
-    server::UpgradeHost,
 };
 use quorate_lifecycle::Release;
 use quorate_repair::embedded;

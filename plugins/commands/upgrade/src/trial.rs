@@ -4,8 +4,8 @@ use crate::{
     java::{self, JavaFacts},
     matrix,
     options::UpgradeOptions,
+    permissions::UpgradeHost,
     record::{self, UpgradeRecord},
-    server::UpgradeHost,
     yaml,
 };
 use quorate_lifecycle::ScriptReport;

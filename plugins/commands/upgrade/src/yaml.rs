@@ -3,8 +3,8 @@ use crate::{
     data,
     findings::StartupFinding,
     options::{STORAGE_MODE, STORAGE_MODES},
+    permissions::UpgradeHost,
     record::{DirectoryLayout, UpgradeRecord},
-    server::UpgradeHost,
 };
 use quorate_confedit::Yaml;
 use quorate_lifecycle::{
@@ -42,6 +42,26 @@ pub(crate) fn refused(paths: &Paths, why: impl ToString) -> Failure {
 pub(crate) fn storage_mode<'a>(yaml: &'a Yaml, paths: &Paths) -> Result<&'a str, Failure> {
     let mode = yaml.scalar(STORAGE_MODE).map_err(|why| refused(paths, why))?;
     Ok(mode.unwrap_or(STORAGE_MODES[0]))
+}
+
+/// Fails if the old yaml has the mode `CASSANDRA_4`, in which 5.0 refuses its own SSTable format.
+pub(crate) fn require_old_mode(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    if !record.from.has_storage_mode() || !data::has_formats_of_5(node, record)? {
+        return Ok(());
+    }
+    let path = record.old_yaml(node)?;
+    if storage_mode(&read(node, record, &path)?, &record.paths)? != STORAGE_MODES[0] {
+        return Ok(());
+    }
+    let what = format!(
+        "Cassandra {} cannot read SSTables in format oa in mode {}, which the old cassandra.yaml \
+         sets: first set {STORAGE_MODE} in {path} to the node's current mode",
+        record.from, STORAGE_MODES[0]
+    );
+    Err(Failure::new("not-ready", what))
 }
 
 /// Lists what is wrong with the yaml that the new release would start with.

@@ -19,6 +19,7 @@ pub(crate) const JOIN_PROPERTIES: [&str; 12] = [
 ];
 /// The first of these keys that is set holds the address that gossip shows.
 pub(crate) const GOSSIP_KEYS: [&str; 2] = ["broadcast_address", "listen_address"];
+pub(crate) const TRANSPORT_KEY: &str = "start_native_transport";
 const CLIENT_KEYS: [&str; 2] = ["broadcast_rpc_address", "rpc_address"];
 /// Addresses that mean the same on every machine.
 pub(crate) const NEUTRAL: [&str; 5] = ["0.0.0.0", "::", "localhost", "127.0.0.1", "::1"];

@@ -1,6 +1,6 @@
 //! The settings that the hosts of a new data center get: tokens, `--set`, and a closed CQL port.
 use crate::{
-    config_edits::{is_true, quote_address, setting},
+    config_edits::{TRANSPORT_KEY, is_true, quote_address, setting},
     installation::in_file,
     token_settings::{self, BY_FACTOR_KEY, BY_KEYSPACE_KEY},
     tokens::{REPLICAS, TokenLayout, token},
@@ -17,7 +17,6 @@ pub(crate) const DEFAULT_TOKENS: i64 = 16;
 /// Cassandra's own limit.
 const MAX_TOKENS: i64 = 1536;
 const MAX_IMBALANCE_PERCENT: usize = 10;
-pub(crate) const TRANSPORT_KEY: &str = "start_native_transport";
 
 /// The values of `--num-tokens` and `--set`.
 pub(crate) struct DcSettings {

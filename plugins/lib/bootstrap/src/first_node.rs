@@ -2,12 +2,11 @@
 //! on the network can use the default password.
 use crate::{
     Join, JoinKind,
-    config_edits::{quote_address, setting},
-    dc_settings::TRANSPORT_KEY,
+    config_edits::{TRANSPORT_KEY, quote_address, setting},
+    host_lookup::find_installation,
     installation::{LOOPBACK, edit_yaml, refuse_problems},
-    new_dc::remove_temporary_settings,
-    prepare::find_installation,
     scripts::{BootstrapHost, record},
+    temporary_settings::remove_temporary_settings,
     watch::{LogEvents, await_join},
 };
 use quorate_sdk::{Args, Condition, Failure, Node};

@@ -1,7 +1,6 @@
 //! The installation of Cassandra on the run's own node.
 use crate::{
-    config_edits::{is_true, setting},
-    dc_settings::TRANSPORT_KEY,
+    config_edits::{TRANSPORT_KEY, is_true, setting},
     scripts::{BootstrapHost, storage},
 };
 use quorate_confedit::{Refusal, Yaml, env};

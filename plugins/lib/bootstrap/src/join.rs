@@ -13,12 +13,13 @@ use crate::{
         ENV_FILE, Installation, disk_problem, edit_file, edit_yaml, in_file, old_data_problems,
         read_own, refuse_problems,
     },
+    join_history::JoinHistory,
     preflight::GossipFacts,
     rack_check::{RackCheck, WRONG_RACK},
-    restarts::{JoinHistory, reset_mark, set_reset_option},
+    restarts::{reset_mark, set_reset_option},
     scripts::{BootstrapHost, probe, record, storage},
     start_at_boot, token_settings,
-    watch::{LogEvents, STREAM_FAILED, await_join},
+    watch::{DEFAULT_RING_DELAY_MS, LogEvents, STREAM_FAILED, await_join},
 };
 use quorate_confedit::env;
 use quorate_lifecycle::{Line, Release, ScriptReport, StartLimits};
@@ -33,7 +34,6 @@ use quorate_sdk::{
 };
 use quorate_service::Service;
 
-pub(crate) const DEFAULT_RING_DELAY_MS: u64 = 30_000;
 /// The longest wait until gossip forgets a node whose join has failed.
 const EVICTION_MS: u64 = 900_000;
 

@@ -20,9 +20,11 @@ mod donor;
 pub mod first_node;
 mod first_start;
 mod host_addresses;
+mod host_lookup;
 mod identity;
 mod installation;
 mod join;
+mod join_history;
 mod member_views;
 pub mod new_cluster;
 pub mod new_dc;
@@ -40,6 +42,7 @@ mod start_at_boot;
 #[cfg(all(test, target_os = "linux"))]
 mod storage_tests;
 pub mod temporary_seed;
+mod temporary_settings;
 #[cfg(all(test, target_os = "linux"))]
 mod test_hosts;
 mod token_settings;
@@ -48,7 +51,7 @@ mod watch;
 
 pub use installation::{ENV_FILE, Installation, edit_file, edit_yaml};
 pub use join::{Join, JoinKind, keep_out_on_retry, stays_out};
-pub use member_views::{has_unchecked_join, was_leave_announced};
+pub use join_history::JoinHistory;
+pub use member_views::{has_unchecked_join, unchecked_join_refusal, was_leave_announced};
 pub use prepare::join_order;
-pub use restarts::JoinHistory;
 pub use scripts::BootstrapHost;

@@ -4,7 +4,7 @@
 //! release (CASSANDRA-15439). It then acknowledges writes without that node, and keeps no hints.
 //! The streams survive this, so the same process can finish the join.
 use crate::{
-    restarts::JoinHistory,
+    join_history::JoinHistory,
     scripts::{BootstrapHost, probe_peer},
 };
 use quorate_lifecycle::Paths;
@@ -88,6 +88,17 @@ pub fn has_unchecked_join(
 ) -> Result<bool, Failure> {
     let report = probe_peer(node, &member.key, &["join", &member.address])?;
     Ok(report.last_value("checked") == Some("no"))
+}
+
+/// Creates the refusal of a cleanup after [`has_unchecked_join`]. `advice` is a clause with the
+/// operator's next step, which depends on the command.
+pub fn unchecked_join_refusal(member: &NodeFacts, advice: &str) -> Failure {
+    let message = format!(
+        "the job that added {} did not finish, so a cleanup could delete the only copy of some \
+         writes: {advice}",
+        member.address
+    );
+    Failure::new("refused", message)
 }
 
 /// Returns whether the run's node, which has left, was in touch with all members from its

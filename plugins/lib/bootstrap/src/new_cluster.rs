@@ -9,14 +9,15 @@ use crate::{
     dc_settings::{DcSettings, warn_of_uneven_racks},
     donor::Donor,
     first_start::{self, ConfiguredAddress, short_value},
+    host_lookup::{conf_dir, find_installation, not_installed},
     installation::{
         Installation, MUST_STOP, in_file, old_data_problems, read_own, refuse_problems,
     },
     new_host::PrepareStage,
     preflight::{Preflight, installed_releases, installed_releases_on},
-    prepare::{self, find_installation},
-    restored,
+    prepare,
     scripts::{BootstrapHost, probe},
+    temporary_settings::remove_blocks,
     token_settings,
 };
 use quorate_confedit::{Refusal, Yaml};
@@ -113,7 +114,11 @@ fn authenticator_problem(own: &Installation) -> Option<String> {
 
 fn wanted_release(args: &Args) -> Result<Option<Release>, Failure> {
     let release = args.text("cassandra-version")?.map(|it| Release::parse(it).and_then(supported));
-    release.transpose().map_err(|it| Failure::usage(it.message).because("--cassandra-version"))
+    release.transpose().map_err(|failure| {
+        Failure::usage(failure.message)
+            .because("--cassandra-version")
+            .for_argument("cassandra-version")
+    })
 }
 
 fn supported(release: Release) -> Result<Release, Failure> {
@@ -272,7 +277,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
     fn draft(&self) -> Result<(Donor, ConfigDraft), Failure> {
         let (node, host) = (self.node, self.node.facts());
         let installation = find_installation(node, self.args).map_err(|it| match &*it.code {
-            "exit" => Failure::new("not-ready", prepare::not_installed(&it)),
+            "exit" => Failure::new("not-ready", not_installed(&it)),
             _ => it,
         })?;
         let (Installation { paths, yaml: found }, release) =
@@ -286,7 +291,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
         let (settings, refused) = (DcSettings::read(self.args)?, in_file(&paths.yaml));
         if settings.keeps_config {
             let mut planned = own.installation.clone();
-            restored::remove_blocks(&mut planned.yaml).map_err(&refused)?;
+            remove_blocks(&mut planned.yaml).map_err(&refused)?;
             planned.yaml.set_seeds(&[seed]).map_err(&refused)?;
             settings.apply(node, self.hosts, &release, &mut planned.yaml)?;
             return ConfigDraft::kept(node, planned, &own.listing).map(|draft| (own, draft));
@@ -305,7 +310,7 @@ impl<H: BootstrapHost> StockHost<'_, H> {
     }
 
     fn token_problem(&self, planned: &Installation) -> Result<Option<String>, Failure> {
-        let directory = crate::prepare::conf_dir(self.args)?;
+        let directory = conf_dir(self.args)?;
         let shared =
             || token_settings::shared_problem(self.node, self.hosts, directory.as_deref(), planned);
         Ok(token_settings::list_problem(planned).or_else(shared))
@@ -323,7 +328,7 @@ fn edit_stock_yaml(
         yaml.unset(key)?;
     }
     // The host may have been a node of a deleted cluster.
-    restored::remove_blocks(yaml)?;
+    remove_blocks(yaml)?;
     yaml.set("cluster_name", &format!("'{}'", cluster.replace('\'', "''")))?;
     yaml.set("listen_address", &quote_address(address))?;
     yaml.set("rpc_address", &quote_address(address))?;

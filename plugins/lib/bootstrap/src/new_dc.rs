@@ -2,16 +2,17 @@
 //! [`open`].
 use crate::{
     Join, JoinKind,
-    dc_settings::{DEFAULT_TOKENS, DcSettings, TRANSPORT_KEY, warn_of_uneven_racks},
+    dc_settings::{DEFAULT_TOKENS, DcSettings, warn_of_uneven_racks},
     donor::{Donor, choose_donor},
+    host_lookup::find_paths,
     installation::edit_yaml,
     join_order,
     new_host::NewHost,
     prepare,
     scripts::BootstrapHost,
-    token_settings,
+    temporary_settings::remove_temporary_settings,
 };
-use quorate_confedit::{Refusal, Yaml};
+use quorate_confedit::Yaml;
 use quorate_lifecycle::Release;
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ArgumentRole, Failure, Node, NodeFacts, OnLost, Outcome,
@@ -22,6 +23,7 @@ use quorate_sdk::{
 pub fn arguments() -> [Argument; 2] {
     let count = argument("num-tokens", ArgumentKind::Integer, "Tokens of each new node");
     let set = argument("set", ArgumentKind::Text, "KEY=VALUE for the new nodes' cassandra.yaml")
+        .with_value_name("KEY=VALUE")
         .with_role(ArgumentRole::Settings);
     [
         Argument { default: Some(DEFAULT_TOKENS.to_string()), ..count },
@@ -72,12 +74,6 @@ pub fn join(
 
 /// Lets the run's node serve clients, now and after a restart.
 pub fn open(node: &Node<impl BootstrapHost>, args: &Args) -> Result<(), Failure> {
-    edit_yaml(node, &prepare::find_paths(node, args)?.yaml, &remove_temporary_settings)?;
+    edit_yaml(node, &find_paths(node, args)?.yaml, &remove_temporary_settings)?;
     node.nodetool(["enablebinary"]).on_lost(OnLost::Again).check().map(drop)
-}
-
-/// A member keeps its tokens in its data. In the file, they could be copied to another host.
-pub(crate) fn remove_temporary_settings(yaml: &mut Yaml) -> Result<(), Refusal> {
-    token_settings::remove(yaml)?;
-    yaml.set(TRANSPORT_KEY, "true")
 }

@@ -4,13 +4,13 @@ use crate::{
     config_files::{ConfigDraft, YamlEdit},
     donor::{Donor, read_text},
     first_start::{self, ConfiguredAddress},
+    host_lookup::{conf_dir, find_installation, join_order, not_installed},
     identity::keep_stores,
     installation::{Installation, in_file, refuse_problems},
-    new_dc::remove_temporary_settings,
     preflight::{GossipFacts, Preflight, installed_releases},
-    prepare::{conf_dir, find_installation, join_order, not_installed},
-    provided_files, restored,
+    provided_files,
     scripts::{BootstrapHost, probe},
+    temporary_settings::{remove_blocks, remove_temporary_settings},
     token_settings,
 };
 use quorate_confedit::Yaml;
@@ -163,7 +163,7 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
     fn draft_kept(&self, own: &OwnConfig) -> Result<ConfigDraft, Failure> {
         let mut planned = own.installation.clone();
         let (yaml, refused) = (&mut planned.yaml, in_file(&own.installation.paths.yaml));
-        restored::remove_blocks(yaml).map_err(&refused)?;
+        remove_blocks(yaml).map_err(&refused)?;
         // A cancelled job may have left its tokens and its closed CQL port.
         if !self.is_in_place() && token_settings::are_from_job(yaml) {
             remove_temporary_settings(yaml).map_err(&refused)?;

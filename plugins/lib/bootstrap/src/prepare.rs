@@ -1,11 +1,10 @@
 //! The stages `check`, `install` and `configure` of `grow` and `replace`, and their arguments.
 use crate::{
     donor::{Donor, choose_donor},
-    installation::Installation,
-    join::DEFAULT_RING_DELAY_MS,
     new_host::NewHost,
     preflight::{OPTIONAL_CHECKS, occupies_address},
     scripts::{BootstrapHost, probe_peer},
+    watch::DEFAULT_RING_DELAY_MS,
 };
 use quorate_install::Installer;
 use quorate_lifecycle::Paths;
@@ -15,7 +14,8 @@ use quorate_sdk::{
     Select, Stage, argument,
 };
 use quorate_service::Service;
-use std::collections::BTreeMap;
+
+pub use crate::host_lookup::{find_installation, join_order};
 
 /// Returns the arguments that name new hosts, and say how to prepare them.
 pub fn arguments() -> Vec<Argument> {
@@ -57,13 +57,6 @@ pub fn lists_hosts(args: &Args) -> Result<bool, Failure> {
     texts.extend(args.text("new-hosts")?.map(str::to_owned));
     let mut lines = texts.iter().flat_map(|text| text.lines()).map(str::trim);
     Ok(lines.any(|line| !line.is_empty() && !line.starts_with('#')))
-}
-
-/// Orders the new hosts so that racks take turns, and otherwise as the operator listed them.
-pub fn join_order<'a>(nodes: &'a [NodeFacts], new_hosts: &[String]) -> Vec<&'a NodeFacts> {
-    let mut by_key = BTreeMap::new();
-    by_key.extend(nodes.iter().map(|it| (&it.key, it)));
-    nodes::racks_in_turn(new_hosts.iter().filter_map(|key| by_key.get(key).copied()))
 }
 
 /// Checks the values of the [`arguments`].
@@ -113,29 +106,6 @@ pub fn stages(args: &Args, hosts: &Select) -> Result<Vec<Stage>, Failure> {
         .chain(Installer::read(args)?.has_method().then_some(install))
         .chain([configure])
         .collect())
-}
-
-/// Finds the installation of a host whose Cassandra may never have run.
-pub fn find_installation(
-    node: &Node<impl BootstrapHost>,
-    args: &Args,
-) -> Result<Installation, Failure> {
-    Installation::read(node, find_paths(node, args)?)
-}
-
-pub(crate) fn find_paths(node: &Node<impl BootstrapHost>, args: &Args) -> Result<Paths, Failure> {
-    Paths::find_stopped(node, conf_dir(args)?.as_deref())
-}
-
-/// Returns the configuration directory of new hosts, or `None` if it has to be detected.
-pub(crate) fn conf_dir(args: &Args) -> Result<Option<String>, Failure> {
-    let unpacked = Installer::read(args)?.tarball_link().map(|link| format!("{link}/conf"));
-    Ok(args.text("conf-dir")?.map(str::to_owned).or(unpacked))
-}
-
-/// Describes a host on which [`find_installation`] has found nothing.
-pub(crate) fn not_installed(why: &Failure) -> String {
-    format!("Cassandra is not installed, see --install, --install-script and --tarball ({why})")
 }
 
 /// Runs one of the [`stages`]. `dead` is the node that the host replaces, which may be itself.

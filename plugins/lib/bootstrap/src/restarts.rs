@@ -4,10 +4,10 @@
 //! earlier one has finished, unless it has [`RESET_OPTION`]. 5.0 refuses to go on by default.
 use crate::{
     installation::{ENV_FILE, Installation, edit_file},
-    join::DEFAULT_RING_DELAY_MS,
+    join_history::JoinHistory,
     member_views::{self, JoinTimes},
     scripts::{BootstrapHost, probe},
-    watch::LogEvents,
+    watch::{DEFAULT_RING_DELAY_MS, LogEvents},
 };
 use quorate_confedit::env;
 use quorate_lifecycle::Paths;
@@ -18,25 +18,6 @@ const RESET_OPTION: &str = "-Dcassandra.reset_bootstrap_progress=true";
 /// The time in which an empty node begins to gossip. A second process takes longer, because the
 /// first waits for two ring delays before it streams.
 const FIRST_GOSSIP_S: u64 = 90;
-
-/// The way in which a node that has joined got its data, from the best to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum JoinHistory {
-    /// One process streamed all ranges.
-    Uninterrupted,
-    /// A later process streamed all ranges again. Members may have ignored it at first, as they do
-    /// with an address that they have just dropped.
-    StreamedAgain,
-    /// A member learned of the join after the streams had begun, as it does after its own restart.
-    KnownLate,
-    /// Gossip was interrupted, and the logs do not show whether a member dropped the node.
-    MayBeDropped,
-    /// A later process may have skipped ranges, whose newer writes only the former replicas have.
-    MayHaveSkipped,
-    /// A member dropped the node from its gossip, and wrote only to the former replicas meanwhile.
-    Dropped,
-}
 
 impl JoinHistory {
     /// Reads the events since the node was started empty, at this position of its log.

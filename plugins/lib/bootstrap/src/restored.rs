@@ -3,23 +3,21 @@ use crate::{
     config_edits::{is_true, setting},
     directories,
     first_start::short_value,
+    host_lookup::{find_installation, find_paths},
     installation::{Installation, MUST_STOP, edit_yaml, old_data_problems, refuse_problems},
     new_dc,
     preflight::installed_releases,
-    prepare::{find_installation, find_paths},
     scripts::BootstrapHost,
-    start_at_boot, token_settings,
+    start_at_boot,
+    temporary_settings::BLOCK_KEY,
+    token_settings,
     watch::{LogEvents, await_join},
 };
-use quorate_confedit::{Refusal, Yaml};
 use quorate_install::Installer;
 use quorate_lifecycle::{Paths, Release};
-use quorate_membership::start_block;
 use quorate_sdk::{Args, Condition, Failure, Node};
 use quorate_service::Service;
 
-/// Cassandra exits on a key that it does not know, and names that key in its log.
-const BLOCK_KEY: &str = "being_restored_by_quorate_job";
 const DATA_KEY: &str = "data_file_directories";
 
 /// Checks that Cassandra is stopped, and returns the installed release.
@@ -92,12 +90,6 @@ pub fn block_start(node: &Node<impl BootstrapHost>, own: &Installation) -> Resul
         }
         yaml.set(BLOCK_KEY, &job)
     })
-}
-
-/// Removes the keys with which an earlier job has blocked a host that has no data now.
-pub(crate) fn remove_blocks(yaml: &mut Yaml) -> Result<(), Refusal> {
-    yaml.unset(start_block::KEY)?;
-    yaml.unset(BLOCK_KEY)
 }
 
 /// Checks that a new host's settings fit a node of the backup. Before the stage `download`, it

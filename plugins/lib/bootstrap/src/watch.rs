@@ -10,6 +10,8 @@ use quorate_sdk::{Condition, Failure, Node, NodeFacts};
 
 /// The code of a failure after which Cassandra still runs, and may be able to resume.
 pub(crate) const STREAM_FAILED: &str = "stream-failed";
+/// Cassandra's default for the time that a joining node waits for gossip to spread.
+pub(crate) const DEFAULT_RING_DELAY_MS: u64 = 30_000;
 const MIN_WAIT_MS: u64 = 2_000;
 /// With three calls for each wait, a run's 10,000 calls last for three weeks.
 const MAX_WAIT_MS: u64 = 600_000;

@@ -34,6 +34,31 @@ impl<'a> Lookup<'a> {
         })
     }
 
+    /// Finds the document's entry to edit at a path of keys. Refuses if the key has more than one
+    /// place in the file.
+    pub(crate) fn find_editable(self, path: &[&str]) -> Result<Option<&'a Entry>, Refusal> {
+        self.find_editable_in(self.0, path)
+    }
+
+    fn find_editable_in(self, map: &'a Value, path: &[&str]) -> Result<Option<&'a Entry>, Refusal> {
+        let Some((key, rest)) = path.split_first() else { return Ok(None) };
+        let mut merges = map.entries().iter().filter(|entry| entry.key == MERGE);
+        let has_key =
+            |merge: &&'a Entry| self.merged(&merge.value).iter().any(|entry| entry.key == *key);
+        if let Some(merge) = merges.find(has_key) {
+            return Err(Refusal::at(merge.line, format!("{key} may come from a merged map")));
+        }
+        let mut found = map.entries().iter().filter(|entry| entry.key == *key);
+        let Some(entry) = found.next() else { return Ok(None) };
+        if let Some(second) = found.next() {
+            return Err(Refusal::twice(key, entry.line, second.line));
+        }
+        if matches!(entry.value, Value::Alias(_)) {
+            return Err(Refusal::at(entry.line, format!("{key} is an alias")));
+        }
+        if rest.is_empty() { Ok(Some(entry)) } else { self.find_editable_in(&entry.value, rest) }
+    }
+
     /// Returns a map's own and merged entries. Of two with the same key, the first one counts.
     pub(crate) fn entries(self, map: &'a Value) -> Vec<&'a Entry> {
         let map = match self.resolve(map) {

@@ -1,5 +1,5 @@
 //! What a YAML text means, and in which lines its keys stand.
-use crate::{Refusal, dialect::Normalized, lines::Lines, lookup::Lookup};
+use crate::{Refusal, dialect::Normalized, lines::Lines};
 use saphyr_parser::{Event, Parser, ScalarStyle, Span};
 
 /// Levels of nesting; the bound keeps the recursion within a component's stack.
@@ -94,34 +94,6 @@ impl Value {
             Self::List(items) => items.first().map_or(&[], Self::entries),
             _ => &[],
         }
-    }
-
-    /// Finds the document's entry to edit at a path of keys. Refuses if the key has more than one
-    /// place in the file.
-    pub(crate) fn find(&self, path: &[&str]) -> Result<Option<&Entry>, Refusal> {
-        self.find_in(Lookup(self), path)
-    }
-
-    fn find_in<'a>(
-        &'a self,
-        root: Lookup<'a>,
-        path: &[&str],
-    ) -> Result<Option<&'a Entry>, Refusal> {
-        let Some((key, rest)) = path.split_first() else { return Ok(None) };
-        let mut merges = self.entries().iter().filter(|entry| entry.key == MERGE);
-        let has_key = |merge: &&'a Entry| root.merged(&merge.value).iter().any(|it| it.key == *key);
-        if let Some(merge) = merges.find(has_key) {
-            return Err(Refusal::at(merge.line, format!("{key} may come from a merged map")));
-        }
-        let mut found = self.entries().iter().filter(|entry| entry.key == *key);
-        let Some(entry) = found.next() else { return Ok(None) };
-        if let Some(second) = found.next() {
-            return Err(Refusal::twice(key, entry.line, second.line));
-        }
-        if matches!(entry.value, Self::Alias(_)) {
-            return Err(Refusal::at(entry.line, format!("{key} is an alias")));
-        }
-        if rest.is_empty() { Ok(Some(entry)) } else { entry.value.find_in(root, rest) }
     }
 
     /// Takes away the entry at a path, and the maps that held nothing else.

@@ -167,7 +167,7 @@ impl Yaml {
         let path = path(key)?;
         let lines = self.lines()?;
         self.refuse_flat(&path)?;
-        let Some(entry) = self.root.find(&path)? else { return Ok(()) };
+        let Some(entry) = self.lookup().find_editable(&path)? else { return Ok(()) };
         let is_emptied = |top: &&Entry| matches!(&top.value, Value::Map(keys) if keys.len() == 1);
         let entry = self.editable(path[0])?.filter(is_emptied).unwrap_or(entry);
         let draft = placing::remove(&lines, entry)?;
@@ -177,7 +177,7 @@ impl Yaml {
     /// A top-level key `name.child` may set what a nested one does.
     fn refuse_flat(&self, path: &[&str]) -> Result<(), Refusal> {
         let key = path.join(".");
-        match self.root.find(&[&key])?.filter(|_| path.len() > 1) {
+        match self.lookup().find_editable(&[&key])?.filter(|_| path.len() > 1) {
             Some(flat) => Err(Refusal::at(flat.line, format!("{key} is written as one key"))),
             None => Ok(()),
         }
@@ -211,7 +211,7 @@ impl Yaml {
 
     /// A top-level entry, refused where other settings may depend on it.
     fn editable(&self, key: &str) -> Result<Option<&Entry>, Refusal> {
-        match self.root.find(&[key])? {
+        match self.lookup().find_editable(&[key])? {
             Some(top) if !top.value.is_plain() => {
                 Err(Refusal::at(top.line, format!("{key} has an anchor, an alias or a tag")))
             }
@@ -224,7 +224,7 @@ impl Yaml {
         self.refuse_flat(path)?;
         let key = path[path.len() - 1];
         let wanted = meaning(key, new)?;
-        let (drafts, line) = match (self.root.find(path)?, self.editable(path[0])?) {
+        let (drafts, line) = match (self.lookup().find_editable(path)?, self.editable(path[0])?) {
             (Some(entry), _) if entry.value == wanted => return Ok(()),
             (Some(entry), _) => (vec![placing::replace(&lines, entry, new)?], entry.line),
             (None, Some(top)) => {
@@ -259,7 +259,9 @@ impl Yaml {
             root
         };
         let is_exact = |new: &Self| {
-            new.root.find(path).is_ok_and(|entry| entry.map(|entry| &entry.value) == wanted)
+            new.lookup()
+                .find_editable(path)
+                .is_ok_and(|entry| entry.map(|entry| &entry.value) == wanted)
                 && rest(new) == rest(self)
         };
         let mark = split_mark(&self.text).0;
