@@ -15,6 +15,7 @@
 # C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
 
 . ./shared/common.sh
+. ./shared/join_record.sh
 
 # Prints the first node whose state matches a pattern.
 first_in() {
@@ -33,8 +34,7 @@ watch_ring() {
 
 # `grow` records on a new node whether it has checked the join. The last record counts.
 warn_of_unchecked_join() {
-  record=$(stat -c '%Y %n' "${HOME:-}"/.quorate-join/*,* 2>/dev/null | sort -n | tail -n 1)
-  [ -n "$record" ] && [ "$(grep '^checked ' "${record#* }" | tail -n 1)" = 'checked no' ] || return 0
+  [ "$(join_checks | tail -n 1)" = 'checked no' ] || return 0
   echo "warning: the job that added this node did not finish. Unless the node has been repaired since," \
     "a cleanup of the other nodes may delete the only copy of some writes"
 }

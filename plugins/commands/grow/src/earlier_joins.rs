@@ -1,7 +1,7 @@
 //! Keeps the cleanup from following a join that an earlier job has not finished.
 //!
 //! That job may be cancelled, or have its journal elsewhere, so the members' own records decide.
-use quorate_bootstrap::{BootstrapHost, has_unchecked_join};
+use quorate_bootstrap::{BootstrapHost, has_unchecked_join, unchecked_join_refusal};
 use quorate_membership::nodes;
 use quorate_sdk::{Args, Failure, Node, NodeFacts};
 use std::collections::BTreeSet;
@@ -25,13 +25,12 @@ pub(crate) fn check(
     }
     for member in old.into_iter().filter(|it| nodes::is_member(it)) {
         if has_unchecked_join(node, member)? {
-            let message = format!(
-                "the job that added {} did not finish, so a cleanup could delete the only copy of \
-                 some writes. Run `quorate cancel {}`, and continue the earlier job. If that was \
-                 cancelled, repair that node, and add the hosts with --no-cleanup",
-                member.address, context.job
+            let advice = format!(
+                "run `quorate cancel {}`, and continue the earlier job. If that was cancelled, \
+                 repair that node, and add the hosts with --no-cleanup",
+                context.job
             );
-            return Err(Failure::new("refused", message));
+            return Err(unchecked_join_refusal(member, &advice));
         }
     }
     Ok(())

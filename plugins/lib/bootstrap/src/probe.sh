@@ -203,8 +203,7 @@ initial_token) # YAML TOKEN,...: the number of these tokens that the file lists.
     grep -cxF -e "$(echo "$2" | tr , '\n')")"
   ;;
 join) # ADDRESS: whether the last join of this host was checked for missed writes.
-  file=$(stat -c '%Y %n' "$HOME"/.quorate-join/*,"$1" 2>/dev/null | sort -n | tail -n 1)
-  [ -z "$file" ] || grep '^checked ' "${file#* }"
+  join_checks "$1"
   ;;
 *)
   echo "unknown step $step" >&2

@@ -198,3 +198,15 @@ fn only_whole_listed_tokens_are_shared() {
     let shared = |list| probe(&machine, &["initial_token", "yaml", list]).number("shared");
     assert_eq!(["1,2,5,7", "-5,77"].map(shared), [Some(0), Some(2)]);
 }
+
+#[test]
+fn join_probe_reads_newest_record_of_its_address() {
+    let records = "HOME=$PWD; mkdir .quorate-join; cd .quorate-join
+        echo checked yes >'z,[::1]:7000'; touch -t 202001010000 z,*
+        echo checked no >'a,[::1]:7000'; touch -t 202101010000 a,*
+        echo checked yes >b,192.0.2.2";
+    for (address, expected) in [("[::1]:7000", "checked no"), ("192.0.2.3", "")] {
+        let script = format!("{records}\nset +e -- join '{address}'\n{PROBE}");
+        assert_eq!(Machine::default().sh(&script).trim(), expected);
+    }
+}

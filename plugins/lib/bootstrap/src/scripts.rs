@@ -3,7 +3,8 @@ use quorate_lifecycle::ScriptReport;
 use quorate_membership::MembershipHost;
 use quorate_sdk::{Failure, Host, Node, OnLost, PeerScript, Script, Shell};
 
-pub(crate) const PROBE: &str = include_str!("probe.sh");
+pub(crate) const PROBE: &str =
+    concat!(include_str!("../../../scripts/shared/join_record.sh"), include_str!("probe.sh"));
 pub(crate) const STORAGE: &str = concat!(
     include_str!("../../lifecycle/src/volumes.sh"),
     include_str!("account.sh"),

@@ -1,5 +1,5 @@
 //! The stage `cleanup`, on the nodes that may get a dead node's ranges.
-use quorate_bootstrap::has_unchecked_join;
+use quorate_bootstrap::{has_unchecked_join, unchecked_join_refusal};
 use quorate_membership::{MembershipHost, cleanup, indexes, probe};
 use quorate_sdk::{Args, Failure, Node, NodeFacts, NodeFactsExt, Outcome};
 
@@ -10,13 +10,7 @@ pub const KEEP_COPIES: &str = "cancel this job, and start it again with --no-cle
 pub fn check_join(node: &Node<impl MembershipHost>, member: &NodeFacts) -> Result<(), Failure> {
     let address = &member.address;
     match has_unchecked_join(node, member) {
-        Ok(true) => Err(Failure::new(
-            "refused",
-            format!(
-                "the job that added {address} did not finish, so a cleanup could delete the only \
-                 copy of some writes: {KEEP_COPIES}"
-            ),
-        )),
+        Ok(true) => Err(unchecked_join_refusal(member, KEEP_COPIES)),
         // A dead machine must not hold up its own removal. The consent names this risk.
         Err(failure) if !member.is_up() => {
             node.info(&format!("cannot check that {address} had finished its join: {failure}"));

@@ -1,6 +1,6 @@
 //! Keeps old copies of a leaving node's ranges from becoming live data again.
 use crate::transfers::TransferTable;
-use quorate_bootstrap::{BootstrapHost, has_unchecked_join};
+use quorate_bootstrap::{BootstrapHost, has_unchecked_join, unchecked_join_refusal};
 use quorate_membership::{MembershipHost, cleanup, indexes};
 use quorate_sdk::{Failure, Node, NodeFacts, Outcome};
 
@@ -15,10 +15,9 @@ pub fn check_receiver(node: &Node<impl BootstrapHost>) -> Result<(), Failure> {
     if !has_unchecked_join(node, node.facts())? {
         return Ok(());
     }
-    let message = "the job that added this node did not finish, so a cleanup could delete the only \
-                   copy of some writes. Continue that job. If it was cancelled, repair this node, \
-                   clean up the cluster, and start this command again with --no-cleanup";
-    Err(Failure::new("refused", message))
+    let advice = "continue that job. If it was cancelled, repair this node, clean up the cluster, \
+                  and start this command again with --no-cleanup";
+    Err(unchecked_join_refusal(node.facts(), advice))
 }
 
 /// Cleans up a node that may get ranges of `leavers`.

@@ -11,6 +11,7 @@ use quorate_sdk::{
 
 const SCRIPT: &str = include_str!("../../../scripts/cleanup.sh");
 const COMMON: &str = include_str!("../../../scripts/shared/common.sh");
+const JOIN_RECORD: &str = include_str!("../../../scripts/shared/join_record.sh");
 const JOBS: &str = "2";
 
 /// The name of [`departure_stage`].
@@ -110,7 +111,7 @@ pub fn run_on(
     if Release::of(node.facts()).is_ok_and(|release| release >= first_safe) {
         keyspace(node, name)
     } else {
-        let call = node.script(SCRIPT.replace(". ./shared/common.sh", COMMON), [NODETOOL_CALL]);
+        let call = node.script(joined_script(), [NODETOOL_CALL]);
         finish(
             call.titled("cleanup")
                 .env("KEYSPACE", name.unwrap_or_default())
@@ -130,6 +131,11 @@ fn finish(call: Call<'_>) -> Result<(), Failure> {
         return Err(Failure::new("exit", format!("nodetool cleanup failed: {line}")));
     }
     Ok(())
+}
+
+/// Returns `cleanup.sh` with the files that it sources, as the one file that a node gets.
+fn joined_script() -> String {
+    SCRIPT.replace(". ./shared/common.sh", COMMON).replace(". ./shared/join_record.sh", JOIN_RECORD)
 }
 
 #[cfg(test)]
@@ -163,7 +169,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let records = home.path().join(".quorate-join");
         std::fs::create_dir(&records).unwrap();
-        let script = SCRIPT.replace(". ./shared/common.sh", COMMON);
+        let script = joined_script();
         for (record, warns) in [("checked no\n", true), ("checked no\nchecked yes\n", false)] {
             std::fs::write(records.join("job,192.0.2.1"), record).unwrap();
             let output = std::process::Command::new("sh")
