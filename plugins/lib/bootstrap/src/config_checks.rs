@@ -25,6 +25,9 @@ const DIRECTORY_KEYS: [&str; 4] = [
     "commitlog_directory",
     "hints_directory",
 ];
+const TLS_SECTIONS: [&str; 2] = ["server_encryption_options", "client_encryption_options"];
+const OWN_STORES_ADVICE: &str = "name this host's own keystore and truststore in its \
+                                 cassandra.yaml, and the copy keeps them. For other values, ";
 const TOKEN_KEYS: [&str; 3] = ["num_tokens", BY_FACTOR_KEY, BY_KEYSPACE_KEY];
 
 impl<H: BootstrapHost> Preflight<'_, H> {
@@ -111,9 +114,12 @@ impl<H: BootstrapHost> Preflight<'_, H> {
     pub(crate) fn check_identity(&mut self, draft: &ConfigDraft) -> Result<(), Failure> {
         let places = draft.donor_values()?;
         if !places.is_empty() {
+            let has_stores =
+                places.iter().any(|place| TLS_SECTIONS.iter().any(|key| place.starts_with(key)));
+            let stores = if has_stores { OWN_STORES_ADVICE } else { "" };
             let problem = format!(
-                "the copy would keep values of the machine {} in {}: configure this host yourself \
-                 and use --keep-config, or change them with --config-script",
+                "the copy would keep values of the machine {} in {}: {stores}configure this host \
+                 yourself and use --keep-config, or change them with --config-script",
                 self.donor.facts.key,
                 places.join(", ")
             );

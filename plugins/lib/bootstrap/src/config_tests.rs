@@ -94,7 +94,7 @@ fn copy_that_names_the_donor_is_refused() {
     let donor = format!("{IDENTITY}; printf 'A=172.17.0.1 # db1\nB=jmx1\n' >>cassandra-env.sh");
     let hosts = Hosts::new(&donor, &format!("{STOCK}; touch db1.jks db2.jks"));
     let places = "n1 in server_encryption_options of cassandra.yaml, line 3 of cassandra-env.sh:";
-    hosts.assert_refused(Grow, &[], &[places]);
+    hosts.assert_refused(Grow, &[], &[places, "name this host's own keystore"]);
     assert_has(&hosts.run(Grow, "configure", &["config-script=true"]).unwrap_err(), &[places]);
     let script = "config-script=sed -i 's/db1/db2/; s/jmx1/jmx2/' cassandra*";
     assert_has(&hosts.configured(Grow, &[script]), &["hostname=192.0.2.2"]);

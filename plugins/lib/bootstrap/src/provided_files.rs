@@ -131,6 +131,10 @@ fn judge(
             _ => continue,
         };
         let problem = match kind {
+            FileKind::TlsStore if is("missing") => format!(
+                "the TLS store {path} {fault} (it is not copied; name this host's own store in its \
+                 cassandra.yaml)"
+            ),
             FileKind::TlsStore => format!("the TLS store {path} {fault}"),
             FileKind::Other => format!("{path} {fault}, but the JVM's options need it"),
             FileKind::Agent => format!("the JVM agent {path} {fault}"),
