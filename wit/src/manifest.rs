@@ -96,8 +96,8 @@ pub struct Manifest {
     /// The reason why `--canary` does not fit the command. The host hides and refuses that flag.
     #[serde(default, skip_serializing_if = "is_default")]
     pub no_canary: Option<String>,
-    /// The roles of the command; the list may be empty. If it is absent and no argument declares a
-    /// role, the host infers all roles from names, as for plugins from before roles.
+    /// The roles of the command; the list may be empty. If it is absent, the host ignores the
+    /// roles of the arguments, and infers all roles from names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roles: Option<Vec<CommandRole>>,
     /// The stage that self-healing passes to `--yes-through`, since nobody is there to resume.
@@ -198,6 +198,13 @@ impl Argument {
     #[must_use]
     pub fn with_role(mut self, role: ArgumentRole) -> Self {
         self.roles.push(role);
+        self
+    }
+
+    /// Sets the placeholder that the help shows for the value.
+    #[must_use]
+    pub fn with_value_name(mut self, name: &str) -> Self {
+        self.value_name = Some(name.into());
         self
     }
 

@@ -1,7 +1,8 @@
 //! The engine's error type: a kind, a message, a location and hints.
+use quorate_contract::Manifest;
 use quorate_journal::FoldError;
 use quorate_ports::{ArgumentFault, ClusterError, CommandError, StoreError, TransportError};
-use quorate_spec::{SpecError, legacy_names};
+use quorate_spec::{CommandRoles, SpecError, legacy_names};
 use std::{fmt, sync::Arc};
 
 /// How far a request came before it failed.
@@ -110,13 +111,25 @@ impl EngineError {
     }
 
     /// Creates the error for a command that has refused to plan with its arguments.
-    pub(crate) fn plan_refused(CommandError { message, argument, .. }: CommandError) -> Self {
+    pub(crate) fn plan_refused(command: &Manifest, refusal: CommandError) -> Self {
+        let CommandError { message, argument, .. } = refusal;
         let mut error = Self::usage(&message);
         error.origin.argument = argument.or_else(|| {
-            let (name, value) = legacy_names::argument_at_fault(&message)?;
+            let (name, value) =
+                legacy_names::argument_at_fault(&message).filter(|_| command.roles.is_none())?;
             Some(ArgumentFault { name: name.into(), value: value.map(str::to_owned) })
         });
         error
+    }
+
+    /// Words the causes and hints of a check with the flags of the job's command.
+    pub(crate) fn with_own_flags(mut self, roles: &CommandRoles) -> Self {
+        let details =
+            self.details.iter_mut().map(|(Detail::Cause(text) | Detail::Item(text))| text);
+        for text in details.chain(&mut self.hints) {
+            *text = roles.with_own_flags(text);
+        }
+        self
     }
 
     /// Sets how far the request came.

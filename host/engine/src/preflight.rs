@@ -130,7 +130,12 @@ impl PreflightContext<'_> {
         let restarts = policy.impact == Impact::Down;
         let allow_long_down = allows_long_down(created)?;
         let checks = PreflightChecks { restarts, allow_long_down, never_skipped: BTreeSet::new() };
-        self.check_nodes(created, nodes, checks).await
+        // Only a new job takes the command's flags. `continue` has its own `--service`.
+        let roles = created.command.roles();
+        match self.check_nodes(created, nodes, checks).await {
+            Ok(warnings) => Ok(warnings.iter().map(|text| roles.with_own_flags(text)).collect()),
+            Err(error) => Err(error.with_own_flags(&roles)),
+        }
     }
 
     /// Checks the nodes that a job will still touch. Returns warnings.

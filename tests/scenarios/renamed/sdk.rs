@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 const PREFIX: &str = "x-";
 
 pub fn renamed(mut manifest: Manifest) -> Manifest {
-    for argument in manifest.arguments.iter_mut().filter(|argument| !argument.tunable) {
-        argument.name.insert_str(0, PREFIX);
-        argument.conflicts.iter_mut().for_each(|name| name.insert_str(0, PREFIX));
+    let fixed = manifest.arguments.iter().filter(|argument| argument.tunable);
+    let fixed = Vec::from_iter(fixed.map(|argument| argument.name.clone()));
+    for argument in &mut manifest.arguments {
+        let names = argument.conflicts.iter_mut().chain([&mut argument.name]);
+        names.filter(|name| !fixed.contains(name)).for_each(|name| name.insert_str(0, PREFIX));
     }
     manifest.name.insert_str(0, PREFIX);
     // The examples have the old flags.

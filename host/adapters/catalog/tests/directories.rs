@@ -195,3 +195,14 @@ fn searches_directories_of_quorate_and_cstar() {
     let names: Vec<&str> = listed.scripts.iter().map(|script| &*script.name).collect();
     assert!(names.contains(&"cstar") && names.contains(&"quorate"), "{names:?}");
 }
+
+#[test]
+fn copy_of_a_bundled_script_loses_only_its_grants() {
+    let folder = Folder::with(&[]);
+    folder.write("a.sh", include_str!("../../../../plugins/scripts/flush.sh"));
+    folder.write("b.sh", include_str!("../../../../plugins/scripts/status.sh"));
+    let [flush, status]: [Script; 2] = list([folder.path()]).scripts.try_into().unwrap();
+    assert_eq!(flush, Script::read(&flush.path));
+    assert!(status.warnings()[0].to_string().contains("ignored in a script"));
+    assert_eq!(status.manifest.unwrap().roles, Some(Vec::new()));
+}

@@ -15,8 +15,11 @@ const OF_FLAGS: [ArgumentRole; 5] =
 const READ_BY_HOST: [ArgumentRole; 8] =
     [Service, ConfDir, Store, SavedName, ClusterName, Admin, AdminPassword, Confirmation];
 
-/// Checks all roles of a command.
+/// Checks all roles of a command. Without `roles`, those of its arguments have no effect.
 pub(crate) fn check_roles(manifest: &Manifest) -> Result<(), String> {
+    if manifest.roles.is_none() {
+        return Ok(());
+    }
     for argument in &manifest.arguments {
         for role in &argument.roles {
             if let Some(need) = unmet_need(manifest, argument, *role) {
@@ -110,7 +113,7 @@ mod tests {
         let other = json!({"name": "b", "help": "", "kind": "text", "roles": ["store"]});
         let manifest = json!({
             "name": "own", "version": "1.0.0", "summary": "", "impact": "down",
-            "programs": ["service"], "arguments": [argument, other],
+            "programs": ["service"], "roles": [], "arguments": [argument, other],
         });
         let manifest: Manifest = serde_json::from_value(manifest).unwrap();
         check_values(&manifest.arguments[0]).and(check_roles(&manifest))

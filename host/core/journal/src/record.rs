@@ -450,6 +450,12 @@ impl JobCommand {
         self.roles.clone().unwrap_or_else(|| CommandRoles::of_released(&self.name))
     }
 
+    /// Returns `false` for a command in the style of released versions, whose names and sentences
+    /// stand for declarations.
+    pub fn declares_roles(&self) -> bool {
+        self.roles.as_ref().is_some_and(|roles| roles.is_declared)
+    }
+
     /// Returns the text of the argument with this role, if it has a value.
     pub fn text(&self, role: ArgumentRole) -> Option<&str> {
         self.roles().value(role, &self.arguments)?.as_str()

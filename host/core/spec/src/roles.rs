@@ -32,27 +32,17 @@ pub struct CommandRoles {
     pub heal_through: Option<String>,
 }
 
-/// Returns `true` if the author has declared roles. The libraries' arguments bring along the roles
-/// of their old names, and those alone must not change a rebuilt plugin.
-fn declares_roles(manifest: &Manifest) -> bool {
-    let declares = |argument: &Argument| {
-        let is_new = |role| !legacy_names::has_role(&argument.name, role);
-        argument.scheduled_default.is_some() || argument.roles.iter().copied().any(is_new)
-    };
-    manifest.roles.is_some()
-        || manifest.heal_through.is_some()
-        || manifest.arguments.iter().any(declares)
-}
-
 impl CommandRoles {
-    /// Resolves the roles of a command: by its declarations, or by names if it has none.
+    /// Resolves the roles of a command. A manifest without `roles` is read by names alone: its
+    /// arguments may come from libraries, whose roles must not change a rebuilt plugin.
     pub fn of(manifest: &Manifest) -> Self {
-        if !declares_roles(manifest) {
+        if manifest.roles.is_none() {
             let is_deletion = manifest.cluster_change == Some(ClusterChange::Delete);
             let mut roles = Self::from_names(&manifest.name, is_deletion);
             roles
                 .arguments
                 .retain(|name, _| manifest.arguments.iter().any(|own| own.name == *name));
+            roles.heal_through = manifest.heal_through.clone().or(roles.heal_through);
             return roles;
         }
         let with_roles = manifest.arguments.iter().filter(|argument| !argument.roles.is_empty());
@@ -115,6 +105,28 @@ impl CommandRoles {
         format!("--{}", self.argument(role).unwrap_or_else(|| legacy_names::usual_name(role)))
     }
 
+    /// Returns `true` if the argument has a role that does not count, for want of `roles` in its
+    /// manifest.
+    pub fn ignores_role_of(&self, argument: &Argument) -> bool {
+        argument.roles.iter().any(|role| !self.argument_has(&argument.name, *role))
+    }
+
+    /// Replaces the usual flags in a hint of the host with those that this command has for them.
+    pub fn with_own_flags(&self, hint: &str) -> String {
+        let is_border = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
+        let convert = |piece: &str| {
+            let word = piece.trim_end_matches(is_border);
+            let mut roles = EXCEPTIONS.iter().map(|(role, _)| *role).chain([ArgumentRole::Service]);
+            match roles
+                .find(|role| word.strip_prefix("--") == Some(legacy_names::usual_name(*role)))
+            {
+                Some(role) => self.flag(role) + &piece[word.len()..],
+                None => piece.to_owned(),
+            }
+        };
+        hint.split_inclusive(is_border).map(convert).collect()
+    }
+
     /// Returns `true` if the command backs up all data of its targets with the given arguments.
     pub fn is_full_backup(&self, is_given: impl Fn(&str) -> bool) -> bool {
         let limits = [ArgumentRole::Keyspaces, ArgumentRole::NarrowsScope, ArgumentRole::OnlyReads];
@@ -165,4 +177,28 @@ impl CommandRoles {
             BTreeSet::new()
         }
     }
+}
+
+/// Removes the roles that need a grant from the manifest of a script, which cannot have one. A role
+/// that a name implies stays, since a script without roles has it too. Returns `true` if any went.
+pub fn remove_ungranted_roles(manifest: &mut Manifest) -> bool {
+    use ArgumentRole::{Identifier, NarrowsScope, NewMachines, OnlyReads, ReplicationFactor};
+    let before = CommandRoles::of(manifest);
+    let by_name = legacy_names::command_role(&manifest.name);
+    if let Some(roles) = &mut manifest.roles {
+        roles.retain(|role| *role == CommandRole::RebootsMachine || Some(*role) == by_name);
+    }
+    for argument in &mut manifest.arguments {
+        for role in std::mem::take(&mut argument.roles) {
+            let is_exception = EXCEPTIONS.iter().any(|(exception, _)| *exception == role);
+            match role {
+                _ if legacy_names::has_role(&argument.name, role) => argument.roles.push(role),
+                _ if is_exception => argument.needs_approval = true,
+                Identifier | NewMachines | ReplicationFactor => {}
+                OnlyReads => argument.roles.push(NarrowsScope),
+                _ => argument.roles.push(role),
+            }
+        }
+    }
+    before != CommandRoles::of(manifest)
 }

@@ -122,6 +122,7 @@ mod tests {
     #[test]
     fn saved_settings_follow_roles_and_not_names() {
         let manifest = json!({"name": "up", "version": "1", "summary": "s", "impact": "down",
+            "roles": [],
             "arguments": [
                 {"name": "unit", "help": "h", "kind": "text", "roles": ["service"]},
                 {"name": "conf-dir", "help": "h", "kind": "text"},

@@ -123,15 +123,19 @@ mod tests {
             at: at.into(),
         };
         let description = AppliedDescription(vec![line("a=1", "f:1"), line("b=2", "f:2")]);
-        let locate = |message: &str, value: Option<&str>| {
+        let old = r#"{"name": "make", "version": "1", "summary": "", "impact": "down"}"#;
+        let old: Manifest = serde_json::from_str(old).unwrap();
+        let new = Manifest { roles: Some(Vec::new()), ..old.clone() };
+        let locate = |manifest: &Manifest, message: &str, value: Option<&str>| {
             let argument =
                 value.map(|value| ArgumentFault { name: "set".into(), value: Some(value.into()) });
             let (kind, command) = (ComponentKind::Command, "make".into());
             let refusal = CommandError { kind, command, message: message.into(), argument };
-            description.locate(EngineError::plan_refused(refusal)).at
+            description.locate(EngineError::plan_refused(manifest, refusal)).at
         };
-        assert_eq!(locate("too large", Some("b")), "f:2");
-        assert_eq!(locate("--set a: too large", Some("from_a_flag")), "");
-        assert_eq!(locate("--set b: too large", None), "f:2");
+        assert_eq!(locate(&new, "too large", Some("b")), "f:2");
+        assert_eq!(locate(&old, "--set a: too large", Some("from_a_flag")), "");
+        assert_eq!(locate(&new, "--set b: too large", None), "");
+        assert_eq!(locate(&old, "--set b: too large", None), "f:2");
     }
 }

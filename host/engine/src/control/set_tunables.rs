@@ -44,7 +44,10 @@ impl Session {
             settings.push(JobSetting::Tunable { name: name.into(), value });
         }
         let context = PlanContext { arguments: all, ..PlanContext::default() };
-        command.plan(context).await.map_err(EngineError::plan_refused)?;
+        command
+            .plan(context)
+            .await
+            .map_err(|refusal| EngineError::plan_refused(command.manifest(), refusal))?;
         Ok(settings)
     }
 }

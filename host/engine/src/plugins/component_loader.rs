@@ -10,7 +10,6 @@ use crate::{
         AliasedComponent, AllowedPlugin, InstalledPlugin,
         bundled_lookup::{self, is_reserved},
         check_script_allowed,
-        load_authorization::check_script_roles,
         parse_resource_limits::parse_plugin_limits,
     },
 };
@@ -106,12 +105,11 @@ impl ComponentLoader {
             (None, Some(script)) => {
                 let bytes = ComponentBytes::from(script.component()?);
                 check_script_allowed(&self.home, name, None)?;
-                script.manifest.as_ref().map_or(Ok(()), check_script_roles)?;
                 let command =
                     logged_load::command(&engine, name, bytes.clone(), Permissions::default())
                         .await?;
                 self.script_components.keep(&command, bytes);
-                Ok(command)
+                Ok(AliasedComponent::script(command))
             }
             (None, None) => {
                 let bytes =

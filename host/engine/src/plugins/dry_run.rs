@@ -96,7 +96,10 @@ impl DryRun {
             targets: self.cluster.targets().map(|(_, node)| node.facts.key.clone()).collect(),
             new_hosts: Vec::new(),
         };
-        let plan = command.plan(context).await.map_err(EngineError::plan_refused)?;
+        let plan = command
+            .plan(context)
+            .await
+            .map_err(|refusal| EngineError::plan_refused(command.manifest(), refusal))?;
         let uploads = upload_arguments::open(command.manifest(), spec, &arguments)?;
         let stages = stage_validation::validate_plan(command.manifest(), plan)
             .map_err(EngineError::usage)?;

@@ -4,10 +4,10 @@ use quorate_catalog::plugins::{
     GrantedPermissions, LockEntry, PermissionDenial, PermissionRequest, PluginManifest,
     PluginPolicies, PluginStore, SIGNATURE_NAMESPACE, Signature, StoredPlugin, named_permissions,
 };
-use quorate_contract::{ArgumentRole, Manifest};
+use quorate_contract::ArgumentRole;
 use quorate_journal::GrantRecord;
 use quorate_ports::{ComponentKind, Scopes};
-use quorate_spec::{CommandRoles, legacy_names};
+use quorate_spec::legacy_names;
 use quorate_wasm::{Permissions, inspect, program_of};
 use serde_json::Value;
 use std::{
@@ -249,19 +249,6 @@ pub(crate) fn check_script_allowed(
     })
 }
 
-/// Refuses a script of the commands directories whose roles need a grant, which it cannot have.
-pub(crate) fn check_script_roles(manifest: &Manifest) -> Result<(), EngineError> {
-    let Some(permission) = CommandRoles::of(manifest).permissions().pop_first() else {
-        return Ok(());
-    };
-    let name = &manifest.name;
-    Err(EngineError::not_started(format!(
-        "the roles of the script {name} need the grant `{permission}`, and a script has no grants"
-    ))
-    .hint("remove those roles from its header; `choices` need no grant")
-    .hint("or run `quorate plugin wrap FILE`, move the script away, and add the plugin"))
-}
-
 /// Converts a denial to an error.
 pub(super) fn denied_error(denied: &PermissionDenial) -> EngineError {
     let error = EngineError::not_started(&denied.message)
@@ -319,18 +306,6 @@ mod tests {
         let arguments = from_value(json!({ "service": service })).unwrap();
         check_grant_and_policies(home.path(), &request, Some(&entry), None, &arguments)
             .map_err(|error| error.message)
-    }
-
-    #[test]
-    fn script_cannot_relax_a_check() {
-        let check = |role: &str| {
-            let manifest = json!({
-                "name": "own", "version": "0.0.0", "summary": "", "impact": "down", "roles": [role],
-            });
-            check_script_roles(&from_value(manifest).unwrap())
-        };
-        assert!(check("reboots-machine").is_ok());
-        assert!(check("only-reads").unwrap_err().message.contains("`skip-confirmation`"));
     }
 
     #[test]

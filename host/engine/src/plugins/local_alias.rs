@@ -13,6 +13,13 @@ pub(crate) struct AliasedComponent<H: ?Sized, M> {
 }
 
 impl AliasedComponent<dyn CommandHost, Manifest> {
+    /// Presents a script of the commands directories, which has no grants.
+    pub(crate) fn script(host: Arc<dyn CommandHost>) -> Arc<dyn CommandHost> {
+        let mut manifest = host.manifest().clone();
+        quorate_spec::remove_ungranted_roles(&mut manifest);
+        Arc::new(Self { host, manifest })
+    }
+
     pub(crate) fn command(name: &str, host: Arc<dyn CommandHost>) -> Arc<dyn CommandHost> {
         let manifest = Manifest { name: name.to_owned(), ..host.manifest().clone() };
         Arc::new(Self { host, manifest })

@@ -181,6 +181,7 @@ mod tests {
     fn exception_needs_the_flag_with_its_role() {
         let manifest = json!({
             "name": "a", "version": "1", "summary": "s", "impact": "load",
+            "roles": [],
             "arguments": [
                 {"name": "lose", "kind": "text", "help": "h", "roles": ["accept-loss"]},
                 {"name": "accept-loss", "kind": "text", "help": "h"},

@@ -108,7 +108,8 @@ impl LeaseSettings {
                     }
                     let (victim, refusal) =
                         (self.options.steal.as_deref(), verdict.and_then(Result::err));
-                    Err(lease_held_error(topology, &tenant.holder, victim, refusal))
+                    Err(lease_held_error(topology, &tenant.holder, victim, refusal)
+                        .with_own_flags(&created.command.roles()))
                 }
                 _ => {
                     // A holder that the dead job preempted may not have noticed yet.

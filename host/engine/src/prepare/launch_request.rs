@@ -217,7 +217,10 @@ impl LaunchRequest {
         context: PlanContext,
     ) -> Result<PlanDocument, EngineError> {
         let context = PlanContext { arguments: self.arguments.clone(), ..context };
-        self.command.plan(context).await.map_err(EngineError::plan_refused)
+        self.command
+            .plan(context)
+            .await
+            .map_err(|refusal| EngineError::plan_refused(self.command.manifest(), refusal))
     }
 
     pub(super) fn validate_stages(&self, plan: PlanDocument) -> Result<Vec<Stage>, EngineError> {

@@ -241,7 +241,8 @@ pub(crate) fn check_changes(
         return Ok(());
     }
     let what = "the topology change is not safe";
-    Err(EngineError::not_started(what).causes(violations.iter().map(|it| it.text(topology))))
+    let causes = violations.iter().map(|violation| violation.text(topology));
+    Err(EngineError::not_started(what).causes(causes).with_own_flags(roles))
 }
 
 /// Returns a warning if the job changes a ring whose nodes run several patch releases.

@@ -29,13 +29,15 @@ pub fn manifest() -> Manifest {
         excluding(&others, store),
         excluding(&others, bandwidth),
         excluding(&others, argument("full", Flag, "Also upload the files that --store has")),
-        argument("upload", Text, upload),
+        argument("upload", Text, upload).with_value_name("COMMAND"),
         excluding(
             &["upload", "keyspace-name", "table", "conf-dir"],
-            argument("tool", Text, "Use Medusa instead of --store; the only value is medusa"),
+            argument("tool", Text, "Use Medusa instead of --store; the only value is medusa")
+                .with_value_name("TOOL"),
         ),
         Argument {
             default: Some(DEFAULT_LABEL.into()),
+            value_name: Some("NAME".into()),
             ..argument("label", Text, "Prefix of the backup's tag; the job id follows it")
                 .with_role(ArgumentRole::Identifier)
         },

@@ -12,10 +12,12 @@ const DAY_MS: u64 = 86_400_000;
 const DEFAULT_KEEP_INCOMPLETE_DAYS: u64 = 7;
 
 pub(crate) fn arguments() -> Vec<Argument> {
-    let action =
-        argument("action", Text, "list, show, verify or purge").with_role(ArgumentRole::Identifier);
+    let action = argument("action", Text, "list, show, verify or purge")
+        .with_value_name("ACTION")
+        .with_role(ArgumentRole::Identifier);
     let tag =
         argument("tag", Text, "The backup to show or verify (default: the newest), or to purge")
+            .with_value_name("TAG")
             .with_role(ArgumentRole::Identifier);
     let keep =
         |name, help| Argument { conflicts: vec!["tag".into()], ..argument(name, Integer, help) };

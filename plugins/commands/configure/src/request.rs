@@ -44,9 +44,11 @@ pub(crate) fn arguments() -> Vec<Argument> {
     use ArgumentKind::{Duration, Flag, Text, Upload};
     let repeated = |name, kind, help| Argument { repeated: true, ..argument(name, kind, help) };
     vec![
-        repeated("set", Text, "Set KEY=VALUE or KEY.CHILD=VALUE in cassandra.yaml"),
-        repeated("unset", Text, "Remove a cassandra.yaml setting or a JVM option"),
-        repeated("jvm", Text, "Set a JVM option, such as -Xmx8G"),
+        repeated("set", Text, "Set KEY=VALUE or KEY.CHILD=VALUE in cassandra.yaml")
+            .with_value_name("KEY=VALUE"),
+        repeated("unset", Text, "Remove a cassandra.yaml setting or a JVM option")
+            .with_value_name("KEY"),
+        repeated("jvm", Text, "Set a JVM option, such as -Xmx8G").with_value_name("OPTION"),
         repeated("file", Upload, "Upload a file: LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]"),
         argument(
             "render",

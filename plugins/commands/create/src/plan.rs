@@ -30,7 +30,8 @@ pub fn manifest() -> Manifest {
         Argument { required: true, ..name },
         argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
             .with_role(ArgumentRole::ClusterName),
-        argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4"),
+        argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4")
+            .with_value_name("VERSION"),
         Argument { default: Some("admin".into()), ..admin },
         Argument {
             secret: true,

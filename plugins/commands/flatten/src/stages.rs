@@ -14,7 +14,8 @@ pub fn manifest() -> Manifest {
                 "into",
                 ArgumentKind::Text,
                 "Data directory to keep (default: the first in cassandra.yaml)",
-            ),
+            )
+            .with_value_name("DIR"),
             argument(
                 "wait-timeout",
                 ArgumentKind::Duration,

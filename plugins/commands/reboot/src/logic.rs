@@ -27,6 +27,7 @@ pub fn manifest() -> Manifest {
             Argument {
                 default: Some(DEFAULT_REBOOT_COMMAND.into()),
                 program: true,
+                value_name: Some("COMMAND".into()),
                 ..argument("reboot-command", ArgumentKind::Text, "Command that reboots the machine")
             },
             argument(

@@ -1,5 +1,5 @@
 //! The command `repair`. Its logic is a library, because other commands repair too.
 
-pub use quorate_repair::{manifest, plan, run};
+pub use quorate_repair::{full_manifest as manifest, plan, run};
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

@@ -31,11 +31,13 @@ pub fn manifest() -> Manifest {
         excluding(
             &["node"],
             argument("only-dc", Text, "With --all: only this data center")
+                .with_value_name("NAME")
                 .with_role(ArgumentRole::Identifier),
         ),
         excluding(
             &["node"],
             argument("only-rack", Text, "With --all: only this rack")
+                .with_value_name("NAME")
                 .with_role(ArgumentRole::Identifier),
         ),
         excluding(&["node"], Argument { repeated: true, ..except }),

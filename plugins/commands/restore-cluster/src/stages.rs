@@ -23,6 +23,7 @@ pub fn manifest() -> Manifest {
         required("name", "Name under which the cluster is saved, for --cluster")
             .with_role(ArgumentRole::SavedName),
         required("tag", "Tag of the backup; see `quorate backups list`")
+            .with_value_name("TAG")
             .with_role(ArgumentRole::Identifier),
     ];
     arguments.extend(StoreOptions::arguments("off"));
@@ -30,8 +31,10 @@ pub fn manifest() -> Manifest {
     arguments.extend([
         argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
             .with_role(ArgumentRole::ClusterName),
-        argument("from-cluster", Text, "The backup's cluster_name, if it is another one"),
-        argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4"),
+        argument("from-cluster", Text, "The backup's cluster_name, if it is another one")
+            .with_value_name("NAME"),
+        argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4")
+            .with_value_name("VERSION"),
         argument("no-auth", Flag, "Let clients connect without a login")
             .with_role(ArgumentRole::NoAuth),
         set,

@@ -13,6 +13,7 @@ use quorate_service::Service;
 /// Returns the manifest of `restore-node`.
 pub fn manifest() -> Manifest {
     let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`")
+        .with_value_name("TAG")
         .with_role(ArgumentRole::Identifier);
     let mut arguments = vec![Argument { required: true, ..tag }];
     arguments.extend(StoreOptions::arguments("off"));

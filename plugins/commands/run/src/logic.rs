@@ -10,6 +10,7 @@ pub fn manifest() -> Manifest {
         arguments: vec![
             Argument {
                 conflicts: vec!["script".into()],
+                value_name: Some("COMMAND".into()),
                 ..argument("command", ArgumentKind::Text, "Shell command to run (with sh -c)")
             },
             argument(

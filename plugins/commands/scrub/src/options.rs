@@ -22,7 +22,7 @@ pub(crate) struct ScrubOptions {
     #[argument(role = Identifier, role = Keyspaces)]
     keyspace_name: Option<String>,
     /// Table to scrub (required, except in mode replace).
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NAME")]
     table: Option<String>,
     /// Also drop damaged counter partitions (modes online and offline).
     pub(crate) skip_corrupted: bool,
@@ -34,7 +34,7 @@ pub(crate) struct ScrubOptions {
     #[argument(role = Identifier)]
     pub(crate) heap: Option<String>,
     /// In mode delete, select the SSTable with this file name.
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NAME")]
     pub(crate) sstable: Vec<String>,
     /// In mode delete, select all SSTables of the table.
     #[argument(conflicts = "sstable")]

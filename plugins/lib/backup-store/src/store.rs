@@ -30,6 +30,7 @@ impl StoreOptions {
             argument("store", ArgumentKind::Text, store).with_role(ArgumentRole::Store),
             Argument {
                 default: Some(bandwidth.into()),
+                value_name: Some("RATE".into()),
                 ..argument("bandwidth", ArgumentKind::Text, limit)
                     .with_role(ArgumentRole::Identifier)
             },

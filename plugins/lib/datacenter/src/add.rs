@@ -16,7 +16,7 @@ use quorate_sdk::{
 use steps::AddSteps;
 
 /// Returns the manifest of `add-dc`.
-pub fn manifest() -> Manifest {
+pub fn full_manifest() -> Manifest {
     let from = "Data center to copy configuration and data from (default: the only one)";
     let finish = "Fill and open this data center, whose nodes an earlier job has added";
     let conflicts = ["new-hosts", "new-host", "new-machines", "set"].map(Into::into).into();
@@ -28,6 +28,12 @@ pub fn manifest() -> Manifest {
         ..argument("finish", ArgumentKind::Text, finish).with_role(ArgumentRole::Identifier)
     });
     planning::manifest("add-dc", "Add a data center", arguments, &stages::LIGHTER, help())
+}
+
+/// Returns [`full_manifest`] without roles and examples, for a plugin that adapts it. Roles would
+/// ask for grants, and examples may not fit its flags.
+pub fn manifest() -> Manifest {
+    Manifest { roles: None, help: CommandHelp::default(), ..full_manifest() }
 }
 
 fn help() -> CommandHelp {

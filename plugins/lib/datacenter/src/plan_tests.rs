@@ -87,3 +87,12 @@ fn rebuild_is_monitored() {
         assert_eq!(rebuild.streams, Some(Streams::new(StreamKind::Rebuild, Some(5000))));
     }
 }
+
+#[test]
+fn released_manifests_bring_no_declarations() {
+    let own = [crate::add::manifest(), crate::remove::manifest(), crate::relocate::manifest()];
+    for manifest in own.into_iter().chain([quorate_repair::manifest()]) {
+        assert!(manifest.roles.is_none() && manifest.help.examples.is_empty(), "{}", manifest.name);
+        assert!(manifest.arguments.iter().all(|argument| argument.scheduled_default.is_none()));
+    }
+}

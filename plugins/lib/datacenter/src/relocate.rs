@@ -16,12 +16,18 @@ use quorate_sdk::{
 };
 
 /// Returns the manifest of `move-dc`.
-pub fn manifest() -> Manifest {
+pub fn full_manifest() -> Manifest {
     let mut arguments = remove::stages::arguments();
     arguments.splice(1..1, add::options::arguments());
     let lighter = [&add::stages::LIGHTER[..], &["recheck"], &remove::stages::LIGHTER].concat();
     let summary = "Move a data center to new nodes, to change num_tokens";
     planning::manifest("move-dc", summary, arguments, &lighter, help())
+}
+
+/// Returns [`full_manifest`] without roles and examples, for a plugin that adapts it. Roles would
+/// ask for grants, and examples may not fit its flags.
+pub fn manifest() -> Manifest {
+    Manifest { roles: None, help: CommandHelp::default(), ..full_manifest() }
 }
 
 fn help() -> CommandHelp {

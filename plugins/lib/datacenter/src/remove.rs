@@ -15,7 +15,7 @@ use stages::Removal;
 use steps::RemoveSteps;
 
 /// Returns the manifest of `remove-dc`.
-pub fn manifest() -> Manifest {
+pub fn full_manifest() -> Manifest {
     planning::manifest(
         "remove-dc",
         "Remove a data center",
@@ -23,6 +23,12 @@ pub fn manifest() -> Manifest {
         &stages::LIGHTER,
         help(),
     )
+}
+
+/// Returns [`full_manifest`] without roles and examples, for a plugin that adapts it. Roles would
+/// ask for grants, and examples may not fit its flags.
+pub fn manifest() -> Manifest {
+    Manifest { roles: None, help: CommandHelp::default(), ..full_manifest() }
 }
 
 fn help() -> CommandHelp {

@@ -34,16 +34,19 @@ impl<'a> Installer<'a> {
     /// Returns the declarations of the install arguments.
     pub fn arguments() -> [Argument; 8] {
         use ArgumentKind::{File, Text};
-        let link = argument("link", Text, "Symlink to the unpacked tarball");
+        let link =
+            argument("link", Text, "Symlink to the unpacked tarball").with_value_name("PATH");
         [
             argument(
                 "install-script",
                 File,
                 "Script that installs $VERSION; also used to roll back",
             ),
-            argument("install", Text, "Install the cassandra package with apt or dnf"),
+            argument("install", Text, "Install the cassandra package with apt or dnf")
+                .with_value_name("TOOL"),
             argument("tarball", ArgumentKind::Upload, "Upload and install this .tar.gz"),
-            argument("tarball-url", Text, "Download this .tar.gz on the nodes (needs --sha256)"),
+            argument("tarball-url", Text, "Download this .tar.gz on the nodes (needs --sha256)")
+                .with_value_name("URL"),
             argument("sha256", Text, "SHA-256 checksum of the tarball"),
             Argument { default: Some(DEFAULT_LINK.into()), ..link },
             argument(

@@ -25,6 +25,7 @@ impl Transfer {
                 .with_role(ArgumentRole::Identifier)
                 .with_role(ArgumentRole::Keyspaces),
             list("table", "Only this table (needs exactly one --keyspace-name)")
+                .with_value_name("NAME")
                 .with_role(ArgumentRole::Identifier)
                 .with_role(ArgumentRole::NarrowsScope),
             Argument {

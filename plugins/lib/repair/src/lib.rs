@@ -21,4 +21,4 @@ mod test_calls;
 mod tests;
 mod tokens;
 
-pub use stages::{RepairHost, manifest, plan, run};
+pub use stages::{RepairHost, full_manifest, manifest, plan, run};

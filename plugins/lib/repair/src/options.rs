@@ -11,10 +11,10 @@ pub(crate) struct RepairScope {
     #[argument(role = Identifier, role = Keyspaces)]
     pub(crate) keyspace_name: Vec<String>,
     /// Only this table (needs exactly one --keyspace-name).
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NAME")]
     pub(crate) table: Vec<String>,
     /// Leave out this TABLE or KEYSPACE.TABLE.
-    #[argument(conflicts = "table", role = Identifier)]
+    #[argument(conflicts = "table", role = Identifier, value_name = "NAME")]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).
     #[argument(scheduled_default = "true")]
@@ -22,7 +22,7 @@ pub(crate) struct RepairScope {
     /// Repair those tables too; overrides --skip-twcs.
     include_twcs: bool,
     /// Repair only among the replicas in this data center.
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NAME")]
     pub(crate) in_dc: Option<String>,
     /// Approximate amount of data in a segment, such as 500M (default: 1G).
     #[argument(role = Identifier)]

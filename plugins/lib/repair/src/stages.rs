@@ -22,7 +22,7 @@ pub trait RepairHost: Host + Cql + Nodetool + Repairs + Replicas + Script + Tuna
 impl<H: Host + Cql + Nodetool + Repairs + Replicas + Script + Tunables> RepairHost for H {}
 
 /// Returns the manifest of `repair`. Its runs are kept apart by claims, not by the guard.
-pub fn manifest() -> Manifest {
+pub fn full_manifest() -> Manifest {
     let summary = "Repair all data, in small token ranges";
     let node =
         argument("node", ArgumentKind::Text, "Repair all ranges of one node (address or id)")
@@ -36,6 +36,14 @@ pub fn manifest() -> Manifest {
         roles: Some(Vec::new()),
         ..quorate_sdk::manifest("repair", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
+}
+
+/// Returns [`full_manifest`] without roles and examples, for a plugin that adapts it. Roles would
+/// ask for grants, and examples may not fit its flags.
+pub fn manifest() -> Manifest {
+    let mut manifest = Manifest { roles: None, help: CommandHelp::default(), ..full_manifest() };
+    manifest.arguments.iter_mut().for_each(|argument| argument.scheduled_default = None);
+    manifest
 }
 
 fn help() -> CommandHelp {

@@ -115,6 +115,9 @@ impl Head {
         }
         let variables = variable::of(&mut arguments)?;
         manifest.arguments = arguments.into_iter().map(|argument| argument.shown).collect();
+        if manifest.arguments.iter().any(|argument| !argument.roles.is_empty()) {
+            manifest.roles.get_or_insert_default();
+        }
         Ok(Self { manifest, variables, nodetool })
     }
 }

@@ -19,6 +19,7 @@ pub struct Flags {
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: Flags::describe(),
+        roles: Some(Vec::new()),
         report: true,
         ..quorate_sdk::manifest("drift", "0.1.0", "Compare a setting on all nodes", Impact::None)
     }

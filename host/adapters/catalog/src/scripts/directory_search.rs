@@ -83,7 +83,7 @@ impl ScriptDirectories {
 /// Reads a script. If others could have written it, the script is unusable.
 fn read_if_trusted(path: &Path) -> Script {
     match resolve_trusted(path) {
-        Ok(file) => Script::read_at(path, &file),
+        Ok(file) => Script::read_at(path, &file).without_grants(),
         Err(fault) => Script::unusable(path, ScriptError::untrusted(path, &fault)),
     }
 }

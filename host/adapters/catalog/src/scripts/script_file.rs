@@ -3,6 +3,7 @@ use crate::scripts::{ScriptError, header_typos::near_misses};
 use quorate_bundled::Bundled;
 use quorate_contract::Manifest;
 use quorate_script_header::{Head, TEXT_BYTES, script_of, wrap};
+use quorate_spec::remove_ungranted_roles;
 use std::{
     ffi::OsStr,
     fs,
@@ -21,6 +22,8 @@ pub struct Script {
     pub manifest: Result<Manifest, ScriptError>,
     /// The script's text when its header was read.
     text: Vec<u8>,
+    /// The header has roles that `manifest` lacks, because they need a grant.
+    has_ignored_roles: bool,
 }
 
 impl Script {
@@ -34,7 +37,13 @@ impl Script {
     pub fn bundled(script: &Bundled) -> Self {
         let path = PathBuf::from(script.name);
         let manifest = manifest(script.name, &path, script.bytes());
-        Self { name: script.name.to_owned(), path, manifest, text: script.bytes().to_vec() }
+        Self {
+            name: script.name.to_owned(),
+            path,
+            manifest,
+            text: script.bytes().to_vec(),
+            has_ignored_roles: false,
+        }
     }
 
     /// Reads the script that was found at `path`, which resolves to `file`.
@@ -47,13 +56,25 @@ impl Script {
             }
             Err(error) => (Vec::new(), Err(error)),
         };
-        Self { name, path: path.to_owned(), manifest, text }
+        Self { name, path: path.to_owned(), manifest, text, has_ignored_roles: false }
+    }
+
+    /// Removes the roles that only a plugin can be granted.
+    pub(crate) fn without_grants(mut self) -> Self {
+        self.has_ignored_roles = self.manifest.as_mut().is_ok_and(remove_ungranted_roles);
+        self
     }
 
     /// Creates a script that cannot run because of `error`.
     pub(crate) fn unusable(path: &Path, error: ScriptError) -> Self {
         let name = command_name(path);
-        Self { name, path: path.to_owned(), manifest: Err(error), text: Vec::new() }
+        Self {
+            name,
+            path: path.to_owned(),
+            manifest: Err(error),
+            text: Vec::new(),
+            has_ignored_roles: false,
+        }
     }
 
     /// Wraps the script in a self-contained component that runs it on nodes. Any host of the
@@ -70,7 +91,13 @@ impl Script {
     /// Lists the lines that look like directives and have no effect.
     pub fn warnings(&self) -> Vec<ScriptError> {
         let problems = near_misses(&self.text).into_iter();
-        problems.map(|problem| ScriptError::from_header(&self.path, problem)).collect()
+        let what = "roles that need a grant, such as `only-reads`, are ignored in a script: remove \
+                    them, or make a plugin with `quorate plugin wrap FILE`";
+        let ignored = self.has_ignored_roles.then(|| ScriptError::new(&self.path, what));
+        problems
+            .map(|problem| ScriptError::from_header(&self.path, problem))
+            .chain(ignored)
+            .collect()
     }
 
     /// Returns `true` if both are the same script under the same name.

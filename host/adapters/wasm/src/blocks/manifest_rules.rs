@@ -21,10 +21,10 @@ pub(crate) fn complete(
     if capabilities.contains(&Capability::Service) {
         // Without `program`, the operator's value adds nothing to what `shell` may run.
         let standard = Argument { program: false, ..ServiceCommand::argument() };
-        provide(&mut manifest.arguments, ArgumentRole::Service, standard)?;
+        provide(&mut manifest, ArgumentRole::Service, standard)?;
     }
     if uses_paths(capabilities) {
-        provide(&mut manifest.arguments, ArgumentRole::ConfDir, Paths::argument())?;
+        provide(&mut manifest, ArgumentRole::ConfDir, Paths::argument())?;
     }
     if manifest.settings.len() > MAX_KEYS {
         return Err(format!("`settings` has more than {MAX_KEYS} keys"));
@@ -38,7 +38,7 @@ pub(crate) fn complete(
 
 /// Adds the standard argument, or checks that the command's own gets only the operator's value.
 fn provide(
-    arguments: &mut Vec<Argument>,
+    Manifest { arguments, roles, .. }: &mut Manifest,
     role: ArgumentRole,
     standard: Argument,
 ) -> Result<(), String> {
@@ -50,6 +50,13 @@ fn provide(
         return Ok(());
     };
     let own = &mut arguments[index];
+    // The block would read this argument, but it would get no saved value and no preflight.
+    if roles.is_none() && own.name != standard.name {
+        return Err(format!(
+            "--{} has a role, so the manifest needs `roles`, even if empty",
+            own.name
+        ));
+    }
     let is_single_text = own.kind == standard.kind && !(own.repeated || own.trailing || own.secret);
     let suggests_values = own.default.is_some() && own.default != standard.default
         || own.scheduled_default.is_some()
@@ -89,6 +96,9 @@ mod tests {
         assert_eq!(arguments[0].roles, [ArgumentRole::Service]);
         assert_eq!(arguments[1].roles, [ArgumentRole::ConfDir]);
         assert!(!arguments[0].program);
+        let unit = json!({"name": "unit", "kind": "text", "help": "h", "roles": ["service"]});
+        let why = completed(json!({"arguments": [unit]}), &[Service]).unwrap_err();
+        assert!(why.contains("needs `roles`"), "{why}");
     }
 
     #[test]
@@ -99,7 +109,10 @@ mod tests {
                     let mut own =
                         json!({"name": name, "kind": "text", "help": "h", "roles": roles});
                     own[key] = value;
-                    completed(json!({"arguments": [own]}), &[Service, SettingsChange, Shell])
+                    completed(
+                        json!({"roles": [], "arguments": [own]}),
+                        &[Service, SettingsChange, Shell],
+                    )
                 };
                 assert_eq!(with("help", json!("other")).unwrap().arguments.len(), 2);
                 for (key, value) in [

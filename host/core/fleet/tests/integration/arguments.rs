@@ -131,7 +131,7 @@ fn undeclared_argument_needs_a_shell() {
         {"name": "depth", "kind": "text", "help": "", "choices": ["num_tokens"]},
         {"name": "table", "kind": "text", "help": ""},
     ]));
-    let roles = CommandRoles::of(&command);
+    let roles = CommandRoles::of(&Manifest { roles: Some(Vec::new()), ..command.clone() });
     let needs = |index: usize, text| needs_shell(&roles, &command.arguments[index], text);
     assert_eq!([0, 1, 2].map(|index| needs(index, "num_tokens")), [false, false, true]);
     assert!(needs(0, "a;b") && needs(0, "/bin/sh"));

@@ -3,7 +3,7 @@
 use crate::fixtures::*;
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, Manifest, Permission};
 use quorate_fleet::{Needs, Role, ScheduleSpec, TaskRequest, needs_shell};
-use quorate_spec::{CommandRoles, legacy_names};
+use quorate_spec::{CommandRoles, legacy_names, remove_ungranted_roles};
 use serde_json::{Value, json};
 
 fn bundled(name: &str) -> &'static Manifest {
@@ -68,10 +68,15 @@ fn released_commands_get_the_same_decisions() {
 
 #[test]
 fn arguments_from_libraries_need_no_new_grant() {
-    for name in ["grow", "remove-node", "move-dc", "restore", "create"] {
-        let roles = CommandRoles::of(&Manifest { roles: None, ..bundled(name).clone() });
-        assert!(!roles.is_declared && roles.permissions().is_empty(), "{name}");
-    }
+    let mut rebuilt = Manifest { roles: None, ..bundled("remove-node").clone() };
+    let borrowed = rebuilt.arguments.iter_mut().find(|argument| argument.name == "also-dead");
+    borrowed.unwrap().name = "gone".into();
+    rebuilt.arguments.push(from_json(json!({"name": "ignore-check", "kind": "text", "help": ""})));
+    let roles = CommandRoles::of(&rebuilt);
+    assert_eq!(roles, CommandRoles::of(&released(&rebuilt)));
+    assert!(roles.permissions().is_empty());
+    assert_eq!(rebuilt.arguments.iter().filter(|own| roles.ignores_role_of(own)).count(), 1);
+    assert!(roles.overrides_check(rebuilt.arguments.last().unwrap()));
     let needed = |name| CommandRoles::of(bundled(name)).permissions();
     assert!(needed("restart").is_empty() && needed("grow").contains(&Permission::ExceptionFlags));
 }
@@ -113,4 +118,19 @@ fn role_and_not_name_sets_the_backup_deadline() {
     };
     assert!(has_deadline(renamed(bundled("backup"))));
     assert!(!has_deadline(Manifest { name: "backup".into(), ..bundled("restart").clone() }));
+}
+
+#[test]
+fn script_keeps_every_check_and_relaxes_none() {
+    for command in BUNDLED.iter() {
+        let (plugin, mut script) = (renamed(command), renamed(command));
+        remove_ungranted_roles(&mut script);
+        assert_eq!(CommandRoles::of(&script).permissions(), [].into(), "{}", command.name);
+        for (own, granted) in script.arguments.iter().zip(&plugin.arguments) {
+            for key in ["approvals", "saved", "never-saved"] {
+                assert_eq!(decisions(&script, own)[key], decisions(&plugin, granted)[key]);
+            }
+        }
+    }
+    assert!(!remove_ungranted_roles(&mut bundled("repair").clone()));
 }

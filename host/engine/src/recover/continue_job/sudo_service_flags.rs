@@ -61,7 +61,10 @@ pub(super) async fn correction_records(
         let mut values = created.command.arguments.clone();
         values.insert(argument.name.clone(), command_arguments::parse_value(argument, service)?);
         let context = PlanContext { arguments: values, ..PlanContext::default() };
-        command.plan(context).await.map_err(EngineError::plan_refused)?;
+        command
+            .plan(context)
+            .await
+            .map_err(|refusal| EngineError::plan_refused(command.manifest(), refusal))?;
         if let Some(mut spec) = spec.cloned() {
             spec.arguments
                 .insert(argument.name.clone(), ArgumentValue::Texts(vec![service.clone()]));
