@@ -80,7 +80,7 @@ impl<'a> CommandCall<'a> {
 pub(crate) fn normalize(words: Vec<OsString>) -> (ProgramName, Vec<OsString>) {
     let program = ProgramName::from_args(&words);
     let words = par::move_line_first(program, program.normalize_args(words));
-    (program, usage_errors::join_jvm_options(words))
+    (program, words)
 }
 
 /// Returns the word after the program's name; empty if there is none.
@@ -175,6 +175,7 @@ pub(crate) fn wants_json(words: &[OsString]) -> bool {
 /// Parses a command line. A named cluster may supply a command's required arguments, so with one
 /// it is the engine that checks for them.
 pub(crate) fn parse(tree: &clap::Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let words = &usage_errors::join_jvm_options(tree, words);
     let error = match tree.clone().try_get_matches_from(words) {
         Err(error) if error.kind() == clap::error::ErrorKind::MissingRequiredArgument => error,
         parsed => return parsed,

@@ -233,7 +233,7 @@ fn to_clap_arg(argument: &Argument) -> Arg {
         }
         ArgumentKind::Text if argument.secret => arg = arg.value_name("SOURCE"),
         ArgumentKind::Text => {
-            arg = arg.value_name(value_name(&argument.name)).allow_negative_numbers(true);
+            arg = arg.value_name(value_name(argument)).allow_negative_numbers(true);
         }
         ArgumentKind::File | ArgumentKind::Upload => arg = arg.value_name("FILE"),
         ArgumentKind::Duration => {
@@ -259,8 +259,21 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     }
 }
 
-/// Returns the placeholder of a text argument that declares none, from its name's last word.
-fn value_name(name: &str) -> &'static str {
+/// Returns the placeholder of a text argument that declares none, from its role or else from the
+/// last word of its name.
+fn value_name(Argument { name, roles, .. }: &Argument) -> &'static str {
+    use ArgumentRole::{
+        Admin, ClusterName, ConfDir, Confirmation, Keyspaces, SavedName, Service, Store,
+    };
+    for role in roles {
+        match role {
+            Service => return "COMMAND",
+            ConfDir => return "DIR",
+            Store => return "URL",
+            Admin | ClusterName | Confirmation | Keyspaces | SavedName => return "NAME",
+            _ => {}
+        }
+    }
     match name.rsplit('-').next().unwrap_or(name) {
         "command" | "service" | "upload" | "download" => "COMMAND",
         "install" | "tool" => "TOOL",
@@ -284,6 +297,19 @@ fn value_name(name: &str) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn renamed_flags_keep_their_placeholders() {
+        let commands = ["backup", "configure", "create", "reboot", "repair", "restore", "scrub"];
+        let all = quorate_engine::bundled_manifests().unwrap().into_iter();
+        for manifest in all.filter(|manifest| commands.contains(&manifest.name.as_str())) {
+            for argument in manifest.arguments {
+                let own = to_clap_arg(&argument);
+                let renamed = to_clap_arg(&Argument { name: "other".into(), ..argument });
+                assert_eq!(own.get_value_names(), renamed.get_value_names(), "{}", own.get_id());
+            }
+        }
+    }
 
     #[test]
     fn new_plugin_may_use_names_of_later_flags() {

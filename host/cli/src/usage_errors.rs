@@ -1,4 +1,5 @@
 //! Words clap's usage errors for operators, and adds hints for common mistakes.
+use crate::manifest_flags::arg_id;
 use clap::{
     Command,
     error::{ContextKind, ContextValue, ErrorKind},
@@ -22,20 +23,37 @@ const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
     (&["--check", "-n"], &["dry-run"]),
 ];
 
-/// Joins `--jvm -Xmx8G` into one word, which clap would otherwise read as two flags. Other values
-/// that begin with a dash stay apart: in `--jvm --dry-run`, the value was forgotten.
-pub(crate) fn join_jvm_options(words: Vec<OsString>) -> Vec<OsString> {
+/// Joins a command's flag and a JVM option, as in `--jvm -Xmx8G`, which clap would read as two
+/// flags. Other values that begin with a dash stay apart: in `--jvm --dry-run`, it was forgotten.
+pub(crate) fn join_jvm_options(mut command: &Command, words: &[OsString]) -> Vec<OsString> {
     let mut joined: Vec<OsString> = Vec::new();
-    for word in words {
-        let is_option =
-            ["-X", "-D", "-javaagent"].iter().any(|it| word.to_string_lossy().starts_with(it));
-        let is_ours = !joined.iter().any(|earlier| earlier == "--");
-        match joined.last_mut().filter(|last| **last == "--jvm" && is_option && is_ours) {
-            Some(flag) => flag.extend([OsString::from("="), word]),
-            None => joined.push(word),
+    let (ours, rest) =
+        words.split_at(words.iter().position(|word| word == "--").unwrap_or(words.len()));
+    for word in ours {
+        command = command.find_subcommand(word).unwrap_or(command);
+        let is_option = ["-X", "-D", "-javaagent"]
+            .iter()
+            .any(|start| word.to_string_lossy().starts_with(start));
+        match joined
+            .last_mut()
+            .filter(|flag| is_option && needs_value(command, &flag.to_string_lossy()))
+        {
+            Some(flag) => flag.extend([OsString::from("="), word.clone()]),
+            None => joined.push(word.clone()),
         }
     }
+    joined.extend_from_slice(rest);
     joined
+}
+
+/// Returns `true` if the word is a flag from the command's manifest that cannot stand alone.
+fn needs_value(command: &Command, word: &str) -> bool {
+    let Some(id) = word.strip_prefix("--").map(arg_id) else { return false };
+    command.get_arguments().any(|arg| {
+        *arg.get_id() == id
+            && arg.get_action().takes_values()
+            && arg.get_num_args().is_none_or(|count| count.min_values() > 0)
+    })
 }
 
 /// Returns the text of a usage error of `command`. `manifest` is `None` for a verb.

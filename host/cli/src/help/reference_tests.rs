@@ -77,7 +77,8 @@ fn examples_parse_and_are_shown() {
     for example in EXAMPLES {
         let words = shlex::split(&format!("quorate {}", example.replace("\\\n", ""))).unwrap();
         let words = words.iter().take_while(|word| !["|", "<", ">"].contains(&word.as_str()));
-        let words = usage_errors::join_jvm_options(words.map(OsString::from).collect());
+        let words =
+            usage_errors::join_jvm_options(&tree, &Vec::from_iter(words.map(OsString::from)));
         if let Err(error) = tree.clone().try_get_matches_from(words) {
             faults.push(format!("{example}: {error}"));
         }
@@ -114,6 +115,18 @@ fn renamed_command_has_the_same_help() {
     let manifests = [renamed("grow")];
     let top = command_page(&["quorate".into()], &tree_of(&manifests), &manifests, 80);
     assert!(top.contains("delete clusters:\n  mine, machines\n"), "{top}");
+}
+
+#[test]
+fn any_text_flag_takes_a_jvm_option() {
+    let tree = tree_of(&[renamed("configure")]);
+    let parses = |line: &str| {
+        let words = Vec::from_iter(line.split(' ').map(OsString::from));
+        crate::command_line::parse(&tree, &words).is_ok()
+    };
+    assert!(parses("quorate plan mine -c prod --jvm -Xmx8G --unset -Xmn"));
+    assert!(!parses("quorate mine -c prod --jvm --dry-run"));
+    assert!(!parses("quorate mine -c prod --render -Xmx8G"));
 }
 
 #[test]

@@ -14,6 +14,7 @@ use crate::{
     help,
     invoked_name::ProgramName,
     manifest_flags::without_required_arguments,
+    usage_errors::join_jvm_options,
 };
 use clap::{ArgMatches, Command, CommandFactory, error::ErrorKind};
 use quorate_engine::EngineError;
@@ -52,7 +53,7 @@ fn parse(
     words: &[String],
 ) -> Result<Option<ArgMatches>, EngineError> {
     use ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand, DisplayVersion};
-    let words = os_words(words);
+    let words = join_jvm_options(tree, &os_words(words));
     match without_required_arguments(tree.clone()).try_get_matches_from(&words) {
         Ok(matches) => Ok(Some(matches)),
         Err(error) => match error.kind() {

@@ -8,6 +8,7 @@ use crate::{
     event_lines::{self, confirmation_text},
     failure_text::failure_text,
     job_progress::{PhaseCounts, count_phases, reported_percent, stage_elapsed_ms, time_left_ms},
+    own_flags::{cause_text, reason_text},
     rolled_back_nodes::health_suffix,
     stage_text::position_text,
     time_format::duration,
@@ -77,9 +78,11 @@ pub(crate) fn counts_line(view: &JobView, sum: &PhaseCounts) -> String {
 pub(crate) fn halt_text(view: &JobView) -> Option<String> {
     match (view.job.stopping(), view.job.paused()) {
         (Some(cause), _) if view.job.end().is_some() => {
-            Some(format!("the job has stopped: {cause}"))
+            Some(format!("the job has stopped: {}", cause_text(&view.definition, cause)))
         }
-        (Some(cause), _) => Some(format!("the job is stopping: {cause}")),
+        (Some(cause), _) => {
+            Some(format!("the job is stopping: {}", cause_text(&view.definition, cause)))
+        }
         (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
     }
 }
@@ -310,7 +313,11 @@ impl Board {
             let dc = &topology.node(*node).data_center;
             if !centers.contains(&dc) {
                 centers.push(dc);
-                let text = format!(". {}  waiting: {}", view.key(*node), reason.text(topology));
+                let text = format!(
+                    ". {}  waiting: {}",
+                    view.key(*node),
+                    reason_text(&view.definition, topology, reason)
+                );
                 lines.extend(self.split_if_long(&text));
             }
         }
@@ -353,7 +360,9 @@ impl Board {
         }
         let hold = live.holds.iter().find(|(id, _)| *id == node);
         let last = match hold {
-            Some((_, reason)) => format!("  waiting: {}", reason.text(view.job.topology())),
+            Some((_, reason)) => {
+                format!("  waiting: {}", reason_text(&view.definition, view.job.topology(), reason))
+            }
             None => live.last_lines.get(&node).map(|l| format!("  {l}")).unwrap_or_default(),
         };
         let ended = view.job.nodes().get(&node).and_then(|run| run.outcome.as_ref());

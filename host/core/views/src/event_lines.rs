@@ -1,6 +1,7 @@
 //! Renders one plain line per event, in a stable form for searching: time, node, text.
 use crate::{
     failure_text::failure_text,
+    own_flags::{cause_text, reason_text},
     ring_change_text::{confirmed_text, confirms_departure, is_changing},
     stage_text::{position_text, stage_started_text},
     time_format::{clock_time, duration},
@@ -227,7 +228,7 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
             Some((None, format!("strategy groups: {proposed}{dropped}")))
         }
         Transition::Held { node, reason } => {
-            some(node, format!("waiting: {}", reason.text(topology)))
+            some(node, format!("waiting: {}", reason_text(&view.definition, topology, reason)))
         }
         Transition::Healthy { node } => some(node, "health checks pass".into()),
         Transition::Unconfirmed { node, gate } => {
@@ -238,7 +239,9 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
         Transition::Instructed { issued, refused } => {
             Some((issued.instruction.node(), instructed_text(issued, refused.as_deref())))
         }
-        Transition::Stopping { cause } => Some((None, format!("the job is stopping: {cause}"))),
+        Transition::Stopping { cause } => {
+            Some((None, format!("the job is stopping: {}", cause_text(&view.definition, cause))))
+        }
     }
 }
 
@@ -322,7 +325,7 @@ pub fn waiting_lines(view: &JobView, now: u64) -> Vec<String> {
             }
             NodePhase::Waiting => match hold_reason(view, run) {
                 Some(reason) if run.held.is_some() => {
-                    format!("waiting: {}", reason.text(topology))
+                    format!("waiting: {}", reason_text(&view.definition, topology, &reason))
                 }
                 _ => continue,
             },

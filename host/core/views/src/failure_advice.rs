@@ -132,7 +132,7 @@ fn retryable_failures(view: &JobView) -> Vec<NodeFailure<'_>> {
     failed
         .map(|node| match &view.job.nodes()[&node].outcome {
             Some(outcome @ Outcome::Failed { code, message, .. }) => {
-                NodeFailure { code, message, remedy: remedy_of(outcome) }
+                NodeFailure { code, message, remedy: remedy_of(&view.definition.command, outcome) }
             }
             _ => NodeFailure::default(),
         })

@@ -9,6 +9,7 @@ use crate::{
     job_result::JobResult,
     job_summary::JobSummary,
     json_events::{gate_json, outcome_json},
+    own_flags::reason_text,
     plugin_report::report_items_json,
     rolled_back_nodes::health_suffix,
     stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
@@ -140,9 +141,9 @@ fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> St
         (None, NodePhase::Running) if !running => interrupted_text(view, node),
         (None, NodePhase::Running) => view.progress.get(&node).cloned().unwrap_or_default(),
         // The reason that held it when the job ended is out of date.
-        (None, NodePhase::Waiting) if running => {
-            hold_reason(view, run).map(|reason| reason.text(topology)).unwrap_or_default()
-        }
+        (None, NodePhase::Waiting) if running => hold_reason(view, run)
+            .map(|reason| reason_text(&view.definition, topology, &reason))
+            .unwrap_or_default(),
         (None, _) => String::new(),
     }
 }
@@ -199,14 +200,14 @@ fn node_json(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> Valu
         }
     }
     if let Some(outcome) = &run.outcome {
-        value["outcome"] = outcome_json(outcome);
+        value["outcome"] = outcome_json(view, outcome);
     }
     if let Some(gate) = &run.gate {
         value["gate"] = gate_json(topology, gate);
     }
     // The reason that held it when the job ended is out of date.
     if let (NodePhase::Waiting, true, Some(reason)) = (run.phase, running, hold_reason(view, run)) {
-        value["reason"] = reason_json(topology, &reason);
+        value["reason"] = reason_json(&view.definition, topology, &reason);
     }
     if let Some(progress) = view.progress.get(&node) {
         value["progress"] = json!(progress);

@@ -6,6 +6,7 @@ use crate::{
     job_progress::{
         PhaseCounts, count_phases, overall_phases, reported_percent, time_left_ms, work_done,
     },
+    own_flags::reason_text,
     stage_text::{phases, position_text, stage_impact_text},
 };
 use quorate_journal::JobView;
@@ -69,7 +70,10 @@ impl<'a> JobOverview<'a> {
         };
         let mut waits: BTreeMap<String, Vec<NodeId>> = BTreeMap::new();
         for (node, reason) in holds {
-            waits.entry(reason.text(view.job.topology())).or_default().push(*node);
+            waits
+                .entry(reason_text(&view.definition, view.job.topology(), reason))
+                .or_default()
+                .push(*node);
         }
         let mut waits = Vec::from_iter(waits);
         waits.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));

@@ -221,6 +221,7 @@ fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
     let product = notes.find(|note| matches!(note, ResultNote::Product { .. }));
     let clause = product.map(|note| note.text().as_str()).or_else(|| {
         view.job.nodes().values().find_map(|run| match &run.outcome {
+            Some(Outcome::Done(_)) if view.definition.command.declares_roles() => None,
             Some(Outcome::Done(summary)) => legacy_names::product(&view.definition.job.0, summary),
             _ => None,
         })

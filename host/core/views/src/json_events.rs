@@ -5,6 +5,7 @@ use crate::{
     job_progress::{PhaseCounts, count_phases, end_line},
     job_result::JobResult,
     output_line_splitter::OutputLine,
+    own_flags::cause_text,
     plan::{guarantee_text, strategy_name},
     plugin_report::report_items_json,
     stage_text::planned_json,
@@ -111,7 +112,7 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
             of(node, "started", extra)
         }
         Transition::Ended { node, outcome } => {
-            let mut extra = outcome_json(outcome);
+            let mut extra = outcome_json(view, outcome);
             set_if_some(&mut extra, "after_ms", ms_since_start(view, *node, at));
             of(node, "command-ended", extra)
         }
@@ -168,7 +169,7 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
         }
         Transition::Proposed(proposed) => all("proposed", proposed_json(view, proposed)),
         Transition::Held { node, reason } => {
-            of(node, "held", json!({ "reason": reason_json(topology, reason) }))
+            of(node, "held", json!({ "reason": reason_json(&view.definition, topology, reason) }))
         }
         Transition::Unconfirmed { node, gate } => {
             of(node, "unconfirmed", json!({ "gate": gate_json(topology, gate) }))
@@ -182,7 +183,9 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
             let extra = json!({ "what": what, "by": by, "asked": issued_at, "refused": refused });
             event(view, at, "instructed", issued.instruction.node(), extra)
         }
-        Transition::Stopping { cause } => all("stopping", json!({ "cause": cause_json(cause) })),
+        Transition::Stopping { cause } => {
+            all("stopping", json!({ "cause": cause_json(view, cause) }))
+        }
         Transition::Finished { end } => all("finished", json!({ "result": end_word(Some(end)) })),
     }
 }
@@ -431,13 +434,17 @@ pub(crate) fn gate_json(topology: &Topology, gate: &GateFailure) -> Value {
     json!({ "kind": gate.kind(), "text": gate.text(topology) })
 }
 
-pub(crate) fn outcome_json(outcome: &Outcome) -> Value {
+pub(crate) fn outcome_json(view: &JobView, outcome: &Outcome) -> Value {
     match outcome {
         Outcome::Done(text) => json!({ "outcome": "done", "text": text }),
         Outcome::Skipped(text) => json!({ "outcome": "skipped", "text": text }),
         Outcome::Failed { code, message, advice } => {
             let mut value = json!({ "outcome": "failed", "code": code, "text": message });
-            set_if_some(&mut value, "remedy", remedy_of(outcome).map(|remedy| json!(remedy)));
+            set_if_some(
+                &mut value,
+                "remedy",
+                remedy_of(&view.definition.command, outcome).map(|remedy| json!(remedy)),
+            );
             set_if_some(&mut value, "argument", advice.argument.as_deref());
             value
         }
@@ -483,8 +490,8 @@ fn proposed_json(view: &JobView, proposed: &CheckedProposal) -> Value {
     json!({ "groups": groups.collect::<Vec<_>>(), "dropped": proposed.dropped })
 }
 
-fn cause_json(cause: &StopCause) -> Value {
-    let mut value = json!({ "kind": cause.kind(), "text": cause.to_string() });
+fn cause_json(view: &JobView, cause: &StopCause) -> Value {
+    let mut value = json!({ "kind": cause.kind(), "text": cause_text(&view.definition, cause) });
     if let StopCause::BeforeStage { stage, text } | StopCause::NoWayBack { stage, text } = cause {
         (value["stage"], value["why"]) = (json!(stage), json!(text));
     }

@@ -28,6 +28,7 @@ mod json_time;
 mod node_periods;
 mod notice_message;
 mod output_line_splitter;
+mod own_flags;
 mod plan;
 mod plan_settings;
 mod plugin_list;

@@ -1,8 +1,8 @@
 //! Renders the notices that a job sends to its receivers, as text and JSON.
 use crate::{
     counted, event_lines, failure_text::failure_text, job_progress::end_line,
-    job_result::JobResult, json_events::end_word, plugin_report::quoted_findings,
-    time_format::timestamp,
+    job_result::JobResult, json_events::end_word, own_flags::reason_text,
+    plugin_report::quoted_findings, time_format::timestamp,
 };
 use quorate_journal::{DueNotice, HoldCause, JobView, Notice, NoticeKind};
 use quorate_ring::NodeId;
@@ -97,7 +97,7 @@ fn held_text(view: &JobView, nodes: &[NodeId]) -> String {
     let topology = view.job.topology();
     let why = nodes.first().and_then(|node| {
         Some(match view.notices.hold_cause(*node)? {
-            HoldCause::Reason(reason) => reason.text(topology),
+            HoldCause::Reason(reason) => reason_text(&view.definition, topology, reason),
             HoldCause::Gate(gate) => gate.text(topology),
             HoldCause::Connection(text) | HoldCause::Stall(text) => text.clone(),
             HoldCause::Reboot => "it has not come back from its reboot".into(),

@@ -2,6 +2,7 @@
 use crate::{
     counted,
     forecast::{forecast_json, forecast_text},
+    own_flags::reason_text,
     plan_settings::settings_text,
     stage_text::{impact_json_text, impact_text, planned_json, stage_lines},
     wait_explanations::reason_json,
@@ -168,7 +169,12 @@ impl PlanView<'_> {
             let shown =
                 if self.verbose { waves.held.len() } else { MAX_NAMED_NODES.min(waves.held.len()) };
             for (node, reason) in &waves.held[..shown] {
-                let _ = writeln!(text, "  {}  {}", self.key(*node), reason.text(&created.topology));
+                let _ = writeln!(
+                    text,
+                    "  {}  {}",
+                    self.key(*node),
+                    reason_text(created, &created.topology, reason)
+                );
             }
             if waves.held.len() > shown {
                 let _ = writeln!(text, "  … and {} more", waves.held.len() - shown);
@@ -180,7 +186,8 @@ impl PlanView<'_> {
     fn waves_json(&self, waves: &WavePlan, mut stage: Value) -> Value {
         let names = |wave: &Vec<NodeId>| wave.iter().map(|id| self.key(*id)).collect::<Value>();
         let held = waves.held.iter().map(|(node, reason)| {
-            json!({ "node": self.key(*node), "reason": reason_json(&self.created.topology, reason) })
+            let reason = reason_json(self.created, &self.created.topology, reason);
+            json!({ "node": self.key(*node), "reason": reason })
         });
         stage["waves"] = waves.waves.iter().map(names).collect();
         stage["lower_bound"] = json!(waves.bound.waves);

@@ -2,18 +2,19 @@
 use crate::{
     event_lines::{confirmation_text, timeout_text},
     job_progress::interrupted_text,
+    own_flags::{cause_text, reason_text},
     stage_text::position_text,
     timestamp,
 };
-use quorate_journal::JobView;
+use quorate_journal::{JobDefinition, JobView};
 use quorate_ring::{MemberAccount, NodeId, Topology};
 use quorate_schedule::{HoldReason, LeaseHolder, MissingLease, NodePhase, OutCause, Outcome};
 use serde_json::{Value, json};
 
 /// Renders a reason as JSON: `kind` is a word and `text` a sentence; the rest depends on the kind.
 /// Nodes are named by their addresses.
-pub fn reason_json(topology: &Topology, reason: &HoldReason) -> Value {
-    let mut value = json!({ "kind": reason.kind(), "text": reason.text(topology) });
+pub fn reason_json(job: &JobDefinition, topology: &Topology, reason: &HoldReason) -> Value {
+    let mut value = json!({ "kind": reason.kind(), "text": reason_text(job, topology, reason) });
     let name = |id: &NodeId| topology.node(*id).address.to_string();
     match reason {
         HoldReason::ReplicaSet(set) => {
@@ -120,7 +121,11 @@ pub fn explain(
         }
         false => format!("{key} is not part of the last stage"),
     };
-    let stops = view.job.stopping().filter(|_| reason.is_none()).map(|cause| format!("; {cause}"));
+    let stops = view
+        .job
+        .stopping()
+        .filter(|_| reason.is_none())
+        .map(|cause| format!("; {}", cause_text(&view.definition, cause)));
     format!("{text} ({position}{})", stops.unwrap_or_default())
 }
 
@@ -136,7 +141,10 @@ fn node_state_text(
         return format!("{key} is not a target of this job");
     };
     if let (NodePhase::Waiting, Some(reason)) = (run.phase, reason) {
-        return format!("{key} is waiting: {}", reason_with_range(view.job.topology(), reason));
+        return format!(
+            "{key} is waiting: {}",
+            reason_with_range(&view.definition, view.job.topology(), reason)
+        );
     }
     if run.phase == NodePhase::Waiting {
         return format!("{key} is waiting for its turn; nothing blocks it now");
@@ -169,7 +177,7 @@ fn node_state_text(
             let held = reason.map(|it| {
                 format!(
                     "; waiting for a replica lock: {}",
-                    reason_with_range(view.job.topology(), it)
+                    reason_with_range(&view.definition, view.job.topology(), it)
                 )
             });
             view.progress.get(&node).map(|it| format!(": {it}")).into_iter().chain(held).collect()
@@ -184,8 +192,8 @@ fn node_state_text(
 }
 
 /// Describes a reason together with the token range that it is about, if it has one.
-fn reason_with_range(topology: &Topology, reason: &HoldReason) -> String {
-    let mut text = reason.text(topology);
+fn reason_with_range(job: &JobDefinition, topology: &Topology, reason: &HoldReason) -> String {
+    let mut text = reason_text(job, topology, reason);
     if let HoldReason::ReplicaSet(set) = reason
         && let Some((start, end)) = &set.range
     {
@@ -211,6 +219,6 @@ pub fn explain_json(
         "node": view.key(node).0,
         "state": run.map_or(outside, |run| run.phase.as_str()),
         "text": explain(view, node, reason, now, running),
-        "reason": waits.map(|reason| reason_json(view.job.topology(), reason)),
+        "reason": waits.map(|reason| reason_json(&view.definition, view.job.topology(), reason)),
     })
 }

@@ -4,6 +4,7 @@ use super::{
     short_text::{MAX_LINE_CHARS, MAX_NAME_CHARS, truncate},
 };
 use quorate_engine::{Capability, LockEntry, PluginCandidate, PluginManifest};
+use quorate_spec::CommandRoles;
 use quorate_views::date_time;
 use std::{collections::BTreeSet, fmt::Write};
 
@@ -40,6 +41,12 @@ pub(super) fn manifest_text(name: &str, entry: &LockEntry, described: &PluginMan
         text.extend(
             permission_lines(name, entry, manifest).iter().map(|line| format!("\n  {line}")),
         );
+        let roles = CommandRoles::of(manifest);
+        if let Some(argument) = manifest.arguments.iter().find(|own| roles.ignores_role_of(own)) {
+            let flag = truncate(&argument.name, MAX_NAME_CHARS);
+            let _ =
+                write!(text, "\n  the role of --{flag} is ignored: the manifest has no `roles`");
+        }
     }
     text
 }
