@@ -13,6 +13,7 @@ pub const DEFAULT_PASSWORD: &str = "{quorate:default-password}";
 
 /// Where and how a statement runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CqlOptions {
     /// The key of the coordinator; for a change, that of a target. If absent, the current node.
@@ -34,6 +35,7 @@ pub struct CqlOptions {
 
 /// A role to log in as.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CqlLogin {
     /// The role's name.
@@ -44,6 +46,7 @@ pub struct CqlLogin {
 
 /// The result of a statement.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, rename_all = "kebab-case")]
 pub struct CqlRows {
     /// The names of the columns.

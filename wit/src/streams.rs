@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The streams that each run of a stage starts. The host shows their bytes, and reports a stall.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Streams {
@@ -24,6 +25,7 @@ impl Streams {
 
 /// The kinds of [`Streams`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum StreamKind {
     /// The run's node fetches its ranges with `nodetool rebuild`.

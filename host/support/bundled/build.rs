@@ -56,7 +56,9 @@ fn build() -> Result<(), String> {
         "sdk/rust/Cargo.toml",
         "sdk/rust/derive",
         "sdk/rust/src",
-        "wit",
+        "wit/0.1",
+        "wit/Cargo.toml",
+        "wit/src",
     ] {
         println!("cargo::rerun-if-changed={}", root.join(input).display());
     }

@@ -26,9 +26,12 @@ fn module_name(go_mod: &str) -> Option<&str> {
 
 /// Returns Go source code that imports the SDK from the project with this import path.
 pub(crate) fn with_import_path(source: &str, import_path: &str) -> String {
-    let rewrite = |line: &str| match line.starts_with("\t\"") && line.ends_with("/quorate\"\n") {
-        true => format!("\t\"{import_path}/quorate\"\n"),
-        false => line.to_owned(),
+    let rewrite = |line: &str| {
+        let mut endings = ["/quorate\"\n", "/quorate/contract\"\n"].into_iter();
+        match endings.find(|ending| line.starts_with("\t\"") && line.ends_with(ending)) {
+            Some(ending) => format!("\t\"{import_path}{ending}"),
+            None => line.to_owned(),
+        }
     };
     source.split_inclusive('\n').map(rewrite).collect()
 }
@@ -47,6 +50,14 @@ mod tests {
             assert_eq!(module_name(text), Some("a.org/b"), "{text}");
         }
         assert_eq!(module_name("go 1.24\n"), None);
+    }
+
+    #[test]
+    fn every_import_of_the_sdk_is_renamed() {
+        for (path, bytes) in crate::embedded::sdk_files("go") {
+            let renamed = with_import_path(&String::from_utf8_lossy(&bytes), "a.org/b");
+            assert!(!renamed.contains("\"component/"), "{path}");
+        }
     }
 
     #[test]
