@@ -24,21 +24,21 @@ func backupsHost(Host) BackupsHost { return componentBackups{} }
 type componentBackups struct{}
 
 func (componentBackups) BackupContext() (string, error) {
-	backupsContext(unsafe.Pointer(&result))
+	backupsContext(beginCall())
 	return document()
 }
 
 func (componentBackups) GroupRings(rings string) (string, error) {
-	backupsGroupRings(rings, unsafe.Pointer(&result))
+	backupsGroupRings(rings, beginCall())
 	return document()
 }
 
 func (componentBackups) JobState(job string) (string, error) {
-	backupsJobState(job, unsafe.Pointer(&result))
+	backupsJobState(job, beginCall())
 	return document()
 }
 
 func (componentBackups) ReportBackups(report string) error {
-	backupsReport(report, unsafe.Pointer(&result))
+	backupsReport(report, beginCall())
 	return emptyResult()
 }

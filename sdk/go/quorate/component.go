@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"runtime"
+	"runtime/debug"
 	"unsafe"
 )
 
@@ -52,10 +53,25 @@ func scriptRun(text unsafe.Pointer, textLen uint32, args unsafe.Pointer, argCoun
 func pauseClock(paused bool)
 
 // result is where the host puts the answer of a call: there is one call at a time. Its size is that
-// of `result<finished, error>`, the largest.
-var result [9]uint64
+// of `result<cassandra-paths, error>`, the largest.
+var result [12]uint64
 
 var lentTo runtime.Pinner
+
+var savedGCPercent int
+
+// beginCall returns the place for an answer, and turns the garbage collector off until endCall. A
+// collection reads the clocks, which is a trap while the host writes a large answer.
+func beginCall() unsafe.Pointer {
+	savedGCPercent = debug.SetGCPercent(-1)
+	return unsafe.Pointer(&result)
+}
+
+// endCall releases the memory of an answer that has been copied.
+func endCall() {
+	lentTo.Unpin()
+	debug.SetGCPercent(savedGCPercent)
+}
 
 // lent gives the host memory for what it passes. It may not call the host meanwhile, and Go asks
 // for the time when it makes room: so the adapter answers with the last one.
@@ -82,7 +98,7 @@ func lentToAdapter(_ unsafe.Pointer, _, align, size uint32) unsafe.Pointer {
 }
 
 // at reads words of the answer.
-func at(word int) uint32 { return (*[18]uint32)(unsafe.Pointer(&result))[word] }
+func at(word int) uint32 { return resultFields()[word] }
 
 func textAt(word int) string { return string(bytesAt(word)) }
 
@@ -93,10 +109,16 @@ func taken(pointer, size uint32) []byte {
 	return append([]byte{}, unsafe.Slice((*byte)(unsafe.Add(nil, pointer)), size)...)
 }
 
-func failureAt(word int) error {
+func plainFailureAt(word int) *Failure {
 	failure := &Failure{Code: textAt(word), Message: textAt(word + 2)}
 	// What can't be read of it isn't worth losing the rest for.
 	_ = json.Unmarshal([]byte(textAt(word+4)), &failure.Extra)
+	return failure
+}
+
+// failureAt reads an error, and adds the last output to its message.
+func failureAt(word int) error {
+	failure := plainFailureAt(word)
 	if line := cmp.Or(lastLine(failure.Extra.Stderr), lastLine(failure.Extra.Stdout)); line != "" {
 		failure.Message += "; last output: " + line
 	}
@@ -104,7 +126,7 @@ func failureAt(word int) error {
 }
 
 func document() (string, error) {
-	defer lentTo.Unpin()
+	defer endCall()
 	if at(0)&0xff != 0 {
 		return "", failureAt(1)
 	}
@@ -112,7 +134,7 @@ func document() (string, error) {
 }
 
 func finished() (Finished, error) {
-	defer lentTo.Unpin()
+	defer endCall()
 	if at(0)&0xff != 0 {
 		return Finished{}, failureAt(2)
 	}
@@ -156,12 +178,12 @@ func (component) Now() int64                               { return int64(flowNo
 func (component) Random() uint64                           { return flowRandom() }
 
 func (component) Topology() (string, error) {
-	clusterTopology(unsafe.Pointer(&result))
+	clusterTopology(beginCall())
 	return document()
 }
 
 func (component) Refresh(key string) (string, error) {
-	clusterRefresh(key, unsafe.Pointer(&result))
+	clusterRefresh(key, beginCall())
 	return document()
 }
 
@@ -170,13 +192,13 @@ func (component) Wait(condition string, timeoutMS *int64) (string, error) {
 	if timeoutMS != nil {
 		isLimited, limit = 1, uint64(*timeoutMS)
 	}
-	clusterWait(condition, isLimited, limit, unsafe.Pointer(&result))
+	clusterWait(condition, isLimited, limit, beginCall())
 	return document()
 }
 
 func (component) Nodetool(args []string, options string) (Finished, error) {
 	words, count := list(args)
-	nodetoolRun(words, count, options, unsafe.Pointer(&result))
+	nodetoolRun(words, count, options, beginCall())
 	runtime.KeepAlive(args)
 	return finished()
 }
@@ -184,7 +206,7 @@ func (component) Nodetool(args []string, options string) (Finished, error) {
 func (component) Shell(argv []string, stdin []byte, options string) (Finished, error) {
 	words, count := list(argv)
 	input, size := data(stdin)
-	shellRun(words, count, input, size, options, unsafe.Pointer(&result))
+	shellRun(words, count, input, size, options, beginCall())
 	runtime.KeepAlive(argv)
 	return finished()
 }
@@ -193,7 +215,7 @@ func (component) Script(text []byte, args []string, stdin []byte, options string
 	words, count := list(args)
 	script, length := data(text)
 	input, size := data(stdin)
-	scriptRun(script, length, words, count, input, size, options, unsafe.Pointer(&result))
+	scriptRun(script, length, words, count, input, size, options, beginCall())
 	runtime.KeepAlive(args)
 	return finished()
 }

@@ -19,13 +19,13 @@ func cqlChangeHost(Host) CQLChangeHost { return componentCQLChange{} }
 type componentCQL struct{}
 
 func (componentCQL) QueryCQL(statement, options string) (string, error) {
-	cqlQuery(statement, options, unsafe.Pointer(&result))
+	cqlQuery(statement, options, beginCall())
 	return document()
 }
 
 type componentCQLChange struct{}
 
 func (componentCQLChange) ExecuteCQL(statement, options string) (string, error) {
-	cqlChangeExecute(statement, options, unsafe.Pointer(&result))
+	cqlChangeExecute(statement, options, beginCall())
 	return document()
 }

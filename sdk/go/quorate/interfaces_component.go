@@ -49,7 +49,7 @@ func tunablesHost(Host) TunablesHost { return componentTunables{} }
 
 // emptyResult reads a `result<_, error>`.
 func emptyResult() error {
-	defer lentTo.Unpin()
+	defer endCall()
 	if at(0)&0xff != 0 {
 		return failureAt(1)
 	}
@@ -59,13 +59,13 @@ func emptyResult() error {
 type componentFiles struct{}
 
 func (componentFiles) Stat(path string) (string, error) {
-	filesStat(path, unsafe.Pointer(&result))
+	filesStat(path, beginCall())
 	return document()
 }
 
 func (componentFiles) Read(path string, maxBytes uint64) ([]byte, string, error) {
-	filesRead(path, maxBytes, unsafe.Pointer(&result))
-	defer lentTo.Unpin()
+	filesRead(path, maxBytes, beginCall())
+	defer endCall()
 	if at(0)&0xff != 0 {
 		return nil, "", failureAt(1)
 	}
@@ -74,50 +74,50 @@ func (componentFiles) Read(path string, maxBytes uint64) ([]byte, string, error)
 
 func (componentFiles) WriteAtomic(path string, bytes []byte, options string) (string, error) {
 	content, size := data(bytes)
-	filesWriteAtomic(path, content, size, options, unsafe.Pointer(&result))
+	filesWriteAtomic(path, content, size, options, beginCall())
 	return document()
 }
 
 func (componentFiles) Put(sha256, path, options string) (string, error) {
-	filesPut(sha256, path, options, unsafe.Pointer(&result))
+	filesPut(sha256, path, options, beginCall())
 	return document()
 }
 
 func (componentFiles) Copy(source, path, options string) (string, error) {
-	filesCopy(source, path, options, unsafe.Pointer(&result))
+	filesCopy(source, path, options, beginCall())
 	return document()
 }
 
 func (componentFiles) Remove(path, sha256 string) error {
-	filesRemove(path, sha256, unsafe.Pointer(&result))
+	filesRemove(path, sha256, beginCall())
 	return emptyResult()
 }
 
 type componentReplicas struct{}
 
 func (componentReplicas) Keyspaces() (string, error) {
-	replicasKeyspaces(unsafe.Pointer(&result))
+	replicasKeyspaces(beginCall())
 	return document()
 }
 
 func (componentReplicas) Ranges(keyspace string) (string, error) {
-	replicasRanges(keyspace, unsafe.Pointer(&result))
+	replicasRanges(keyspace, beginCall())
 	return document()
 }
 
 func (componentReplicas) Claim(claim string) (string, error) {
-	replicasClaim(claim, unsafe.Pointer(&result))
+	replicasClaim(claim, beginCall())
 	return document()
 }
 
 func (componentReplicas) Release(restMS int64) error {
-	replicasRelease(uint64(restMS), unsafe.Pointer(&result))
+	replicasRelease(uint64(restMS), beginCall())
 	return emptyResult()
 }
 
 type componentTunables struct{}
 
 func (componentTunables) Changed() (string, error) {
-	tunablesChanged(unsafe.Pointer(&result))
+	tunablesChanged(beginCall())
 	return document()
 }

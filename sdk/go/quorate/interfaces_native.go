@@ -16,3 +16,8 @@ func cqlChangeHost(host Host) CQLChangeHost { return host.(CQLChangeHost) }
 func machinesHost(host Host) MachinesHost   { return host.(MachinesHost) }
 func repairsHost(host Host) RepairsHost     { return host.(RepairsHost) }
 func backupsHost(host Host) BackupsHost     { return host.(BackupsHost) }
+
+func serviceHost(host Host) ServiceHost               { return host.(ServiceHost) }
+func settingsHost(host Host) SettingsHost             { return host.(SettingsHost) }
+func settingsChangeHost(host Host) SettingsChangeHost { return host.(SettingsChangeHost) }
+func resultsHost(host Host) ResultsHost               { return host.(ResultsHost) }

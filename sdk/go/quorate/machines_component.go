@@ -24,21 +24,21 @@ func machinesHost(Host) MachinesHost { return componentMachines{} }
 type componentMachines struct{}
 
 func (componentMachines) CreateMachine() (string, error) {
-	machinesCreate(unsafe.Pointer(&result))
+	machinesCreate(beginCall())
 	return document()
 }
 
 func (componentMachines) FindMachine(key string) (string, error) {
-	machinesFind(key, unsafe.Pointer(&result))
+	machinesFind(key, beginCall())
 	return document()
 }
 
 func (componentMachines) StopMachine(key string) error {
-	machinesStop(key, unsafe.Pointer(&result))
+	machinesStop(key, beginCall())
 	return emptyResult()
 }
 
 func (componentMachines) DeleteMachine(key string) error {
-	machinesDelete(key, unsafe.Pointer(&result))
+	machinesDelete(key, beginCall())
 	return emptyResult()
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"component/quorate/contract"
 )
 
 // Argument is one argument of a command or a strategy, given as `--NAME`.
@@ -28,6 +30,16 @@ type Argument struct {
 
 	// Giving it overrides a safety check. On a server, that needs an admin or a second operator.
 	NeedsApproval bool `json:"needs-approval,omitempty"`
+	// Its meanings to the host, such as contract.ArgumentRoleIdentifier.
+	Roles []string `json:"roles,omitempty"`
+	// The only values that a text takes.
+	Choices []string `json:"choices,omitempty"`
+	// The default in the jobs of a server's schedule; `true` for a flag.
+	ScheduledDefault string `json:"scheduled-default,omitempty"`
+	// A heading below which `--help` only names the flag.
+	Heading string `json:"heading,omitempty"`
+	// The placeholder for the value in `--help`, such as `DIR`.
+	ValueName string `json:"value-name,omitempty"`
 }
 
 // Manifest is what a command says of itself.
@@ -54,15 +66,34 @@ type Manifest struct {
 	OptionalCQL bool `json:"optional-cql,omitempty"`
 	// If new hosts are listed, the job runs on them alone and reads no ring.
 	OptionalRing bool `json:"optional-ring,omitempty"`
-	// The runs' standard output is the command's answer, and is printed unchanged.
+	// Standard output has only the answer: the output of remote commands, then the report.
 	Report bool `json:"report,omitempty"`
 	// The permissions that it needs besides its imports, such as `report-repairs`.
 	Permissions []string `json:"permissions,omitempty"`
+	// The only commands that it gives to nodetool. Empty: any command.
+	NodetoolCommands []string `json:"nodetool-commands,omitempty"`
+	// The only tables that it reads, and changes: `KEYSPACE` or `KEYSPACE.TABLE`. Both empty: any.
+	Tables         []string `json:"tables,omitempty"`
+	WritableTables []string `json:"writable-tables,omitempty"`
+	// The only directories in which it reads, and writes, files. Both empty: any.
+	Directories         []string `json:"directories,omitempty"`
+	WritableDirectories []string `json:"writable-directories,omitempty"`
+	// The keys of cassandra.yaml that EditSettings may change.
+	Settings []string `json:"settings,omitempty"`
+	// The command's roles. Give an empty list for none: with nil, the host infers roles from names.
+	Roles []string `json:"roles,omitzero"`
+	// The stage that self-healing passes to `--yes-through`.
+	HealThrough string `json:"heal-through,omitempty"`
+	// The group, examples and hints of the command in the host's help.
+	Help contract.CommandHelp `json:"help,omitzero"`
+	// The reason why `--canary` does not fit the command.
+	NoCanary string `json:"no-canary,omitempty"`
 	// Plan gives the stages; nil is one stage over all targets.
 	Plan func(Args, PlanContext) ([]Stage, error) `json:"-"`
 }
 
 // Stage is one pass over nodes, as the contract writes it: Stage{"name": "fetch", "impact": "none"}.
+// With the function Stages, the compiler checks the members.
 type Stage map[string]any
 
 // RingChange is the value of a Stage's member "change". The host starts one run at a time, and only

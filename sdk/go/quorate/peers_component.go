@@ -23,8 +23,8 @@ func peerScriptHost(Host) PeerScriptHost { return componentPeerScript{} }
 type componentPeerFiles struct{}
 
 func (componentPeerFiles) ReadPeer(key, path string, maxBytes uint64) ([]byte, error) {
-	peerFilesRead(key, path, maxBytes, unsafe.Pointer(&result))
-	defer lentTo.Unpin()
+	peerFilesRead(key, path, maxBytes, beginCall())
+	defer endCall()
 	if at(0)&0xff != 0 {
 		return nil, failureAt(1)
 	}
@@ -36,7 +36,7 @@ type componentPeerScript struct{}
 func (componentPeerScript) QueryPeer(key string, text []byte, args []string, options string) (Finished, error) {
 	words, count := list(args)
 	script, length := data(text)
-	peerScriptQuery(key, script, length, words, count, options, unsafe.Pointer(&result))
+	peerScriptQuery(key, script, length, words, count, options, beginCall())
 	runtime.KeepAlive(args)
 	return finished()
 }

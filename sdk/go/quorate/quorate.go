@@ -57,6 +57,12 @@ type Extra struct {
 	Stdout    string `json:"stdout,omitempty"`
 	Stderr    string `json:"stderr,omitempty"`
 	Gate      string `json:"gate,omitempty"` // the failing health check, if a wait timed out
+
+	// In a command's own failure: the step that helps, such as contract.RemedyNewJob.
+	Remedy string `json:"remedy,omitempty"`
+	// The name of the argument at fault and, if it is repeated, the value.
+	Argument string `json:"argument,omitempty"`
+	Value    string `json:"value,omitempty"`
 }
 
 func (f *Failure) Error() string { return f.Message }
@@ -101,6 +107,8 @@ type Context struct {
 	TargetCount int `json:"target-count"`
 	// When the job was created, in milliseconds since 1970.
 	CreatedMS int64 `json:"created-ms"`
+	// The keys of all targets of the job, in a stage with `once`. Other runs call Results.Targets.
+	Targets []string `json:"targets"`
 }
 
 // Options are what belongs to an action beside its program.
@@ -111,6 +119,11 @@ type Options struct {
 	Interpreter string            `json:"interpreter,omitempty"` // runs a script in place of what its first line says
 	Internal    bool              `json:"internal,omitempty"`    // its output is for the command, and shown to nobody
 	Stdin       []byte            `json:"-"`
+
+	// Handles of secret arguments, whose values become variables or the first line of standard
+	// input. They need the permission `remote-secrets`.
+	SecretEnv   map[string]string `json:"secret-env,omitempty"`
+	SecretStdin string            `json:"secret-stdin,omitempty"`
 }
 
 // Output is what is kept of a stream. The whole of it is on the operator's disk.

@@ -21,16 +21,16 @@ func repairsHost(Host) RepairsHost { return componentRepairs{} }
 type componentRepairs struct{}
 
 func (componentRepairs) AddRepaired(repaired string) error {
-	repairsAdd(repaired, unsafe.Pointer(&result))
+	repairsAdd(repaired, beginCall())
 	return emptyResult()
 }
 
 func (componentRepairs) Remaining(query string) (string, error) {
-	repairsRemaining(query, unsafe.Pointer(&result))
+	repairsRemaining(query, beginCall())
 	return document()
 }
 
 func (componentRepairs) Ring(refresh bool) (string, error) {
-	repairsRing(refresh, unsafe.Pointer(&result))
+	repairsRing(refresh, beginCall())
 	return document()
 }

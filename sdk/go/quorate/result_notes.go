@@ -13,6 +13,9 @@ func CoveredShare(of string, fraction float64) ResultNote {
 	return ResultNote{"kind": "share", "of": told(of), "billionths": int64(math.Ceil(fraction * 1e9))}
 }
 
+// Product names what the job has made, such as a backup.
+func Product(text string) ResultNote { return ResultNote{"kind": "product", "text": told(text)} }
+
 // NextStep names a step that must follow the job.
 func NextStep(text string) ResultNote { return ResultNote{"kind": "next-step", "text": told(text)} }
 

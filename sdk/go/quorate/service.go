@@ -19,7 +19,7 @@ type ServiceCommand struct{ words []string }
 // ServiceArgument describes `--service`. A manifest with Programs must list `service`.
 func ServiceArgument() Argument {
 	help := "Command to control Cassandra; {verb} becomes stop or start"
-	return Argument{Name: "service", Kind: "text", Help: help, Default: defaultService, Program: true}
+	return Argument{Name: "service", Kind: "text", Help: help, Default: defaultService, Program: true, Roles: []string{"service"}}
 }
 
 // ServiceOf reads `--service`. It fails with the code `usage` if that is no command line with `{verb}`.

@@ -64,7 +64,7 @@ function place(error) {
 /** The host's functions with JavaScript's types. */
 function hostOf({
   log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables,
-  cql, cqlChange, machines, repairs, backups,
+  cql, cqlChange, machines, repairs, backups, service, settings, settingsChange, results,
 }) {
   const granted = (one, name) => {
     if (one) return one;
@@ -111,7 +111,32 @@ function hostOf({
     jobState: (job) => asked(() => granted(backups, 'backups').jobState(job)),
     reportBackups: (report) => asked(() => granted(backups, 'backups').report(report)),
     changed: () => asked(() => granted(tunables, 'tunables').changed()),
+    checkMayStart: () => block(() => granted(service, 'service').checkMayStart()),
+    stopCassandra: (drain) => block(() => granted(service, 'service').stop({ drain })),
+    startCassandra: () => block(() => granted(service, 'service').start()),
+    cassandraPaths: () => block(() => granted(settings, 'settings').paths()),
+    readSettings: (keys) => block(() => granted(settings, 'settings').read(keys)).map(settingValue),
+    editSettings: (edits) => block(() => granted(settingsChange, 'settings-change').edit(edits)),
+    jobTargets: () => granted(results, 'results').targets(),
+    setValue: (text) => asked(() => granted(results, 'results').setValue(text)),
+    stageValues: (stage) => asked(() => granted(results, 'results').values(stage)),
+    valueOfNode: (stage, key) => asked(() => granted(results, 'results').valueOf(stage, key)),
+    printText: (text) => asked(() => granted(results, 'results').print(text)),
+    printTable: (columns, rows) => asked(() => granted(results, 'results').printTable(columns, rows)),
+    addFinding: (text) => asked(() => granted(results, 'results').addFinding(text)),
   };
+}
+
+const settingValue = ({ tag, val }) => (val === undefined ? { kind: tag } : { kind: tag, [tag]: val });
+
+/** Calls a building block, whose error messages already have the last output. */
+function block(call) {
+  try {
+    return call();
+  } catch (error) {
+    if (!error?.payload) throw error;
+    throw new Failure(error.payload.code, error.payload.message, extraOf(error.payload));
+  }
 }
 
 function asked(call) {

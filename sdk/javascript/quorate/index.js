@@ -1,11 +1,13 @@
 // Writes commands and strategies for quorate in JavaScript. What everything is for stands in
 // index.d.ts, which editors show.
 import { backupsOf } from './backups.js';
+import { settingsOf } from './blocks.js';
 import { cqlOf } from './cql.js';
 import { filesOf } from './files.js';
 import { machinesOf } from './machines.js';
 import { repairsOf } from './repairs.js';
 import { replicasOf } from './replicas.js';
+import { resultsOf } from './results.js';
 import {
   Failure, bytes, fromContract, knownLevel, limitMs, part, sizeLimit, toContract, told, wholeMs, words,
 } from './sent.js';
@@ -69,6 +71,8 @@ export const skipped = (summary) => ({ status: 'skipped', summary: told(summary)
 export const partialResult = (text) => ({ kind: 'partial', text: told(text) });
 
 export const coveredShare = (of, fraction) => ({ kind: 'share', of: told(of), billionths: Math.ceil(fraction * 1e9) });
+
+export const product = (text) => ({ kind: 'product', text: told(text) });
 
 export const nextStep = (text) => ({ kind: 'next-step', text: told(text) });
 
@@ -149,6 +153,7 @@ export class Call {
     return because(this.#title, () => {
       const { env = {}, interpreter = '' } = given;
       words([...Object.keys(env), ...Object.values(env), interpreter]);
+      words(Object.entries(given['secret-env'] ?? {}).flat());
       return this.#act(JSON.stringify(given), bytes(stdin ?? ''));
     });
   }
@@ -209,6 +214,26 @@ export class Node {
 
   get machines() {
     return machinesOf(this.#host);
+  }
+
+  get settings() {
+    return settingsOf(this.#host);
+  }
+
+  get results() {
+    return resultsOf(this.#host);
+  }
+
+  checkMayStart() {
+    this.#host.checkMayStart();
+  }
+
+  stopCassandra({ drain = true } = {}) {
+    this.#host.stopCassandra(Boolean(drain));
+  }
+
+  startCassandra() {
+    this.#host.startCassandra();
   }
 
   tuned(args) {

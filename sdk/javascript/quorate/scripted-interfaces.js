@@ -1,6 +1,7 @@
 // The part of `Scripted` that answers calls to the optional interfaces. testing.d.ts lists
 // the calls and their replies.
-import { bytes, fromContract, toContract } from './sent.js';
+import { ScriptedResults } from './scripted-results.js';
+import { Failure, bytes, fromContract, toContract } from './sent.js';
 
 /** @param {unknown} reply */
 const json = (reply) => JSON.stringify(toContract(reply) ?? null);
@@ -17,7 +18,7 @@ function rowsJson(value) {
   return `{${Object.entries(value).map(([key, one]) => `${JSON.stringify(key)}:${rowsJson(one)}`)}}`;
 }
 
-export class ScriptedInterfaces {
+export class ScriptedInterfaces extends ScriptedResults {
   #next;
   /** @type {import('./testing.js').Scripted['written']} */
   written = [];
@@ -32,6 +33,7 @@ export class ScriptedInterfaces {
 
   /** @param {(call: string) => unknown} next Returns the reply to the script's next call. */
   constructor(next) {
+    super(next);
     this.#next = next;
   }
 
@@ -128,4 +130,28 @@ export class ScriptedInterfaces {
 
   /** @param {string} key */
   deleteMachine = (key) => void this.#next(`machines delete ${key}`);
+
+  /** @param {string} call */
+  #service(call) {
+    const finished = /** @type {import('./index.js').Finished | undefined} */ (this.#next(call));
+    if (finished && !finished.succeeded) throw new Failure('exit', `${call}: ${finished}`);
+  }
+
+  checkMayStart = () => this.#service('service check-may-start');
+
+  /** @param {boolean} drain */
+  stopCassandra = (drain) => this.#service(drain ? 'service stop' : 'service stop no-drain');
+
+  startCassandra = () => this.#service('service start');
+
+  cassandraPaths = () => this.#next('settings paths');
+
+  /** @param {string[]} keys */
+  readSettings = (keys) => this.#next(['settings read', ...keys].join(' '));
+
+  /** @type {import('./blocks.js').SettingsHost['editSettings']} */
+  editSettings = (edits) => {
+    const changes = edits.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`));
+    return Boolean(this.#next(['settings edit', ...changes].join(' ')));
+  };
 }

@@ -68,7 +68,7 @@ const dashed = (name) =>
 export const camelCase = (name) => name.replace(/-([a-z])/g, (_, letter) => letter.toUpperCase());
 
 /** Members that aren't the contract's: names that people chose. */
-const FREE = ['env', 'arguments'];
+const FREE = ['env', 'secretEnv', 'secret-env', 'arguments'];
 
 /** The contract writes `timeout-ms`, JavaScript `timeoutMs`. */
 export function toContract(value) {

@@ -32,7 +32,7 @@ export class ServiceCommand {
 
   static argument() {
     const help = 'Command to control Cassandra; {verb} becomes stop or start';
-    return { name: 'service', kind: 'text', help, default: DEFAULT, program: true };
+    return { name: 'service', kind: 'text', help, default: DEFAULT, program: true, roles: ['service'] };
   }
 
   /** @param {string} verb */

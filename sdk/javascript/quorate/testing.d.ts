@@ -1,5 +1,8 @@
 // For unit tests of a command: a host that answers calls from a script.
-import type { CqlOptions, Finished, Node, NodeFacts, Options, WriteOptions } from './index.js';
+import type { CqlOptions, Failure, Finished, Node, NodeFacts, Options, Outcome, WriteOptions } from './index.js';
+
+/** A part of the job's report. */
+export type ReportItem = { text: string } | { table: { columns: string[]; rows: string[][] } } | { finding: string };
 
 /** The facts of a node that is up. */
 export const FACTS: NodeFacts;
@@ -35,6 +38,11 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `backups job-state JOB` | a string |
  * | `backups report` | none |
  * | `machines create`, `machines find KEY` | `Machine`, or none if `find` finds none |
+ * | `service check-may-start`, `service stop [no-drain]`, `service start` | none, or `exited(…)` |
+ * | `settings paths`, `settings read KEY KEY` | `CassandraPaths`, `SettingValue[]` |
+ * | `settings edit KEY=VALUE REMOVED_KEY` | a boolean |
+ * | `results targets`, outside a cluster | a list of keys |
+ * | `results values STAGE`, `results value-of STAGE KEY`, unless `runStage` ran it | `NodeValue[]` |
  * | `sleep MS`, `remove PATH`, `release MS`, `machines stop KEY`, `machines delete KEY` | none |
  */
 export class Scripted {
@@ -55,6 +63,10 @@ export class Scripted {
   backupReports: Record<string, unknown>[];
   /** The options of each CQL statement. */
   cqlOptions: CqlOptions[];
+  /** The value that was set last. */
+  value: unknown;
+  /** The texts, tables and findings so far. */
+  report: ReportItem[];
   /** The result of `node.now()`. It begins at 2026-01-01 and advances with each sleep. */
   nowMs: number;
   /** Returns the node `n1` in the stage `main`. `facts` override `FACTS`. */
@@ -75,6 +87,10 @@ export class ScriptedCluster {
   node(key: string): Node;
   /** Like `node`, in another stage. */
   nodeIn(stage: string, key: string): Node;
+  /** Like `nodeIn`, as the only node of a stage with `once`. */
+  onlyNodeIn(stage: string, key: string): Node;
+  /** Runs a stage on every node, and returns the outcomes. Later stages can read its values. */
+  runStage(stage: string, run: (node: Node) => Outcome): (Outcome | Failure)[];
   /** Throws if a node has not made all calls of its script. */
   assertFinished(): void;
 }

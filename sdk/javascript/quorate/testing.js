@@ -145,11 +145,16 @@ export class Scripted extends ScriptedInterfaces {
 /** The targets of a job, each with the script of its own runs. See testing.d.ts. */
 export class ScriptedCluster {
   #nodes;
+  #stages = new Map();
 
   constructor(...nodes) {
     this.#nodes = nodes;
     const all = nodes.map(([facts]) => facts);
-    for (const [, host] of nodes) members.set(host, all);
+    const jobResults = { targets: all.map(({ key }) => key), stages: this.#stages };
+    for (const [, host] of nodes) {
+      members.set(host, all);
+      host.jobResults = jobResults;
+    }
   }
 
   node(key) {
@@ -163,6 +168,32 @@ export class ScriptedCluster {
     const node = host.nodeIn(stage, facts);
     Object.assign(node.context, { targetIndex, targetCount: this.#nodes.length });
     return node;
+  }
+
+  onlyNodeIn(stage, key) {
+    const node = this.nodeIn(stage, key);
+    this.#nodes[node.context.targetIndex][1].beginRun(1);
+    const targets = node.results.targets();
+    Object.assign(node.context, { targetIndex: 0, targetCount: 1, leftOut: targets.length - 1, targets });
+    return node;
+  }
+
+  runStage(stage, run) {
+    const values = [];
+    const outcomes = this.#nodes.map(([{ key }, host]) => {
+      host.beginRun(this.#nodes.length);
+      try {
+        const outcome = run(this.nodeIn(stage, key));
+        values.push({ node: key, status: outcome.status, value: host.value });
+        return outcome;
+      } catch (error) {
+        if (!(error instanceof Failure)) throw error;
+        values.push({ node: key, status: 'failed' });
+        return error;
+      }
+    });
+    this.#stages.set(stage, values);
+    return outcomes;
   }
 
   assertFinished() {

@@ -27,6 +27,7 @@ from .blocks import ServiceHost, SettingsHost
 from .blocks import Settings as Settings
 from .blocks import SettingValue as SettingValue
 from .contract import Condition, RunContext
+from .contract import ResultNote as ResultNote
 from .cql import DEFAULT_PASSWORD as DEFAULT_PASSWORD
 from .cql import RANDOM_PASSWORD as RANDOM_PASSWORD
 from .cql import Cql as Cql
@@ -62,7 +63,6 @@ from .replicas import Range as Range
 from .replicas import Replicas as Replicas
 from .replicas import ReplicasHost
 from .replicas import Unmet as Unmet
-from .result_notes import ResultNote as ResultNote
 from .result_notes import covered_share as covered_share
 from .result_notes import next_step as next_step
 from .result_notes import partial_result as partial_result

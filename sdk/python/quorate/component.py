@@ -10,12 +10,15 @@ from componentize_py_types import Err
 import quorate
 from quorate import (
     Args,
+    CassandraPaths,
     Done,
     Failure,
     Finished,
     Node,
     NodeFacts,
+    NodeValue,
     Output,
+    SettingValue,
     StrategyNode,
     View,
     manifest,
@@ -81,6 +84,22 @@ try:
     from wit_world.imports import machines
 except ImportError:
     machines = None
+try:
+    from wit_world.imports import service
+except ImportError:
+    service = None
+try:
+    from wit_world.imports import settings
+except ImportError:
+    settings = None
+try:
+    from wit_world.imports import settings_change
+except ImportError:
+    settings_change = None
+try:
+    from wit_world.imports import results
+except ImportError:
+    results = None
 from wit_world.imports import log, types
 
 
@@ -216,6 +235,67 @@ class _Host:
 
     def changed(self) -> str:
         return _asked(_granted(tunables, "tunables").changed)
+
+    def check_may_start(self) -> None:
+        _block(_granted(service, "service").check_may_start)
+
+    def stop_cassandra(self, drain: bool) -> None:
+        _block(_granted(service, "service").stop, service.StopOptions(drain))
+
+    def start_cassandra(self) -> None:
+        _block(_granted(service, "service").start)
+
+    def cassandra_paths(self) -> CassandraPaths:
+        return CassandraPaths(**vars(_block(_granted(settings, "settings").paths)))
+
+    def read_settings(self, keys: list[str]) -> list[SettingValue]:
+        return [_setting_value(value) for value in _block(_granted(settings, "settings").read, keys)]
+
+    def edit_settings(self, edits: dict[str, str | None]) -> bool:
+        edit = _granted(settings_change, "settings-change").edit
+        return _block(edit, [settings_change.SettingEdit(key, value) for key, value in edits.items()])
+
+    def job_targets(self) -> list[str]:
+        return _granted(results, "results").targets()
+
+    def set_value(self, text: str) -> None:
+        _asked(_granted(results, "results").set_value, text)
+
+    def stage_values(self, stage: str) -> list[NodeValue]:
+        return [_node_value(result) for result in _asked(_granted(results, "results").values, stage)]
+
+    def value_of(self, stage: str, key: str) -> NodeValue:
+        return _node_value(_asked(_granted(results, "results").value_of, stage, key))
+
+    def print_text(self, text: str) -> None:
+        _asked(_granted(results, "results").print, text)
+
+    def print_table(self, columns: list[str], rows: list[list[str]]) -> None:
+        _asked(_granted(results, "results").print_table, columns, rows)
+
+    def add_finding(self, text: str) -> None:
+        _asked(_granted(results, "results").add_finding, text)
+
+
+def _setting_value(value: Any) -> SettingValue:
+    if isinstance(value, settings.SettingValue_Text):
+        return SettingValue("text", value.value)
+    if isinstance(value, settings.SettingValue_Items):
+        return SettingValue("items", items=tuple(value.value))
+    return SettingValue("unset" if isinstance(value, settings.SettingValue_Unset) else "withheld")
+
+
+def _node_value(result: Any) -> NodeValue:
+    status = result.status.name.lower().replace("_", "-")
+    return NodeValue(result.node, status, json.loads(result.json or "null"))
+
+
+def _block(call: Callable[..., Any], *args: Any) -> Any:
+    """Calls a building block, whose error messages already have the last output."""
+    try:
+        return call(*args)
+    except Err as error:
+        raise Failure(error.value.code, error.value.message, _extra(error.value.extra)) from None
 
 
 def _granted(interface: Any, name: str) -> Any:

@@ -2,9 +2,8 @@
 
 import math
 
+from .contract import ResultNote
 from .sent import told
-
-ResultNote = dict[str, str | int]
 
 
 def partial_result(text: str) -> ResultNote:
@@ -15,6 +14,11 @@ def partial_result(text: str) -> ResultNote:
 def covered_share(of: str, fraction: float) -> ResultNote:
     """States that this fraction of a subject, from 0 to 1, is covered."""
     return {"kind": "share", "of": told(of), "billionths": math.ceil(fraction * 1e9)}
+
+
+def product(text: str) -> ResultNote:
+    """Names what the job has made, such as a backup."""
+    return {"kind": "product", "text": told(text)}
 
 
 def next_step(text: str) -> ResultNote:

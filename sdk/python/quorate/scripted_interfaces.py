@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
-from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from dataclasses import asdict
-from typing import Any
+from typing import Any, cast
 
+from .blocks import CassandraPaths, SettingValue
 from .cql import CqlOptions, CqlRows
 from .documents import from_document
+from .scripted_results import ScriptedResults
+from .sent import Failure
 
 
-class ScriptedInterfaces(ABC):
+class ScriptedInterfaces(ScriptedResults):
     """Answers these calls with these replies, or with a `Failure`:
 
     `stat PATH`: `FileFacts` or None; `read PATH`: `Content`; `write PATH`, `put PATH` and
@@ -22,10 +25,14 @@ class ScriptedInterfaces(ABC):
     None; `machines stop KEY` and `machines delete KEY`: None; `repairs add KEYSPACE`: None;
     `repairs remaining KEYSPACE`: `RemainingRanges`; `repairs ring [refresh]`: `RingState`;
     `backups context`: `BackupContext`; `backups group-rings`: a list of numbers;
-    `backups job-state JOB`: a string; `backups report`: None.
+    `backups job-state JOB`: a string; `backups report`: None; `service check-may-start`,
+    `service stop [no-drain]` and `service start`: None or `exited(…)`; `settings paths`:
+    `CassandraPaths`; `settings read KEY KEY`: a list of `SettingValue`;
+    `settings edit KEY=VALUE REMOVED_KEY`: a bool.
     """
 
     def __init__(self) -> None:
+        super().__init__()
         self.written: list[tuple[bytes, dict[str, Any]]] = []
         """The data and options of each `write`, `put` and `copy`. Only `write` has data."""
         self.claims: list[dict[str, Any]] = []
@@ -36,10 +43,6 @@ class ScriptedInterfaces(ABC):
         """The contract's `BackupReport` of each `backups report`."""
         self.cql_options: list[CqlOptions] = []
         """The options of each CQL statement."""
-
-    @abstractmethod
-    def _next(self, call: str) -> Any:
-        """Returns the reply to a call, which must be the next one of the script."""
 
     def _write(self, call: str, data: bytes, options: str) -> str:
         self.written.append((data, json.loads(options)))
@@ -124,6 +127,30 @@ class ScriptedInterfaces(ABC):
 
     def delete_machine(self, key: str) -> None:
         self._next(f"machines delete {key}")
+
+    def _service(self, call: str) -> None:
+        finished = self._next(call)
+        if finished is not None and not finished.succeeded:
+            raise Failure("exit", f"{call}: {finished}")
+
+    def check_may_start(self) -> None:
+        self._service("service check-may-start")
+
+    def stop_cassandra(self, drain: bool) -> None:
+        self._service("service stop" if drain else "service stop no-drain")
+
+    def start_cassandra(self) -> None:
+        self._service("service start")
+
+    def cassandra_paths(self) -> CassandraPaths:
+        return cast(CassandraPaths, self._next("settings paths"))
+
+    def read_settings(self, keys: list[str]) -> list[SettingValue]:
+        return list(self._next(" ".join(["settings read", *keys])))
+
+    def edit_settings(self, edits: Mapping[str, str | None]) -> bool:
+        changes = (key if value is None else f"{key}={value}" for key, value in edits.items())
+        return bool(self._next(" ".join(["settings edit", *changes])))
 
 
 def _json(reply: Any) -> str:

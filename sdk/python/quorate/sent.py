@@ -6,6 +6,8 @@ import math
 import re
 from typing import Any, Sequence
 
+from .contract import ErrorExtra
+
 _HALF = re.compile("[\ud800-\udfff]")
 """Half a character, which UTF-8 can't tell: a text that was cut elsewhere may have it."""
 
@@ -18,10 +20,12 @@ class Failure(Exception):
 
     One that the host tells has members of the contract's `ErrorExtra` besides: the end of what an
     action had printed (`stdout`, `stderr`), and after how long the host gave up (`timeout-ms`).
+    A command's own may have a `remedy`, and the `argument` and `value` that are at fault.
     """
 
-    def __init__(self, code: str, message: str, extra: dict[str, Any] | None = None) -> None:
-        self.code, self.message, self.extra = told(code), told(message), extra or {}
+    def __init__(self, code: str, message: str, extra: ErrorExtra | dict[str, Any] | None = None) -> None:
+        self.code, self.message = told(code), told(message)
+        self.extra: dict[str, Any] = dict(extra or {})
         super().__init__(self.message)
 
 

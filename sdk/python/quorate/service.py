@@ -34,7 +34,7 @@ class ServiceCommand:
     def argument() -> dict[str, Any]:
         """Describes `--service`. A manifest with `programs` must list `service`."""
         text = "Command to control Cassandra; {verb} becomes stop or start"
-        return argument("service", "text", text, default=_DEFAULT, program=True)
+        return argument("service", "text", text, default=_DEFAULT, program=True, roles=["service"])
 
     def argv(self, verb: str) -> list[str]:
         """Returns the program and its arguments for a verb."""

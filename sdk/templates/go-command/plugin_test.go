@@ -8,40 +8,26 @@ import (
 	"component/quorate/quoratetest"
 )
 
-func on(host quorate.Host, version string) *quorate.Node {
-	return quorate.NewNode(host, quoratetest.Facts(version), quorate.Context{})
+func on(host quorate.Host) *quorate.Node {
+	return quorate.NewNode(host, quoratetest.Facts("5.0.4"), quorate.Context{})
 }
 
-func TestANodeIsDrainedRestartedAndWaitedFor(t *testing.T) {
+func TestFlushesRestartsAndWaits(t *testing.T) {
 	host := quoratetest.Script(t,
-		quoratetest.Reply{Call: "wait service-controllable"},
-		quoratetest.Reply{Call: "nodetool drain"},
-		quoratetest.Reply{Call: "shell systemctl stop cassandra"},
-		quoratetest.Reply{Call: "wait stopped"},
-		quoratetest.Reply{Call: "shell systemctl start cassandra"},
-		quoratetest.Reply{Call: "wait healthy", Facts: quoratetest.Facts("5.0.4")},
+		quoratetest.Reply{Call: "nodetool flush"},
+		quoratetest.Reply{Call: "service stop"},
+		quoratetest.Reply{Call: "service start"},
+		quoratetest.Reply{Call: "wait healthy"},
 	)
-	outcome, err := run(on(host, "5.0.3"), quorate.Args{"unless-version": "5.0.4", "service": "systemctl {verb} cassandra"})
-	if err != nil || outcome.Summary != "restarted, it runs 5.0.4 now" {
+	if outcome, err := run(on(host), nil); err != nil || outcome.Summary != "restarted" {
 		t.Error(outcome, err)
 	}
 }
 
-func TestANodeOfThatVersionIsLeftAlone(t *testing.T) {
-	outcome, err := run(on(quoratetest.Script(t), "5.0.4"), quorate.Args{"unless-version": "5.0.4"})
-	if err != nil || outcome.Status != "skipped" {
-		t.Error(outcome, err)
-	}
-}
-
-func TestANodeThatDoesNotDrainIsNotRestarted(t *testing.T) {
+func TestFailedStepStopsNothing(t *testing.T) {
 	refused := quoratetest.Exited(1, "Connection refused\n")
-	host := quoratetest.Script(t,
-		quoratetest.Reply{Call: "wait service-controllable"},
-		quoratetest.Reply{Call: "nodetool drain", Finished: refused},
-	)
-	_, err := run(on(host, "5.0.3"), quorate.Args{})
-	if err == nil || err.Error() != "nodetool drain: exit status 1: Connection refused" {
+	host := quoratetest.Script(t, quoratetest.Reply{Call: "nodetool flush", Finished: refused})
+	if _, err := run(on(host), nil); err == nil || err.Error() != "nodetool flush: exit status 1: Connection refused" {
 		t.Error(err)
 	}
 }

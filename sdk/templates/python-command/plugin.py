@@ -1,41 +1,23 @@
-"""The command `hello-restart`."""
+"""The command `hello-restart`: a safe restart with one step of its own."""
 
-from quorate import Args, Done, Node, Outcome, ServiceCommand, Skipped, argument, command
+from quorate import Args, Done, Node, Outcome, command
 
 
+# quorate adds the flag `--service`.
 @command(
     name="hello-restart",
     version="0.1.0",
-    summary="Drain a node, restart Cassandra on it, wait until the node is healthy",
+    summary="Flush and restart a node",
     impact="down",
     gates=["new-process"],
-    programs=["service"],
-    arguments=[
-        argument("unless-version", "text", "Skip nodes that run this Cassandra version"),
-        ServiceCommand.argument(),
-        argument(
-            "wait-timeout",
-            "duration",
-            "Fail if the node is not healthy after this time",
-            default="10m",
-        ),
-    ],
+    nodetool_commands=["flush"],
+    roles=[],
 )
 def run(node: Node, args: Args) -> Outcome:
-    if node.version is not None and node.version == args.text("unless-version"):
-        return Skipped(f"it runs {node.version} already")
-
-    service = ServiceCommand(args)
-    service.check(node)
-    # An earlier attempt may have left the node stopped.
+    # Your own step. An earlier attempt may have left the node stopped.
     if node.facts.is_up:
-        node.progress("draining")
-        node.nodetool("drain").check()
-
-    node.progress("restarting")
-    service.stop(node)
-    service.start(node)
-
-    node.progress("waiting until healthy")
-    now = node.wait_healthy(args.duration_ms("wait-timeout"))
-    return Done(f"restarted, it runs {now.version or 'an unknown version'} now")
+        node.nodetool("flush").check()
+    node.stop_cassandra()
+    node.start_cassandra()
+    node.wait_healthy()
+    return Done("restarted")

@@ -3,8 +3,10 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"component/quorate"
+	"component/quorate/contract"
 )
 
 var manifest = quorate.Manifest{
@@ -13,12 +15,15 @@ var manifest = quorate.Manifest{
 	Summary: "Any",
 	Impact:  "none",
 
-	Permissions: []string{"report-repairs", "report-backups"},
+	Permissions: []string{"report-repairs", "report-backups", contract.PermissionRemoteSecrets},
+	Settings:    []string{"concurrent_reads", "concurrent_writes"},
+	Help:        contract.CommandHelp{Group: contract.HelpGroupData, SuggestFor: []string{"any"}},
 	Arguments: []quorate.Argument{
 		{Name: "jar", Kind: "upload", Help: "Any"},
 		{Name: "rest", Kind: "duration", Help: "Any", Tunable: true},
 		{Name: "add", Kind: "file", Help: "Any", NewHosts: true},
 		{Name: "password", Kind: "text", Help: "Any", Secret: true},
+		{Name: "mode", Kind: "text", Help: "Any", Choices: []string{"a", "b"}, ValueName: "MODE", Heading: "More"},
 	},
 	ClusterChange: "delete",
 	Plan: func(_ quorate.Args, context quorate.PlanContext) ([]quorate.Stage, error) {
@@ -39,7 +44,7 @@ var manifest = quorate.Manifest{
 				{"name": "cleanup", "needs-stable-ring": true},
 			}, nil
 		}
-		return []quorate.Stage{{"name": "work", "claims": true}}, nil
+		return quorate.Stages(contract.Stage{Name: "work", Claims: true})
 	},
 }
 
@@ -63,6 +68,14 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 		return swapMachine(node)
 	case "backups":
 		return reportBackups(node)
+	case "service":
+		return restart(node)
+	case "settings":
+		return editSettings(node)
+	case "results":
+		return report(node)
+	case "secrets":
+		return sendSecret(node, args)
 	case "repairs":
 		return addRemaining(node)
 	}
@@ -145,6 +158,55 @@ func lockRanges(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) 
 		}
 	}
 	return quorate.Done("boot " + must(node.Refresh()).Live.Boot)
+}
+
+func restart(node *quorate.Node) (quorate.Outcome, error) {
+	check(quorate.CheckMayStart(node))
+	check(quorate.StopCassandraWithoutDrain(node))
+	check(quorate.StartCassandra(node))
+	return quorate.Done("restarted")
+}
+
+func editSettings(node *quorate.Node) (quorate.Outcome, error) {
+	paths := must(quorate.FindPaths(node))
+	parts := []string{paths.ConfDir, paths.YAML, paths.Home, paths.Log, paths.Commitlog, paths.Hints, paths.SavedCaches}
+	parts = append(parts, paths.Data...)
+	keys := []string{"concurrent_reads", "data_file_directories", "num_tokens", "client_encryption_options"}
+	for _, value := range must(quorate.ReadSettings(node, keys...)) {
+		parts = append(parts, value.String())
+	}
+	edits := []quorate.SettingEdit{{Key: "concurrent_reads", Value: "64"}, {Key: "concurrent_writes", Remove: true}}
+	if must(quorate.EditSettings(node, edits...)) {
+		return quorate.Done(strings.Join(parts, "|"))
+	}
+	return quorate.Skipped(strings.Join(parts, "|"))
+}
+
+func report(node *quorate.Node) (quorate.Outcome, error) {
+	decode := func(result quorate.NodeValue) (value map[string]string) {
+		if result.JSON != "" {
+			check(result.Decode(&value))
+		}
+		return value
+	}
+	results := quorate.ResultsOf(node)
+	check(results.Print(strings.Join(results.Targets(), " ")))
+	var rows [][]string
+	for _, result := range must(results.Values("read")) {
+		rows = append(rows, []string{result.Node, result.Status, decode(result)["free-bytes"]})
+	}
+	check(results.PrintTable([]string{"NODE", "STATUS", "FREE"}, rows))
+	check(results.SetValue(decode(must(results.ValueOf("read", "n1")))))
+	check(results.AddFinding("low"))
+	return quorate.Done(must(results.ValueOf("read", "n0")).Node)
+}
+
+func sendSecret(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
+	handle := args.Text("password")
+	options := quorate.Options{SecretEnv: map[string]string{"MY_KEY": handle}, SecretStdin: handle}
+	must(node.Shell("login").With(options).Check())
+	extra := quorate.Extra{Remedy: contract.RemedyNewJob, Argument: "password"}
+	return quorate.Outcome{}, &quorate.Failure{Code: "login", Message: "no", Extra: extra}
 }
 
 func init() { quorate.Command(manifest, run) }

@@ -6,13 +6,16 @@ const manifest = {
   version: '0.1.0',
   summary: 'Any',
   impact: 'none',
-  permissions: ['report-repairs', 'report-backups'],
+  permissions: ['report-repairs', 'report-backups', 'remote-secrets'],
+  settings: ['concurrent_reads', 'concurrent_writes'],
+  help: { group: 'data', suggestFor: ['any'] },
   clusterChange: 'delete',
   arguments: [
     { name: 'jar', kind: 'upload', help: 'Any' },
     { name: 'rest', kind: 'duration', help: 'Any', tunable: true },
     { name: 'add', kind: 'file', help: 'Any', newHosts: true },
     { name: 'password', kind: 'text', help: 'Any', secret: true },
+    { name: 'mode', kind: 'text', help: 'Any', choices: ['a', 'b'], valueName: 'MODE', heading: 'More' },
   ],
 };
 
@@ -21,6 +24,10 @@ function run(node, args) {
   if (node.context.stage === 'machines') return swapMachine(node);
   if (node.context.stage === 'repairs') return addRemaining(node);
   if (node.context.stage === 'backups') return reportBackups(node);
+  if (node.context.stage === 'service') return restart(node);
+  if (node.context.stage === 'settings') return editSettings(node);
+  if (node.context.stage === 'results') return report(node);
+  if (node.context.stage === 'secrets') return sendSecret(node, args);
   const [peer] = node.newHosts;
   if (peer) {
     const text = new TextDecoder().decode(node.readPeer(peer, '/conf', 2 ** 32));
@@ -82,6 +89,36 @@ function lockRanges(node, args) {
     }
   }
   return done(`boot ${node.refresh().live.boot}`);
+}
+
+function restart(node) {
+  node.checkMayStart();
+  node.stopCassandra({ drain: false });
+  node.startCassandra();
+  return done('restarted');
+}
+
+function editSettings({ settings }) {
+  const { confDir, yaml, home, log, commitlog, hints, savedCaches, data } = settings.paths();
+  const values = settings.read('concurrent_reads', 'data_file_directories', 'num_tokens', 'client_encryption_options');
+  const hasChanged = settings.edit({ concurrent_reads: '64', concurrent_writes: null });
+  const summary = [confDir, yaml, home, log, commitlog, hints, savedCaches, ...data, ...values].join('|');
+  return hasChanged ? done(summary) : skipped(summary);
+}
+
+function report({ results }) {
+  results.print(results.targets().join(' '));
+  const rows = results.values('read').map(({ node, status, value }) => [node, status, value?.['free-bytes']]);
+  results.printTable(['NODE', 'STATUS', 'FREE'], rows);
+  results.setValue(results.valueOfNode('read', 'n1').value);
+  results.addFinding('low');
+  return done(results.valueOfNode('read', 'n0').node);
+}
+
+function sendSecret(node, args) {
+  const handle = args.text('password');
+  node.shell('login').with({ secretEnv: { MY_KEY: handle }, secretStdin: handle }).check();
+  throw new Failure('login', 'no', { remedy: 'new-job', argument: 'password' });
 }
 
 function plan(_, { cluster, newHosts }) {

@@ -1,7 +1,5 @@
 """Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls."""
 
-from typing import Any
-
 from quorate import (
     NODETOOL_CALL,
     RANDOM_PASSWORD,
@@ -18,9 +16,10 @@ from quorate import (
     quote_name,
     quote_string,
 )
+from quorate.contract import PlanContext, RingChange, Stage
 
 
-def plan(_args: Args, context: dict[str, Any]) -> list[dict[str, Any]]:
+def plan(_args: Args, context: PlanContext) -> list[Stage]:
     if context["cluster"] == "cloud":
         return [
             {"name": "machines", "new-machines": [{"data-center": "dc2", "rack": "a"}], "needs-provider": True},
@@ -28,7 +27,7 @@ def plan(_args: Args, context: dict[str, Any]) -> list[dict[str, Any]]:
             {"name": "delete", "cluster-change": "delete"},
         ]
     if keys := context["new-hosts"]:
-        change = {"kind": "join", "stall-ms": 5}
+        change: RingChange = {"kind": "join", "stall-ms": 5}
         return [
             {"name": "join", "select": {"keys": keys}, "change": change, "if-stopped": "shrink"},
             {"name": "cleanup", "needs-stable-ring": True},
@@ -41,12 +40,15 @@ def plan(_args: Args, context: dict[str, Any]) -> list[dict[str, Any]]:
     version="0.1.0",
     summary="Any",
     impact="none",
-    permissions=["report-repairs", "report-backups"],
+    permissions=["report-repairs", "report-backups", "remote-secrets"],
+    settings=["concurrent_reads", "concurrent_writes"],
+    help={"group": "data", "suggest-for": ["any"]},
     arguments=[
         argument("jar", "upload", "Any"),
         argument("rest", "duration", "Any", tunable=True),
         argument("add", "file", "Any", new_hosts=True),
         argument("password", "text", "Any", secret=True),
+        argument("mode", "text", "Any", choices=["a", "b"], value_name="MODE", heading="More"),
     ],
     plan=plan,
     cluster_change="delete",
@@ -60,6 +62,14 @@ def run(node: Node, args: Args) -> Outcome:
         return add_remaining(node)
     if node.context["stage"] == "backups":
         return report_backups(node)
+    if node.context["stage"] == "service":
+        return restart(node)
+    if node.context["stage"] == "settings":
+        return edit_settings(node)
+    if node.context["stage"] == "results":
+        return report(node)
+    if node.context["stage"] == "secrets":
+        return send_secret(node, args)
     if peers := node.new_hosts:
         text = node.read_peer(peers[0], "/conf", 2**32).decode()
         call = node.peer_script(peers[0], "df", text, NODETOOL_CALL, timeout_ms=5)
@@ -123,3 +133,35 @@ def lock_ranges(node: Node, args: Args) -> Outcome:
             replicas.release(node.tuned(args).duration_ms("rest") or 0)
     live = node.refresh().live
     return Done(f"boot {live and live.boot}")
+
+
+def restart(node: Node) -> Outcome:
+    node.check_may_start()
+    node.stop_cassandra(drain=False)
+    node.start_cassandra()
+    return Done("restarted")
+
+
+def edit_settings(node: Node) -> Outcome:
+    paths = node.settings.paths()
+    values = node.settings.read("concurrent_reads", "data_file_directories", "num_tokens", "client_encryption_options")
+    has_changed = node.settings.edit({"concurrent_reads": "64", "concurrent_writes": None})
+    found = [paths.conf_dir, paths.yaml, paths.home, paths.log, paths.commitlog, paths.hints, paths.saved_caches]
+    summary = "|".join(str(part or "") for part in [*found, *(paths.data or []), *values])
+    return Done(summary) if has_changed else Skipped(summary)
+
+
+def report(node: Node) -> Outcome:
+    results = node.results
+    results.print(" ".join(results.targets()))
+    rows = [(row.node, row.status, row.value and row.value["free-bytes"]) for row in results.values("read")]
+    results.print_table(["NODE", "STATUS", "FREE"], rows)
+    results.set_value(results.value_of("read", "n1").value)
+    results.add_finding("low")
+    return Done(results.value_of("read", "n0").node)
+
+
+def send_secret(node: Node, args: Args) -> Outcome:
+    handle = args.text("password") or ""
+    node.shell("login", secret_env={"MY_KEY": handle}, secret_stdin=handle).check()
+    raise Failure("login", "no", {"remedy": "new-job", "argument": "password"})

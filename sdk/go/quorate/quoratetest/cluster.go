@@ -35,6 +35,7 @@ func Cluster(test testing.TB, targets ...Target) *ScriptedCluster {
 	for index, target := range targets {
 		members[index] = target.Facts
 		target.Host.members = members
+		target.Host.stages = map[string][]quorate.NodeValue{}
 	}
 	return &ScriptedCluster{targets: targets, test: test}
 }
@@ -54,6 +55,37 @@ func (c *ScriptedCluster) NodeIn(stage, key string) *quorate.Node {
 	}
 	c.test.Fatalf("the cluster has no node `%s`", key)
 	return nil
+}
+
+// OnlyNodeIn returns the node with this key, as the only one of a stage with `once`.
+func (c *ScriptedCluster) OnlyNodeIn(stage, key string) *quorate.Node {
+	node := c.NodeIn(stage, key)
+	host := c.targets[node.Context.TargetIndex].Host
+	host.RunResult = RunResult{}
+	node.Context.TargetIndex, node.Context.TargetCount = 0, 1
+	node.Context.LeftOut, node.Context.Targets = len(c.targets)-1, host.JobTargets()
+	return node
+}
+
+// RunStage runs a stage on every node, and returns each node's outcome and error. Later stages can
+// read its values.
+func (c *ScriptedCluster) RunStage(
+	stage string, run func(*quorate.Node) (quorate.Outcome, error),
+) (outcomes []quorate.Outcome, errs []error) {
+	var values []quorate.NodeValue
+	for _, target := range c.targets {
+		target.Host.RunResult = RunResult{targetCount: len(c.targets)}
+		outcome, err := run(c.NodeIn(stage, target.Facts.Key))
+		value := quorate.NodeValue{Node: target.Facts.Key, Status: "failed"}
+		if err == nil {
+			value.Status, value.JSON = outcome.Status, target.Host.Value
+		}
+		outcomes, errs, values = append(outcomes, outcome), append(errs, err), append(values, value)
+	}
+	for _, target := range c.targets {
+		target.Host.stages[stage] = values
+	}
+	return outcomes, errs
 }
 
 // Topology is a call of [quorate.Host]. A reply has the nodes in Value, or a single one in Facts.

@@ -16,7 +16,7 @@ import (
 // Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
 // `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`,
 // `peer-script KEY [INTERPRETER] ARGS`.
-// interfaces.go lists the calls about files, replicas, tunables, CQL and machines.
+// interfaces.go, blocks.go and results.go list the other calls.
 type Scripted struct {
 	Shown   []string          // progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order
 	Options []quorate.Options // what belonged to each action, in order
@@ -31,6 +31,9 @@ type Scripted struct {
 
 	BackupReports []string // the JSON of each `backups report`, in order
 
+	RunResult
+
+	stages  map[string][]quorate.NodeValue // the stages that its cluster has run
 	script  []Reply
 	test    testing.TB
 	members []quorate.NodeFacts // the nodes of this host's ScriptedCluster, if any

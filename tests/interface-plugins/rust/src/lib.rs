@@ -1,12 +1,15 @@
 //! Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls.
 use quorate_sdk::{
     Args, Argument, ArgumentKind, BackupChange, BackupReport, Backups, ChangeKind, Claim,
-    ClusterChange, Cql, CqlChange, CqlLogin, CqlOptions, Failure, Files, Host, Impact, JobState,
-    Machines, Manifest, NODETOOL_CALL, NewMachine, Node, Outcome, PeerFiles, PeerScript,
-    Permission, PlanContext, PlanDocument, RANDOM_PASSWORD, RepairQuery, RepairedRanges, Repairs,
-    Replicas, RingChange, Select, Stage, TokenSpan, Tunables, WriteOptions, argument,
+    ClusterChange, CommandHelp, Cql, CqlChange, CqlLogin, CqlOptions, Failure, Files, HelpGroup,
+    Host, Impact, JobState, Machines, Manifest, NODETOOL_CALL, NewMachine, Node, Outcome,
+    PeerFiles, PeerScript, Permission, PlanContext, PlanDocument, RANDOM_PASSWORD, Remedy,
+    RepairQuery, RepairedRanges, Repairs, Replicas, Results, RingChange, Select, ServiceControl,
+    ServiceStep, Settings, SettingsChange, Shell, Stage, TokenSpan, Tunables, WriteOptions,
+    argument,
     cql::{quote_name, quote_string},
 };
+use std::collections::BTreeMap;
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
 
@@ -15,10 +18,25 @@ pub fn manifest() -> Manifest {
     let rest = Argument { tunable: true, ..argument("rest", ArgumentKind::Duration, "Any") };
     let add = Argument { new_hosts: true, ..argument("add", ArgumentKind::File, "Any") };
     let password = Argument { secret: true, ..argument("password", ArgumentKind::Text, "Any") };
+    let mode = Argument {
+        value_name: Some("MODE".into()),
+        heading: Some("More".into()),
+        ..argument("mode", ArgumentKind::Text, "Any").with_choices(&["a", "b"])
+    };
     Manifest {
-        arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest, add, password],
+        arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest, add, password, mode],
         cluster_change: Some(ClusterChange::Delete),
-        permissions: vec![Permission::ReportRepairs, Permission::ReportBackups],
+        permissions: vec![
+            Permission::ReportRepairs,
+            Permission::ReportBackups,
+            Permission::RemoteSecrets,
+        ],
+        settings: vec!["concurrent_reads".into(), "concurrent_writes".into()],
+        help: CommandHelp {
+            group: Some(HelpGroup::Data),
+            suggest_for: vec!["any".into()],
+            ..CommandHelp::default()
+        },
         ..quorate_sdk::manifest("interfaces", "0.1.0", "Any", Impact::None)
     }
 }
@@ -60,6 +78,11 @@ pub fn run<
         + Machines
         + Repairs
         + Replicas
+        + Results
+        + ServiceControl
+        + Settings
+        + SettingsChange
+        + Shell
         + Tunables,
 >(
     node: &Node<H>,
@@ -70,6 +93,10 @@ pub fn run<
         "machines" => return swap_machine(node.host()),
         "backups" => return report_backups(node.host()),
         "repairs" => return add_remaining(node.host()),
+        "service" => return restart(node),
+        "settings" => return edit_settings(node.host()),
+        "results" => return report(node),
+        "secrets" => return send_secret(node, args),
         _ => {}
     }
     if let Some(peer) = node.context().new_hosts.first() {
@@ -168,4 +195,45 @@ fn lock_ranges<H: Host + Replicas + Tunables>(node: &Node<H>) -> Result<Outcome,
     }
     let boot = node.refresh()?.live.and_then(|live| live.boot).unwrap_or_default();
     Ok(Outcome::done(format!("boot {boot}")))
+}
+
+fn restart<H: Host + ServiceControl>(node: &Node<H>) -> Result<Outcome, Failure> {
+    node.check_may_start()?;
+    node.host().control_service(ServiceStep::Stop { drain: false })?;
+    node.start_cassandra()?;
+    Ok(Outcome::done("restarted"))
+}
+
+fn edit_settings(host: &(impl Settings + SettingsChange)) -> Result<Outcome, Failure> {
+    let paths = host.cassandra_paths()?;
+    let mut parts = vec![paths.conf_dir, paths.yaml];
+    let optional = [paths.home, paths.log, paths.commitlog, paths.hints, paths.saved_caches];
+    parts.extend(optional.map(Option::unwrap_or_default));
+    parts.extend(paths.data.unwrap_or_default());
+    let keys =
+        ["concurrent_reads", "data_file_directories", "num_tokens", "client_encryption_options"];
+    parts.extend(host.read_settings(&keys)?.iter().map(ToString::to_string));
+    match host.edit_settings(&[("concurrent_reads", Some("64")), ("concurrent_writes", None)])? {
+        true => Ok(Outcome::done(parts.join("|"))),
+        false => Ok(Outcome::skipped(parts.join("|"))),
+    }
+}
+
+fn report<H: Host + Results>(node: &Node<H>) -> Result<Outcome, Failure> {
+    type Disk = BTreeMap<String, String>;
+    node.print(node.targets().join(" "))?;
+    let rows = node.values::<Disk>("read")?.into_iter().map(|result| {
+        let free = result.value.map(|disk| disk["free-bytes"].clone());
+        [result.node, result.status.to_string().replace(' ', "-"), free.unwrap_or_default()]
+    });
+    node.print_table(["NODE", "STATUS", "FREE"], rows)?;
+    node.set_value(&node.value_of::<Disk>("read", "n1")?.value)?;
+    node.add_finding("low")?;
+    Ok(Outcome::done(node.value_of::<Disk>("read", "n0")?.node))
+}
+
+fn send_secret<H: Host + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    let handle = args.text("password")?.unwrap_or_default();
+    node.shell(["login"]).secret_env("MY_KEY", handle).secret_stdin(handle).check()?;
+    Err(Failure::new("login", "no").with_remedy(Remedy::NewJob).for_argument("password"))
 }

@@ -135,6 +135,7 @@ struct CaseHost {
     calls: Mutex<Vec<String>>,
     logged: Mutex<Vec<String>>,
     result: Mutex<Value>,
+    further_targets: u32,
     /// Waits for health never end.
     forever: bool,
     waiting: AtomicUsize,
@@ -148,6 +149,7 @@ impl CaseHost {
             calls: Mutex::default(),
             logged: Mutex::default(),
             result: Mutex::default(),
+            further_targets: 0,
             forever: false,
             waiting: AtomicUsize::new(0),
         }
@@ -299,18 +301,26 @@ impl HostCalls for CaseHost {
         Box::pin(std::future::ready(self.try_answer(call).map(|answer| answer["result"].clone())))
     }
 
-    /// The earlier stage `read` has a node with each status. Only `n1` has a value.
+    /// The earlier stage `read` has a node with each status. `n1` has a value, and so has
+    /// each of the further targets.
     fn job_values(&self) -> Arc<JobValues> {
         let mut results = RunResults::default();
         let next_stage = Transition::StageStarted { nodes: [].into() };
         results.apply(&next_stage);
         let value = Some(r#"{"free-bytes":"zä"}"#.into());
         results.set(NodeId(1), RunResult { value, report: Vec::new() });
+        let further = (5..5 + self.further_targets).map(NodeId);
+        for node in further.clone() {
+            let value = Some(json!({"free-bytes": "1", "more": "x".repeat(2_000)}).to_string());
+            results.set(node, RunResult { value, report: Vec::new() });
+        }
         results.apply(&next_stage);
         let phases = [NodePhase::Done, NodePhase::Skipped, NodePhase::Failed];
-        let read =
+        let mut read =
             StageRun { nodes: (1..).map(NodeId).zip(phases).collect(), ..StageRun::default() };
-        let targets = (1..=4).map(|number| (NodeId(number), format!("n{number}")));
+        read.nodes.extend(further.map(|node| (node, NodePhase::Done)));
+        let targets =
+            (1..5 + self.further_targets).map(|number| (NodeId(number), format!("n{number}")));
         Arc::new(results.values(targets, [("read", &read)]))
     }
 
@@ -519,6 +529,15 @@ async fn check_interfaces(language: &str) {
     let plan = command.plan(PlanContext { cluster: "cloud".into(), ..PlanContext::default() });
     assert_eq!(json!(plan.await.unwrap().stages), table["stages in the cloud"]);
     check_runs(language, &command, &table["cases"]).await;
+
+    // An answer of this size starts a garbage collection while the host writes it.
+    let host =
+        Arc::new(CaseHost { further_targets: 3_000, ..CaseHost::new(&json!({"calls": []})) });
+    let mut input = input("UN", json!({}));
+    input.context.stage = "results".into();
+    let end = command.run(input, Arc::<CaseHost>::clone(&host)).await;
+    let rows = host.result.lock().unwrap()["report"][1]["table"]["rows"].as_array().map(Vec::len);
+    assert_eq!(rows, Some(3_004), "{end:?}");
 }
 
 #[tokio::test]

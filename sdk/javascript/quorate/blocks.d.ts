@@ -1,0 +1,50 @@
+// The building blocks: procedures that quorate runs for a command, each with a narrow permission.
+
+/** The absolute paths of a node's Cassandra. One that cannot be determined is undefined. */
+export interface CassandraPaths {
+  confDir: string;
+  /** cassandra.yaml, which may be outside `confDir`. */
+  yaml: string;
+  /** The directory that holds `bin` and `lib`. */
+  home?: string;
+  /** system.log. */
+  log?: string;
+  /** All directories with SSTables. */
+  data?: string[];
+  commitlog?: string;
+  hints?: string;
+  savedCaches?: string;
+}
+
+/**
+ * The value of a key in cassandra.yaml. With `unset`, Cassandra's default applies. A map or a
+ * possible secret is `withheld`. `String(value)` formats it for a report.
+ */
+export type SettingValue =
+  | { kind: 'unset' | 'withheld' }
+  | { kind: 'text'; text: string }
+  | { kind: 'items'; items: string[] };
+
+/** Cassandra's paths and cassandra.yaml on the current node. A key is `name` or `name.child`. */
+export interface Settings {
+  /** Finds the paths. Cassandra need not run. */
+  paths(): CassandraPaths;
+  /** Returns one value for each key. */
+  read(...keys: string[]): SettingValue[];
+  /**
+   * Gives each key one line of YAML as its value, or removes it for null. Makes all edits or none,
+   * and returns whether the file has changed. The manifest's `settings` must list the keys.
+   * Cassandra reads the file at its next start.
+   */
+  edit(edits: Record<string, string | null>): boolean;
+}
+
+/** The contract's interfaces `settings` and `settings-change`. */
+export interface SettingsHost {
+  cassandraPaths(): CassandraPaths;
+  readSettings(keys: string[]): SettingValue[];
+  editSettings(edits: { key: string; value?: string }[]): boolean;
+}
+
+/** Wraps a host. Commands use `node.settings`. */
+export function settingsOf(host: SettingsHost): Settings;
