@@ -42,6 +42,7 @@ mod reboot_wait;
 mod repair_calls;
 mod run_config;
 mod state;
+mod stop_detection;
 mod terminate_actions;
 pub(crate) mod token_ranges;
 mod unsettled_actions;

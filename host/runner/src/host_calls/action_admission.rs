@@ -6,6 +6,7 @@ use super::{
     outage_hold::{OutageHold, failed_check},
     run_config::NodeRunConfig,
     state::RunState,
+    stop_detection::names_stop,
     unsettled_actions::UnsettledActions,
 };
 use crate::action_io::output_capture::ActionObserver;
@@ -65,7 +66,7 @@ impl AdmissionControl {
     /// Returns `true` if the run's node has replaced itself and is back. The rest of the run, such
     /// as its repair, no longer changes the ring.
     fn follows_change(&self, work: &ActionRequest) -> bool {
-        self.settings.changes_ring && self.state.follows_restart(&work.kind)
+        self.settings.changes_ring && self.state.follows_restart(&work.kind) && !names_stop(work)
     }
 
     /// Asks the guard again before an action if the run was interrupted, this machine was
@@ -91,7 +92,8 @@ impl AdmissionControl {
         let was_down = self.link.was_admitted_down(self.access.node) || self.state.was_found_down();
         let kind = work.map(|work| &work.kind);
         let is_recent = !work.is_some_and(|work| self.needs_ring_check(work));
-        let may_be_back = was_down && !self.settings.changes_ring && self.state.may_take_down(kind);
+        let takes_down = self.state.may_take_down(kind) || work.is_some_and(names_stop);
+        let may_be_back = was_down && !self.settings.changes_ring && takes_down;
         if is_recent && is_allowed && !may_be_back || !self.settings.observes {
             return Ok(false);
         }

@@ -1,6 +1,7 @@
 //! A node that is admitted because it is down, and then comes back by itself.
 
 use crate::fake::{self, RunnerEnv, StartupTimes, command, shell};
+use quorate_contract::Condition;
 use quorate_ports::Outcome;
 use quorate_ring::NodeId;
 use quorate_schedule::{Job, JobEnd, Policy};
@@ -9,13 +10,26 @@ use tokio::{sync::Notify, time::sleep};
 
 #[tokio::test(start_paused = true)]
 async fn returned_node_waits_for_a_dead_replica() {
+    assert_action_waits(false, &["true"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn second_stop_without_a_drain_waits_for_a_dead_replica() {
+    assert_action_waits(true, &["service", "cassandra", "stop"]).await;
+}
+
+async fn assert_action_waits(is_past_stop: bool, argv: &'static [&'static str]) {
     let admitted = Arc::new(Notify::new());
     let notifier = admitted.clone();
     let slow_to_begin = command(move |_, calls| {
-        notifier.notify_one();
+        let notifier = notifier.clone();
         Box::pin(async move {
+            if is_past_stop {
+                calls.wait(Condition::Stopped {}, None).await.unwrap();
+            }
+            notifier.notify_one();
             calls.sleep(1_000).await;
-            calls.run_action(shell(&["true"])).await.unwrap();
+            calls.run_action(shell(argv)).await.unwrap();
             Outcome::Done(String::new())
         })
     });
