@@ -169,7 +169,8 @@ async fn strategy_shows_its_arguments_and_gets_the_facts_it_needs() {
 async fn trial_builds_runs_and_leaves_nothing_after_ctrl_c() {
     let [project, home, temporary] = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let program = env!("CARGO_BIN_EXE_quorate");
-    let script = "#!/bin/sh\n# C* impact: none\nnodetool reloadssl && nodetool proxyhistograms\n";
+    let script = "#!/bin/sh\n# C* impact: none\napt-get --version 2>&1 | grep refused && \
+        nodetool reloadssl && nodetool proxyhistograms\n";
     crate::scripts::write(&project.path().join("latency"), script, 0o755);
     let build = format!("'{program}' plugin wrap latency -o plugin.wasm");
     fs::write(project.path().join("build.sh"), build).unwrap();

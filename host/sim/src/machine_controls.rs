@@ -17,6 +17,16 @@ pub struct MachineControls {
 }
 
 impl Sim {
+    /// Makes programs such as `reboot` and `apt-get` refuse on all nodes, if called by their name.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn refuse_machine_programs(&self) -> Result<(), SimError> {
+        (0..self.sshds.len())
+            .try_for_each(|node| path_shims::refuse_machine_programs(&self.world.root, node))
+            .map_err(SimError::io("cannot write a node's programs"))
+    }
+
     /// Turns off the spares' SSH servers, and removes their keys from `known_hosts`.
     ///
     /// # Errors

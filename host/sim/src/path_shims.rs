@@ -77,6 +77,22 @@ const PKCHECK: &str = r#"#!/bin/sh
 [ ! -e "$QUORATE_TEST_PROC/ordinary-login" ] || [ -n "$SUDO_USER" ]
 "#;
 
+/// The usual programs that change a machine: its power, packages, accounts, processes, disks,
+/// kernel, network and clock. `sudo`, `service` and `systemctl` are always imitations.
+const MACHINE_PROGRAMS: &str = "halt init kexec loginctl poweroff reboot shutdown telinit \
+    apk apt apt-get aptitude brew dnf dpkg microdnf pacman pip pip3 rpm snap unattended-upgrade \
+    update-alternatives yum zypper \
+    adduser chpasswd doas groupadd passwd pkexec runuser su useradd userdel usermod \
+    at crontab docker killall launchctl pkill podman rc-service supervisorctl systemd-run \
+    blockdev fdisk fstrim mdadm mkfs mkfs.ext4 mkfs.xfs mkswap mount parted swapoff swapon umount \
+    wipefs modprobe rmmod sysctl firewall-cmd ip6tables iptables nft nmcli tc ufw \
+    hostnamectl hwclock timedatectl";
+
+const REFUSE: &str = r#"#!/bin/sh
+echo "${0##*/}: refused on a simulated node, because it could change your own machine" >&2
+exit 126
+"#;
+
 /// The folder of a node's programs.
 pub(crate) fn bin(root: &Path, node: usize) -> PathBuf {
     root.join("nodes").join(node.to_string()).join("bin")
@@ -136,6 +152,14 @@ pub(crate) fn restrict(root: &Path, node: usize) -> std::io::Result<()> {
     fs::write(proc(root, node).join("ordinary-login"), "")
 }
 
+/// Hides [`MACHINE_PROGRAMS`] behind programs that refuse.
+pub(crate) fn refuse_machine_programs(root: &Path, node: usize) -> std::io::Result<()> {
+    let bin = bin(root, node);
+    MACHINE_PROGRAMS
+        .split(' ')
+        .try_for_each(|name| write_program(&bin.join(name), REFUSE.as_bytes()))
+}
+
 /// (Re)places one program that asks the simulator.
 pub(crate) fn install_tool(root: &Path, node: usize, tool: &str) -> std::io::Result<()> {
     let mut text = b"#!/bin/sh\n".to_vec();
@@ -163,4 +187,24 @@ fn write_program(path: &Path, text: &[u8]) -> std::io::Result<()> {
         .mode(0o755)
         .open(path)?
         .write_all(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::process::Command;
+
+    #[test]
+    fn machine_programs_refuse_also_through_sudo() {
+        let root = tempfile::tempdir().unwrap();
+        install(root.path(), 0, false).unwrap();
+        refuse_machine_programs(root.path(), 0).unwrap();
+        for line in ["reboot --help", "shutdown --help", "sudo -n apt-get --help"] {
+            // No real program is on this PATH.
+            let mut shell = Command::new("/bin/sh");
+            let end = shell.env("PATH", bin(root.path(), 0)).args(["-c", line]).output().unwrap();
+            assert_eq!(end.status.code(), Some(126), "{line}");
+            assert!(String::from_utf8_lossy(&end.stderr).contains("your own machine"), "{line}");
+        }
+    }
 }

@@ -103,8 +103,13 @@ pub(super) async fn run_and_judge(
     };
     let losses = sim.quorum_losses();
     say(&verdict(&losses));
+    Ok(judged_exit_code(code, !losses.is_empty()))
+}
+
+/// Returns the job's exit code, or that of a failure if it completed but lost the quorum.
+fn judged_exit_code(code: u8, has_lost_quorum: bool) -> u8 {
     let is_done = [0, ExitStatus::Findings as u8].contains(&code);
-    Ok(if is_done && !losses.is_empty() { ExitStatus::NodeFailed as u8 } else { code })
+    if is_done && has_lost_quorum { ExitStatus::NodeFailed as u8 } else { code }
 }
 
 /// Completes a layout of nodes with a name, CQL, files, spares and the keyspace `shop`.
@@ -204,4 +209,15 @@ fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
     say("When you have finished, remove the saved name:");
     suggest(&format!("cluster remove {name}"));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lost_quorum_outweighs_findings() {
+        assert_eq!([0, 6, 4].map(|code| judged_exit_code(code, true)), [1, 1, 4]);
+        assert_eq!([0, 6, 4].map(|code| judged_exit_code(code, false)), [0, 6, 4]);
+    }
 }

@@ -129,6 +129,7 @@ async fn run_on(
     keeps_running: bool,
     signals: &mut SignalReceiver,
 ) -> Result<u8, EngineError> {
+    sim.refuse_machine_programs().map_err(EngineError::not_started)?;
     let config = sim.ssh_config().display().to_string();
     fs::File::options()
         .append(true)
