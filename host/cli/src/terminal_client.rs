@@ -33,7 +33,10 @@ use std::{
     env,
     io::{self, IsTerminal, Read},
     path::PathBuf,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -70,6 +73,8 @@ struct TerminalClient {
     handovers: Arc<Handovers>,
     /// The process that waits until this one has taken a job over.
     predecessor: Mutex<Option<Predecessor>>,
+    /// The request has jobs on several clusters.
+    has_several_jobs: AtomicBool,
 }
 
 /// Opens the home directory: `QUORATE_HOME`, or `.quorate` in the user's home.
@@ -130,7 +135,14 @@ fn open(
     let home = home()?;
     let base = SurveyClient { passwords, messages: Arc::default() };
     let (handovers, predecessor) = (Arc::default(), Mutex::new(predecessor));
-    let terminal = TerminalClient { base, show, home: home.clone(), handovers, predecessor };
+    let terminal = TerminalClient {
+        base,
+        show,
+        home: home.clone(),
+        handovers,
+        predecessor,
+        has_several_jobs: AtomicBool::new(false),
+    };
     let mut session = Session::open(home, Arc::new(clock()), Arc::new(terminal))?;
     session.components.compiler = Some(compiler()?);
     Ok(session)
@@ -243,7 +255,8 @@ impl Client for TerminalClient {
         let detacher = detacher.filter(|_| !is_successor);
         let (signals, stop) = SignalReceiver::for_job(detacher.is_some());
         let access = Arc::new(LocalJobs(home));
-        let monitor = JobMonitor::new(views, access, self.show.clone(), clock(), detacher);
+        let mut monitor = JobMonitor::new(views, access, self.show.clone(), clock(), detacher);
+        monitor.has_several_jobs = self.has_several_jobs.load(Ordering::Relaxed);
         let showing =
             async move { display_mode::display_jobs(monitor, &messages, events, signals).await };
         JobDisplay { stop, views: Box::pin(showing) }
@@ -275,7 +288,11 @@ impl Client for TerminalClient {
             )));
             return logout_warnings(job).iter().for_each(|line| self.report(line));
         }
-        print_job_end(self.show.output, view, end);
+        print_job_end(self.show.output, view, end, self.has_several_jobs.load(Ordering::Relaxed));
+    }
+
+    fn on_launch(&self, clusters: usize) {
+        self.has_several_jobs.store(clusters > 1, Ordering::Relaxed);
     }
 
     fn on_not_started(&self, clusters: &[String], why: NotStartedReason) {

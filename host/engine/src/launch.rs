@@ -75,6 +75,7 @@ impl Session {
             run_preflight(&request, self, &access, job).await?;
         }
         confirm_outages(&request, self, &prepared).await?;
+        self.caller.on_launch(prepared.len());
         let launcher = ClusterLauncher {
             provider,
             request: &request,

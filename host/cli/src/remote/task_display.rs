@@ -72,7 +72,9 @@ pub(super) async fn submit_and_follow(
         let hints = unfinished.iter().map(|id| format!("run `quorate stop {id}`"));
         return Err(EngineError::lost("the server has not confirmed the stop").hints(hints));
     }
-    let codes = follower.tasks.iter().map(|it| report_end(it, show.output, is_stopping));
+    let has_several_jobs = follower.tasks.len() > 1;
+    let codes =
+        follower.tasks.iter().map(|it| report_end(it, show.output, is_stopping, has_several_jobs));
     let worst = codes.fold(0, more_severe);
     // These two codes promise that nothing was touched.
     let is_untouched = [ExitStatus::Usage as u8, ExitStatus::NotStarted as u8].contains(&worst);
@@ -90,7 +92,7 @@ pub(super) async fn watch_tasks(
     display(client, &mut follower, &show, SignalReceiver::new(), None).await;
     let mut code = 0;
     for followed in &follower.tasks {
-        let own = report_end(followed, show.output, false);
+        let own = report_end(followed, show.output, false, follower.tasks.len() > 1);
         code = if followed.failure.is_some() { own } else { code };
     }
     Ok(code)
@@ -184,7 +186,12 @@ async fn display(
 }
 
 /// Prints what has become of a task. Returns its exit code.
-fn report_end(followed: &FollowedTask, output: OutputFormat, is_stopping: bool) -> u8 {
+fn report_end(
+    followed: &FollowedTask,
+    output: OutputFormat,
+    is_stopping: bool,
+    has_several_jobs: bool,
+) -> u8 {
     let FollowedTask { task, view, .. } = followed;
     let (id, is_json) = (task.id(), output == OutputFormat::Json);
     let tell = |text: &str| match is_json {
@@ -209,7 +216,7 @@ fn report_end(followed: &FollowedTask, output: OutputFormat, is_stopping: bool) 
     let code = match (task.error(), view) {
         // A later run was refused or could not go on, but an earlier one has changed nodes.
         (Some((error, code)), Some(view)) if followed.has_begun_work => {
-            print_job_end(output, view, view.job.end());
+            print_job_end(output, view, view.job.end(), has_several_jobs);
             if code == stopped {
                 eprint_line(&with_invoked_name(&error_output::warning(&error)));
                 stopped
@@ -219,7 +226,7 @@ fn report_end(followed: &FollowedTask, output: OutputFormat, is_stopping: bool) 
         }
         (Some((error, code)), _) if code != stopped => report_error(&error, is_json),
         (None, Some(view)) => {
-            print_job_end(output, view, view.job.end());
+            print_job_end(output, view, view.job.end(), has_several_jobs);
             // A run that was queued and never began leaves the result of the one before it.
             let is_withdrawn = !followed.has_run && task.state() != "done";
             if is_withdrawn { stopped } else { job_exit_code(view, view.job.end()) }

@@ -13,7 +13,7 @@ use crate::{
 use quorate_engine::EngineError;
 use quorate_fleet::TASK_STATES;
 use quorate_rest::Cluster;
-use quorate_views::{JobFilter, JobLine, PhaseCounts, listed_state, timestamp};
+use quorate_views::{JobFilter, JobLine, PhaseCounts, listed_job_state, timestamp};
 use serde_json::{Value, json};
 
 /// The most tasks that a server returns at a time.
@@ -24,7 +24,12 @@ fn line(task: &Task) -> JobLine {
     JobLine {
         job: task.id().into(),
         created_at: task.created.to_ms().unwrap_or_default(),
-        state: listed_state(shown_state(task), job["partial"].is_array()).into(),
+        state: listed_job_state(
+            shown_state(task),
+            job["partial"].is_array(),
+            job["findings"].is_number(),
+        )
+        .into(),
         counts: serde_json::from_value(job["total_counts"].clone()).ok(),
         cluster: task.cluster().into(),
         command: job["command"]["summary"].as_str().unwrap_or(&task.line).into(),

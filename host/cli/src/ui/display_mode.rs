@@ -49,6 +49,7 @@ pub(crate) async fn display_jobs<C: Clock>(
     // Without a board, `-v` prints the nodes' output as it arrives.
     let prints_live = screen.is_none() && monitor.show.verbose > 0;
     let (access, format) = (monitor.access.clone(), monitor.show.output);
+    let has_several_jobs = monitor.has_several_jobs;
     let views = match screen {
         Some(screen) => {
             messages.start_buffering();
@@ -59,7 +60,7 @@ pub(crate) async fn display_jobs<C: Clock>(
         None => monitor.run(events, signals).await,
     };
     if format == OutputFormat::Text && !prints_live {
-        views.iter().for_each(|view| print_job_output(&*access, view));
+        views.iter().for_each(|view| print_job_output(&*access, view, has_several_jobs));
     }
     views
 }

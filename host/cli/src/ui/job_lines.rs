@@ -6,6 +6,7 @@ use crate::{
     invoked_name::with_invoked_name,
     ui::stdout_stderr::{print_answer, print_line, print_result_line},
 };
+use quorate_contract::ArgumentRole;
 use quorate_journal::{JobView, JournalEntry};
 use quorate_schedule::JobEnd;
 use quorate_views::{
@@ -32,10 +33,31 @@ pub(crate) fn print_plugin_report(output: OutputFormat, view: &JobView) {
     print_answer(&text.unwrap_or_default());
 }
 
+/// Returns the line above the report of one of several jobs.
+pub(super) fn report_heading(view: &JobView) -> String {
+    let (definition, roles) = (&view.definition, view.definition.command.roles());
+    let json_flag = roles.value(ArgumentRole::JsonOutput, &definition.command.arguments);
+    let cluster = definition.cluster_name().unwrap_or(definition.topology.cluster.as_str());
+    cluster_heading(cluster, json_flag.is_some_and(|value| value.as_bool() == Some(true)))
+}
+
+fn cluster_heading(cluster: &str, is_json: bool) -> String {
+    if is_json { String::new() } else { format!("==> cluster {cluster} <==\n") }
+}
+
 /// Prints a job's report, and how its run ended. If it was interrupted, `end` is `None`, and the
 /// process that continues the job prints the report.
-pub(crate) fn print_job_end(output: OutputFormat, view: &JobView, end: Option<&JobEnd>) {
+pub(crate) fn print_job_end(
+    output: OutputFormat,
+    view: &JobView,
+    end: Option<&JobEnd>,
+    has_several_jobs: bool,
+) {
     if end.is_some() {
+        let has_text = output == OutputFormat::Text && view.results.report().next().is_some();
+        if has_several_jobs && has_text {
+            print_answer(&report_heading(view));
+        }
         print_plugin_report(output, view);
     }
     if output == OutputFormat::Json {
@@ -46,5 +68,16 @@ pub(crate) fn print_job_end(output: OutputFormat, view: &JobView, end: Option<&J
     print_result_line(&with_invoked_name(&format!("job {job}: {}", end_paragraph(view, end))));
     if end.is_none() {
         interrupted_lines(view).iter().for_each(|line| print_line(line));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heading_names_the_cluster_except_above_json() {
+        assert_eq!(cluster_heading("prod", false), "==> cluster prod <==\n");
+        assert_eq!(cluster_heading("prod", true), "");
     }
 }

@@ -39,6 +39,8 @@ pub(crate) struct JobMonitor<C> {
     pub(crate) clock: C,
     /// Whether the jobs run in other processes. Quitting then leaves them running.
     pub(crate) is_spectator: bool,
+    /// The request has several jobs, of which this monitor may show only one.
+    pub(crate) has_several_jobs: bool,
     /// Set if a server runs the jobs, so that they outlive this process. Holds the server's reason
     /// for a delay; empty if there is none.
     pub(crate) server_status: Option<watch::Receiver<String>>,
@@ -57,6 +59,7 @@ impl<C: Clock> JobMonitor<C> {
         clock: C,
         detacher: Option<Detacher>,
     ) -> Self {
+        let has_several_jobs = views.len() > 1;
         let jobs = views.into_iter().map(DisplayedJob::new).collect();
         let (requests, is_spectator, is_hung_up) = (StopRequests::default(), false, false);
         Self {
@@ -66,6 +69,7 @@ impl<C: Clock> JobMonitor<C> {
             requests,
             clock,
             is_spectator,
+            has_several_jobs,
             server_status: None,
             detacher,
             is_hung_up,

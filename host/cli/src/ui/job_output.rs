@@ -2,7 +2,10 @@
 use crate::{
     control::job_access::{JobAccess, NodeOutput},
     invoked_name::{ProgramName, with_server_flag},
-    ui::stdout_stderr::{eprint_line, is_report_mode, print_answer, print_line},
+    ui::{
+        job_lines::report_heading,
+        stdout_stderr::{eprint_line, is_report_mode, print_answer, print_line},
+    },
 };
 use quorate_engine::EngineError;
 use quorate_journal::JobView;
@@ -15,14 +18,14 @@ const STREAMS: [(OutputStream, &str); 2] =
 
 /// Prints the folded output of a job that affects no client: such a job is run for its answer. The
 /// output of any other job is a by-product, so only the command that shows it is named.
-pub(crate) fn print_job_output(access: &dyn JobAccess, view: &JobView) {
+pub(crate) fn print_job_output(access: &dyn JobAccess, view: &JobView, has_several_jobs: bool) {
     // Programs read the standard output of cstar and cstarpar.
     let program = ProgramName::from_args(&Vec::from_iter(env::args_os().take(1)));
     if view.job.end().is_none() || program != ProgramName::Quorate {
         return;
     }
     if is_report_mode() {
-        return print_report(access, view)
+        return print_report(access, view, has_several_jobs)
             .unwrap_or_else(|error| eprint_line(&format!("quorate: {}", error.message)));
     }
     let mut is_shortened = false;
@@ -49,9 +52,17 @@ pub(crate) fn print_job_output(access: &dyn JobAccess, view: &JobView) {
     }
 }
 
-/// Prints the whole standard output of each node, without a heading.
-fn print_report(access: &dyn JobAccess, view: &JobView) -> Result<(), EngineError> {
-    for node in access.nodes_with_output(view, OutputStream::Stdout)? {
+/// Prints the whole standard output of each node, without its name.
+fn print_report(
+    access: &dyn JobAccess,
+    view: &JobView,
+    has_several_jobs: bool,
+) -> Result<(), EngineError> {
+    let nodes = access.nodes_with_output(view, OutputStream::Stdout)?;
+    if has_several_jobs && !nodes.is_empty() {
+        print_answer(&report_heading(view));
+    }
+    for node in nodes {
         let (output, mut bytes) = (NodeOutput::new(view, node, OutputStream::Stdout), Vec::new());
         while let piece @ [_, ..] = &access.read(&output, bytes.len() as u64, 1 << 20)?[..] {
             bytes.extend_from_slice(piece);

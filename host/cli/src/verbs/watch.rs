@@ -44,6 +44,7 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
         SignalReceiver::new(),
     )
     .await;
+    let has_several_jobs = views.len() > 1;
     for view in views {
         let job: &JobId = &view.definition.job;
         if JobLock::is_held(&session.home, job)? {
@@ -51,7 +52,7 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
             print(&format!("job {job} is still running"));
             continue;
         }
-        print_job_end(output, &view, view.job.end());
+        print_job_end(output, &view, view.job.end(), has_several_jobs);
     }
     Ok(0)
 }

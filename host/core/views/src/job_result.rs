@@ -16,6 +16,15 @@ pub fn listed_state(state: &str, is_partial: bool) -> &str {
     if is_partial && state == "done" { DONE_PARTIALLY } else { state }
 }
 
+/// Like [`listed_state`], and also says if a completed job has findings.
+pub fn listed_job_state(state: &str, is_partial: bool, has_findings: bool) -> &str {
+    match (state, is_partial, has_findings) {
+        ("done", true, true) => "done (partial, findings)",
+        ("done", false, true) => "done (findings)",
+        _ => listed_state(state, is_partial),
+    }
+}
+
 /// Returns `true` if the job has completed with a partial result.
 pub fn has_partial_result(view: &JobView) -> bool {
     let mut notes = view.notes.all(&view.job);
@@ -130,5 +139,18 @@ fn list(texts: &[String]) -> String {
     match texts.len().saturating_sub(MAX_LISTED) {
         0 => texts.join(", "),
         more => format!("{} and {more} more", texts[..MAX_LISTED].join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_mark_a_completed_job_with_findings() {
+        assert_eq!(listed_job_state("done", false, true), "done (findings)");
+        assert_eq!(listed_job_state("done", true, true), "done (partial, findings)");
+        assert_eq!(listed_job_state("done", true, false), DONE_PARTIALLY);
+        assert_eq!(listed_job_state("failed", false, true), "failed");
     }
 }

@@ -1,7 +1,7 @@
 //! [`JobSummary`]: the part of a job's view that lists show, small enough to store and to send.
 use crate::{
     job_progress::{PhaseCounts, count_overall_phases, count_phases, job_state_word},
-    job_result::{JobResult, listed_state},
+    job_result::{JobResult, listed_job_state},
     json_events::phase_counts_json,
     stage_text::position_suffix,
     time_format::timestamp,
@@ -75,9 +75,9 @@ impl JobSummary {
         !self.partial.is_empty()
     }
 
-    /// Like [`state`](Self::state), but says so if the result is partial.
+    /// Like [`state`](Self::state), but says so if the result is partial or has findings.
     pub fn listed_state(&self, running: bool) -> &str {
-        listed_state(self.state(running), self.is_partial())
+        listed_job_state(self.state(running), self.is_partial(), self.findings > 0)
     }
 
     /// Returns the members that `jobs` and `show` both have in JSON.

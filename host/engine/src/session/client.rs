@@ -218,6 +218,9 @@ pub trait Client: Send + Sync {
     /// ran.
     fn on_job_end(&self, _view: &JobView, _end: Option<&JobEnd>) {}
 
+    /// Called before the first job of a request, with the number of its clusters.
+    fn on_launch(&self, _clusters: usize) {}
+
     /// Called with the clusters whose jobs were not started.
     fn on_not_started(&self, _clusters: &[String], _why: NotStartedReason) {}
 
