@@ -28,7 +28,7 @@ pub struct PluginSummary {
     pub version: String,
     /// The summary in its manifest.
     pub summary: Option<String>,
-    /// The file or registry that it was installed from.
+    /// The file or registry that it was installed from. On a server, it is empty except for admins.
     pub source: String,
     /// The digest of its component.
     pub sha256: String,

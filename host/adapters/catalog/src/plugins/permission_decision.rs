@@ -234,6 +234,13 @@ impl PolicyRule {
             if scope == Scope::Tables && self.scopes.list(Scope::Directories).is_none() {
                 around.extend(Scope::Directories.grants());
             }
+            // quorate runs these for `service.stop`, whatever the plugin's own list has.
+            let allows = |command: &&str| self.scopes.allows(scope, command);
+            if scope == Scope::NodetoolCommands
+                && !["disablebinary", "drain", "enablebinary"].iter().all(allows)
+            {
+                around.push("service");
+            }
             if let Some(wide) = around.iter().find(|name| request.capabilities.contains(**name)) {
                 let what = format!(
                     "{} needs the capability {wide}, which the policy's `{scope}` cannot limit; to \

@@ -284,6 +284,14 @@ fn policies_and_grants_limit_lists() {
         ("cql", "tables = ['k2']", limit, "scopes.tables"),
         ("cql-change", "", limit, "scopes.tables"),
         ("machines", "", limit, ""),
+        ("service", "", "scopes.nodetool-commands = ['info']", "scopes.nodetool-commands"),
+        ("service", "", "capabilities = ['service']\nscopes.nodetool-commands = ['info']", ""),
+        (
+            "service",
+            "",
+            "scopes.nodetool-commands = ['disablebinary', 'drain', 'enablebinary']",
+            "",
+        ),
         ("peer-files", "directories = ['/var']", limit, "scopes.tables"),
         (
             "peer-files",

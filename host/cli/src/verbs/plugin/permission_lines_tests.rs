@@ -62,6 +62,13 @@ fn list_is_shown_with_the_grants_that_void_it() {
     }
 }
 
+#[test]
+fn longest_list_is_shown_whole() {
+    let tables = Vec::from_iter((10..60).map(|number| format!("k.t{number}")));
+    let lines = screen(&["cql"], json!({ "tables": tables }));
+    assert!(lines[1].ends_with(&tables.join(", ")), "{lines:?}");
+}
+
 /// `tests/layout` checks that the tests which the rows name exist.
 #[test]
 fn every_sentence_has_a_hostile_test() {

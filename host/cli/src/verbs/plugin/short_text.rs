@@ -12,12 +12,17 @@ pub(super) const MAX_LINE_CHARS: usize = 160;
 /// Returns the names, or their number if there are too many to read.
 pub(super) fn list_or_count(names: &BTreeSet<String>, noun: &str) -> String {
     match names.len() {
-        0 => "none".into(),
-        1..=MAX_LISTED_NAMES => {
-            names.iter().map(|name| abridge(name)).collect::<Vec<_>>().join(", ")
-        }
+        0..=MAX_LISTED_NAMES => whole_list(names),
         // A shortened list could omit the names that matter.
         many => format!("{} (too many to list; treat this as unrestricted)", counted(many, noun)),
+    }
+}
+
+/// Returns all names of a list whose length the manifest's parser limits.
+pub(super) fn whole_list(names: &BTreeSet<String>) -> String {
+    match names.is_empty() {
+        true => "none".into(),
+        false => names.iter().map(|name| abridge(name)).collect::<Vec<_>>().join(", "),
     }
 }
 
