@@ -170,6 +170,17 @@ mod tests {
         (!output.trim_ascii().is_empty()).then(|| output.starts_with(b"yes"))
     }
 
+    /// Returns whether the bundled scripts find a table, or `None` if they refuse the file.
+    fn scripts_find_table(root: &Path, yaml: &str) -> Option<bool> {
+        let reader = include_str!("../../../../../plugins/scripts/shared/data.sh");
+        let caller = r#"fail() { exit 1; }
+            look() { printf 'yaml %s/cassandra.yaml\nstorage %s\n' "$2" "$2"; }
+            CONF_DIR=$1; mkdir -p "$1/data"; each_table echo"#;
+        let query = script_query(&[reader, caller].concat(), &[&configure(root, yaml)], TIMEOUT);
+        let output = block_on(LocalShell(root).query(query)).unwrap();
+        (output.exit == quorate_ports::Exit::Code(0)).then_some(!output.stdout.is_empty())
+    }
+
     /// Returns the answer on which the host and the check-in script agree.
     fn agreed_has_data(root: &Path, yaml: &str) -> Option<bool> {
         let has_data = parse_machine(&run(root, yaml)).unwrap().has_data;
@@ -206,6 +217,32 @@ mod tests {
         assert_eq!(has_data("# data_file_directories:\n"), Some(false));
         create(&root.join("data/data/system/local-1/nb-1-big-Data.db"), "");
         assert_eq!(has_data("# data_file_directories:\n"), Some(true));
+    }
+
+    #[test]
+    fn shell_readers_agree_with_the_parser_or_refuse() {
+        let directory = tempfile::tempdir().unwrap();
+        let (root, disk) = (directory.path(), directory.path().join("disk 2"));
+        create(&disk.join("shop/orders-1/nb-1-big-Data.db"), "");
+        for (form, check_in, scripts) in [
+            ("KEY:\n# - /old\n  - DISK # second\nother:\n  - /nowhere\n", Some(true), Some(true)),
+            ("KEY:\r\n- \"DISK\"\r\n", Some(true), Some(true)),
+            ("\"KEY\":\n- DISK\n", Some(true), Some(true)),
+            ("KEY:\n  ['DISK',\n   DISK\n]\n", Some(true), Some(true)),
+            ("KEY: [/nowhere]\nKEY: [DISK]\n", Some(true), Some(true)),
+            ("a: 1\rKEY:\r- DISK\r", Some(true), None),
+            ("\u{feff}'KEY' : [DISK]\n", Some(true), None),
+            ("KEY: &disks\n- DISK\n", None, None),
+            ("KEY:\n- >-\n  DISK\n", None, None),
+            ("  KEY: [DISK]\n", None, None),
+            ("{\"KEY\": [\"DISK\"]}\n", None, None),
+        ] {
+            let yaml = form.replace("KEY", "data_file_directories");
+            let yaml = yaml.replace("DISK", disk.to_str().unwrap());
+            assert_eq!(parse_machine(&run(root, &yaml)).unwrap().has_data, Some(true), "{yaml}");
+            assert_eq!(check_in_has_data(root, &yaml), check_in, "{yaml}");
+            assert_eq!(scripts_find_table(root, &yaml), scripts, "{yaml}");
+        }
     }
 
     #[test]
