@@ -15,7 +15,7 @@ async fn returned_node_waits_for_a_dead_replica() {
 
 #[tokio::test(start_paused = true)]
 async fn second_stop_without_a_drain_waits_for_a_dead_replica() {
-    assert_action_waits(true, &["service", "cassandra", "stop"]).await;
+    assert_action_waits(true, &["/opt/stop-cassandra.sh"]).await;
 }
 
 async fn assert_action_waits(is_past_stop: bool, argv: &'static [&'static str]) {
