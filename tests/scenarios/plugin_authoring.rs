@@ -186,3 +186,28 @@ async fn trial_builds_runs_and_leaves_nothing_after_ctrl_c() {
         assert_eq!(fs::read_dir(&directory).unwrap().count(), 0, "{directory:?}");
     }
 }
+
+/// Both projects are written before the first build, so cargo's timestamps cannot tell them apart.
+#[test]
+fn rust_projects_do_not_share_a_build() {
+    let root = tempfile::tempdir().unwrap();
+    let manifest = "[package]\nname = 'plugin'\nedition = '2024'\n[lib]\ncrate-type = ['cdylib']";
+    let projects = [1, 2].map(|number| {
+        let project = root.path().join(number.to_string());
+        fs::create_dir_all(project.join("src")).unwrap();
+        let source = format!("#[unsafe(no_mangle)] extern \"C\" fn number() -> u8 {{ {number} }}");
+        fs::write(project.join("src/lib.rs"), source).unwrap();
+        fs::write(project.join("Cargo.toml"), manifest).unwrap();
+        let script = include_str!("../../sdk/templates/rust/build.sh");
+        fs::write(project.join("build.sh"), script).unwrap();
+        project
+    });
+    let [first, second] = projects.map(|project| {
+        let mut build = std::process::Command::new("sh");
+        build.arg(project.join("build.sh")).env("CARGO_TARGET_DIR", root.path().join("shared"));
+        let output = build.env_remove("RUSTC_WORKSPACE_WRAPPER").output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        fs::read(project.join("plugin.wasm")).unwrap()
+    });
+    assert!(first != second, "the second project got the first one's component");
+}
