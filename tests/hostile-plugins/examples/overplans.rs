@@ -15,6 +15,7 @@ fn manifest() -> Manifest {
         impact: Impact::Down,
         lighter_stages: vec!["look".into()],
         permissions: vec![Permission::ChangeRing],
+        roles: Some(Vec::new()),
         arguments: vec![
             Argument { roles: vec![ArgumentRole::Identifier], ..plain("trick", Text) },
             Argument { roles: vec![ArgumentRole::OnlyReads], ..plain("peek", Flag) },

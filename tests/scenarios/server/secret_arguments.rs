@@ -40,7 +40,7 @@ async fn operator_sends_only_the_commands_own_secret() {
     assert_eq!(files_containing(home, "n $0 0815").len(), names.len());
     // The script's own output leaves the nodes before the job ends.
     for node in 0..2 {
-        let left = files_containing(server.env.sim.disk(node).home(), "n $0 0815");
+        let left = files_containing(&server.env.sim.home(node), "n $0 0815");
         assert!(left.is_empty(), "{left:?}");
     }
     server.shutdown().await;
