@@ -1,7 +1,7 @@
 //! The command `drift`: compares one setting of cassandra.yaml on all nodes.
 use quorate_sdk::{
     AfterFailure, Arguments, Failure, Host, Impact, Manifest, Node, Outcome, PlanContext,
-    PlanDocument, Results, Settings, Stage,
+    PlanDocument, Results, SettingValue, Settings, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -38,7 +38,11 @@ pub fn run<H: Host + Settings + Results>(
     Flags { setting }: &Flags,
 ) -> Result<Outcome, Failure> {
     if node.context().stage == "read" {
-        node.set_value(&node.host().read_settings(&[setting])?[0].to_string())?;
+        let value = &node.host().read_settings(&[setting])?[0];
+        if *value == SettingValue::Withheld {
+            return Err(Failure::usage(format!("cannot compare {setting}: a map or a secret")));
+        }
+        node.set_value(&value.to_string())?;
         return Ok(Outcome::done("read"));
     }
     let (mut rows, mut distinct) = (Vec::new(), BTreeSet::new());

@@ -42,3 +42,12 @@ fn only_different_values_are_a_finding() {
         assert_eq!(report.get(1).cloned(), finding.map(|text| ReportItem::Finding(text.into())));
     }
 }
+
+#[test]
+fn withheld_value_is_not_compared() {
+    let reply = setting_values(&[SettingValue::Withheld]);
+    let host = Scripted::new([("settings read seed_provider", reply)]);
+    let flags = Flags { setting: "seed_provider".into() };
+    assert_eq!(run(&host.node_in("read", "UN"), &flags).unwrap_err().code, "usage");
+    assert_eq!(host.value(), None);
+}
