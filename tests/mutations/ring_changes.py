@@ -1,5 +1,5 @@
 """The mistakes in the rule for topology changes."""
-from mutations import ADMISSION, GUARD, Mutation
+from mutations import GUARD, Mutation
 
 RULE = "host/core/schedule/src/guard/change_rule.rs"
 REPLICATION = "host/core/schedule/src/ring_change/replication.rs"
