@@ -103,8 +103,9 @@ async fn repair_and_backup_get_the_same_approvals_and_history() {
     as_ann(&format!("schedule add mend --cron '0 3 29 2 *' --zone UTC -- {repair}")).await.code(0);
     as_ann("schedule run mend").await.code(0);
     let job = server.json("jobs").await["jobs"][0]["job"].take();
-    server.run(&format!("watch {}", job.as_str().unwrap())).await.code(0);
-    server.run("show last").await.assert_stdout("--x-skip-twcs");
+    let job = job.as_str().unwrap();
+    server.run(&format!("watch {job}")).await.code(0);
+    server.run(&format!("show {job}")).await.assert_stdout("--x-skip-twcs");
 
     let upload = upload_command(&server.env);
     as_ann(&format!("x-backup -c prod --x-upload '{upload}'"))
