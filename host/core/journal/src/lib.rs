@@ -3,6 +3,7 @@
 //! Records never change. Every view of a job, running or past, is a fold over its records into a
 //! [`JobView`], and so is the state that `continue` recovers. [`RunHistory`] holds what is needed
 //! to replay an interrupted run.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod action;
 mod action_secrets;
