@@ -1,4 +1,4 @@
-//! Every document of docs/contract.md is what its heading says.
+//! Every document in docs/contract is what its heading says.
 #![allow(clippy::unwrap_used)]
 
 // tests/Cargo.toml turns the feature on for the whole workspace.
@@ -8,6 +8,7 @@ mod schema;
 use quorate_contract as contract;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
+use std::fs;
 
 /// The document as the type writes it again.
 fn again<T: Serialize + DeserializeOwned>(text: &str) -> serde_json::Result<Value> {
@@ -16,10 +17,11 @@ fn again<T: Serialize + DeserializeOwned>(text: &str) -> serde_json::Result<Valu
 
 #[test]
 fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/contract.md");
-    let page = std::fs::read_to_string(page).unwrap();
+    let pages = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/contract")).unwrap();
+    let pages: String =
+        pages.map(|page| fs::read_to_string(page.unwrap().path()).unwrap()).collect();
     let mut seen = 0;
-    for part in page.split("\n### ").skip(1) {
+    for part in pages.split("\n## ").skip(1) {
         let Some((_, rest)) = part.split_once("```json\n") else { continue };
         let (name, text) = (part.lines().next().unwrap(), rest.split("```").next().unwrap());
         let written = match name {
