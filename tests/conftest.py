@@ -1,5 +1,6 @@
 """The set-up of all suites that use pytest."""
 
+import gc
 import signal
 import sys
 from collections.abc import Iterator
@@ -8,10 +9,13 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
+from tests.support.tools import GC_THRESHOLD
+
 
 def pytest_configure() -> None:
     # Builds and Rust tests list the folders of tests/golden and plugins/providers.
     sys.dont_write_bytecode = True
+    gc.set_threshold(GC_THRESHOLD)
     # A terminated run tears its fixtures down, as an interrupted one does.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
 

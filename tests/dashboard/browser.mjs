@@ -49,9 +49,11 @@ export async function submit(cluster, request, token) {
   return (await api("POST", "tasks", { cluster, request }, token)).tasks[0].id;
 }
 
-/** Polls until `find` returns something true, and returns that. */
+/** Polls until `find` returns something true, and returns that. A long wait polls less often. */
 export async function waitFor(what, find) {
-  for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(100)) {
+  const began = Date.now();
+  const waited = () => Date.now() - began;
+  for (; waited() < PATIENCE; await sleep(Math.min(100 + waited() / 8, 500))) {
     const found = await find();
     if (found) return found;
   }
@@ -97,7 +99,11 @@ export function see(page, selector, text) {
 /** Returns the serious and critical violations that axe-core finds on a page. */
 export async function violations(page) {
   if (await page.evaluate(() => !window.axe)) await page.evaluate(readFileSync(require.resolve("axe-core/axe.min.js"), "utf8"));
-  const found = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"] }));
-  const serious = found.violations.filter((it) => ["serious", "critical"].includes(it.impact));
-  return serious.map((it) => `${page.url()}: ${it.id}: ${it.nodes[0].html} ${it.nodes[0].failureSummary}`);
+  return page.evaluate(async () => {
+    // A violation has the impact of its rule, so the milder rules need not run.
+    const mild = window.axe._audit.rules.filter((rule) => ["minor", "moderate"].includes(rule.impact));
+    const rules = Object.fromEntries(mild.map((rule) => [rule.id, { enabled: false }]));
+    const found = await window.axe.run({ rules, resultTypes: ["violations"] });
+    return found.violations.map(({ id, nodes }) => `${location.href}: ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
+  });
 }

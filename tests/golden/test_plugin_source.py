@@ -48,6 +48,9 @@ def check_rust(release: Path) -> None:
     ]:
         assert old in manifest, old
         manifest = manifest.replace(old, new)
+    # Only with today's profiles can cargo reuse the macros of the other builds.
+    current = (ROOT / "plugins/Cargo.toml").read_text()
+    manifest = manifest[: manifest.index("\n[profile.")] + current[current.index("\n[profile.") :]
     (plugins / "Cargo.toml").write_text(manifest)
     # This library does not use the SDK, and names every field of `Manifest`, which
     # compatibility.md tells plugins not to do. The plugin `script` is checked against today's.

@@ -2,8 +2,10 @@
 
 import base64
 import functools
+import os
 import socket
 import subprocess
+from typing import Any
 from unittest import mock
 
 import boto3
@@ -14,8 +16,23 @@ from tests.providers.moto_cloud import IMAGE, REGION, MotoCloud, error
 from tests.providers.protocol_cases import ProtocolCases
 from tests.support.paths import QUORATE
 
+
+class CachingSession(boto3.Session):
+    """Keeps its clients, since each new one defines a method for every operation of the API."""
+
+    def __init__(self, profile_name: str | None) -> None:
+        super().__init__(profile_name=profile_name)
+        self._clients: dict[tuple[str, ...], Any] = {}
+
+    def client(self, service: str, region_name: str, **options: Any) -> Any:
+        key = (service, region_name, os.environ["AWS_ENDPOINT_URL"], *options)
+        if key not in self._clients:
+            self._clients[key] = super().client(service, region_name, **options)
+        return self._clients[key]
+
+
 # A new session would parse the description of the API for each call.
-cached_session = functools.cache(boto3.Session)
+cached_session = functools.cache(CachingSession)
 
 
 class Ec2Test(ProtocolCases, ProviderTest):

@@ -19,7 +19,7 @@ from tests.support.network import empty_network
 from tests.support.paths import QUORATE
 from tests.support.processes import run
 from tests.support.servers import Server, SimulatedCluster
-from tests.support.tools import installed
+from tests.support.tools import GC_THRESHOLD, installed
 
 ADMIN_ROUTES = (
     r"^(get_audit\w*|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
@@ -46,8 +46,9 @@ def generate(ground: Ground, server: Server, client: Client, selection: str, par
     # 412 is a refusal too, and comes before the check of a cluster's settings.
     lines += ["[checks.negative_data_rejection]", f"expected-statuses = {json.dumps(REFUSALS)}"]
     (ground.directory / "schemathesis.toml").write_text("\n".join(lines))
-    program = installed("schemathesis") / "bin/schemathesis"
-    words = [program, "run", f"{server.url}/api/v1/openapi.json", "--checks", CHECKS, "--no-color"]
+    start = f"import gc; gc.set_threshold({GC_THRESHOLD}); from schemathesis.cli import schemathesis; schemathesis()"
+    words = [installed("schemathesis") / "bin/python", "-c", start]
+    words += ["run", f"{server.url}/api/v1/openapi.json", "--checks", CHECKS, "--no-color"]
     words += ["--header", f"Authorization: Bearer {client.token}", selection, ADMIN_ROUTES, "--request-timeout", "60"]
     words += ["--suppress-health-check", "all", "--generation-database", "none"]
     if ground.is_long:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 from collections.abc import Iterator
@@ -26,9 +27,8 @@ def program(name: str) -> Path:
 
 
 def promtool(*words: str, text: str = "") -> None:
-    ended = subprocess.run(
-        [program("promtool"), *words], cwd=MONITORING, input=text, capture_output=True, text=True, check=False
-    )
+    line, env = [program("promtool"), *words], os.environ | {"GOGC": "400"}
+    ended = subprocess.run(line, cwd=MONITORING, env=env, input=text, capture_output=True, text=True, check=False)
     assert ended.returncode == 0, f"promtool {' '.join(words)}:\n{ended.stdout}{ended.stderr}"
 
 

@@ -14,6 +14,8 @@ from tests.support.paths import ROOT
 from tests.support.processes import run
 
 DIRECTORY = (ROOT / "target/tools").resolve()
+# With Python's default, large libraries spend up to a third of their time in the garbage collector.
+GC_THRESHOLD = 200_000
 
 
 @dataclass(frozen=True)
