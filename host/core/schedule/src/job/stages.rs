@@ -120,8 +120,10 @@ impl Job {
         };
         let is_free =
             !stage.affects_clients() && self.policy.stages.iter().any(StagePolicy::affects_clients);
-        // `--stop-after` must not end a run between a node's stop and its replacement.
-        let is_free = is_free || stage.stops_for_replacement();
+        // `--stop-after` counts a node's last repair, its stop and its replacement as one start.
+        let is_last_repair = stage.planned.claims
+            && self.next_stage().is_some_and(StagePolicy::stops_for_replacement);
+        let is_free = is_free || is_last_repair || stage.stops_for_replacement();
         (self.state.starts_are_free, self.state.risks_data) = (is_free, stage.planned.risks_data);
         self.policy.enter_stage(self.state.stages.len() - 1);
         self.scheduling = None;
