@@ -1,8 +1,9 @@
 //! The named cluster, its password and its machines, from `create` to `delete`.
 use crate::provider_helpers::TestProvider;
+use crate::shared_cache::compile_script;
 use crate::shell::terminal::Terminal;
 use crate::test_env::{TestEnv, send_signal, wait_for_exit, wait_for_file, write_script};
-use quorate_sim::{SimRelease::V5_0_4, SimSpec};
+use quorate_sim::{NodetoolFault, SimRelease::V5_0_4, SimSpec};
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
@@ -217,7 +218,8 @@ async fn scripts_keep_the_new_names() {
     for name in ["machines", "create", "delete"] {
         let header = r#"# C* argument: {"option":"--provider", "name":"P", "description":"p"}"#;
         let script = format!("#!/bin/sh\n{header}\necho $P >~/{name}\n");
-        write_script(&state_path(&env, &format!("commands/{name}.sh")), &script);
+        let path = write_script(&state_path(&env, &format!("commands/{name}.sh")), &script);
+        compile_script(name, &fs::read(path).unwrap());
         env.expect_line(&format!("{name} --provider mine --impact none --force"), 0, "").await;
         assert_eq!(fs::read_to_string(env.sim.home(0).join(name)).unwrap(), "mine\n");
     }
@@ -270,14 +272,26 @@ async fn machines_delete_keeps_members_and_needs_the_ring() {
     env.shutdown().await;
 }
 
+/// The first `create` fails while the CQL ports are still closed. The second is stopped, and is
+/// saved with its SSH destinations.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn stopped_create_is_saved_with_its_ssh_destinations() {
+async fn half_created_cluster_is_deleted_and_created_again() {
     let env = TestEnv::bare(V5_0_4, 2).await;
+    let access = env.access_flags();
+    let create = format!("create --name prod --new-host @0 --new-host @1 {access}");
+    let (command, stderr) = ("repair".into(), "error: no".into());
+    env.sim.break_nodetool(0, Some(NodetoolFault::Refuses { command, code: 2, stderr })).unwrap();
+    env.expect_cli(&create, 1, "nodetool repair").await;
+    env.sim.break_nodetool(0, None).unwrap();
+    env.expect_cli("cancel last", 0, "is cancelled").await;
+    let delete = "delete -c prod --confirm prod --via nodetool --purge --yes-through purge";
+    env.expect_cli(&format!("{delete} {access}"), 0, "purged the data").await;
+
     let config = fs::read_to_string(env.sim.ssh_config()).unwrap();
     let alias = env.with_addresses("Host second\nHostName @1\nMatch final all\n");
     fs::write(env.sim.ssh_config(), alias + &config).unwrap();
-    let text = "name = 'prod'\n[[data-center]]\nname = 'eu'\nhosts = ['@0', '@1 ssh=second']";
+    let text = "name = 'prod'\n[[data-center]]\nname = 'dc1'\nhosts = ['@0', '@1 ssh=second']";
     env.expect_cli(&format!("{} --stop-after 1", describe(&env, text)), 4, "as prod").await;
     env.expect_cli("cluster set prod --label team=a --no-check", 0, "").await;
     env.expect_cli("continue last", 0, "").await;
@@ -287,5 +301,7 @@ async fn stopped_create_is_saved_with_its_ssh_destinations() {
     let map = fs::read_to_string(saved["settings"]["host-map"].as_str().unwrap()).unwrap();
     assert_eq!(map, env.with_addresses("@1 second\n"));
     env.expect_cli("status -c prod", 0, "").await;
-    env.shutdown_with_ring(&[0, 1]).await;
+    assert_eq!((env.sim.ring(), env.sim.default_login_exposures()), (vec![0, 1], vec![]));
+    assert!(env.sim.serves_clients(0) && env.sim.serves_clients(1));
+    env.shutdown().await;
 }

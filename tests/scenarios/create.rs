@@ -122,7 +122,8 @@ async fn single_node_is_installed_without_logins() {
     env.shutdown_with_ring(&[0]).await;
 }
 
-/// Creates the data centers `east` and `west` with these replication factors, and adds a node.
+/// Creates the data centers `east` and `west` with these replication factors, and adds a node to
+/// the larger one.
 async fn create_two_and_grow(release: SimRelease, places: &str, [east, west]: [usize; 2]) {
     let spare = places.split(' ').count();
     let env = TestEnv::bare(release, spare + 1).await;
@@ -132,59 +133,58 @@ async fn create_two_and_grow(release: SimRelease, places: &str, [east, west]: [u
     assert_replicated_evenly(&env, &[("east", east), ("west", west)]);
     let first_west = places.matches("east").count();
     assert_eq!(env.written_seeds(spare - 1), env.with_addresses(&format!("@0,@{first_west}")));
-    let host = format!("{} dc=east rack=a", env.sim.address(spare));
-    env.run_cli(&["grow", "-c", "prod", "--new-host", &host, "--no-cleanup"]).await.code(0);
+    let larger = if east > west { "east" } else { "west" };
+    let host = format!("{} dc={larger} rack=a", env.sim.address(spare));
+    env.run_cli(&["grow", "-c", "prod", "--new-host", &host, "--no-cleanup", "--keep-seeds"])
+        .await
+        .code(0);
     env.shutdown_with_ring(&Vec::from_iter(0..=spare)).await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
 async fn two_data_centers_get_even_rings_and_can_grow() {
-    create_two_and_grow(V5_0_4, "east/a east/a east/b east/b west/a west/a", [3, 2]).await;
+    create_two_and_grow(V5_0_4, "east/a east/a east/b east/b west/a", [3, 1]).await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
 async fn two_data_centers_of_cassandra_3_can_grow() {
-    create_two_and_grow(V3_11_17, "east/a east/b west/a", [2, 1]).await;
+    create_two_and_grow(V3_11_17, "east/a west/a west/b", [1, 2]).await;
 }
 
-/// Each failure is fixed as an operator would, and retried.
+/// Each failure is fixed as an operator would, and retried. A skipped host gets no replicas.
 #[tokio::test]
 #[ignore = "slow"]
 async fn failed_starts_and_reverted_files_are_retried() {
-    let env = TestEnv::bare(V5_0_4, 2).await;
+    let env = TestEnv::bare(V5_0_4, 3).await;
+    edit_yaml(&env, 1, "Murmur3Partitioner", "ByteOrderedPartitioner");
     let text = "echo 'no_such_setting: 1' >>\"$CONF_DIR/cassandra.yaml\"";
     let script = write_script(&env.home.path().join("script"), text);
-    let line = create(&env, "dc1/a dc1/a", &format!("--config-script {script}"));
-    let failed = env.expect_cli(&line, 1, "no_such_setting").await;
-    (0..2).for_each(|node| edit_yaml(&env, node, "no_such_setting", "#no_such_setting"));
+    let line = create(&env, "dc1/a dc1/a dc1/a", &format!("--config-script {script}"));
+    let failed = env.expect_cli(&line, 1, "cannot compute tokens").await;
+    env.expect_cli("skip last @1", 0, "").await;
+    env.expect_cli("continue last", 1, "no_such_setting").await;
+    [0, 2]
+        .into_iter()
+        .for_each(|node| edit_yaml(&env, node, "no_such_setting", "#no_such_setting"));
     for (safe, reverted) in [
         ("start_native_transport: false", "start_native_transport: on"),
         ("PasswordAuthenticator", "AllowAllAuthenticator"),
     ] {
-        edit_yaml(&env, 1, safe, reverted);
+        edit_yaml(&env, 2, safe, reverted);
         env.retry_failed(&failed).await.code(1).assert_stdout(safe);
-        edit_yaml(&env, 1, reverted, safe);
+        edit_yaml(&env, 2, reverted, safe);
     }
     edit_yaml(&env, 0, "#no_such_setting", "no_such_setting");
-    env.retry_failed(&failed).await.code(1).assert_stdout("no_such_setting");
-    assert!(!env.sim.serves_clients(1));
+    env.retry_failed(&failed)
+        .await
+        .code(1)
+        .assert_stdout("no_such_setting")
+        .assert_stdout("system keyspaces: 2 in dc1");
+    assert!(!env.sim.serves_clients(2));
     edit_yaml(&env, 0, "no_such_setting", "#no_such_setting");
-    env.retry_failed(&failed).await.code(0);
-    assert_secured(&env, "admin");
-    env.shutdown_with_ring(&[0, 1]).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn skipped_host_gets_no_replicas() {
-    let env = TestEnv::bare(V4_1_9, 3).await;
-    edit_yaml(&env, 1, "Murmur3Partitioner", "ByteOrderedPartitioner");
-    let line = create(&env, "dc1/a dc1/a dc1/a", "");
-    env.expect_cli(&line, 1, "cannot compute tokens").await;
-    env.expect_cli("skip last @1", 0, "").await;
-    env.expect_cli("continue last", 1, "system keyspaces: 2 in dc1").await;
+    env.retry_failed(&failed).await.code(1).assert_stdout("admin can log in, and cassandra cannot");
     assert_secured(&env, "admin");
     env.shutdown_with_ring(&[0, 2]).await;
 }

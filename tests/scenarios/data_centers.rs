@@ -64,48 +64,33 @@ async fn interfere(env: &TestEnv, line: &str, call: &str, meanwhile: impl FnOnce
 }
 
 /// Moves a cluster with logins from 2 to 4 tokens, while one rebuild fails.
-async fn move_cluster(version: SimRelease, size: usize) {
-    let (env, login) = with_logins(spec(version, 1, size, size)).await;
-    let new = Vec::from_iter(size..2 * size);
+/// A node that is restarted with another `num_tokens` fails: "Cannot change the number of tokens".
+/// The manual's test moves a cluster of 4.1, and `lifecycle_kills` one of 5.0.
+#[tokio::test]
+#[ignore = "slow"]
+async fn num_tokens_changes_in_a_live_cluster() {
+    let (env, login) = with_logins(spec(V3_11_17, 1, 2, 2)).await;
+    let new = [2, 3];
     let hosts = new_hosts(&env, &new);
     let line = format!("move-dc --from dc1 {hosts} {login} --num-tokens 4 --quiet-time 1ms --wipe");
     let paused = interfere(&env, &line, "rebuild", || {
         assert!(new.iter().all(|node| !env.sim.serves_clients(*node)));
-        env.sim.fail_streams(size);
+        env.sim.fail_streams(2);
     });
     paused.await.code(4).assert_stdout("resuming it").assert_stdout("dc2 is ready");
     assert!(env.sim.can_log_in("anna", "made-up-1"));
-    assert_factors(&env, "shop", &[("dc1", size), ("dc2", size)]);
+    assert_factors(&env, "shop", &[("dc1", 2), ("dc2", 2)]);
     env.sim.write_rows_in("dc1");
     env.expect_cli(CONFIRM, 0, "left the ring").await;
-    assert_factors(&env, "shop", &[("dc2", size)]);
+    assert_factors(&env, "shop", &[("dc2", 2)]);
     assert_factors(&env, "system_auth", &[("dc2", 1)]);
     assert!(env.sim.can_log_in("anna", "made-up-1"));
-    for node in new.iter().copied() {
+    for node in new {
         assert_eq!(env.sim.tokens(node).len(), 4);
-        assert_eq!(env.written_seeds(node), env.sim.address(size));
+        assert_eq!(env.written_seeds(node), env.sim.address(2));
         assert!(!env.conf_text(node, "cassandra-env.sh").contains("reset_bootstrap_progress"));
     }
     env.shutdown_with_ring(&new).await;
-}
-
-/// A node that is restarted with another `num_tokens` fails: "Cannot change the number of tokens".
-#[tokio::test]
-#[ignore = "slow"]
-async fn num_tokens_changes_in_a_live_cluster() {
-    move_cluster(V5_0_4, 1).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn move_works_on_3_11() {
-    move_cluster(V3_11_17, 2).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn move_works_on_4_1() {
-    move_cluster(V4_1_9, 2).await;
 }
 
 #[tokio::test]
@@ -132,7 +117,7 @@ async fn refusals_come_before_any_machine() {
 async fn nodes_join_in_turn_before_the_alter() {
     let env = TestEnv::from_spec(spec(V4_0_17, 1, 2, 2)).await;
     set_factors(&env, "local", &[("dc1", 2)]);
-    let line = format!("add-dc {} --replication local=0", new_hosts(&env, &[2, 3]));
+    let line = format!("add-dc {} --replication local=0 --keep-seeds", new_hosts(&env, &[2, 3]));
     let create_keyspace = || {
         set_factors(&env, "late", &[("dc1", 2)]);
         env.sim.write_rows_in("dc1");
@@ -164,7 +149,7 @@ async fn restart_and_skip_leave_the_data_center_closed() {
     env.expect_cli("continue last", 1, "quorate add-dc --finish dc2").await;
     assert!(!env.sim.serves_clients(2) && !env.sim.serves_clients(3));
     env.expect_cli("cancel last", 0, "").await;
-    let finish = "add-dc --finish dc2 --clients-are-local --segments 1";
+    let finish = "add-dc --finish dc2 --clients-are-local --segments 1 --keep-seeds";
     env.expect_line(finish, 0, "accepts clients").await;
     assert!(env.sim.serves_clients(2) && env.sim.serves_clients(3));
     assert_eq!([env.sim.missing_rows(), env.sim.served_without_rows()].concat(), [""; 0]);

@@ -136,22 +136,3 @@ async fn deletes_the_machine_of_an_unreachable_node() {
     assert_eq!(provider.nodes(), [0; 0]);
     env.shutdown().await;
 }
-
-/// `create` fails while the CQL ports are still closed.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn half_created_cluster_is_deleted_and_created_again() {
-    let env = TestEnv::bare(V5_0_4, 2).await;
-    let access = env.access_flags();
-    let create = format!("create --name prod --new-host @0 --new-host @1 {access}");
-    let (command, stderr) = ("repair".into(), "error: no".into());
-    env.sim.break_nodetool(0, Some(NodetoolFault::Refuses { command, code: 2, stderr })).unwrap();
-    env.expect_cli(&create, 1, "nodetool repair").await;
-    env.sim.break_nodetool(0, None).unwrap();
-    env.expect_cli("cancel last", 0, "is cancelled").await;
-    let delete = format!("{DELETE} -c prod --via nodetool --purge --yes-through purge {access}");
-    env.expect_cli(&delete, 0, "purged the data").await;
-    env.expect_cli(&create, 0, "prod").await;
-    assert_eq!((env.sim.ring(), env.sim.default_login_exposures()), (vec![0, 1], vec![]));
-    env.shutdown().await;
-}

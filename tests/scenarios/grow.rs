@@ -1,7 +1,7 @@
 //! `grow`. Nodes 0 to 2 are the members, and the spare machines follow.
 use crate::kills::run_with_kills;
 use crate::procedure_helpers::split_args;
-use crate::test_env::{CliOutput, TestEnv, write_script};
+use crate::test_env::{CliOutput, RunningCli, TestEnv, write_script};
 use quorate_sim::{
     KeyspaceSpec, RingState,
     SimRelease::{self, V4_0_17, V4_1_9, V5_0_4},
@@ -34,10 +34,14 @@ impl TestEnv {
         self.run_cli(&["continue", &failed.job_id(), "--retry-failed"]).await
     }
 
-    /// Runs a job, and kills the joining node in the middle of its streams.
-    pub async fn kill_during_join(&self, line: &str, node: usize) -> CliOutput {
+    /// Starts a job, and kills the joining node in the middle of its streams.
+    pub async fn kill_during_join(
+        &self,
+        node: usize,
+        start: impl FnOnce() -> RunningCli,
+    ) -> CliOutput {
         self.sim.stall_streams(node);
-        let mut job = std::pin::pin!(self.spawn_line(line).finish());
+        let mut job = std::pin::pin!(start().finish());
         tokio::select! {
             () = self.wait_until(|sim| sim.is_stalled(node)) => self.sim.kill(node),
             output = &mut job => panic!("{}{}", output.out, output.err),
@@ -49,7 +53,8 @@ impl TestEnv {
 
 const FULL_DISK: &str =
     "case $* in *cassandra*) echo; echo 'a 9 9 0 99% /' ;; *) /bin/df \"$@\" ;; esac";
-const GROW: &str = "grow --new-host @3 --no-cleanup --keep-seeds";
+/// A job polls for some seconds before it notices a failed join, hence the longer pause.
+const GROW: &str = "grow --new-host @3 --no-cleanup --keep-seeds --round-pause 500ms";
 
 #[tokio::test]
 #[ignore = "slow"]
@@ -108,7 +113,7 @@ async fn preflight_names_all_problems() {
 
 /// CASSANDRA-12525: a node that joins without a bootstrap resets the default login.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn join_always_bootstraps() {
+async fn join_always_bootstraps_and_resumes_a_failed_stream() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
     env.write_seeds("@3:7000,@0");
     env.edit_members(
@@ -131,21 +136,16 @@ async fn join_always_bootstraps() {
     fs::write(env.sim.disk(3).conf().join(rack_file), env.conf_text(0, rack_file)).unwrap();
     assert_eq!(env.sim.ring_state(3), RingState::Outside);
     fs::write(env.sim.disk(3).yaml(), env.conf_text(3, "good")).unwrap();
-    env.retry_failed(&failed).await.code(0);
+
+    // A stream that breaks after days must not cost the data that has arrived.
+    env.sim.fail_streams(3);
+    let cause = "streaming failed: the log says \"Error while waiting on bootstrap";
+    env.retry_failed(&failed).await.code(1).assert_stdout(cause);
+    let retry = env.retry_failed(&failed).await.code(0).assert_stdout("resumed the failed streams");
+    assert!(!retry.out.contains("moving the data"), "{}", retry.out);
     assert_eq!(env.sim.seeds(3), [env.sim.address(0)]);
     assert_eq!(env.sim.disk(3).setting("initial_token"), None);
     env.shutdown_with_ring(&[0, 1, 2, 3]).await;
-}
-
-/// CASSANDRA-7069: "Other bootstrapping/leaving/moving nodes detected".
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn several_hosts_join_one_at_a_time() {
-    let env = TestEnv::with_spares(V4_1_9, 2).await;
-    let line = "grow --new-host @3 --new-host @4 --settle 1ms";
-    env.expect_line(line, 0, "waiting before the next join").await;
-    assert_eq!([3, 4].map(|node| env.sim.calls_of(node, "cleanup").len()), [1, 0]);
-    assert_eq!(env.sim.surplus_rows(), [""; 0]);
-    env.shutdown_with_ring(&[0, 1, 2, 3, 4]).await;
 }
 
 /// CASSANDRA-16418: before 4.1.1, a cleanup deletes the ranges that a leaving node has sent.
@@ -169,23 +169,11 @@ async fn cleanup_waits_for_another_change() {
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
-/// A stream that breaks after days must not cost the data that has arrived.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn failed_stream_is_resumed() {
-    let env = TestEnv::with_spares(V4_1_9, 1).await;
-    env.sim.fail_streams(3);
-    let cause = "streaming failed: the log says \"Error while waiting on bootstrap";
-    let failed = env.expect_line(GROW, 1, cause).await;
-    let retry = env.retry_failed(&failed).await.code(0).assert_stdout("resumed the failed streams");
-    assert!(!retry.out.contains("moving the data"), "{}", retry.out);
-    env.shutdown_with_ring(&[0, 1, 2, 3]).await;
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn dead_join_starts_over() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
-    let failed = env.kill_during_join(GROW, 3).await;
+    let failed = env.kill_during_join(3, || env.spawn_line(GROW)).await;
     let df = write_script(&env.sim.home(3).with_file_name("bin").join("df"), FULL_DISK);
     env.retry_failed(&failed).await.code(1).assert_stdout("earlier data is in");
     fs::remove_file(df).unwrap();
@@ -196,7 +184,7 @@ async fn dead_join_starts_over() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retry_keeps_data_of_joined_node() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
-    let failed = env.kill_during_join(GROW, 3).await;
+    let failed = env.kill_during_join(3, || env.spawn_line(GROW)).await;
     // A configuration manager resets the file, so the next process skips the finished ranges.
     fs::write(env.sim.disk(3).conf().join("cassandra-env.sh"), "").unwrap();
     env.sim.write_rows();
@@ -233,13 +221,20 @@ async fn restart_during_join_loses_no_write() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn skipped_member_holds_the_cleanup() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
-    env.kill_during_join("grow --new-host @3 --keep-seeds", 3).await;
+    env.kill_during_join(3, || env.spawn_line(&GROW.replace(" --no-cleanup", ""))).await;
     env.sim.start_node(3);
     env.wait_until(|sim| sim.serves_clients(3)).await;
     env.expect_cli("skip last @3", 0, "").await;
     let continued = env.run_cli(&["continue", "last"]).await;
     assert_ne!(continued.assert_stdout("before its join was checked").code, 0);
     env.expect_line("cleanup --host @0", 3, "has not checked the join of @3").await;
+    // A colleague with another SSH account has neither the journal nor the join's record.
+    let state = env.home.path().join(".quorate");
+    for name in ["state.db", "state.db-wal", "state.db-shm"] {
+        let _ = std::fs::remove_file(state.join(name));
+    }
+    std::fs::remove_dir_all(env.sim.home(3).join(".quorate-join")).unwrap();
+    env.expect_line("cleanup --host @0", 3, "the job that added @3 did not finish").await;
     assert_eq!(env.nodetool_counts("cleanup"), [0; 3]);
     env.shutdown().await;
 }

@@ -2,7 +2,7 @@
 //!
 //! Each stage is killed when its first node starts, and again in the middle of its first call that
 //! changes a node or a machine. As in `kills.rs`, a test shares one thread with its cluster.
-use crate::procedure_helpers::split_args;
+use crate::procedure_helpers::{per_node, split_args};
 use crate::provider_helpers::TestProvider;
 use crate::test_env::{TestEnv, files_containing, wait_for_exit};
 use quorate_sim::SimRelease::{V4_1_9, V5_0_4};
@@ -150,17 +150,18 @@ impl<'a> KilledJobs<'a> {
     }
 }
 
-/// Starts three owned nodes that want a login, saved as `prod`. Machine 3 is another cluster's.
+/// Starts owned nodes that want a login, saved as `prod`. The next machine is another cluster's.
 async fn saved_cluster(spec: SimSpec) -> (TestEnv, TestProvider) {
+    let nodes = spec.node_count();
     let login = Some(("admin".into(), PASSWORD.into()));
     let mut spec =
         SimSpec { spares: 4, cql: Some(CqlSpec { login, ..CqlSpec::default() }), ..spec };
     spec.keyspaces.retain(|it| it.name != "system_auth");
-    spec.keyspaces.push(KeyspaceSpec::network_topology("system_auth", &[("dc1", 3)]));
+    spec.keyspaces.push(KeyspaceSpec::network_topology("system_auth", &[("dc1", nodes)]));
     let env = TestEnv::from_spec(spec).await;
     let provider = TestProvider::start(&env).await;
-    (0..3).for_each(|node| provider.own(node, &format!("old-{node}")));
-    provider.add_foreign(3, "old-0");
+    (0..nodes).for_each(|node| provider.own(node, &format!("old-{node}")));
+    provider.add_foreign(nodes, "old-0");
     provider.hide_foreign();
     let file = env.home.path().join("password");
     fs::write(&file, PASSWORD).unwrap();
@@ -175,75 +176,95 @@ fn count_events(env: &TestEnv, event: SimEvent) -> usize {
     env.sim.history().iter().filter(|entry| entry.2 == event).count()
 }
 
+/// Two nodes are the fewest with which all stages run.
 #[tokio::test]
 #[ignore = "slow"]
 async fn create_and_delete_survive_kills() {
-    let spec = SimSpec { spares_installed: false, ..TestEnv::bare_spec(V5_0_4, 5) };
+    let spec = SimSpec { spares_installed: false, ..TestEnv::bare_spec(V5_0_4, 4) };
     let env = TestEnv::from_spec(spec).await;
     let provider = TestProvider::start(&env).await;
     provider.add_foreign(0, "prod-1");
     provider.hide_foreign();
     let mut jobs = KilledJobs::new(&env, &provider);
     let create = format!(
-        "create --name prod --new-machines '3 zones=a,b,c' --cassandra-version 5.0.4 \
+        "create --name prod --new-machines '2 zones=a,b' --cassandra-version 5.0.4 \
          --install-script {} --provider {} {}",
         env.sim.install_script().unwrap().display(),
         provider.path(),
         env.access_flags()
     );
     jobs.run(&create, 0).await;
-    assert_eq!((provider.nodes(), env.sim.ring()), (vec![0, 1, 2, 3], vec![1, 2, 3]));
-    assert!((1..4).all(|node| env.sim.serves_clients(node)));
+    assert_eq!((provider.nodes(), env.sim.ring()), (vec![0, 1, 2], vec![1, 2]));
+    assert!((1..3).all(|node| env.sim.serves_clients(node)));
     let file = env.home.path().join(".quorate/clusters/prod.password");
     let password = fs::read_to_string(&file).unwrap().trim().to_owned();
     assert!(env.sim.can_log_in("admin", &password));
     assert_eq!(env.sim.default_login_exposures(), [""; 0]);
-    assert_eq!(count_events(&env, SimEvent::JoinedRing), 3);
+    assert_eq!(count_events(&env, SimEvent::JoinedRing), 2);
     jobs.assert_secret(&password, &file);
 
     let delete = "delete -c prod --confirm prod --purge --delete-machines";
     jobs.run(&format!("{delete} --yes-through delete-machines"), 0).await;
-    assert_eq!((provider.nodes(), provider.deleted().len()), (vec![0], 3));
+    assert_eq!((provider.nodes(), provider.deleted().len()), (vec![0], 2));
     assert!(provider.machines()[0].running && !jobs.visible.contains(&password));
-    assert!((1..4).all(|node| env.sim.phase(node) == ProcessPhase::Down));
+    assert!((1..3).all(|node| env.sim.phase(node) == ProcessPhase::Down));
     assert!(!file.exists());
     env.shutdown().await;
 }
 
+/// One rebuild also fails, which Cassandra 5.0 resumes only with a JVM option.
 #[tokio::test]
 #[ignore = "slow"]
 async fn move_dc_survives_kills() {
-    let (env, provider) = saved_cluster(TestEnv::installed_spec(V5_0_4)).await;
+    let (env, provider) = saved_cluster(TestEnv::small_spec(V5_0_4, 1, 2)).await;
     let mut jobs = KilledJobs::new(&env, &provider);
-    let line = "move-dc -c prod --from dc1 --new-machines '3 dc=dc2 zones=a,b,c' --num-tokens 4 \
+    let line = "move-dc -c prod --from dc1 --new-machines '2 dc=dc2 zones=a,b' --num-tokens 4 \
                 --clients-are-local --whole --quiet-time 1s --delete-machines";
-    jobs.run(line, 4).await;
+    let fail_rebuild = async {
+        let limit = Duration::from_secs(900);
+        env.sim.wait_until(limit, |_| count_events(&env, SimEvent::JoinedRing) == 2).await.unwrap();
+        env.sim.fail_streams(3);
+    };
+    tokio::join!(jobs.run(line, 4), fail_rebuild);
+    assert_eq!(count_events(&env, SimEvent::StreamsFailed), 1);
     assert_eq!(env.sim.missing_rows(), [""; 0]);
     env.sim.write_rows_in("dc1");
     jobs.run("continue last --yes-through drop-replicas", 0).await;
-    assert_eq!((provider.nodes(), provider.deleted().len()), (vec![3, 4, 5, 6], 3));
+    assert_eq!((provider.nodes(), provider.deleted().len()), (vec![2, 3, 4], 2));
     for keyspace in ["shop", "system_auth"] {
-        let moved = SimReplication::NetworkTopology(vec![("dc2".into(), 3)]);
+        let moved = SimReplication::NetworkTopology(vec![("dc2".into(), 2)]);
         assert_eq!(env.sim.replication(keyspace), moved);
     }
     assert!(env.sim.can_log_in("admin", PASSWORD));
-    assert_eq!(count_events(&env, SimEvent::Launched), 3);
+    assert_eq!(count_events(&env, SimEvent::Launched), 2);
+    for node in [3, 4] {
+        assert_eq!(env.sim.tokens(node).len(), 4);
+        assert!(!env.conf_text(node, "cassandra-env.sh").contains("reset_bootstrap_progress"));
+    }
     jobs.assert_secret(PASSWORD, &env.home.path().join("password"));
     env.expect_cli("topology -c prod", 0, "dc2").await;
-    env.shutdown_with_ring(&[4, 5, 6]).await;
+    env.shutdown_with_ring(&[3, 4]).await;
 }
 
-/// Each new machine but the first gets the address of the machine that was just deleted.
+/// Each new machine but the first gets the address of the machine that was just deleted, and the
+/// quota allows only one extra machine.
 #[tokio::test]
 #[ignore = "slow"]
 async fn replace_all_survives_kills() {
     let (env, provider) = saved_cluster(TestEnv::installed_spec(V4_1_9)).await;
     provider.reuse_addresses();
+    provider.set_quota(Some(4));
+    let place = |node| (env.sim.location(node), env.sim.tokens(node));
+    let before = per_node(place);
     let mut jobs = KilledJobs::new(&env, &provider);
     let all = "replace -c prod --all --no-repair-first --new-machine --delete-machines";
     jobs.run(&format!("{all} --no-gate hints --yes-through join-1"), 0).await;
     assert_eq!((provider.nodes(), provider.deleted()), (vec![0, 1, 3, 4], vec![0, 1, 2]));
     assert!(provider.machines().iter().all(|machine| machine.running));
+    assert_eq!([4, 0, 1].map(place), before);
+    for node in [0, 1, 4] {
+        assert_eq!(env.written_seeds(node), env.with_addresses("@4,@0,@1"));
+    }
     assert_eq!(count_events(&env, SimEvent::Launched), 3);
     jobs.assert_secret(PASSWORD, &env.home.path().join("password"));
     env.expect_cli("topology -c prod", 0, "@4").await;

@@ -127,6 +127,8 @@ async fn commands_in_prose_are_accepted() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn readme() {
     let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    // The suite `demo` runs it at its full size.
+    reader.replace("quorate demo", "quorate demo --dcs 1 --nodes 1");
     reader.follow("README.md").await;
     reader.assert_printed("LOCAL_QUORUM was never lost");
     assert_eq!(reader.env.launch_counts(), [1; 3]);
@@ -136,6 +138,9 @@ async fn readme() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn first_steps() {
     let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    // The page restarts the nodes itself. That takes seconds in the demo, so it polls less often.
+    reader.replace("--keep-running", "--keep-running --no-restart");
+    reader.replace("--round-pause 100ms", "--round-pause 500ms");
     reader.follow("docs/first-steps.md").await;
     reader.assert_printed("no problems found");
     reader.assert_printed("all 6 nodes done");
@@ -230,7 +235,7 @@ async fn upgrade() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repair() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(2).await;
     reader.follow("docs/how-to/repair.md").await;
     assert!(reader.env.sim.unrepaired("shop").is_empty());
     reader.env.shutdown_unharmed().await;
@@ -378,6 +383,7 @@ async fn windows_and_notifications() {
     let mut reader = prod().await;
     reader.script("bin/mail", "cat >~/mail");
     let hook = start_chat_hook(&reader).await;
+    reader.replace("quorate restart", &reader.env.with_addresses("quorate restart --host @0"));
     reader.follow("docs/how-to/windows-and-notifications.md").await;
     assert!(fs::read_to_string(reader.path("mail")).unwrap().contains("completed"));
     assert!(received(hook).await.contains("completed"));
@@ -386,7 +392,7 @@ async fn windows_and_notifications() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_repairs_and_backups() {
-    let mut reader = prod().await;
+    let mut reader = small_prod(2).await;
     reader.follow("docs/how-to/check-repairs-and-backups.md").await;
     reader.assert_printed("\"state\":\"ok\"");
     reader.env.shutdown_unharmed().await;
@@ -396,6 +402,7 @@ async fn check_repairs_and_backups() {
 async fn cron_and_ci() {
     let mut reader = prod().await;
     let hook = start_chat_hook(&reader).await;
+    reader.replace("quorate restart", &reader.env.with_addresses("quorate restart --host @0"));
     reader.follow("docs/how-to/cron-and-ci.md").await;
     let report = fs::read_to_string(reader.path("report.json")).unwrap();
     assert_eq!(serde_json::from_str::<serde_json::Value>(&report).unwrap()["state"], "done");

@@ -18,7 +18,7 @@ fn create_line(env: &TestEnv, provider: &TestProvider, machines: usize) -> Strin
 }
 
 /// The provider is slow, and quorate is killed. Then the quota runs out. Then the provider dies
-/// after it has created the last machine.
+/// after it has created the last machine: first at every try, which fails the job, and then once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn create_gets_one_machine_per_name_despite_faults() {
@@ -37,6 +37,8 @@ async fn create_gets_one_machine_per_name_despite_faults() {
     assert_eq!(provider.nodes(), [0]);
 
     provider.set_quota(None);
+    (0..TRIES).for_each(|_| provider.die_after_next("create"));
+    env.expect_cli("continue last --retry-failed", 1, "signal").await;
     provider.die_after_next("create");
     let output = env.expect_cli("continue last --retry-failed -vvvv", 0, "prod").await;
     assert_eq!((provider.nodes(), provider.deleted()), (vec![0, 1], vec![]));
@@ -67,18 +69,6 @@ async fn unreported_machine_is_deleted_with_its_job() {
     env.run_cli(&["machines", "delete", "--job", &job, "--yes"]).await.code(0);
     assert_eq!((provider.nodes(), provider.deleted()), (vec![1], vec![0]));
     env.shutdown().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn provider_that_keeps_dying_fails_the_job() {
-    let env = TestEnv::bare(V4_1_9, 2).await;
-    let provider = TestProvider::start(&env).await;
-    (0..TRIES).for_each(|_| provider.die_after_next("create"));
-    env.expect_cli(&(create_line(&env, &provider, 1) + " --no-auth"), 1, "signal").await;
-    env.expect_cli("continue last --retry-failed", 0, "prod").await;
-    assert_eq!((provider.nodes(), provider.deleted()), (vec![0], vec![]));
-    env.shutdown_with_ring(&[0]).await;
 }
 
 /// The machine is deleted, but quorate does not learn that. Another cluster's machine then gets the

@@ -47,8 +47,12 @@ async fn dead_machine_outlives_consent_and_repair() {
     let env = TestEnv::with_spares(V4_1_9, 1).await;
     let provider = TestProvider::owning_members(&env).await;
     env.kill_node(2).await;
-    env.expect_line(&(replace_line(&provider) + " --max-wait 0s"), 4, "--yes-through machines")
-        .await;
+    env.expect_line(
+        &(replace_line(&provider) + " --max-wait 0s --keep-seeds"),
+        4,
+        "--yes-through machines",
+    )
+    .await;
     assert_eq!(provider.changing_verbs(), "");
     let fault = NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "no".into() };
     env.sim.break_nodetool(3, Some(fault)).unwrap();

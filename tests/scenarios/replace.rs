@@ -94,13 +94,34 @@ async fn scrub_survives_kills() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn scrub_starts_over_after_dead_join() {
+async fn scrub_is_retried_after_each_failure() {
+    const RETRY: &str = "continue last --retry-failed";
     let env = TestEnv::with_spares(V4_1_9, 0).await;
     env.expect_line("scrub --mode replace", 2, "needs --node instead of --host").await;
-    let line = format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace");
-    let failed = env.kill_during_join(&line, 2).await.assert_stdout("counts as unavailable");
+    let (command, stderr) = ("reloadseeds".into(), "no".into());
+    env.sim.break_nodetool(1, Some(NodetoolFault::Refuses { command, code: 2, stderr })).unwrap();
+    let line =
+        format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace --round-pause 500ms");
+    env.expect_line(&line, 1, "not loaded").await;
+    env.sim.break_nodetool(1, None).unwrap();
+
+    // A configuration manager makes the node its own seed after the first check.
+    env.sim.hold("drain");
+    let job = env.spawn_cli(RETRY);
+    env.wait_until(|sim| sim.held_calls() > 0).await;
     assert_eq!(env.written_seeds(1), env.with_addresses("@0,@2"));
-    env.retry_failed(&failed).await.code(0).assert_stdout("moving the data aside");
+    env.write_seeds("@0,@2");
+    env.sim.release_all();
+    job.finish().await.code(1).assert_stdout("its own seed joins without its data");
+    assert_eq!(env.launch_counts(), [0; 3]);
+
+    env.kill_during_join(2, || env.spawn_cli(RETRY)).await.assert_stdout("counts as unavailable");
+    env.expect_cli(RETRY, 0, "moving the data aside").await;
+    // The temporary seed also goes on node 1, whose retry found it in the list already.
+    assert_eq!(
+        [0, 1].map(|node| env.written_seeds(node)),
+        [0, 0].map(|seed| env.sim.address(seed))
+    );
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
@@ -121,7 +142,9 @@ async fn host_stays_unconfigured_until_consent() {
     env.expect_line("replace --node @2 --no-repair", 3, "--no-repair needs a new host").await;
     let unflag = "cd $CONF_DIR; grep replace_address *env.sh && sed -i /replace_address/d *env.sh";
     let script = write_script(&env.home.path().join("s"), unflag);
-    let line = format!("replace --node @2 --new-host @3 --no-repair --config-script {script}");
+    let line = format!(
+        "replace --node @2 --new-host @3 --no-repair --keep-seeds --config-script {script}"
+    );
     let job = env.expect_line(&line, 4, "--yes-through configure").await.job_id();
     assert_eq!(env.conf_text(3, "cassandra.yaml"), stock);
     // The join has to wait, and a reboot meanwhile must not add a fourth node.
@@ -137,22 +160,6 @@ async fn host_stays_unconfigured_until_consent() {
     assert!(env.conf_text(2, "cassandra.yaml").contains("deleted_by_quorate_job"));
     assert!(!env.sim.is_service_enabled(2));
     env.shutdown().await;
-}
-
-/// A configuration manager makes the node its own seed after the first check.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn scrub_checks_configuration_right_before_start() {
-    let env = TestEnv::with_spares(V5_0_4, 0).await;
-    env.sim.hold("drain");
-    let job = env.spawn_line(&format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace"));
-    env.wait_until(|sim| sim.held_calls() > 0).await;
-    env.write_seeds("@0,@2");
-    env.sim.release_all();
-    let failed = job.finish().await.code(1).assert_stdout("its own seed joins without its data");
-    assert_eq!(env.launch_counts(), [0; 3]);
-    env.retry_failed(&failed).await.code(0);
-    env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
 /// The replacement was fenced before it had a host id.
@@ -172,22 +179,6 @@ async fn orphaned_repair_holds_other_jobs() {
     env.sim.release_all();
     other.finish().await.code(0);
     env.shutdown().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn temporary_seed_is_removed_after_retry() {
-    let env = TestEnv::with_spares(V5_0_4, 0).await;
-    env.kill_node(2).await;
-    env.sim.wipe(2);
-    let command = "reloadseeds".into();
-    let fault = NodetoolFault::Refuses { command, code: 2, stderr: "no".into() };
-    env.sim.break_nodetool(1, Some(fault)).unwrap();
-    let failed = env.expect_line("replace --node @2 --yes-through join", 1, "not loaded").await;
-    env.sim.break_nodetool(1, None).unwrap();
-    env.retry_failed(&failed).await.code(0);
-    assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(0)));
-    env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
 /// The upgrade cannot finish first, because no replica may restart beside the dead one.
@@ -221,7 +212,7 @@ async fn down_replica_closes_the_node_only_with_counters() {
     assert!(env.sim.serves_clients(2));
 
     env.sim.add_to_counter("shop", "orders", 1).unwrap();
-    let line = format!("scrub --mode replace {flags} --yes-through replace");
+    let line = format!("scrub --mode replace {flags} --yes-through replace --round-pause 1s");
     env.expect_line(&line, 0, "@1 is down and may have newer counters of shop").await;
     assert!(!env.sim.serves_clients(2));
     env.shutdown().await;

@@ -11,24 +11,18 @@ use quorate_sim::{
 /// The stock `system_auth` has one replica. The check of hints would poll for 12 s per node.
 const ALL: &str = "replace --all --no-repair-first --no-gate hints --accept-loss system_auth";
 
-async fn three_racks(spares: usize) -> TestEnv {
-    let env = TestEnv::from_spec(SimSpec { spares, ..TestEnv::installed_spec(V5_0_4) }).await;
-    env.edit_members("jvm-server.options", "-ea", "-ea\n-Dcassandra.ring_delay_ms=50");
-    env
-}
-
-fn with_machines(provider: &TestProvider) -> String {
-    format!("{ALL} --new-machine --delete-machines {}", provider.flags())
+async fn three_racks_and_a_spare() -> TestEnv {
+    TestEnv::from_spec(SimSpec { spares: 1, ..TestEnv::installed_spec(V5_0_4) }).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn replaces_one_rack_after_consent() {
-    let env = three_racks(1).await;
+    let env = three_racks_and_a_spare().await;
     let provider = TestProvider::owning_members(&env).await;
     let (place, tokens) = (env.sim.location(0), env.sim.tokens(0));
-    let line = format!("{} --only-rack {}", with_machines(&provider), place.1);
-    let line = line.replace(" --no-repair-first --no-gate hints", "");
+    let all = "replace --all --accept-loss system_auth --new-machine --delete-machines";
+    let line = format!("{all} {} --only-rack {} --round-pause 1s", provider.flags(), place.1);
     env.expect_line(&line, 4, "--yes-through machine-1").await;
     assert_eq!(provider.changing_verbs(), "");
     env.sim.pending_hints(0, 1, 1);
@@ -37,6 +31,7 @@ async fn replaces_one_rack_after_consent() {
     assert!(env.sim.serves_clients(0) && env.sim.unrepaired("shop").is_empty());
     env.sim.pending_hints(0, 1, 0);
     job.finish().await.code(0).assert_stdout("deleted machine old-0");
+    assert_eq!(provider.changing_verbs(), "create delete");
     assert_eq!(env.sim.repairs().last().map(|repair| repair.coordinator), Some(3));
     assert_eq!((env.sim.location(3), env.sim.tokens(3)), (place, tokens));
     assert_eq!(env.written_seeds(1), env.with_addresses("@1,@2,@3"));
@@ -52,74 +47,62 @@ async fn refuses_mismatch_and_single_replicas() {
     env.shutdown_unharmed().await;
 }
 
-/// A provider setting that is corrected meanwhile applies, unless the job has its own.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn one_extra_machine_suffices_with_reused_addresses() {
-    let env = three_racks(1).await;
-    let provider = TestProvider::owning_members(&env).await;
-    provider.reuse_addresses();
-    provider.set_quota(Some(4));
-    let place = |node| (env.sim.location(node), env.sim.tokens(node));
-    let before = per_node(place);
-    let (config, flags) = (env.sim.ssh_config().display(), provider.flags());
-    let settings = ["image=old", "size=typo", "a=1", "b=2"].join(" --provider-setting ");
-    let flags = format!("-F {config} {flags} --provider-setting {settings}");
-    env.expect_cli(&format!("cluster add prod --seed-host @0 {flags}"), 0, "prod").await;
-    let line = format!("{ALL} -c prod --new-machine --delete-machines {}", env.access_flags());
-    let line = format!("{line} --provider-setting image=new --yes-through join-1 --stop-after 2");
-    env.expect_cli(&line, 4, "deleted machine old-1").await;
-    let fix = "cluster set prod --provider-setting size=big --unset provider-setting.b";
-    env.expect_cli(fix, 0, "").await;
-    env.expect_cli("continue last", 0, "deleted machine old-2").await;
-    let sent = provider.requests().pop().unwrap();
-    assert_eq!(sent["settings"], serde_json::json!({"a": "1", "image": "new", "size": "big"}));
-    env.expect_cli("topology -c prod", 0, "@3").await;
-    assert_eq!(provider.changing_verbs(), ["create delete"; 3].join(" "));
-    assert_eq!([3, 0, 1].map(place), before);
-    for node in [0, 1, 3] {
-        assert_eq!(env.written_seeds(node), env.with_addresses("@3,@0,@1"));
-    }
-    env.shutdown_with_ring(&[0, 1, 3]).await;
-}
-
+/// The host for the last node is given up, and a new job finishes with another.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn seed_lists_always_have_a_live_seed() {
-    let env = TestEnv::with_spares(V4_1_9, 3).await;
-    (3..6).for_each(|host| env.sim.stall_streams(host));
-    let hosts = "--new-host @3 --new-host @4 --new-host @5";
-    let job = env.spawn_line(&format!("{ALL} {hosts} --yes-through join-1"));
-    let watch = async {
-        for (host, seed) in [(3, 1), (4, 3), (5, 3)] {
-            env.wait_until(|sim| sim.is_stalled(host)).await;
-            assert!(env.sim.is_live(seed));
-            for node in host - 2..=host {
-                assert_eq!(env.written_seeds(node), env.sim.address(seed));
-            }
-            env.sim.resume_streams(host);
+    let env = TestEnv::with_spares(V4_1_9, 4).await;
+    (3..7).for_each(|host| env.sim.stall_streams(host));
+    let assert_seed_during_join = async |host: usize, members: [usize; 2], seed: usize| {
+        env.wait_until(|sim| sim.is_stalled(host)).await;
+        assert!(env.sim.is_live(seed));
+        for node in members.into_iter().chain([host]) {
+            assert_eq!(env.written_seeds(node), env.sim.address(seed));
         }
+        env.sim.resume_streams(host);
     };
-    tokio::join!(job.finish(), watch).0.code(0);
+    let all = format!("{ALL} --yes-through join-1");
+    let with_repairs = all.replace(" --no-repair-first", "");
+    let line = format!("{with_repairs} --new-host @3 --new-host @4 --new-host @5 --stop-after 2");
+    let watch = async {
+        assert_seed_during_join(3, [1, 2], 1).await;
+        assert_seed_during_join(4, [2, 3], 3).await;
+    };
+    tokio::join!(env.expect_line(&line, 4, "replaced @1"), watch);
+    env.expect_cli("skip last @5", 0, "takes effect").await;
+    env.expect_cli("continue last", 4, "the replacement @5 was skipped").await;
+    assert_eq!(env.nodetool_counts("drain"), [1, 1, 0]);
+    env.expect_cli("cancel last", 0, "job").await;
+
+    let access = env.access_flags();
+    let line = format!("{all} --except @3 --except @4 --new-host @6 --seed-host @3 {access}");
+    tokio::join!(env.expect_cli(&line, 0, "replaced @2"), assert_seed_during_join(6, [3, 4], 3));
     assert_eq!(env.nodetool_counts("drain"), [1; 3]);
     assert_eq!(per_node(|node| env.sim.is_service_enabled(node)), [false; 3]);
-    assert!((3..6).all(|node| env.sim.is_service_enabled(node)));
+    assert_eq!([3, 4, 6].map(|node| env.sim.is_service_enabled(node)), [true; 3]);
     assert!(env.yamls().iter().all(|yaml| yaml.contains("deleted_by_quorate_job")));
-    env.shutdown_with_ring(&[3, 4, 5]).await;
+    env.shutdown_with_ring(&[3, 4, 6]).await;
 }
 
+/// A provider setting that is corrected meanwhile applies, unless the job has its own.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn failed_stages_are_retried() {
     const RETRY: &str = "continue last --retry-failed";
-    let env = three_racks(1).await;
+    let env = three_racks_and_a_spare().await;
     let provider = TestProvider::owning_members(&env).await;
     let rack = env.sim.location(2).1;
     provider.set_quota(Some(3));
-    let all = with_machines(&provider);
+    let settings = ["image=old", "size=typo", "a=1", "b=2"].join(" --provider-setting ");
+    let flags =
+        format!("{} {} --provider-setting {settings}", env.access_flags(), provider.flags());
+    env.expect_cli(&format!("cluster add prod --seed-host @0 {flags}"), 0, "prod").await;
+    let all = format!("{ALL} -c prod --new-machine --delete-machines --provider-setting image=new");
     let line = format!("{all} --only-rack {rack} --keep-seeds --yes-through join-1");
-    env.expect_line(&line, 1, "@2 still serves").await;
+    env.expect_cli(&line, 1, "@2 still serves").await;
     provider.set_quota(None);
+    let fix = "cluster set prod --provider-setting size=big --unset provider-setting.b";
+    env.expect_cli(fix, 0, "").await;
     let fault = NodetoolFault::Refuses { command: "drain".into(), code: 2, stderr: "no".into() };
     env.sim.break_nodetool(2, Some(fault)).unwrap();
     env.expect_cli(RETRY, 1, "@2 may be down").await;
@@ -127,23 +110,9 @@ async fn failed_stages_are_retried() {
     provider.fail_next("delete", 1);
     env.expect_cli(RETRY, 1, "repaired, but cannot delete the old machine").await;
     env.expect_cli(RETRY, 0, "deleted machine old-2").await;
+    let sent = provider.requests().pop().unwrap();
+    assert_eq!(sent["settings"], serde_json::json!({"a": "1", "image": "new", "size": "big"}));
     env.shutdown_with_ring(&[0, 1, 3]).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
-async fn new_job_finishes_after_a_host_is_given_up() {
-    let env = TestEnv::with_spares(V5_0_4, 3).await;
-    let all = format!("{ALL} --except @2 --yes-through join-1");
-    env.expect_line(&format!("{all} --new-host @3 --new-host @4 --stop-after 1"), 4, "replaced @0")
-        .await;
-    env.expect_cli("skip last @4", 0, "takes effect").await;
-    env.expect_cli("continue last", 4, "the replacement @4 was skipped").await;
-    assert_eq!(env.nodetool_counts("drain"), [1, 0, 0]);
-    env.expect_cli("cancel last", 0, "job").await;
-    let line = format!("{all} --except @3 --new-host @5 --seed-host @3 {}", env.access_flags());
-    env.expect_cli(&line, 0, "replaced @1").await;
-    env.shutdown_with_ring(&[2, 3, 5]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

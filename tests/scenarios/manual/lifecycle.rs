@@ -2,23 +2,19 @@
 use super::{page, reader::Reader};
 use crate::provider_helpers::TestProvider;
 use crate::test_env::{TestEnv, files_containing};
-use quorate_sim::{KeyspaceSpec, SimRelease::V5_0_4, SimSpec};
+use quorate_sim::{
+    CqlSpec, KeyspaceSpec,
+    SimRelease::{V4_1_9, V5_0_4},
+    SimSpec,
+};
 use std::fs;
 
-/// Saves three nodes as `prod`, with a provider that owns them.
-async fn prod_with_provider(spares: usize) -> (Reader, TestProvider) {
-    let reader = Reader::with_prod(SimSpec { spares, ..Reader::spec(V5_0_4) }).await;
-    let provider = TestProvider::start(&reader.env).await;
-    (0..3).for_each(|node| provider.own(node, &format!("old-{node}")));
+/// Saves a cluster as `prod`, with a provider that owns its nodes.
+async fn prod_with_provider(spec: SimSpec, spares: usize) -> (Reader, TestProvider) {
+    let reader = Reader::with_prod(SimSpec { spares, ..spec }).await;
+    let provider = TestProvider::owning_members(&reader.env).await;
     reader.prepare(&format!("quorate cluster set prod {}", provider.flags())).await;
     (reader, provider)
-}
-
-/// Saves one node as `prod`, and lists one host of a new data center in `DC.txt`.
-async fn prod_with_hosts(dc: &str) -> Reader {
-    let reader = Reader::with_prod(SimSpec { spares: 1, ..Reader::small_spec(V5_0_4, 1, 1) }).await;
-    reader.write(&format!("{dc}.txt"), &format!("{} dc={dc} rack=a\n", reader.env.sim.address(1)));
-    reader
 }
 
 /// Saves a cluster of one node as `prod`.
@@ -74,20 +70,36 @@ async fn delete_with_closed_cql_port() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn add_dc() {
-    let mut reader = prod_with_hosts("dc2").await;
+    let mut reader =
+        Reader::with_prod(SimSpec { spares: 1, ..Reader::small_spec(V5_0_4, 1, 1) }).await;
+    reader.write("dc2.txt", &reader.env.with_addresses("@1 dc=dc2 rack=a\n"));
     reader.replace("--clients-are-local", "--clients-are-local --whole");
     reader.follow("docs/how-to/add-dc.md").await;
     reader.env.shutdown_with_ring(&[0, 1]).await;
 }
 
+/// Since 4.1, `system_auth` must list every data center that has nodes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn move_dc() {
-    let mut reader = prod_with_hosts("dc3").await;
+    let login = Some(("anna".into(), "made-up-1".into()));
+    let cql = Some(CqlSpec { login, ..CqlSpec::default() });
+    let mut reader =
+        Reader::new(SimSpec { cql, spares: 1, ..Reader::small_spec(V4_1_9, 1, 1) }).await;
+    reader.write("password", "made-up-1");
+    let login = "--cql-username anna --cql-password-from file:$HOME/password";
+    reader.prepare(&format!("quorate cluster add prod --seed-host 10.0.0.1 {login}")).await;
+    reader.write("dc3.txt", &reader.env.with_addresses("@1 dc=dc3 rack=a\n"));
     reader.replace("--from dc1", "--from dc1 --whole --quiet-time 1s");
     reader.replace("JOB", "last");
     reader.follow("docs/how-to/move-dc.md").await;
     assert_eq!(reader.env.sim.tokens(1).len(), 16);
+    assert!(reader.env.sim.can_log_in("anna", "made-up-1"));
+    for keyspace in ["shop", "system_auth"] {
+        let moved = KeyspaceSpec::network_topology(keyspace, &[("dc3", 1)]);
+        assert_eq!(reader.env.sim.replication(keyspace), moved.replication);
+    }
+    assert_eq!(reader.env.written_seeds(1), reader.env.sim.address(1));
     reader.env.shutdown_with_ring(&[1]).await;
 }
 
@@ -100,36 +112,46 @@ async fn remove_dc() {
     reader.env.shutdown_with_ring(&[1]).await;
 }
 
+/// Replaces only the saved seed host. The scenarios of `replace --all` replace whole clusters.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn replace_all() {
-    let (mut reader, provider) = prod_with_provider(3).await;
+    let (mut reader, provider) = prod_with_provider(Reader::spec(V5_0_4), 1).await;
     reader.env.sim.set_keyspace(KeyspaceSpec::network_topology("system_auth", &[("dc1", 3)]));
+    reader.replace("--all", "--all --only-rack rack1 --no-gate hints");
     reader.follow("docs/how-to/replace-all.md").await;
-    assert_eq!(provider.nodes(), [3, 4, 5]);
+    assert_eq!(provider.nodes(), [1, 2, 3]);
     assert!(provider.requests().iter().all(|request| request["settings"]["image"].is_string()));
     reader.assert_printed("seed hosts of prod are now");
-    reader.env.expect_cli("status -c prod", 0, "reading the ring from @3, @4, @5").await;
-    reader.env.shutdown_with_ring(&[3, 4, 5]).await;
+    let log = reader.prepare("quorate status -c prod").await.err;
+    let seeds = log.lines().find(|line| line.contains("reading the ring from")).unwrap();
+    let is_seed = |node| seeds.contains(&reader.env.sim.address(node));
+    assert_eq!([0, 1, 2, 3].map(is_seed), [false, true, true, true], "{seeds}");
+    reader.env.shutdown_with_ring(&[1, 2, 3]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn replace_with_provider() {
-    let (mut reader, provider) = prod_with_provider(1).await;
+    let (mut reader, provider) = prod_with_provider(Reader::spec(V5_0_4), 1).await;
     reader.env.kill_node(2).await;
     reader.follow_blocks("docs/how-to/replace.md", &[1]).await;
     assert_eq!(provider.nodes(), [0, 1, 3]);
     reader.env.shutdown_with_ring(&[0, 1, 3]).await;
 }
 
+/// Hosts must join one at a time (CASSANDRA-7069), and only the last needs no cleanup.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn grow_with_provider() {
-    let (mut reader, _provider) = prod_with_provider(3).await;
-    reader.replace("--new-machines", "--settle 1ms --new-machines");
+    let (mut reader, _provider) = prod_with_provider(Reader::small_spec(V5_0_4, 1, 1), 2).await;
+    reader.replace("--new-machines 3", "--new-machines 2 --settle 1ms");
     reader.follow_blocks("docs/how-to/grow.md", &[1]).await;
-    reader.env.shutdown_with_ring(&[0, 1, 2, 3, 4, 5]).await;
+    reader.assert_printed("waiting before the next join");
+    let cleanups = reader.env.nodetool_counts("cleanup");
+    assert!(matches!(cleanups, [1, 1, 0] | [1, 0, 1]), "{cleanups:?}");
+    assert_eq!(reader.env.sim.surplus_rows(), [""; 0]);
+    reader.env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
 /// The test provider stands in for EC2. `tests/providers` runs the real program against a mock.
@@ -164,6 +186,7 @@ async fn write_a_provider() {
     reader.env.shutdown().await;
 }
 
+/// The plan has all three hosts, and the job only the first. The scenarios of `create` have more.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn create() {
@@ -171,8 +194,9 @@ async fn create() {
     for node in 0..3 {
         reader.replace(&format!("10.0.0.{}", node + 1), &reader.env.sim.address(node));
     }
+    reader.replace("quorate create", "sed -i 1q hosts && quorate create");
     reader.follow("docs/how-to/create.md").await;
     let password = fs::read_to_string(reader.path(".quorate/clusters/prod.password")).unwrap();
     assert!(reader.env.sim.can_log_in("admin", password.trim()));
-    reader.env.shutdown_with_ring(&[0, 1, 2]).await;
+    reader.env.shutdown_with_ring(&[0]).await;
 }

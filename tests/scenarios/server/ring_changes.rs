@@ -2,7 +2,7 @@
 use super::ServerEnv;
 use crate::provider_helpers::TestProvider;
 use crate::test_env::TestEnv;
-use quorate_sim::SimRelease::V5_0_4;
+use quorate_sim::{SimRelease::V5_0_4, SimSpec};
 use std::fs;
 
 /// The node that leaves is the cluster's only saved seed host.
@@ -56,7 +56,7 @@ async fn refuses_create_delete_and_provider_flags() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn grows_with_saved_provider_and_pinned_key() {
-    let env = TestEnv::with_spares(V5_0_4, 1).await;
+    let env = TestEnv::from_spec(SimSpec { spares: 1, ..TestEnv::small_spec(V5_0_4, 1, 1) }).await;
     let provider = TestProvider::start(&env).await;
     let server = ServerEnv::without_cluster(env, &[]).await;
     server.add_cluster("prod", &server.env).await;
@@ -67,9 +67,9 @@ async fn grows_with_saved_provider_and_pinned_key() {
     ] {
         server.run(&format!("cluster set prod {flags}")).await.code(0);
     }
-    server.run("grow -c prod --new-machines 1").await.code(0);
+    server.run("grow -c prod --new-machines 1 --no-cleanup --keep-seeds").await.code(0);
     assert_eq!(provider.requests()[0]["settings"], serde_json::json!({"a": "1", "c": "1"}));
-    let seed = server.env.sim.address(3);
+    let seed = server.env.sim.address(1);
     server.run(&format!("cluster set prod --seed-host {seed}")).await.code(0);
     server.run("status -c prod").await.code(0);
     server.shutdown().await;
@@ -86,7 +86,7 @@ async fn stopped_node_is_replaced_although_window_closes() {
     // This keeps the job in its stage `stop-1`.
     (0..2).for_each(|observer| env.sim.misreport(observer, 2, Some(true)));
     let line = "replace -c prod --all --no-repair-first --except @0 --except @1 --new-host @3 \
-                --accept-loss system_auth --yes-through join-1 --output json";
+                --accept-loss system_auth --no-gate hints --yes-through join-1 --output json";
     let mut client = server.spawn(&env.with_addresses(line));
     client.wait_for_line("still-up").await;
     server.run("set last --between '2090-01-07 UTC'").await.code(0);
