@@ -5,19 +5,21 @@
 //! replay an interrupted run; only the text of a script may change.
 pub(crate) mod manifest_rules;
 pub(crate) mod setting_calls;
+mod yaml_draft;
 
 use crate::import_capabilities::Capability;
 use quorate_contract::{ArgumentRole, Manifest, NodeFacts, RunContext};
-use quorate_lifecycle::Paths;
+use quorate_lifecycle::{Paths, setting_edits::SettingEdit};
 use quorate_ports::{CallError, RunInput};
 use quorate_sdk::{
-    Args, ArgumentValue as _, Failure, Host, Node, Nodetool, Script, ServiceCommand, ServiceStep,
-    Shell,
+    Args, ArgumentValue as _, Failure, Files, Host, Node, Nodetool, Script, ServiceCommand,
+    ServiceStep, SettingValue, Shell,
 };
 use quorate_service::ServiceBlock;
 use serde_json::Value;
 use setting_calls::EditGrant;
 use std::collections::BTreeMap;
+use yaml_draft::YamlDraft;
 
 const BLOCKS: [Capability; 3] =
     [Capability::Service, Capability::Settings, Capability::SettingsChange];
@@ -38,7 +40,7 @@ pub(crate) struct RunBlocks {
     pub(crate) facts: NodeFacts,
     pub(crate) context: RunContext,
     pub(crate) state: BlockState,
-    pub(crate) edit_grant: EditGrant,
+    edit_grant: EditGrant,
     counts_as_out: bool,
 }
 
@@ -74,14 +76,36 @@ impl RunBlocks {
         self.state.awaits_start && !runners.iter().any(|runner| capabilities.contains(runner))
     }
 
+    /// Returns `true` if the run has edits that no start has written.
+    pub(crate) fn has_unwritten_edits(&self) -> bool {
+        self.state.draft.is_some()
+    }
+
     /// Denies a stop or a start on a node that the job counts as available.
     pub(crate) fn check_step(&self, step: ServiceStep) -> Result<(), CallError> {
-        if self.counts_as_out || step == ServiceStep::CheckMayStart {
+        if step == ServiceStep::CheckMayStart {
+            return Ok(());
+        }
+        if step == ServiceStep::Start && self.has_unwritten_edits() && !self.state.awaits_start {
+            let why = "the plugin must stop Cassandra before it starts it with changed settings";
+            return Err(CallError::Invalid(why.into()));
+        }
+        self.require_out("stop or start Cassandra")
+    }
+
+    /// Denies an edit that is not granted, or that no restart can follow.
+    pub(crate) fn check_edit(&self, edits: &[SettingEdit]) -> Result<(), CallError> {
+        self.require_out("change settings")?;
+        self.edit_grant.check(edits)
+    }
+
+    fn require_out(&self, what: &str) -> Result<(), CallError> {
+        if self.counts_as_out {
             return Ok(());
         }
         Err(CallError::Denied(format!(
-            "the plugin may not stop or start Cassandra in the stage {}: that needs a stage with \
-             the impact `down`, whose nodes the quorum check counts as out",
+            "the plugin may not {what} in the stage {}: that needs a stage with the impact `down`, \
+             whose nodes the quorum check counts as out",
             self.context.stage
         )))
     }
@@ -90,12 +114,13 @@ impl RunBlocks {
 /// The values that blocks keep between the calls of a run.
 #[derive(Clone)]
 pub(crate) struct BlockState {
-    service: ServiceBlock,
+    pub(crate) service: ServiceBlock,
     awaits_start: bool,
-    /// The arguments of [`Paths::find`].
-    search: Args,
+    conf_dir: Option<String>,
     uses_paths: bool,
     paths: Option<Paths>,
+    /// The edits that the next start writes.
+    draft: Option<YamlDraft>,
 }
 
 impl BlockState {
@@ -108,25 +133,21 @@ impl BlockState {
         capabilities: &[Capability],
         arguments: &BTreeMap<String, Value>,
     ) -> Result<Self, Failure> {
-        let given = |role, is_used: bool| {
+        let args = Args::new(arguments.clone());
+        let name_of = |role, is_used: bool| {
             let argument =
                 manifest.arguments.iter().find(|argument| argument.roles.contains(&role));
-            let name = &argument.filter(|_| is_used)?.name;
-            Some((name.clone(), arguments.get(name)?.clone()))
+            argument.filter(|_| is_used).map_or("", |argument| argument.name.as_str())
         };
-        let service = given(ArgumentRole::Service, capabilities.contains(&Capability::Service));
-        let name = service.as_ref().map(|(name, _)| name.clone()).unwrap_or_default();
-        let command = ServiceCommand::read(&Args::new(service.into_iter().collect()), &name)?;
+        let service = name_of(ArgumentRole::Service, capabilities.contains(&Capability::Service));
+        let service = ServiceBlock::new(ServiceCommand::read(&args, service)?.into());
         let uses_paths = uses_paths(capabilities);
-        let conf_dir = given(ArgumentRole::ConfDir, uses_paths)
-            .map(|(_, value)| (Paths::argument().name, value));
-        let search = Args::new(conf_dir.into_iter().collect());
-        Paths::check(&search)?;
-        let service = ServiceBlock::new(command.into());
-        Ok(Self { service, awaits_start: false, search, uses_paths, paths: None })
+        let conf_dir = args.text(name_of(ArgumentRole::ConfDir, uses_paths))?.map(str::to_owned);
+        Paths::check_dir(conf_dir.as_deref())?;
+        Ok(Self { service, awaits_start: false, conf_dir, uses_paths, paths: None, draft: None })
     }
 
-    pub(crate) fn control_service<H: Host + Nodetool + Script + Shell + Clone>(
+    pub(crate) fn control_service<H: Host + Files + Nodetool + Script + Shell + Clone>(
         &mut self,
         node: &Node<H>,
         step: ServiceStep,
@@ -136,14 +157,44 @@ impl BlockState {
             self.paths(node)?;
         }
         self.awaits_start &= step != ServiceStep::Start;
+        if let Some(draft) = self.draft.take_if(|_| step == ServiceStep::Start) {
+            let paths = self.paths(node)?.clone();
+            return draft.start(node, self.service.begin_own_start(), &paths);
+        }
         self.service.take(node, step)?;
         self.awaits_start |= matches!(step, ServiceStep::Stop { .. });
         Ok(())
     }
 
+    pub(crate) fn read_settings<H: Host + Files + Script>(
+        &mut self,
+        node: &Node<H>,
+        keys: &[String],
+    ) -> Result<Vec<SettingValue>, Failure> {
+        self.current_draft(node)?.values(node, keys)
+    }
+
+    /// Keeps the edits for the next start. Returns `true` if the node needs that restart.
+    pub(crate) fn edit_settings<H: Host + Files + Script>(
+        &mut self,
+        node: &Node<H>,
+        edits: &[SettingEdit],
+    ) -> Result<bool, Failure> {
+        self.draft = self.current_draft(node)?.edited(node, edits)?;
+        Ok(self.draft.is_some())
+    }
+
+    fn current_draft<H: Host + Files + Script>(
+        &mut self,
+        node: &Node<H>,
+    ) -> Result<YamlDraft, Failure> {
+        self.draft.clone().map_or_else(|| YamlDraft::read(node, self.paths(node)?), Ok)
+    }
+
     /// Searches once in a run.
     pub(crate) fn paths<H: Host + Script>(&mut self, node: &Node<H>) -> Result<&Paths, Failure> {
-        let paths = self.paths.take().map_or_else(|| Paths::find(node, &self.search), Ok)?;
+        let paths =
+            self.paths.take().map_or_else(|| Paths::find_in(node, self.conf_dir.as_deref()), Ok)?;
         Ok(self.paths.insert(paths))
     }
 }

@@ -1,12 +1,12 @@
 //! Decides whether a run may send an action now. The states are `Contact` and `Admission`.
 use super::{
+    action_impact::may_stop_cassandra,
     claim_calls::ReplicaClaims,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
     outage_hold::{OutageHold, failed_check},
     run_config::NodeRunConfig,
     state::RunState,
-    stop_detection::names_stop,
     unsettled_actions::UnsettledActions,
 };
 use crate::action_io::output_capture::ActionObserver;
@@ -66,7 +66,9 @@ impl AdmissionControl {
     /// Returns `true` if the run's node has replaced itself and is back. The rest of the run, such
     /// as its repair, no longer changes the ring.
     fn follows_change(&self, work: &ActionRequest) -> bool {
-        self.settings.changes_ring && self.state.follows_restart(&work.kind) && !names_stop(work)
+        self.settings.changes_ring
+            && self.state.follows_restart(&work.kind)
+            && !may_stop_cassandra(work)
     }
 
     /// Asks the guard again before an action if the run was interrupted, this machine was
@@ -92,7 +94,7 @@ impl AdmissionControl {
         let was_down = self.link.was_admitted_down(self.access.node) || self.state.was_found_down();
         let kind = work.map(|work| &work.kind);
         let is_recent = !work.is_some_and(|work| self.needs_ring_check(work));
-        let takes_down = self.state.may_take_down(kind) || work.is_some_and(names_stop);
+        let takes_down = self.state.may_take_down(kind) || work.is_some_and(may_stop_cassandra);
         let may_be_back = was_down && !self.settings.changes_ring && takes_down;
         if is_recent && is_allowed && !may_be_back || !self.settings.observes {
             return Ok(false);

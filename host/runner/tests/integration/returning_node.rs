@@ -2,7 +2,7 @@
 
 use crate::fake::{self, RunnerEnv, StartupTimes, command, shell};
 use quorate_contract::Condition;
-use quorate_ports::Outcome;
+use quorate_ports::{ActionKind, ActionRequest, Outcome};
 use quorate_ring::NodeId;
 use quorate_schedule::{Job, JobEnd, Policy};
 use std::{sync::Arc, time::Duration};
@@ -10,26 +10,40 @@ use tokio::{sync::Notify, time::sleep};
 
 #[tokio::test(start_paused = true)]
 async fn returned_node_waits_for_a_dead_replica() {
-    assert_action_waits(false, &["true"]).await;
+    assert!(waits_for_replica(false, shell(&["true"])).await);
 }
 
 #[tokio::test(start_paused = true)]
 async fn second_stop_without_a_drain_waits_for_a_dead_replica() {
-    assert_action_waits(true, &["/opt/stop-cassandra.sh"]).await;
+    let internal = ActionRequest { internal: true, ..shell(&["/opt/bounce"]) };
+    for work in [internal, script("service cassandra stop")] {
+        assert!(waits_for_replica(true, work).await);
+    }
 }
 
-async fn assert_action_waits(is_past_stop: bool, argv: &'static [&'static str]) {
+#[tokio::test(start_paused = true)]
+async fn declared_script_finishes_beside_a_dead_replica() {
+    assert!(!waits_for_replica(true, script("# C* impact: none\nrm marker")).await);
+}
+
+fn script(text: &str) -> ActionRequest {
+    let kind = ActionKind::Script { text: text.into(), interpreter: String::new(), args: vec![] };
+    ActionRequest { kind, ..shell(&[]) }
+}
+
+/// Returns whether the action is held while its node is one of two live replicas out of three.
+async fn waits_for_replica(is_past_stop: bool, work: ActionRequest) -> bool {
     let admitted = Arc::new(Notify::new());
     let notifier = admitted.clone();
     let slow_to_begin = command(move |_, calls| {
-        let notifier = notifier.clone();
+        let (notifier, work) = (notifier.clone(), work.clone());
         Box::pin(async move {
             if is_past_stop {
                 calls.wait(Condition::Stopped {}, None).await.unwrap();
             }
             notifier.notify_one();
             calls.sleep(1_000).await;
-            calls.run_action(shell(argv)).await.unwrap();
+            calls.run_action(work).await.unwrap();
             Outcome::Done(String::new())
         })
     });
@@ -49,10 +63,11 @@ async fn assert_action_waits(is_past_stop: bool, argv: &'static [&'static str]) 
         admitted.notified().await;
         bring_back(1);
         sleep(Duration::from_secs(180)).await;
-        assert_eq!(env.trace.starting_with("act ").len(), 0, "two of three replicas are out");
         bring_back(2);
+        env.trace.starting_with("act ").is_empty()
     };
-    let (end, ()) = tokio::join!(env.drive(), outage);
+    let (end, has_waited) = tokio::join!(env.drive(), outage);
     assert_eq!(end.unwrap(), Some(JobEnd::Completed));
     assert_eq!(env.trace.starting_with("act ").len(), 1);
+    has_waited
 }

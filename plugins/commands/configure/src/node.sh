@@ -5,6 +5,7 @@
 #   chown PATH UID:GID
 #   chown-like PATH MODEL
 #   print                   copies its input, for the operator
+# C* impact: none
 set -eu
 export LC_ALL=C
 

@@ -4,6 +4,7 @@
 #   unused         fails if Cassandra has data here again
 #   purge          removes Cassandra's files from the directories that the job has renamed
 # It runs after volumes.sh.
+# C* impact: none
 set -eu
 export LC_ALL=C
 step=$1 job=$2

@@ -1,5 +1,6 @@
 # Says which boot this is, and which file systems of devices are mounted. With a command's words it
 # says first whether that command can reboot the machine, as far as that can be told.
+# C* impact: none
 if [ $# -gt 0 ]; then
   command -v "$1" >/dev/null 2>&1 || fail "$1 not found (PATH is $PATH); set another command with --reboot-command"
   case ${1##*/} in

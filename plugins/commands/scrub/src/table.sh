@@ -4,6 +4,7 @@
 #
 # The quarantine lies in the table's directory, so that each move is a rename. Its files get an
 # ending by which neither Cassandra nor a tool takes them for SSTables.
+# C* impact: load
 set -eu
 umask 022
 verb=$1

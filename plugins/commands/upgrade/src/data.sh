@@ -1,5 +1,6 @@
 # Looks at a node's data, and exchanges it while the node is stopped: `VERB TAG DIR...`.
 # No file is deleted. What has to go becomes a snapshot whose name no other run uses.
+# C* impact: load
 verb=$1 tag=$2
 shift 2
 aside=after-${tag#pre-}-$(date +%s)-$$

@@ -1,6 +1,7 @@
 # A node's Java: the login's, the machine's default, and the JVM in which Cassandra runs.
 # `look|keep|gone|heaps|candidates ID TAG CONF_DIR`; `choose` also takes a path, `advance` major
 # versions.
+# C* impact: none
 kept=$HOME/.quorate-upgrade/$2/$3 conf=$4
 # Names the default that a roll-back has replaced.
 displaced=$HOME/.quorate-upgrade/$2/displaced-java

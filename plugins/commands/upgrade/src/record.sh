@@ -1,5 +1,6 @@
 # What a node keeps of its last upgrade, apart from the installation, which an install may replace.
 # `read ID`, `write ID LINE...`, `VERB ID TAG CONF_DIR YAML`.
+# C* impact: none
 state=$HOME/.quorate-upgrade/$2
 (umask 077 && mkdir -p "$state")
 
@@ -59,8 +60,11 @@ restore-settings | restore-service)
   done
   ;;
 new-uuids)
-  on='^uuid_sstable_identifiers_enabled: *["'\'']?(true|yes|on)'
-  if grep -qsiE "$on" "$5" && ! grep -qsiE "$on" "$state/$3/yaml"; then echo yes; fi
+  # A setting that cannot be read may be on.
+  is_on() {
+    [ -f "$1" ] && { yaml_values "$1" uuid_sstable_identifiers_enabled || echo on; } | grep -qiE '^(true|yes|on)'
+  }
+  if is_on "$5" && ! is_on "$state/$3/yaml"; then echo yes; fi
   ;;
 restore)
   kept=$state/$3

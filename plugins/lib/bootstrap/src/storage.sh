@@ -1,6 +1,7 @@
-# Steps on the disk of a host that joins. Each may run twice, and none deletes anything.
-# It runs after volumes.sh and account.sh.
-# shellcheck disable=SC2154 # account.sh sets $account.
+# Steps on the disk of a host that joins. Each may run twice, and none deletes data.
+# It runs after volumes.sh, join_record.sh and account.sh.
+# C* impact: none
+# shellcheck disable=SC2154 # They set $account and $join_markers.
 set -eu
 export LC_ALL=C
 
@@ -204,6 +205,14 @@ record) # NAME [LINE]...: appends to the record of a join, and prints it.
     printf '%s\n' "$@" >>"$file"
     sync "$file" "${file%/*}"
   fi
+  marker=$join_markers,${file##*/}
+  for line; do
+    case $line in
+    'checked no') mkdir -p "$marker" && sync "${marker%/*}" || echo "unmarked $marker" ;;
+    # Only root may remove the marker of another account's earlier join.
+    'checked yes') rmdir "$join_markers",*,"${file##*,}" 2>/dev/null || true ;;
+    esac
+  done
   [ ! -e "$file" ] || cat "$file"
   ;;
 *) fail "unknown step $step" ;;

@@ -7,11 +7,19 @@ use quorate_sdk::{
     NodeFactsExt, OnLost, PeerScript, Script, argument,
 };
 
-const LOOK: &str =
-    concat!(include_str!("daemon.sh"), include_str!("usual_conf.sh"), include_str!("look.sh"));
+const LOOK: &str = concat!(
+    // Not in look.sh: script commands include that file, and have their own impact.
+    "# C* impact: none\n",
+    include_str!("daemon.sh"),
+    include_str!("usual_conf.sh"),
+    include_str!("look.sh")
+);
 /// The script `free DIR`, which prints KiB.
-const FREE: &str =
-    concat!(include_str!("volumes.sh"), r#"ls -d "$2" >/dev/null && free_kibibytes "$2""#);
+const FREE: &str = concat!(
+    "# C* impact: none\n",
+    include_str!("volumes.sh"),
+    r#"ls -d "$2" >/dev/null && free_kibibytes "$2""#
+);
 /// Nine times the cassandra.yaml that 5.0 ships.
 const LONGEST_YAML: u64 = 1 << 20;
 /// The exit status of `look.sh paths` if every running Cassandra uses another configuration.
@@ -47,7 +55,15 @@ impl Paths {
     /// # Errors
     /// Code `usage`: the path isn't absolute.
     pub fn check(args: &Args) -> Result<(), Failure> {
-        match args.text("conf-dir")? {
+        Self::check_dir(args.text("conf-dir")?)
+    }
+
+    /// Checks a value of `--conf-dir`.
+    ///
+    /// # Errors
+    /// Those of [`Paths::check`].
+    pub fn check_dir(conf_dir: Option<&str>) -> Result<(), Failure> {
+        match conf_dir {
             Some(dir) if !dir.starts_with('/') || dir.contains('\n') => {
                 Err(Failure::usage(format!("--conf-dir {dir:?} isn't an absolute path"))
                     .for_argument("conf-dir"))
@@ -62,8 +78,19 @@ impl Paths {
     /// No cassandra.yaml is found, several Cassandras run and nothing says which is meant, or the
     /// node's Cassandra runs with another configuration (code `paths`).
     pub fn find<H: Host + Script>(node: &Node<H>, args: &Args) -> Result<Self, Failure> {
-        Self::check(args)?;
-        Self::parse(&look_for_paths(node, args.text("conf-dir")?)?)
+        Self::find_in(node, args.text("conf-dir")?)
+    }
+
+    /// Like [`Paths::find`], with the value of `--conf-dir`.
+    ///
+    /// # Errors
+    /// Those of [`Paths::find`].
+    pub fn find_in<H: Host + Script>(
+        node: &Node<H>,
+        conf_dir: Option<&str>,
+    ) -> Result<Self, Failure> {
+        Self::check_dir(conf_dir)?;
+        Self::parse(&look_for_paths(node, conf_dir)?)
     }
 
     /// Finds the paths on a host that need not run a Cassandra. A process with another

@@ -2,7 +2,8 @@
 use crate::{Line, Release};
 use quorate_sdk::{Failure, Host, Node, Nodetool, OnLost, Script};
 
-const REMOVE: &str = r#"tag=$1
+const REMOVE: &str = r#"# C* impact: none
+tag=$1
 shift
 for data; do
     for snapshot in "$data"/*/*/snapshots/"${tag:?}"; do

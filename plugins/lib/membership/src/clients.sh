@@ -7,6 +7,7 @@
 #   clients N      the number of clients. A step that cannot count them fails
 #   named N        the connections that name their driver, which no port probe does
 #   own ADDRESS    the address whose connections were taken for quorate's
+# C* impact: none
 set -u
 
 fail() {

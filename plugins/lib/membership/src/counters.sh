@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prints "counters KEYSPACE" for each of the keyspaces that has a counter table, by the schema.cql
 # files in a snapshot of all tables: TAG 'KEYSPACE...' DATA_DIRECTORY...
+# C* impact: none
 set -eu
 export LC_ALL=C
 tag=$1 keyspaces=$2

@@ -6,10 +6,11 @@
 #   changing NODETOOL...             "ADDRESS is STATE" for one node that joins, leaves or moves
 #   resolve NAME...                  NAME ADDRESS, for each address of a name
 #   free DIRECTORY...                free KiB, once for each file system
-#   data-setting YAML                the lines of data_file_directories, without comments
+#   data-setting YAML                the values of data_file_directories
 #   locked DIRECTORY...              those whose content this account cannot rename
 # The filters run here, because nodetool's output in a large cluster is too long for the journal.
-# It runs after daemon.sh and volumes.sh.
+# It runs after daemon.sh, volumes.sh and yaml_values.sh.
+# C* impact: none
 # shellcheck shell=sh
 set -u
 
@@ -107,14 +108,11 @@ free)
     done | awk 'NF < 2 { exit 1 } !seen[$1]++ { print "= " $2 }'
     ;;
 data-setting)
-    awk '
-        { sub(/\r$/, ""); sub(/(^|[ \t])#.*/, "") }
-        /^[^] \t-]/ { is_inside = /^data_file_directories *:/ }
-        is_inside && NF { print "= " $0 }
-        !is_inside && /data_file_directories/ { exit 1 }' "$1" || {
+    directories=$(yaml_values "$1" data_file_directories) || {
         echo "cannot read data_file_directories from $1" >&2
         exit 1
     }
+    printf '%s\n' "$directories" | sed -n '/./s/^/= /p'
     ;;
 locked)
     for directory; do

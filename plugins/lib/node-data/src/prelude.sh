@@ -1,3 +1,4 @@
+# C* impact: load
 set -eu
 export LC_ALL=C
 # find returns to the directory that it started in, which an account of sudo may not be able to.

@@ -5,7 +5,8 @@ const PRELUDE: &str =
     concat!(include_str!("prelude.sh"), include_str!("../../lifecycle/src/volumes.sh"));
 
 /// Calls the shell function `name` of a script, with the functions of `prelude.sh` at hand. The
-/// function must be safe to run twice, since a step that is lost runs again.
+/// function must be safe to run twice, since a step that is lost runs again. It must not stop
+/// Cassandra, since the prelude declares the impact `load`.
 pub fn step<'a, H: Host + Script>(
     node: &'a Node<H>,
     script: &str,

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prints KEYSPACE TABLE BYTES PERCENT_REPAIRED IS_TWCS for each table. The arguments call nodetool.
 # Its own output has over a kilobyte for each table, which is more than a plugin gets.
+# C* impact: none
 stats=$("$@" tablestats) || {
     printf '%s\n' "$stats" | tail -n 5
     exit 1

@@ -17,6 +17,17 @@ impl ServiceBlock {
         Self { service, may_start: false, state: None }
     }
 
+    /// Returns the service for a start that the caller makes after a stop. A later stop drains.
+    pub fn begin_own_start(&mut self) -> &Service {
+        self.state = Some("UN");
+        &self.service
+    }
+
+    /// Returns the command line that stops the service.
+    pub fn stop_argv(&self) -> Vec<String> {
+        self.service.argv("stop")
+    }
+
     /// Takes one step. The first one also checks that the node may start.
     ///
     /// # Errors

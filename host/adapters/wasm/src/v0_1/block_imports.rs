@@ -10,6 +10,7 @@ use crate::{
     blocks::{BlockState, RunBlocks, setting_calls},
     guest_state::GuestState,
 };
+use quorate_lifecycle::setting_edits::SettingEdit;
 use quorate_ports::CallError;
 use quorate_sdk::{Failure, Node, ServiceStep, SettingValue};
 use serde_json::json;
@@ -30,15 +31,16 @@ impl service::Host for GuestState {
 
 impl settings::Host for GuestState {
     async fn paths(&mut self) -> ImportResult<settings::CassandraPaths> {
-        self.run_block("settings.paths", |_| Ok(()), find_paths).await
+        self.run_block("settings.paths", &[], |_| Ok(()), find_paths).await
     }
 
     async fn read(&mut self, keys: Vec<String>) -> ImportResult<Vec<settings::SettingValue>> {
-        self.check_size(total_bytes(&keys))?;
+        self.count_request(total_bytes(&keys))?;
         let values = self.run_block(
             "settings.read",
+            &keys,
             |_| setting_calls::check_read(&keys),
-            |node, state| setting_calls::read(node, state.paths(node)?, &keys),
+            |node, state| state.read_settings(node, &keys),
         );
         Ok(values.await?.map(|values| values.into_iter().map(setting_value).collect()))
     }
@@ -52,10 +54,20 @@ impl settings_change::Host for GuestState {
         self.count_request(sizes.sum())?;
         self.run_block(
             "settings-change.edit",
-            |blocks| blocks.edit_grant.check(&edits),
-            |node, state| setting_calls::edit(node, state.paths(node)?, &edits),
+            &Vec::from_iter(edits.iter().map(edit_text)),
+            |blocks| blocks.check_edit(&edits),
+            |node, state| state.edit_settings(node, &edits),
         )
         .await
+    }
+}
+
+/// Quotes a value that could pass for further edits.
+fn edit_text((key, value): &SettingEdit) -> String {
+    match value {
+        None => format!("{key} (removed)"),
+        Some(value) if value.contains(char::is_whitespace) => format!("{key}={value:?}"),
+        Some(value) => format!("{key}={value}"),
     }
 }
 
@@ -94,6 +106,7 @@ impl GuestState {
     async fn control_service(&mut self, name: &'static str, step: ServiceStep) -> ImportResult<()> {
         self.run_block(
             name,
+            &[],
             |blocks| blocks.check_step(step),
             |node, state| state.control_service(node, step),
         )
@@ -107,6 +120,7 @@ impl GuestState {
     async fn run_block<T: Send>(
         &mut self,
         name: &'static str,
+        arguments: &[String],
         check: impl FnOnce(&RunBlocks) -> Result<(), CallError> + Send,
         procedure: impl Fn(&Node<&ProcedurePass<'_>>, &mut BlockState) -> Result<T, Failure> + Send,
     ) -> ImportResult<T> {
@@ -119,12 +133,14 @@ impl GuestState {
         if let Err(refused) = accept_or_refuse(&*calls, name, || checked).await {
             return Ok(Err(refused));
         }
-        let mut answers = Vec::new();
+        // The check has refused passwords, so the journal may have the arguments.
+        let call = arguments.iter().fold(name.to_owned(), |call, word| call + " " + word);
+        let (stop_argv, mut answers) = (self.run_blocks().state.service.stop_argv(), Vec::new());
         loop {
             let new_call = {
                 let blocks = self.run_blocks();
                 let (pass, mut state) =
-                    (ProcedurePass::new(name, &calls, &answers), blocks.state.clone());
+                    (ProcedurePass::new(&call, &stop_argv, &calls, &answers), blocks.state.clone());
                 let result = procedure(
                     &Node::new(&pass, blocks.facts.clone(), blocks.context.clone()),
                     &mut state,

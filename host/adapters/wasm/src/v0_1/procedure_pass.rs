@@ -23,7 +23,8 @@ pub(super) type Answer = Box<dyn Any + Send>;
 
 /// One pass over a procedure, and its host.
 pub(super) struct ProcedurePass<'a> {
-    block: &'static str,
+    block: &'a str,
+    stop_argv: &'a [String],
     calls: &'a Arc<dyn HostCalls>,
     answers: &'a [Answer],
     call_count: Cell<usize>,
@@ -32,11 +33,19 @@ pub(super) struct ProcedurePass<'a> {
 
 impl<'a> ProcedurePass<'a> {
     pub(super) fn new(
-        block: &'static str,
+        block: &'a str,
+        stop_argv: &'a [String],
         calls: &'a Arc<dyn HostCalls>,
         answers: &'a [Answer],
     ) -> Self {
-        Self { block, calls, answers, call_count: Cell::new(0), new_call: Cell::new(None) }
+        Self {
+            block,
+            stop_argv,
+            calls,
+            answers,
+            call_count: Cell::new(0),
+            new_call: Cell::new(None),
+        }
     }
 
     /// Returns the call that had no answer. `None` means that the procedure's result is final.
@@ -67,7 +76,10 @@ impl<'a> ProcedurePass<'a> {
     }
 
     fn act(&self, work: Result<ActionRequest, ports::CallError>) -> Result<Finished, CallError> {
-        let work = ActionRequest { block: Some(self.block.into()), ..work.map_err(sdk_error)? };
+        let mut work = work.map_err(sdk_error)?;
+        // A start that is rolled back stops the service too, which needs the quorum check.
+        let stops = matches!(&work.kind, ports::ActionKind::Shell(argv) if argv == self.stop_argv);
+        work.block = Some(if stops { "service.stop" } else { self.block }.into());
         let outcome = self.ask(|calls| calls.run_action(work))?;
         let exit = match outcome.exit {
             ports::Exit::Code(code) => Exit::Code(code),

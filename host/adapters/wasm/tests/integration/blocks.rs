@@ -32,8 +32,9 @@ async fn service_needs_a_node_that_counts_as_out() {
     let calls = installed_node();
     for is_replay in [true, false] {
         calls.is_replay.store(is_replay, Ordering::SeqCst);
-        let available = RunInput { counts_as_out: false, ..steps(&["stop", "start"]) };
-        assert_eq!(results(available, &calls).await, "denied denied");
+        let available =
+            RunInput { counts_as_out: false, ..steps(&["stop", "start", "edit start_rpc"]) };
+        assert_eq!(results(available, &calls).await, "denied denied denied");
     }
     assert_eq!(calls.calls(), [""; 0]);
 
@@ -58,8 +59,8 @@ async fn settings_withhold_secrets() {
     let read = "read concurrent_reads;data_file_directories;num_tokens;client_encryption_options;\
         client_encryption_options.keystore_password";
     assert_eq!(
-        results(steps(&[read, "read *", "read"]), &installed_node()).await,
-        r#"[Text("32"), Items(["/d"]), Unset, Withheld, Withheld] invalid invalid"#
+        results(steps(&[read, "read *", "read", "read num_tokns"]), &installed_node()).await,
+        r#"[Text("32"), Items(["/d"]), Unset, Withheld, Withheld] invalid invalid refused"#
     );
 }
 
@@ -85,9 +86,21 @@ async fn only_listed_settings_change() {
 }
 
 #[tokio::test]
-async fn edit_is_one_conditional_write_with_a_backup() {
+async fn edit_without_a_restart_fails_and_writes_nothing() {
+    let command = support::load(&engine(GuestLimits::default()), "blocks").await;
+    for last in ["paths", "stop", "start"] {
+        let calls = installed_node();
+        let end = run(&command, steps(&["edit concurrent_reads=1", last]), &calls).await;
+        assert!(format!("{end:?}").contains("no setting was changed"), "{end:?}");
+        assert!(calls.writes.lock().unwrap().is_empty());
+    }
+}
+
+#[tokio::test]
+async fn start_writes_all_edits_at_once() {
     let (calls, edit) = (installed_node(), "edit concurrent_reads=64;read_request_timeout=9s");
-    assert_eq!(results(steps(&[edit, edit]), &calls).await, "true false");
+    let all = steps(&["edit concurrent_reads=64", "stop", edit, "start", edit]);
+    assert_eq!(results(all, &calls).await, "true stopped true started false");
     let file = calls.file.lock().unwrap().clone().unwrap();
     let text = String::from_utf8_lossy(file.expose());
     assert!(text.contains("64 # kept\n") && text.contains("read_request_timeout: 9s"), "{text}");
@@ -95,6 +108,16 @@ async fn edit_is_one_conditional_write_with_a_backup() {
     let writes = calls.writes.lock().unwrap();
     let [write] = &writes[..] else { panic!("{writes:?}") };
     assert_eq!(write.replaces, Some("ab".repeat(32)));
-    assert_eq!(write.backup.as_deref(), Some("/c/cassandra.yaml.quorate-j1-abababab"));
+    assert_eq!(write.backup.as_deref(), Some("/c/cassandra.yaml.quorate-was"));
     assert_eq!(calls.lines().iter().filter(|line| line.contains("32 -> 64")).count(), 1);
+}
+
+/// The runner repeats the quorum check before a program of `service.stop`.
+#[tokio::test]
+async fn stop_of_a_rollback_counts_as_a_stop() {
+    let calls = installed_node();
+    // The three actions of the stop succeed. The start fails, and nodetool gets no answer.
+    calls.answers.lock().unwrap().extend([0, 0, 0, 1, 1].map(|code| exited(code, "", "")));
+    results(steps(&["edit concurrent_reads=64", "stop", "start"]), &calls).await;
+    assert_eq!(*calls.program_blocks.lock().unwrap(), ["service.stop", "service.start"].repeat(2));
 }

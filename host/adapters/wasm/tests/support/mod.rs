@@ -11,6 +11,7 @@ use guests::guest;
 use quorate_contract::{
     Condition, CqlRows, NodeFacts, NodeState, RunContext, Topology, WaitResult,
 };
+use quorate_journal::JobValues;
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
     CqlCall, Exit, FileCall, FileOperation, FileResponse, HostCalls, LogLevel, PeerRead,
@@ -138,10 +139,13 @@ pub struct FakeCalls {
     pub is_replay: AtomicBool,
     /// A wait for Cassandra to stop times out.
     pub never_stops: AtomicBool,
-    /// The content of every file, if the test gives one.
+    /// The content that every read gets, if the test gives one. `stat` then finds no file.
     pub file: Mutex<Option<Secret>>,
     /// The options of each write of that content.
     pub writes: Mutex<Vec<quorate_contract::WriteOptions>>,
+    /// The block of each program that a block has run.
+    pub program_blocks: Mutex<Vec<String>>,
+    pub values: Mutex<Arc<JobValues>>,
     lines: Mutex<Vec<String>>,
     began: Instant,
 }
@@ -168,6 +172,7 @@ impl FakeCalls {
         Arc::new(Self {
             answers: Mutex::new(answers.into_iter().collect()),
             sleep,
+            values: Mutex::default(),
             asleep: AtomicUsize::new(0),
             fell_asleep: Notify::new(),
             wake: Semaphore::new(0),
@@ -175,6 +180,7 @@ impl FakeCalls {
             never_stops: AtomicBool::new(false),
             file: Mutex::default(),
             writes: Mutex::default(),
+            program_blocks: Mutex::default(),
             lines: Mutex::default(),
             began: Instant::now(),
         })
@@ -226,8 +232,15 @@ pub fn exited(code: i32, stdout: &str, stderr: &str) -> Result<ActionOutcome, Ca
 }
 
 impl HostCalls for FakeCalls {
+    fn job_values(&self) -> Arc<JobValues> {
+        self.values.lock().unwrap().clone()
+    }
+
     fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
-        let ActionRequest { kind, stdin, env, secrets, timeout_ms, on_lost, .. } = work;
+        let ActionRequest { kind, stdin, env, secrets, timeout_ms, on_lost, block, .. } = work;
+        if matches!(kind, ActionKind::Shell(_)) {
+            self.program_blocks.lock().unwrap().extend(block);
+        }
         let mut line = match kind {
             ActionKind::Shell(argv) => format!("shell {argv:?}"),
             ActionKind::Nodetool(args) => format!("nodetool {args:?}"),
@@ -278,6 +291,9 @@ impl HostCalls for FakeCalls {
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
         self.record(format!("files {} {:?}", call.path, call.limits));
         let mut file = self.file.lock().unwrap();
+        if file.is_some() && matches!(call.operation, FileOperation::Stat) {
+            return Box::pin(std::future::ready(Ok(FileResponse { facts: None, content: None })));
+        }
         if let (Some(old), FileOperation::Write(new, options)) = (&mut *file, call.operation) {
             *old = new;
             self.writes.lock().unwrap().push(options);

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::fake;
 use quorate_contract::{Condition, STAYS_OUT};
-use quorate_ports::{ActionRequest, CommandHost, Exit, HostCalls, Outcome};
+use quorate_ports::{ActionKind, ActionRequest, CommandHost, Exit, HostCalls, Outcome};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -53,7 +53,12 @@ pub fn stages(request: &Request, live: &[usize]) -> Value {
 
 async fn act(calls: &dyn HostCalls, word: &str) -> Result<i32, String> {
     let internal = matches!(word, "check" | "progress");
-    let outcome = calls.run_action(ActionRequest { internal, ..fake::shell(&[word]) }).await;
+    let mut work = ActionRequest { internal, ..fake::shell(&[word]) };
+    if internal || word == "repair" {
+        let (text, args) = ("# C* impact: load".into(), vec![word.into()]);
+        work.kind = ActionKind::Script { text, interpreter: String::new(), args };
+    }
+    let outcome = calls.run_action(work).await;
     match outcome.map_err(|error| error.to_string())?.exit {
         Exit::Code(status) if internal || status == DONE => Ok(status),
         exit => Err(format!("{word}: {exit}")),

@@ -94,7 +94,7 @@ impl ReadyNode for Shell<'_> {
         Self: 'a,
     {
         Box::pin(async move {
-            let Program::Argv(words) = &action.program else { panic!("{:?}", action.program) };
+            let (Program::Argv(words) | Program::Script { args: words, .. }) = &action.program;
             let status = self.0.world().run_action(self.1, &words[0]);
             assert_eq!(self.0.world().exits.insert(action.id.to_string(), status), None);
             sleep(LATENCY).await;

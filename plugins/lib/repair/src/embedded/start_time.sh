@@ -2,6 +2,7 @@
 # FILE PASS NOW: prints the time at which the pass first began, and records NOW if it is new.
 # A line that a full disk has cut short lacks its last word, and does not count.
 # KEY: forgets the passes of all jobs on the node.
+# C* impact: none
 set -eu
 [ $# = 3 ] || exec rm -f "$HOME"/.quorate-repair/*,"$1"
 file=$HOME/.quorate-repair/$1

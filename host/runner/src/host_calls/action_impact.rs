@@ -1,0 +1,62 @@
+//! Decides which actions may take a live replica away.
+use quorate_ports::{ActionKind, ActionRequest};
+
+const STOPPING_COMMANDS: [&str; 5] =
+    ["assassinate", "decommission", "disablegossip", "drain", "stopdaemon"];
+
+/// The lines with which a script declares that Cassandra keeps running.
+const DECLARATIONS: [&[u8]; 2] = [b"# C* impact: none", b"# C* impact: load"];
+
+/// Returns `false` only if the action is known or declared to leave Cassandra running. The host
+/// cannot see what a program or a script does, so each counts as a stop.
+pub(super) fn may_stop_cassandra(work: &ActionRequest) -> bool {
+    match &work.kind {
+        ActionKind::Nodetool(args) => {
+            args.first().is_some_and(|word| STOPPING_COMMANDS.contains(&word.as_str()))
+        }
+        ActionKind::Shell(_) => work.block.as_deref().is_none_or(|block| block == "service.stop"),
+        ActionKind::Script { text, .. } => {
+            !text.split(|&byte| byte == b'\n').any(|line| DECLARATIONS.contains(&line))
+        }
+        ActionKind::Files(_) => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_ports::OnLost;
+
+    #[test]
+    fn unknown_work_counts_as_a_stop() {
+        let words = |line: &str| Vec::from_iter(line.split(' ').map(String::from));
+        let script = |text: &str| ActionKind::Script {
+            text: text.into(),
+            interpreter: String::new(),
+            args: Vec::new(),
+        };
+        for (kind, block, expected) in [
+            (ActionKind::Shell(words("docker compose down")), None, true),
+            (ActionKind::Shell(words("/opt/start-stop stop")), Some("service.stop"), true),
+            (ActionKind::Shell(words("/opt/start-stop start")), Some("service.start"), false),
+            (ActionKind::Nodetool(words("stopdaemon")), None, true),
+            (ActionKind::Nodetool(words("stop COMPACTION")), None, false),
+            (ActionKind::Files(words("stat /stop")), None, false),
+            (script("apt-get install cassandra"), None, true),
+            (script("# C* impact: down\necho '# C* impact: none'"), None, true),
+            (script("#!/bin/sh\n# C* impact: none\nls"), None, false),
+        ] {
+            let work = ActionRequest {
+                kind,
+                stdin: Vec::new(),
+                env: Vec::new(),
+                secrets: Default::default(),
+                timeout_ms: None,
+                on_lost: OnLost::Again,
+                internal: true,
+                block: block.map(String::from),
+            };
+            assert_eq!(may_stop_cassandra(&work), expected, "{:?}", work.kind);
+        }
+    }
+}
