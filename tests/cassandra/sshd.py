@@ -94,7 +94,7 @@ class Sshd:
             f'"CASSANDRA_HOME={node.directory}" "CASSANDRA_CONF={node.directory}/conf" '
             f'"CASSANDRA_LOG_DIR={node.directory}/log" "JMX_HOST={node.address}" '
             # All nodes are on one machine, and each has a `/tmp` of its own.
-            f'"QUORATE_LEASE_DIR={node.directory}/home"\n'
+            f'"QUORATE_LEASE_DIR={node.directory}/home" "QUORATE_TEST_VAR_TMP={node.directory}/home"\n'
         )
 
     def host_key(self) -> str:

@@ -60,7 +60,8 @@ class Grow(Joining):
 
     def after_cancel(self, words: list[str]) -> list[str]:
         self.bed.console.succeed("repair", "--node", self.mover.address)
-        shutil.rmtree(self.mover.directory / "home/.quorate-join")
+        for record in self.mover.directory.glob("home/.quorate-join*"):
+            shutil.rmtree(record)
         self.bed.console.succeed("seeds")
         return ["cleanup"]
 

@@ -22,7 +22,7 @@ use crate::{
     session::append_with_retries,
 };
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record};
-use quorate_ports::{CqlStatements, Nonce, Provider, StoreError};
+use quorate_ports::{BoxFuture, CqlStatements, Nonce, Provider, StoreError};
 use quorate_runner::RecoveryPlan;
 use quorate_schedule::{ClusterChange, JobEnd};
 use quorate_spec::Spec;
@@ -44,12 +44,14 @@ impl Session {
     /// # Errors
     /// The spec is invalid, something cannot be read, or a job is refused.
     /// [`crate::EngineErrorKind`] says whether anything was changed.
-    pub async fn launch(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
-        let session = self.for_next_request();
-        let outcome = session.prepare_and_execute(spec.clone()).await;
-        session.flush_notices(outcome.iter().flat_map(|all| &all.jobs)).await;
-        session.status_tasks.finish().await;
-        outcome.map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))
+    pub fn launch(&self, spec: Spec) -> BoxFuture<'_, Result<LaunchOutcome, EngineError>> {
+        Box::pin(async move {
+            let session = self.for_next_request();
+            let outcome = session.prepare_and_execute(spec.clone()).await;
+            session.flush_notices(outcome.iter().flat_map(|all| &all.jobs)).await;
+            session.status_tasks.finish().await;
+            outcome.map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))
+        })
     }
 
     async fn prepare_and_execute(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
@@ -141,7 +143,7 @@ async fn run_preflight(
         preempted => preempted?,
     };
     prepared.warnings.extend(warnings?);
-    prepared.warnings.extend(unchecked_joins::check(session, created, topology).await?);
+    prepared.warnings.extend(unchecked_joins::check(session, created, &context).await?);
     Ok(())
 }
 

@@ -1,13 +1,24 @@
 //! Keeps work such as a cleanup from following a join that another job has not finished.
 //!
 //! The ring shows such a node as normal, but it may lack writes that only the former replicas have.
-use crate::{EngineError, EngineErrorCode, Session};
+use super::{PROBE_TIMEOUT, PreflightContext, open_file_limit::prepare_connections};
+use crate::{
+    EngineError, EngineErrorCode, Session,
+    installation::{NodeShell, RemoteShell, script_query},
+};
 use quorate_contract::ChangeKind;
-use quorate_journal::{JobDefinition, Record};
+use quorate_journal::{ExecutionSite, JobDefinition, Record};
 use quorate_ports::JobId;
 use quorate_ring::{Address, Topology};
 use quorate_schedule::{Impact, Policy};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use tokio::task::JoinSet;
+
+/// Prints whether the newest join of the address `$1` was checked.
+const PROBE: &str = concat!(
+    include_str!("../../../../plugins/scripts/shared/join_record.sh"),
+    r#"echo "quorate-join $(join_checks "$1" | tail -n 1)""#
+);
 
 /// The job that last added a node, and has not checked it.
 struct UncheckedJoin {
@@ -23,14 +34,14 @@ struct UncheckedJoin {
 pub(crate) async fn check(
     session: &Session,
     created: &JobDefinition,
-    topology: &Topology,
+    context: &PreflightContext<'_>,
 ) -> Result<Vec<String>, EngineError> {
-    let mut warnings = Vec::new();
+    let (mut warnings, topology) = (Vec::new(), context.topology);
     if !relies_on_joins(&created.policy) {
         return Ok(warnings);
     }
     let joins = find_joins(session, &created.job, topology, &mut warnings).await?;
-    for (address, join) in joins {
+    for (&address, join) in &joins {
         if topology.by_address(address).is_none_or(|id| topology.gone.contains(&id)) {
             continue;
         }
@@ -49,7 +60,65 @@ pub(crate) async fn check(
         }
         warnings.push(format!("{risk}, unless that node has been repaired since"));
     }
+    // A command that changes the ring asks the members itself, since it may undo that very join.
+    if created.policy.needs_checked_joins
+        && created.policy.changes().next().is_none()
+        && created.execution_site == ExecutionSite::Node
+    {
+        warnings.extend(ask_members(context, created, &joins).await?);
+    }
     Ok(warnings)
+}
+
+/// Asks the members of the targets' data centers for joins whose journals are elsewhere. Returns
+/// warnings.
+async fn ask_members(
+    context: &PreflightContext<'_>,
+    created: &JobDefinition,
+    known: &BTreeMap<Address, UncheckedJoin>,
+) -> Result<Vec<String>, EngineError> {
+    let topology = context.topology;
+    let centers =
+        BTreeSet::from_iter(created.targets.iter().map(|id| &topology.node(*id).data_center));
+    let members = Vec::from_iter(topology.ids().filter(|id| {
+        let node = topology.node(*id);
+        centers.contains(&node.data_center) && !known.contains_key(&node.address)
+    }));
+    let hosts = members.iter().map(|id| context.hosts[id.index()].host.clone()).collect();
+    prepare_connections(context.caller, &**context.logins, hosts).await?;
+    let mut queries = JoinSet::new();
+    for id in members {
+        let (transport, host) = (context.logins.clone(), context.hosts[id.index()].clone());
+        let query = script_query(PROBE, &[&topology.node(id).address.to_string()], PROBE_TIMEOUT);
+        queries.spawn(async move {
+            let answer = RemoteShell(&*transport, &host).query(query).await;
+            (host.key.0, answer)
+        });
+    }
+    let mut warnings = Vec::new();
+    for (key, answer) in BTreeMap::from_iter(queries.join_all().await) {
+        let why = match answer.map(|answer| String::from_utf8_lossy(&answer.stdout).into_owned()) {
+            Ok(text) if text.contains("quorate-join checked no") => return Err(foreign_join(&key)),
+            Ok(text) if text.contains("quorate-join ") => continue,
+            Ok(_) => "the node gave no answer".into(),
+            Err(error) => error.message,
+        };
+        warnings.push(format!("cannot check whether {key} has an unfinished join: {why}"));
+    }
+    Ok(warnings)
+}
+
+fn foreign_join(key: &str) -> EngineError {
+    EngineError::not_started(format!(
+        "the job that added {key} did not finish, so the former replicas may have the only copy \
+         of some writes"
+    ))
+    .hint("ask the operator who added the node to continue that job")
+    .hint(
+        "if it cannot finish, repair the node, and then run there: sudo rm -rf ~/.quorate-join \
+         /root/.quorate-join /var/tmp/.quorate-join,*",
+    )
+    .hint("if a keyspace has one replica, remove the node without a cleanup instead")
 }
 
 /// A stage that takes its node down is left out, because it may be what brings a dead node back.

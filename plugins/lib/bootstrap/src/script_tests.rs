@@ -210,3 +210,13 @@ fn join_probe_reads_newest_record_of_its_address() {
         assert_eq!(Machine::default().sh(&script).trim(), expected);
     }
 }
+
+#[test]
+fn other_account_sees_a_join_until_it_is_checked() {
+    let machine = Machine::default();
+    let seen = |address| machine.sh(&format!("HOME=$PWD/other; set +e -- join {address}\n{PROBE}"));
+    for (line, expected) in [("checked no", "checked no"), ("checked yes", "")] {
+        storage(&machine.node("join"), "step", &["record", "job,192.0.2.1", line], &[]).unwrap();
+        assert_eq!([seen("192.0.2.1"), seen("192.0.2.2")], [expected, ""]);
+    }
+}

@@ -7,6 +7,7 @@ pub(crate) const PROBE: &str =
     concat!(include_str!("../../../scripts/shared/join_record.sh"), include_str!("probe.sh"));
 pub(crate) const STORAGE: &str = concat!(
     include_str!("../../lifecycle/src/volumes.sh"),
+    include_str!("../../../scripts/shared/join_record.sh"),
     include_str!("account.sh"),
     include_str!("storage.sh")
 );
@@ -52,5 +53,12 @@ pub(crate) fn record(
     lines: &[String],
 ) -> Result<ScriptReport, Failure> {
     let name = format!("{},{}", node.context().job, node.facts().address);
-    storage(node, "recording the join", &["record", &name], lines)
+    let record = storage(node, "recording the join", &["record", &name], lines)?;
+    if let Some(marker) = record.last_value("unmarked") {
+        node.warn(&format!(
+            "cannot create {marker}, so other SSH accounts cannot see this join. Make sure that \
+             nobody runs a cleanup until this job has finished"
+        ));
+    }
+    Ok(record)
 }

@@ -175,7 +175,7 @@ mod tests {
             let output = std::process::Command::new("sh")
                 .args(["-c", script.as_str(), "cleanup", "echo", "UN"])
                 .envs([("KEYSPACE", ""), ("TABLE", ""), ("JOBS", JOBS)])
-                .env("HOME", home.path())
+                .envs([("HOME", home.path()), ("QUORATE_TEST_VAR_TMP", home.path())])
                 .output()
                 .unwrap();
             assert!(output.status.success(), "{output:?}");

@@ -122,7 +122,7 @@ pub(super) async fn run_preflight(
         let old = old.map(|(id, _)| *id).collect();
         messages = context.check_downtime(&view.definition, &old, allow_long_down).await?;
     }
-    match unchecked_joins::check(session, &view.definition, topology).await {
+    match unchecked_joins::check(session, &view.definition, &context).await {
         Err(error) => messages.push(block_new_starts(recovery, error)?),
         Ok(warnings) => messages.extend(warnings),
     }
