@@ -36,6 +36,9 @@ async fn operator_sends_only_the_commands_own_secret() {
     run("widens -c prod --key file:own --stop-after 1").await.code(4).assert_stdout(&masked);
     let job = server.json("jobs").await["jobs"][0]["job"].take();
     run(&format!("continue {}", job.as_str().unwrap())).await.code(0).assert_stdout(&masked);
+    let why = format!("plugin why {} --output json", job.as_str().unwrap());
+    run(&why).await.code(0).assert_stdout(r#""source":"""#);
+    server.run(&why).await.code(0).assert_stdout("widens.wasm");
 
     assert_eq!(files_containing(home, "n $0 0815").len(), names.len());
     // The script's own output leaves the nodes before the job ends.

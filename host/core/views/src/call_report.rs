@@ -48,7 +48,8 @@ pub struct ReportedGrant {
     own_name: String,
     kind: String,
     version: String,
-    source: String,
+    /// The file or registry that it came from. A server shows it only to admins.
+    pub source: String,
     sha256: String,
     /// The names of its permissions.
     pub capabilities: BTreeSet<String>,
@@ -75,7 +76,7 @@ pub struct ReportedCall {
     pub argv: Vec<String>,
     /// The text of a script.
     pub script: Option<String>,
-    /// The call for which the host chose this action, such as `service.stop`.
+    /// The call for which the host chose this action, such as `settings.read num_tokens`.
     pub block: Option<String>,
     /// The CQL role that replaced the job's login.
     pub login: Option<String>,

@@ -2,7 +2,7 @@
 use super::call::Call;
 use crate::{files::output_files, http::reply::Reply, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
-use quorate_fleet::{Phase, Refusal, Task};
+use quorate_fleet::{Phase, Refusal, Role, Task};
 use quorate_journal::JobView;
 use quorate_ports::{JobId, NodeKey, OutputStream};
 use quorate_rest as rest;
@@ -36,7 +36,13 @@ pub(super) async fn job(call: Call) -> Result<Reply, Problem> {
 
 pub(super) async fn calls(call: Call) -> Result<Reply, Problem> {
     let (_, view) = task_and_job(&call).await?;
-    Ok(Reply::json(&call.state.session.call_report(&view).await?))
+    let mut report = call.state.session.call_report(&view).await?;
+    if call.token.role != Role::Admin
+        && let Some(grant) = &mut report.plugin
+    {
+        grant.source.clear();
+    }
+    Ok(Reply::json(&report))
 }
 
 pub(super) async fn explain(call: Call) -> Result<Reply, Problem> {

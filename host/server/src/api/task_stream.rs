@@ -14,8 +14,8 @@ use crate::{
 use data_encoding::BASE64;
 use hyper::StatusCode;
 use quorate_engine::EngineError;
-use quorate_fleet::{Phase, Task, Token};
-use quorate_journal::{JobView, JournalEntry, encode};
+use quorate_fleet::{Phase, Role, Task, Token};
+use quorate_journal::{JobView, JournalEntry, Record, encode};
 use quorate_ports::{JobId, OutputStream};
 use quorate_rest as rest;
 use quorate_views::event_json;
@@ -191,8 +191,15 @@ impl TaskStream {
         loop {
             // Output comes before the record that ends its command.
             self.drain(live);
-            let records = self.state.session.store.read_from(&self.job, self.next, PAGE).await?;
-            for record in &records {
+            let mut records =
+                self.state.session.store.read_from(&self.job, self.next, PAGE).await?;
+            for record in &mut records {
+                // As in the list of plugins, only an admin sees the server's paths and registries.
+                if self.token.role != Role::Admin
+                    && let Record::Granted(grant) = &mut record.record
+                {
+                    grant.source.clear();
+                }
                 self.add_record(record)?;
                 self.next += 1;
             }
