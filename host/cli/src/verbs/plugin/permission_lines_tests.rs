@@ -90,6 +90,10 @@ fn every_sentence_has_a_hostile_test() {
 
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/hostile-plugins.md");
     let page = std::fs::read_to_string(path).unwrap();
+    for row in page.lines().filter(|row| row.starts_with("| \"")) {
+        let runs_guest = row.contains("`tests/scenarios/") || row.contains("/wasm/tests/");
+        assert!(runs_guest && row.contains(".rs`: `"), "no test with a real plugin: {row}");
+    }
     // A row quotes a sentence's beginning, with … for the rest before the permission's name.
     let rows =
         Vec::from_iter(page.lines().filter_map(|row| row.strip_prefix("| \"")?.split('"').next()));
