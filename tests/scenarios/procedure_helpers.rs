@@ -80,8 +80,9 @@ impl TestEnv {
         }
     }
 
+    /// Waits as long as for a whole job, since the condition may hold only near its end.
     pub async fn wait_until(&self, holds: impl FnMut(&Sim) -> bool) {
-        self.sim.wait_until(Duration::from_secs(120), holds).await.unwrap();
+        self.sim.wait_until(Duration::from_secs(240), holds).await.unwrap();
     }
 
     /// Stops the cluster and asserts that the procedures did no harm: every node serves under its

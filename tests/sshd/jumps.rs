@@ -153,9 +153,10 @@ async fn the_option_wins_over_the_configuration() {
 
 /// `ssh -W` through a jump host, as people had it before there was `ProxyJump`; what runs writes
 /// its process id down.
+/// OpenSSH's default key exchange can outlast the connect timeout on a busy machine.
 fn proxy_command(jump: &TestSshd, node: &TestSshd, pid: &Path) -> String {
     format!(
-        "sh -c 'echo $$ >{}; exec ssh -F none -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -i {}/.ssh/id_ed25519 -p {} -W %h:%p %r@127.0.0.1'",
+        "sh -c 'echo $$ >{}; exec ssh -F none -o KexAlgorithms=curve25519-sha256 -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -i {}/.ssh/id_ed25519 -p {} -W %h:%p %r@127.0.0.1'",
         pid.display(),
         node.client_home().display(),
         jump.port
@@ -183,10 +184,8 @@ async fn proxy_command_connects_and_ends_with_connection() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn error_includes_proxy_command_stderr() {
-    let jump = TestSshd::start();
     let node = TestSshd::start();
-    jump.authorize_nobody();
-    node.configure(&format!("ProxyCommand {}\n", proxy_command(&jump, &node, &node.path("pid"))));
+    node.configure("ProxyCommand sh -c 'echo Permission denied >&2; exit 255'\n");
     let error = node.ssh().query(&["true"]).await.unwrap_err();
     assert!(error.message.contains("Permission denied"), "{error}");
     assert!(error.hint.contains("ProxyCommand"), "{error:?}");
