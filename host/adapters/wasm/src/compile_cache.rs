@@ -1,7 +1,7 @@
 //! The on-disk cache of compiled components.
 //!
 //! A compiled component is machine code that this process runs. It is therefore read only from a
-//! directory that belongs to this user alone, and only if its digest is the one recorded when it
+//! directory that belongs to this user alone, and only if its checksum is the one recorded when it
 //! was written. Anything else is compiled again and replaced.
 use crate::{
     digest::{sha256, sha256_of_hash},
@@ -24,7 +24,7 @@ use std::{
 use wasmtime::{Engine, component::Component};
 
 /// The version of the files' layout. Entries of another version are compiled again.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 
 /// Entries that were not used for this long are removed.
 const MAX_UNUSED: Duration = Duration::from_secs(30 * 86_400);
@@ -82,7 +82,7 @@ struct EntryMetadata {
     kind: String,
     /// SHA-256 of the component.
     component: String,
-    /// SHA-256 of the compiled form.
+    /// The [`checksum`] of the compiled form.
     compiled: String,
     /// The manifest's JSON.
     manifest: String,
@@ -190,7 +190,7 @@ impl ComponentCache {
     ) -> Result<(), String> {
         let key = self.key(M::KIND, component);
         let entry_metadata = serde_json::to_string(manifest)
-            .map(|manifest| EntryMetadata::new(M::KIND, component, sha256(compiled), manifest))
+            .map(|manifest| EntryMetadata::new(M::KIND, component, checksum(compiled), manifest))
             .and_then(|entry_metadata| serde_json::to_vec(&entry_metadata))
             .map_err(|error| self.file_error(&key, "json", error))?;
         // Write the metadata last: without it there is no entry.
@@ -273,7 +273,7 @@ impl ComponentCache {
         let compiled = self
             .read(&format!("{key}.cwasm"))
             .map_err(|error| self.file_error(key, "cwasm", error))?;
-        if sha256(&compiled) != entry_metadata.compiled {
+        if checksum(&compiled) != entry_metadata.compiled {
             return Err(self.file_error(key, "cwasm", "its checksum does not match"));
         }
         Ok((compiled, manifest))
@@ -319,6 +319,12 @@ impl ComponentCache {
     }
 }
 
+/// Returns the length and CRC-32 of a compiled form. They only have to reveal damage: whoever can
+/// write the form can also write its checksum.
+fn checksum(compiled: &[u8]) -> String {
+    format!("{}-{:08x}", compiled.len(), crc32fast::hash(compiled))
+}
+
 fn create_private_file(dir: &Dir, name: &str) -> io::Result<cap_std::fs::File> {
     dir.open_with(name, OpenOptions::new().write(true).create_new(true).mode(0o600))
 }
@@ -334,10 +340,10 @@ fn temporary_name(name: &str) -> String {
 #[allow(unsafe_code)]
 pub(crate) fn deserialize_component(engine: &Engine, compiled: &[u8]) -> Result<Component, String> {
     // SAFETY: `deserialize` trusts its input to come from wasmtime unchanged. These bytes are now
-    // in memory, where nobody else can change them. They have the digest that this program recorded
-    // when it compiled them, in files of this user in a directory that only this user may enter.
-    // Whoever could change both could change this program as well. wasmtime itself checks version,
-    // settings and processor.
+    // in memory, where nobody else can change them. They have the checksum that this program
+    // recorded when it compiled them, in files of this user in a directory that only this user may
+    // enter. Whoever could change them could change this program as well. wasmtime itself checks
+    // version, settings and processor.
     unsafe { Component::deserialize(engine, compiled) }
         .map_err(|error| format!("cannot load the compiled plugin: {error}"))
 }
@@ -345,7 +351,7 @@ pub(crate) fn deserialize_component(engine: &Engine, compiled: &[u8]) -> Result<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_contract::{Manifest, StrategyManifest};
+    use quorate_contract::{Manifest, latest::StrategyManifest};
 
     #[test]
     fn clean_removes_unused_entries() {

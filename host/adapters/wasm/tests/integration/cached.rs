@@ -83,7 +83,7 @@ async fn modified_entry_is_recompiled() {
     .await;
     replaced("checksum does not match", &|| change("cwasm", &|bytes| bytes.truncate(100))).await;
     replaced("was modified or is outdated", &|| edit_note("Does nothing", "Does harm")).await;
-    replaced("was modified or is outdated", &|| edit_note("\"format\":2", "\"format\":1")).await;
+    replaced("was modified or is outdated", &|| edit_note("\"format\":3", "\"format\":2")).await;
     replaced(".json", &|| change("json", &|bytes| bytes.truncate(20))).await;
     replaced("No such file", &|| fs::remove_file(&files(&path, "cwasm")[0]).unwrap()).await;
     replaced("other users", &|| {
