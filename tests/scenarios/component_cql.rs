@@ -4,6 +4,7 @@ pub(crate) mod guests;
 
 use crate::{
     cql_logins::{PASSWORD, authority, with_login, with_tls, write_private_file},
+    shared_cache::compile_component,
     test_env::{CliOutput, RunningCli, SuccessorGuard, TestEnv, files_containing, wait_for_exit},
 };
 use quorate_sim::CqlSpec;
@@ -18,7 +19,9 @@ const SELECT: &str = "SELECT rack FROM system.local";
 /// Builds a component of `tests/hostile-plugins`, and returns the path of a copy in the home.
 pub fn write_guest(env: &TestEnv, name: &str) -> String {
     let file = env.home.path().join(format!("{name}.wasm"));
-    fs::write(&file, guests::guest("hostile-plugins", name)).unwrap();
+    let component = guests::guest("hostile-plugins", name);
+    compile_component(&component);
+    fs::write(&file, component).unwrap();
     file.display().to_string()
 }
 

@@ -1,4 +1,5 @@
 //! Jobs whose process was killed, and that meet another fault before they are continued.
+use crate::shared_cache::compile_component;
 use crate::test_env::{TestEnv, wait_for_file};
 use rusqlite::Connection;
 use std::{fs, path::PathBuf, time::Duration};
@@ -95,7 +96,8 @@ async fn continue_uses_component_that_started_job() {
     let digest = kept.file_stem().unwrap().to_str().unwrap();
     // A remark at its end makes another of it, which does the same.
     let mut bytes = fs::read(&kept).unwrap();
-    bytes.extend(b"\x00\x06\x05older");
+    bytes.extend(b"\0\x02\x01x");
+    compile_component(&bytes);
     let older = components.join("older");
     fs::write(&older, bytes).unwrap();
     let sum = std::process::Command::new("sha256sum").arg(&older).output().unwrap();

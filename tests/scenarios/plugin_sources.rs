@@ -2,6 +2,7 @@
 use crate::{
     plugins::{component, plugin, text},
     scripts::SAY,
+    shared_cache::compile_script,
     test_env::TestEnv,
 };
 use std::fs;
@@ -21,6 +22,7 @@ async fn adding_a_script_names_plugin_wrap() {
     }
 
     // Follow the hint.
+    compile_script("say", SAY.as_bytes());
     plugin(&env, &["wrap", text(&script), "-o", text(&wrapped)]).await.code(0);
     plugin(&env, &["add", text(&wrapped), "--grant", "script"]).await.code(0);
     env.shutdown().await;

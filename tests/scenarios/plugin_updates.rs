@@ -2,6 +2,7 @@
 //! another machine, and quorate gets newer.
 use crate::{
     plugins::{component, plugin, text},
+    shared_cache::compile_component,
     test_env::{CliOutput, TestEnv, operator_command, wait_for_exit, wait_for_file},
 };
 use std::{
@@ -20,7 +21,9 @@ const QUORATE: &str = env!("CARGO_BIN_EXE_quorate");
 
 /// Gives a component other bytes that do the same: a custom section at its end.
 fn append_custom_section(file: &Path) {
-    fs::write(file, [&fs::read(file).unwrap()[..], b"\0\x02\x01x"].concat()).unwrap();
+    let component = [&fs::read(file).unwrap()[..], b"\0\x02\x01x"].concat();
+    compile_component(&component);
+    fs::write(file, component).unwrap();
 }
 
 /// Returns an environment in which `run` is installed as `execute`, and the plugin's source file.

@@ -1,6 +1,7 @@
 //! Scripts in the commands directories, those of cstar's documents among them.
 use crate::{
     plugins::{component, plugin},
+    shared_cache::compile_script,
     test_env::{CliOutput, TestEnv},
 };
 use quorate_sim::{SimRelease, SimSpec, Timings};
@@ -27,7 +28,7 @@ const SCRIPTS: [(&str, &str); 5] = [
     ("change-compaction", include_str!("scripts/change-compaction")),
 ];
 
-/// The script `say`, for tests that need any script. Each other name or text costs a compilation.
+/// The script `say`, for tests that need any script.
 pub const SAY: &str = "#!/bin/sh\n# C* strategy: one\necho one\n";
 
 pub fn write(path: &Path, text: &str, mode: u32) {
@@ -38,6 +39,7 @@ pub fn write(path: &Path, text: &str, mode: u32) {
 
 /// Makes a script a command of the operator's.
 pub fn install_script(env: &TestEnv, name: &str, text: &str) {
+    compile_script(name.trim_end_matches(".sh"), text.as_bytes());
     write(&env.home.path().join(".cstar/commands").join(name), text, 0o755);
 }
 

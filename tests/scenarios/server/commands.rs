@@ -2,6 +2,7 @@
 use super::{ServerEnv, events};
 use crate::{
     scripts::{install_script, write},
+    shared_cache::compile_script,
     test_env::{CliOutput, TestEnv},
 };
 use quorate_sim::{SimRelease, SimSpec};
@@ -78,7 +79,11 @@ async fn output_and_exit_codes_equal_local_ones() {
     both("health -c prod --quick", 1).await.1.assert_stdout("0 of 3 nodes healthy");
     server.run("doctor -c prod").await.code(0);
     server.run("restart -c prod --sudo").await.code(2).assert_stderr("the cluster's settings");
-    server.run("run -c prod -j 1 --command 'exit 3'").await.code(1).assert_stderr("is blocked");
+    server
+        .run("run -c prod -j 1 --command 'exit 3'")
+        .await
+        .code(1)
+        .assert_stderr("is blocked: it has failed");
     let line = format!("--server {} plugin test x", server.url);
     server.run(&line).await.code(2).assert_stderr("only on this machine");
     server.run("cleanup-jobs").await.code(2).assert_stderr("--server none");
@@ -96,6 +101,7 @@ async fn files_plugins_and_labels_reach_the_server() {
 
     let header = r#"# C* argument: {"option":"--server", "name":"TO", "description":"Mirror"}"#;
     let mirror = format!("#!/bin/sh\n{header}\necho \"to $TO\"\n");
+    compile_script("mirror", mirror.as_bytes());
     write(&server.home.path().join(".cstar/commands/mirror"), &mirror, 0o755);
     server.run("--help").await.code(0).assert_stdout("mirror");
     let line = "mirror -c prod --impact none --server elsewhere";
