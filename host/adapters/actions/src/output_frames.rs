@@ -3,6 +3,7 @@
 use bytes::{Buf, Bytes, BytesMut};
 use quorate_ports::{Exit, OutputStream, TransportErrorKind};
 use quorate_ssh::{TransportFault, one_line};
+use std::io::BufRead;
 
 /// The node sends at most 64 blocks of 4 KiB in a frame.
 const MAX_FRAME_BYTES: usize = 64 * 4096;
@@ -10,6 +11,19 @@ const MAX_FRAME_BYTES: usize = 64 * 4096;
 const MAX_LINE_BYTES: usize = 16 * 1024;
 /// Limit for unrelated output between two frames. More is assumed to be endless.
 const MAX_NOISE_BYTES: usize = 64 * 1024;
+
+/// Returns where `part` first occurs. Every byte of an action's output passes through here, and
+/// `skip_until` is much faster than a comparison at each position.
+fn find(bytes: &[u8], part: &[u8]) -> Option<usize> {
+    let (mut rest, first) = (bytes, *part.first()?);
+    while rest.skip_until(first).ok()? > 0 {
+        let at = bytes.len() - rest.len() - 1;
+        if bytes[at..].starts_with(part) {
+            return Some(at);
+        }
+    }
+    None
+}
 
 /// One message of an attachment script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,9 +142,7 @@ impl FrameDecoder {
         // first, so that the result does not depend on chunk boundaries.
         let (truncation_line, from) = (&self.truncation_line, self.scanned_bytes);
         let until = self.buffer.len().min(length + truncation_line.len());
-        let found = self.buffer[from..until]
-            .windows(truncation_line.len())
-            .position(|bytes| bytes == truncation_line);
+        let found = find(&self.buffer[from..until], truncation_line);
         if let Some(at) = found {
             self.buffer.advance(from + at + 1);
             (self.pending, self.scanned_bytes) = (None, 0);
@@ -160,10 +172,7 @@ impl FrameDecoder {
 
     /// Drops the bytes before the next frame. Returns `true` if a frame starts.
     fn skip_noise(&mut self) -> Result<bool, TransportFault> {
-        let found = self
-            .buffer
-            .windows(self.prefix.len())
-            .position(|window| window == self.prefix.as_slice());
+        let found = find(&self.buffer, &self.prefix);
         // If no prefix was found, keep enough bytes for a partial one.
         let tail_len = self.prefix.len() - 1;
         let noise = found.unwrap_or_else(|| self.buffer.len().saturating_sub(tail_len));
