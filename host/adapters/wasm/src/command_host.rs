@@ -5,7 +5,7 @@ use crate::{
     call_relay::CallRelay,
     compile_cache::CacheUse,
     epoch_ticker::WithTicks,
-    failure_extra::parse_extra,
+    failure_extra::{CommandFailure, MAX_MESSAGE_CHARS},
     guest_error::{self, printable},
     guest_limits::GuestLimits,
     guest_state::GuestPurpose,
@@ -22,9 +22,6 @@ use quorate_ports::{
     BoxFuture, CommandError, CommandHost, FailureAdvice, HostCalls, Outcome, RunInput,
 };
 use std::sync::Arc;
-
-/// The maximum length of a guest's final message. The rest is dropped.
-const MAX_MESSAGE_CHARS: usize = 4_000;
 
 /// A component that exports a command. Its runs are independent of each other, and their number is
 /// unlimited.
@@ -85,15 +82,14 @@ impl WasmCommand {
             message,
             argument: None,
         };
+        let refuse = |message: &str, extra: &str| {
+            let failure = CommandFailure::parse(message, extra, &self.manifest);
+            CommandError { argument: failure.argument, ..fail(failure.message) }
+        };
         if let Err(failure) =
             BlockState::new(&self.manifest, &self.capabilities, &context.arguments)
         {
-            let extra = serde_json::json!(failure.extra).to_string();
-            let argument = parse_extra(&extra, &self.manifest.arguments).1;
-            return Err(CommandError {
-                argument,
-                ..fail(printable(&failure.message, MAX_MESSAGE_CHARS))
-            });
+            return Err(refuse(&failure.message, &serde_json::json!(failure.extra).to_string()));
         }
         let context = serde_json::to_string(&context).map_err(|error| fail(error.to_string()))?;
         let mut store = self.component.store(GuestPurpose::Sandbox("plan"));
@@ -103,10 +99,7 @@ impl WasmCommand {
             Ok(answer)
         };
         let answer = answer.await.map_err(|error| fail(store.data().describe_failure(&error)))?;
-        let text = answer.map_err(|refused| CommandError {
-            argument: parse_extra(&refused.extra, &self.manifest.arguments).1,
-            ..fail(printable(&refused.message, MAX_MESSAGE_CHARS))
-        })?;
+        let text = answer.map_err(|refused| refuse(&refused.message, &refused.extra))?;
         wishes::read(&text).map_err(|error| {
             fail(printable(&format!("it returned an invalid plan: {error}"), MAX_MESSAGE_CHARS))
         })
@@ -118,6 +111,9 @@ impl WasmCommand {
             Err(failure) => return Outcome::failed(failure.code, failure.message),
         };
         let RunInput { counts_as_out: _, seed, now_ms, node, context } = input;
+        // Only a stage with `once` gets more room, since the runs of another stage would add up.
+        let value_bytes = context.targets.as_ref().map_or(0, |_| calls.job_values().size_bytes());
+        let limits = self.component.limits.with_room_for_values(value_bytes);
         let buffer = ResultBuffer::new(context.target_count);
         let rules = self.permissions.rules(&self.manifest, &context.arguments);
         let documents = serde_json::to_string(&node)
@@ -130,12 +126,13 @@ impl WasmCommand {
             }
         };
         let purpose = GuestPurpose::Run { seed, now_ms, rules, calls: calls.clone() };
-        let mut store = self.component.store(purpose);
+        let mut store = self.component.store_with_limits(purpose, limits);
         store.data_mut().blocks = blocks;
         store.data_mut().result = buffer;
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
         let blocks = store.data_mut().blocks.take();
+        let has_unwritten_edits = blocks.as_deref().is_some_and(RunBlocks::has_unwritten_edits);
         if blocks.is_some_and(|blocks| blocks.has_left_node_stopped(&self.capabilities)) {
             let text = "the plugin has stopped Cassandra on this node, and has not started it";
             calls.log(quorate_ports::LogLevel::Warn, text.into());
@@ -145,6 +142,10 @@ impl WasmCommand {
             calls.set_result(result);
         }
         match end {
+            Ok(Ok(_)) if has_unwritten_edits => Outcome::failed(
+                "plugin",
+                "no setting was changed: after an edit, the plugin must stop and start Cassandra",
+            ),
             Ok(Ok(text)) => {
                 let notes = parse_notes(&text);
                 if !notes.is_empty()
@@ -159,13 +160,14 @@ impl WasmCommand {
                     "" => "failed".to_owned(),
                     code => printable(code, 40),
                 };
-                let (remedy, fault) = parse_extra(&extra, &self.manifest.arguments);
-                let advice = FailureAdvice { remedy, argument: fault.map(|fault| fault.name) };
-                Outcome::Failed { code, message: printable(&message, MAX_MESSAGE_CHARS), advice }
+                let CommandFailure { message, remedy, argument } =
+                    CommandFailure::parse(&message, &extra, &self.manifest);
+                let advice = FailureAdvice { remedy, argument: argument.map(|fault| fault.name) };
+                Outcome::Failed { code, message, advice }
             }
             Err(error) => {
                 let (code, mut message) =
-                    guest_error::describe_failure(&error, &self.label(), &self.component.limits);
+                    guest_error::describe_failure(&error, &self.label(), &limits);
                 if code == "trap" {
                     message = store.data().log.with_last_warning(message);
                 }

@@ -88,6 +88,21 @@ impl GuestLimits {
         Ok(())
     }
 
+    /// Returns the limits of a run that may have to parse this many bytes of values. Without the
+    /// addition, a report that works on 30 nodes could fail on 3,000.
+    pub(crate) fn with_room_for_values(self, bytes: usize) -> Self {
+        const MAX_COUNTED_BYTES: usize = 32 << 20;
+        /// Parsed maps and lists are many times larger than their JSON.
+        const MEMORY_FACTOR: u64 = 16;
+        const BYTES_PER_CPU_MS: u64 = 1 << 10;
+        let bytes = bytes.min(MAX_COUNTED_BYTES) as u64;
+        Self {
+            memory_bytes: self.memory_bytes.saturating_add(bytes * MEMORY_FACTOR),
+            cpu_ms: self.cpu_ms.saturating_add(bytes / BYTES_PER_CPU_MS),
+            ..self
+        }
+    }
+
     /// Every limit as [`GuestLimits::set`] takes it.
     pub fn assignments(&self) -> Vec<String> {
         let Self { cpu_ms, memory_bytes, actions, request_bytes, .. } = *self;
@@ -198,6 +213,16 @@ mod tests {
             let message = exceeded.message("command restart", &GuestLimits::default());
             assert!(message.contains("command restart"), "{message}");
             assert!(message.contains(&format!("--plugin-limit {name}=VALUE")), "{message}");
+        }
+    }
+
+    #[test]
+    fn room_for_values_grows_up_to_a_bound() {
+        for (bytes, mib, cpu_ms) in
+            [(0, 64, 2_000), (3_000 * 8_192, 439, 26_000), (usize::MAX, 576, 34_768)]
+        {
+            let limits = GuestLimits::default().with_room_for_values(bytes);
+            assert_eq!((limits.memory_bytes >> 20, limits.cpu_ms), (mib, cpu_ms));
         }
     }
 }

@@ -78,6 +78,14 @@ impl<E: Exports> LinkedComponent<E> {
 
     /// Makes the store for one instance.
     pub(crate) fn store(&self, purpose: GuestPurpose) -> Store<GuestState> {
-        guest_state::new_store(&self.engine, purpose, self.limits, self.instance_bytes)
+        self.store_with_limits(purpose, self.limits)
+    }
+
+    pub(crate) fn store_with_limits(
+        &self,
+        purpose: GuestPurpose,
+        limits: GuestLimits,
+    ) -> Store<GuestState> {
+        guest_state::new_store(&self.engine, purpose, limits, self.instance_bytes)
     }
 }

@@ -55,10 +55,15 @@ impl RunResults {
         stages: impl IntoIterator<Item = (&'a str, &'a StageRun)>,
     ) -> JobValues {
         let earlier = stages.into_iter().take(self.stage_index());
+        let targets = Vec::from_iter(targets);
+        let mut results = self.clone();
+        // A continued job already has results of the current stage.
+        results.of_runs.retain(|(stage, _), _| *stage < self.stage_index());
         JobValues {
-            targets: targets.into_iter().collect(),
+            places: targets.iter().map(|(_, key)| key.clone()).zip(0..).collect(),
+            targets,
             stages: earlier.map(|(name, run)| (name.into(), run.nodes.clone())).collect(),
-            results: self.clone(),
+            results,
         }
     }
 }
@@ -70,6 +75,8 @@ impl RunResults {
 #[derive(Debug, Default)]
 pub struct JobValues {
     targets: Vec<(NodeId, String)>,
+    /// The index in `targets` of each key.
+    places: BTreeMap<String, usize>,
     stages: Vec<(String, BTreeMap<NodeId, NodePhase>)>,
     results: RunResults,
 }
@@ -78,6 +85,11 @@ impl JobValues {
     /// Returns the keys of the job's targets.
     pub fn targets(&self) -> Vec<String> {
         self.targets.iter().map(|(_, key)| key.clone()).collect()
+    }
+
+    /// Returns the size of all values, as JSON text.
+    pub fn size_bytes(&self) -> usize {
+        self.results.of_runs.values().flat_map(|run| &run.value).map(String::len).sum()
     }
 
     /// Returns the result of each target in a stage.
@@ -94,10 +106,10 @@ impl JobValues {
     /// # Errors
     /// No earlier stage has this name, or no target has this key.
     pub fn of_node(&self, stage: &str, key: &str) -> Result<NodeValue<String>, CallError> {
-        let target = self.targets.iter().find(|(_, known)| known == key).ok_or_else(|| {
+        let place = self.places.get(key).ok_or_else(|| {
             CallError::Invalid(format!("cannot read the value of {key:?}: it is not a target"))
         })?;
-        Ok(self.node_value(self.find_stage(stage)?, target))
+        Ok(self.node_value(self.find_stage(stage)?, &self.targets[*place]))
     }
 
     fn find_stage(&self, name: &str) -> Result<usize, CallError> {

@@ -51,3 +51,12 @@ fn withheld_value_is_not_compared() {
     assert_eq!(run(&host.node_in("read", "UN"), &flags).unwrap_err().code, "usage");
     assert_eq!(host.value(), None);
 }
+
+#[test]
+fn long_values_of_3000_nodes_fit_in_the_report() {
+    let keys = Vec::from_iter((0..3_000).map(|number| format!("2001:db8::{number}")));
+    let values = keys.iter().map(|key| (key.as_str(), Done, Some("x".repeat(1_000).into())));
+    let host = Scripted::new([("results values read", node_values(values))]);
+    run_stage(&host, "compare");
+    assert!(matches!(&host.report()[..], [ReportItem::Table { rows, .. }] if rows.len() == 3_000));
+}

@@ -5,7 +5,10 @@ use crate::support::{
     uncached_engine,
 };
 use quorate_contract::{Permission, PlanContext};
+use quorate_journal::{RunResult, RunResults};
 use quorate_ports::{CommandHost, Outcome};
+use quorate_ring::NodeId;
+use quorate_schedule::Transition;
 use quorate_wasm::{GuestLimits, Permissions, WasmEngine, inspect};
 use serde_json::json;
 use std::sync::atomic::Ordering;
@@ -60,6 +63,27 @@ async fn looping_guest_hits_cpu_limit() {
 #[tokio::test]
 async fn unjournalled_calls_do_not_reset_cpu_limit() {
     assert_limit("random", "cpu-limit", "cpu-ms is 300 ms").await;
+}
+
+#[tokio::test]
+async fn only_a_single_run_gets_room_for_values() {
+    let (mut results, calls) = (RunResults::default(), FakeCalls::new());
+    let next_stage = Transition::StageStarted { nodes: [].into() };
+    results.apply(&next_stage);
+    for node in (0..3_000).map(NodeId) {
+        results.set(node, RunResult { value: Some("1".repeat(100)), report: Vec::new() });
+    }
+    results.apply(&next_stage);
+    *calls.values.lock().unwrap() = results.values([], []).into();
+    let engine = engine(limits());
+    let command = load(&engine, "misbehaves").await;
+    for (targets, room) in [(None, 0), (Some(Vec::new()), 16 * 300_000)] {
+        let mut input = misbehaviour("allocates");
+        input.context.targets = targets;
+        let end = format!("{:?}", run(&command, input, &calls).await);
+        let limit = limits().memory_bytes + room;
+        assert!(end.contains(&format!("memory-bytes is {limit} bytes")), "{end}");
+    }
 }
 
 #[tokio::test]
