@@ -76,12 +76,20 @@ struct SuspendedProcess {
 
 impl CrashScenario {
     fn new(seed: u64, has_faults: bool, plan: Vec<plans::ExpectedStage>) -> Self {
-        let policy = with_stages(policy(), plan.iter().map(|(stage, _)| stage.clone()).collect());
+        let mut policy =
+            with_stages(policy(), plan.iter().map(|(stage, _)| stage.clone()).collect());
+        // Most of a staged job's cost is the rounds during its soaks and repairs. The longer pause
+        // stays below the age limit of a round.
+        if !plan.is_empty() && seed.is_multiple_of(3) {
+            policy.round_pause_ms = 4_500;
+        }
         let topology = ClusterFixture::new("dc1 r1 2, dc1 r2 2, dc1 r3 2")
             .vnodes(8)
             .shop_keyspace()
             .topology();
-        let first = Record::Created(Box::new(created_record(topology.clone(), policy)));
+        let mut definition = created_record(topology.clone(), policy);
+        definition.command.roles = Some(Default::default());
+        let first = Record::Created(Box::new(definition));
         let mut world = World::new(seed, JournalEntry { at: 0, record: first });
         let mut chance = TestRng(seed ^ 0xfa17);
         for _ in 0..if has_faults { chance.below(4) } else { 0 } {
