@@ -8,6 +8,7 @@ use std::time::Duration;
 /// The shell functions with which the check-in script finds Cassandra's configuration and data.
 pub const INSTALLATION_FUNCTIONS: &str = concat!(
     include_str!("../../../plugins/lib/lifecycle/src/usual_conf.sh"),
+    include_str!("../../../plugins/lib/lifecycle/src/yaml_values.sh"),
     include_str!("installation/has_sstables.sh"),
     include_str!("installation/check_in_reader.sh")
 );

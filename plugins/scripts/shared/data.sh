@@ -6,24 +6,12 @@ look() (
 . ./../lib/lifecycle/src/look.sh
 )
 
-# Prints the paths under a key of $yaml: one value, or a list in either style. If the key is there
-# twice, the last one counts.
+. ./../lib/lifecycle/src/yaml_values.sh
+
 paths_under() {
-  awk -v key="$1:" -v quotes="[\"']" '
-    function path(text) {
-      gsub("^[ \t]*" quotes "?|" quotes "?[ \t]*$", "", text)
-      if (text != "") paths = paths text "\n"
-    }
-    { sub(/\r$/, ""); sub(/(^|[ \t])#.*/, "") }
-    !is_open && /^[^ \t-]/ { gsub(quotes, "\""); sub(/^"/, ""); sub(/"? *:/, ":"); within = index($0, key) == 1 }
-    !within { next }
-    index($0, key) == 1 { $0 = substr($0, length(key) + 1); paths = "" }
-    sub(/^[ \t]*- /, "") { path($0); next }
-    /^[ \t]*\[/ { is_open = 1 }
-    /\][ \t]*$/ { is_open = 0 }
-    { gsub(/\[|\]/, ""); count = split($0, all, ","); for (at = 1; at <= count; at++) path(all[at]) }
-    END { printf "%s", paths }
-  ' "$yaml"
+  [ -r "$yaml" ] || fail "$(id -un) cannot read $yaml; use --sudo"
+  yaml_values "$yaml" "$1" ||
+    fail "cannot read $1 in $yaml; write the key at the start of a line, with plain paths"
 }
 
 check_readable() {
@@ -62,13 +50,9 @@ each_table() {
   yaml=$(printf '%s\n' "$found" | sed -n 's/^yaml //p')
   storage=$(printf '%s\n' "$found" | sed -n 's/^storage //p')
   data=$(paths_under data_file_directories) || exit
-  [ -n "$data" ] || ! grep -q '^[^#"'\''][^#]*data_file_directories' "$yaml" ||
-    fail "cannot read data_file_directories in $yaml; write the key at the start of a line"
+  system_data=$(paths_under local_system_data_file_directory) || exit
   [ -n "$data$storage" ] || fail "$yaml does not set data_file_directories, and the default is unknown"
-  data=$({
-    printf '%s\n' "${data:-$storage/data}"
-    paths_under local_system_data_file_directory
-  } | distinct_directories) || exit
+  data=$(printf '%s\n' "${data:-$storage/data}" ${system_data:+"$system_data"} | distinct_directories) || exit
   printf '%s\n' "$data" | while IFS= read -r directory; do
     for keyspace in "$directory"/*/; do
       is_data "$keyspace" || continue

@@ -64,7 +64,8 @@ host_keys() {
 }
 
 property() {
-  conf_lines cassandra-rackdc.properties | sed -n "s/^[[:space:]]*$1[[:space:]]*[=:]//p" | tail -n 1
+  tr '\r' '\n' 2>/dev/null <"$conf/cassandra-rackdc.properties" |
+    sed -n "s/^[[:space:]]*$1[[:space:]]*[=:]//p" | tail -n 1
 }
 
 release() {

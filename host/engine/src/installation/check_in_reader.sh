@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The reader of the check-in, which runs without quorate and so without a YAML parser.
+# Finds Cassandra's configuration and data for the check-in, which runs without quorate.
 
 # find_conf DIRECTORY. Sets $conf to the directory of cassandra.yaml, and $home to its parent.
 find_conf() {
@@ -8,44 +8,9 @@ find_conf() {
   home=${CASSANDRA_HOME:-${conf%/*}}
 }
 
-# conf_lines NAME. Prints a file of $conf. Cassandra also takes a lone CR for the end of a line.
-conf_lines() {
-  tr '\r' '\n' 2>/dev/null <"$conf/$1"
-}
-
-# setting KEY. Prints each value of a top-level key of cassandra.yaml, which may be a list. The last
-# occurrence counts. Fails without output if the file is unreadable, or has the key in a form that
-# needs a YAML parser, such as an alias.
+# setting KEY. Prints the key's values, and none on a machine without a configuration.
 setting() {
-  [ -z "$conf" ] || [ -r "$conf/cassandra.yaml" ] || return 1
-  conf_lines cassandra.yaml | tr -d '\000' | LC_ALL=C awk -v key="$1" -v quotes="\"'" '
-    function add(text) {
-      gsub(/^[ \t]+|[ \t]+$/, "", text)
-      if (text == "" || text == "~" || text == "null") return
-      if (text ~ "^[" quotes "].*[" quotes "]$") text = substr(text, 2, length(text) - 2)
-      if (text ~ /^[*&!|>{[]|\\/ || text ~ "[" quotes "]") is_unknown = 1
-      values = values text "\n"
-    }
-    NR == 1 { sub(/^[^\t -~]+/, "") }
-    { sub(/(^|[ \t])#.*/, "") }
-    !NF { next }
-    form != "flow" && /^[^ \t-]/ { form = "" }
-    sub("^[" quotes "]?" key "[" quotes "]?[ \t]*:", "") { form = "open"; values = "" }
-    $0 ~ "(^|[^a-z_])" key "([^a-z_]|$)" { is_unknown = 1 }
-    form == "" || !NF { next }
-    form == "open" && sub(/^[ \t]*\[/, "") { form = "flow" }
-    form == "flow" {
-      if (sub(/\][ \t]*$/, "")) form = ""
-      count = split($0, items, ",")
-      for (number = 1; number <= count; number++) add(items[number])
-      next
-    }
-    sub(/^[ \t]*-[ \t]/, "") || form == "open" { add($0); form = "block"; next }
-    { is_unknown = 1 }
-    END {
-      if (is_unknown || form == "flow") exit 1
-      printf "%s", values
-    }'
+  [ -z "$conf" ] || yaml_values "$conf/cassandra.yaml" "$1"
 }
 
 # Prints the data directories, or the one that Cassandra uses if its configuration names none.

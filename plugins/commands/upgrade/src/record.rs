@@ -5,8 +5,11 @@ use quorate_install::{InstallTarget, Installer};
 use quorate_lifecycle::{Directories, Line, Paths, Release, ScriptReport};
 use quorate_sdk::{Failure, Node, OnLost};
 
-const SCRIPT: &str =
-    concat!(include_str!("../../../lib/install/src/strict.sh"), include_str!("record.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("../../../lib/install/src/strict.sh"),
+    include_str!("../../../lib/lifecycle/src/yaml_values.sh"),
+    include_str!("record.sh")
+);
 
 /// How far a node has come.
 #[derive(Clone, Copy, PartialEq, Eq)]

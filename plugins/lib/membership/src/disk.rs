@@ -99,8 +99,9 @@ fn free_bytes_on(
 ) -> Result<u64, Failure> {
     let paths = Paths::find_on_peer(node, &peer.key, args)?;
     let lines = probe::on(node, peer, "finding the data", &["data-setting", &paths.yaml])?;
-    let setting =
-        if lines.is_empty() { "data_file_directories: []".into() } else { lines.join("\n") };
+    // The script refuses a value that contains a quote.
+    let items = Vec::from_iter(lines.iter().map(|line| format!("'{line}'")));
+    let setting = format!("data_file_directories: [{}]", items.join(", "));
     probe::total_free_bytes_on(node, peer, &DirectorySettings::parse(&setting, &paths)?.data()?)
 }
 
@@ -144,7 +145,7 @@ mod tests {
             ]
         };
         assert_eq!(check("NORMAL", calls("", "peer-script n3 [] free /s/data", "= 4")), Ok(()));
-        let full = calls("= data_file_directories:\n= - /a", "peer-script n3 [] free /a", "= 3");
+        let full = calls("= /a", "peer-script n3 [] free /a", "= 3");
         assert!(check("NORMAL", full).unwrap_err().starts_with("192.0.2.3: not enough disk"));
     }
 

@@ -7,6 +7,7 @@ const PROBE: &str = concat!(
     "#!/bin/sh\n",
     include_str!("../../lifecycle/src/daemon.sh"),
     include_str!("../../lifecycle/src/volumes.sh"),
+    include_str!("../../lifecycle/src/yaml_values.sh"),
     include_str!("probe.sh")
 );
 /// A Cassandra that hangs may accept a JMX connection and never answer.
@@ -172,8 +173,9 @@ mod tests {
         for (yaml, expected) in [
             (
                 "a: 1\ndata_file_directories:\n# x\n- /a # y\n\n- /b\r\nc:\n  password: z\n",
-                Some("= data_file_directories:\n= - /a\n= - /b\n"),
+                Some("= /a\n= /b\n"),
             ),
+            ("'data_file_directories': [/a]\n", Some("= /a\n")),
             ("# data_file_directories:\n#   - /a\n", Some("")),
             ("{\"data_file_directories\": [/a], password: z}\n", None),
         ] {

@@ -172,11 +172,11 @@ mod tests {
 
     /// Returns whether the bundled scripts find a table, or `None` if they refuse the file.
     fn scripts_find_table(root: &Path, yaml: &str) -> Option<bool> {
-        let reader = include_str!("../../../../../plugins/scripts/shared/data.sh");
-        let caller = r#"fail() { exit 1; }
+        let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/../../plugins/scripts");
+        let caller = r#"cd "$2"; . ./shared/data.sh; fail() { exit 1; }
             look() { printf 'yaml %s/cassandra.yaml\nstorage %s\n' "$2" "$2"; }
             CONF_DIR=$1; mkdir -p "$1/data"; each_table echo"#;
-        let query = script_query(&[reader, caller].concat(), &[&configure(root, yaml)], TIMEOUT);
+        let query = script_query(caller, &[&configure(root, yaml), scripts], TIMEOUT);
         let output = block_on(LocalShell(root).query(query)).unwrap();
         (output.exit == quorate_ports::Exit::Code(0)).then_some(!output.stdout.is_empty())
     }
@@ -220,28 +220,28 @@ mod tests {
     }
 
     #[test]
-    fn shell_readers_agree_with_the_parser_or_refuse() {
+    fn shell_reader_agrees_with_the_parser_or_refuses() {
         let directory = tempfile::tempdir().unwrap();
         let (root, disk) = (directory.path(), directory.path().join("disk 2"));
         create(&disk.join("shop/orders-1/nb-1-big-Data.db"), "");
-        for (form, check_in, scripts) in [
-            ("KEY:\n# - /old\n  - DISK # second\nother:\n  - /nowhere\n", Some(true), Some(true)),
-            ("KEY:\r\n- \"DISK\"\r\n", Some(true), Some(true)),
-            ("\"KEY\":\n- DISK\n", Some(true), Some(true)),
-            ("KEY:\n  ['DISK',\n   DISK\n]\n", Some(true), Some(true)),
-            ("KEY: [/nowhere]\nKEY: [DISK]\n", Some(true), Some(true)),
-            ("a: 1\rKEY:\r- DISK\r", Some(true), None),
-            ("\u{feff}'KEY' : [DISK]\n", Some(true), None),
-            ("KEY: &disks\n- DISK\n", None, None),
-            ("KEY:\n- >-\n  DISK\n", None, None),
-            ("  KEY: [DISK]\n", None, None),
-            ("{\"KEY\": [\"DISK\"]}\n", None, None),
+        for (form, expected) in [
+            ("KEY:\n# - /old\n  - DISK # second\nother:\n  - /nowhere\n", Some(true)),
+            ("KEY:\r\n- \"DISK\"\r\n", Some(true)),
+            ("\"KEY\":\n- DISK\n", Some(true)),
+            ("KEY:\n  ['DISK',\n   DISK\n]\n", Some(true)),
+            ("KEY: [/nowhere]\nKEY: [DISK]\n", Some(true)),
+            ("a: 1\rKEY:\r- DISK\r", Some(true)),
+            ("\u{feff}'KEY' : [DISK]\n", Some(true)),
+            ("KEY: &disks\n- DISK\n", None),
+            ("KEY:\n- >-\n  DISK\n", None),
+            ("  KEY: [DISK]\n", None),
+            ("{\"KEY\": [\"DISK\"]}\n", None),
         ] {
             let yaml = form.replace("KEY", "data_file_directories");
             let yaml = yaml.replace("DISK", disk.to_str().unwrap());
             assert_eq!(parse_machine(&run(root, &yaml)).unwrap().has_data, Some(true), "{yaml}");
-            assert_eq!(check_in_has_data(root, &yaml), check_in, "{yaml}");
-            assert_eq!(scripts_find_table(root, &yaml), scripts, "{yaml}");
+            assert_eq!(check_in_has_data(root, &yaml), expected, "{yaml}");
+            assert_eq!(scripts_find_table(root, &yaml), expected, "{yaml}");
         }
     }
 

@@ -117,7 +117,7 @@ fn impossible_rollback_leaves_node_running() {
 
 #[test]
 fn unsafe_rollback_leaves_node_running() {
-    let uuids = "echo 'uuid_sstable_identifiers_enabled: true' >>conf/cassandra.yaml; \
+    let uuids = "echo 'uuid_sstable_identifiers_enabled : true' >>conf/cassandra.yaml; \
                  touch data/data/shop/t-1/nb-3fw2_0tj4_2w3ma2cpyegc8l3wdd-big-Data.db";
     let disk = "echo \"data_file_directories: [$PWD/data/data, /new]\" >>conf/cassandra.yaml";
     for (change, why) in [(uuids, "UUIDs in their names"), (disk, "does not list /new")] {
