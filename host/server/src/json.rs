@@ -125,6 +125,7 @@ pub(crate) fn schedule_json(schedule: &Schedule) -> rest::Schedule {
         last_task: last.map(|(task, _)| task.clone()),
         last_result: last.map(|(_, result)| result.as_str().into()),
         last_is_partial: schedule.is_last_partial,
+        last_has_findings: schedule.last_has_findings,
         last_success: schedule.last_success.map(Timestamp::new),
         overdue_from: schedule.deadline_at().map(Timestamp::new),
         overdue: schedule.is_overdue,

@@ -201,10 +201,11 @@ mod tests {
     fn names_first_changed_missing_or_renumbered_entry() {
         let good = log(&[1, 2, 3], "a");
         assert_eq!(check(&good, None), Ok(ChainHead { seq: 3, hash: good[2].hash.clone() }));
-        let mut changed = good.clone();
+        let mut changed = log(&[1, 2, 3], "a");
         changed[1].body = log(&[1, 2], "b")[1].body.clone();
         assert_eq!(check(&changed, None), Err(2));
-        assert_eq!(check(&[good[0].clone(), good[2].clone()], None), Err(2));
+        changed.remove(1);
+        assert_eq!(check(&changed, None), Err(2));
         assert_eq!(check(&good[1..], None), Err(1));
         assert_eq!(check(&log(&[1, 2, 4], "a"), None), Err(3));
         assert_eq!(check(&[], None), Err(1));

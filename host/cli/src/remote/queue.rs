@@ -4,7 +4,7 @@ use super::{
     listing::{cell, print_as, print_text, time_cell, titled_table},
     received::Received,
     suspend::suspension_line,
-    task::{Task, shown_state},
+    task::Task,
 };
 use crate::args::{QueueArgs, QueueVerb};
 use quorate_engine::EngineError;
@@ -92,7 +92,7 @@ fn queues_text(queues: &[Received<Queue>]) -> String {
     let row = |task: &rest::Task| {
         let [id, cluster, by, line] =
             [cell(&task.id), cell(&task.cluster), cell(&task.by), cell(&task.line)];
-        let state = shown_state(task).to_owned();
+        let state = task.shown_state().to_owned();
         let by = task.schedule.as_ref().map_or(by, |name| format!("schedule {name}"));
         [id, cluster, state, time_cell(&task.created), by, line]
     };

@@ -168,7 +168,8 @@ fn state(schedule: &Schedule) -> String {
 }
 
 fn last_result(schedule: &Schedule) -> String {
-    listed_state(&cell(&schedule.last_result), schedule.last_is_partial).into()
+    let result = cell(&schedule.last_result);
+    listed_state(&result, schedule.last_is_partial, schedule.last_has_findings).into()
 }
 
 fn list_text(schedules: &[Received<Schedule>]) -> String {
@@ -261,6 +262,12 @@ mod tests {
              weekly    prod     OVERDUE  failed    Sun 2031-03-09 02:00 CET  repair\n\
              weekly has not succeeded within 8d; see `quorate schedule show weekly`"
         );
+    }
+
+    #[test]
+    fn list_marks_a_last_run_with_findings() {
+        let schedule = received(json!({ "last_result": "done", "last_has_findings": true }));
+        assert!(list_text(&[schedule]).contains("done (findings)"));
     }
 
     #[test]

@@ -12,7 +12,6 @@ use quorate_journal::JobView;
 use quorate_ports::{BoxFuture, Instruction, JobId, OutputStream};
 use quorate_rest::{self as rest, Delivery, Outputs};
 use quorate_ring::NodeId;
-use serde_json::json;
 use std::{
     collections::BTreeSet,
     sync::{Arc, Mutex, PoisonError},
@@ -115,14 +114,25 @@ impl ServerJobs {
 }
 
 impl JobAccess for ServerJobs {
-    /// A display sends only instructions without arguments, whose text is their name.
     fn instruct(
         &self,
         job: JobId,
         what: Instruction,
     ) -> BoxFuture<'static, Result<(), EngineError>> {
-        let (client, body) = (self.client.clone(), json!({ "instruction": what.to_string() }));
+        let client = self.client.clone();
         on_thread(move || {
+            let body = match what {
+                Instruction::Pause => rest::Instruction::Pause {},
+                Instruction::Resume => rest::Instruction::Resume {},
+                Instruction::Stop => rest::Instruction::Stop {},
+                Instruction::Cancel { kill } => rest::Instruction::Cancel { kill },
+                Instruction::Reopen
+                | Instruction::Set(_)
+                | Instruction::Skip(_)
+                | Instruction::Retry(_) => {
+                    return Err(EngineError::usage(format!("a display cannot send `{what}`")));
+                }
+            };
             Ok(client.post::<Delivery>(&task_path(&job.0, "/instructions"), &body).map(drop)?)
         })
     }

@@ -20,11 +20,6 @@ pub(super) fn task_path(name: &str, below: &str) -> String {
     format!("/tasks/{}{below}", encoded(name))
 }
 
-/// Returns a task's state, unless its job is paused.
-pub(super) fn shown_state(task: &rest::Task) -> &str {
-    if task.job["state"] == "paused" { "paused" } else { &task.state }
-}
-
 pub(super) type Task = Received<rest::Task>;
 
 impl Task {

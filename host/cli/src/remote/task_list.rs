@@ -2,7 +2,7 @@
 use super::{
     api_client::{ApiClient, with_query},
     received::Received,
-    task::{Task, shown_state},
+    task::Task,
 };
 use crate::{
     args::{JobsArgs, OutputFormat},
@@ -13,45 +13,39 @@ use crate::{
 use quorate_engine::EngineError;
 use quorate_fleet::TASK_STATES;
 use quorate_rest::Cluster;
-use quorate_views::{JobFilter, JobLine, PhaseCounts, listed_job_state, timestamp};
+use quorate_views::{JobFilter, JobLine, ListedCommand, ListedJob, timestamp};
 use serde_json::{Value, json};
 
 /// The most tasks that a server returns at a time.
 const MAX_PAGE_SIZE: usize = 1_000;
 
 fn line(task: &Task) -> JobLine {
-    let job = &task.job;
+    let job = task.job.as_ref();
     JobLine {
         job: task.id().into(),
         created_at: task.created.to_ms().unwrap_or_default(),
-        state: listed_job_state(
-            shown_state(task),
-            job["partial"].is_array(),
-            job["findings"].is_number(),
-        )
-        .into(),
-        counts: serde_json::from_value(job["total_counts"].clone()).ok(),
+        state: task.listed_state().into(),
+        counts: job.map(|job| job.total_counts),
         cluster: task.cluster().into(),
-        command: job["command"]["summary"].as_str().unwrap_or(&task.line).into(),
+        command: job.map_or(&task.line, |job| &job.command.summary).clone(),
     }
 }
 
 /// Returns the members that a local job has, and the task itself as `task`.
 pub(super) fn job_json(task: &Task) -> Value {
-    let (mut own, none) = (task.json.clone(), PhaseCounts::default());
+    let mut own = task.json.clone();
     let mut job = match own.as_object_mut().and_then(|members| members.remove("job")) {
         Some(job @ Value::Object(_)) => job,
-        _ => json!({
-            "job": task.id(),
-            "cluster": task.cluster(),
-            "command": { "name": task.command, "summary": task.line },
-            "created": task.created,
-            "newest": task.ended.as_ref().unwrap_or(&task.created),
-            "counts": none,
-            "total_counts": none,
+        _ => json!(ListedJob {
+            job: task.id.clone(),
+            cluster: task.cluster.clone(),
+            command: ListedCommand { name: task.command.clone(), summary: task.line.clone() },
+            created: task.created.clone(),
+            newest: task.ended.as_ref().unwrap_or(&task.created).clone(),
+            ..ListedJob::default()
         }),
     };
-    (job["state"], job["task"]) = (json!(shown_state(task)), own);
+    (job["state"], job["task"]) = (json!(task.shown_state()), own);
     job
 }
 
@@ -81,8 +75,11 @@ fn query(
 pub(super) fn jobs(client: &ApiClient, args: &JobsArgs) -> Result<u8, EngineError> {
     let (filter, limit) = (args.filter(now()), args.limit.map_or(usize::MAX, usize::from));
     let matches = |task: &Task| {
-        let is_cluster = |name: &str| task.cluster() == name || task.job["cluster"] == name;
-        (filter.states.is_empty() || filter.states.iter().any(|wanted| wanted == shown_state(task)))
+        let is_cluster = |name: &str| {
+            task.cluster() == name || task.job.as_ref().is_some_and(|job| job.cluster == name)
+        };
+        (filter.states.is_empty()
+            || filter.states.iter().any(|wanted| wanted == task.shown_state()))
             && filter.cluster.as_deref().is_none_or(is_cluster)
     };
     let (mut query, mut tasks) = (query(client, &filter)?, Vec::new());

@@ -8,7 +8,7 @@ use crate::{
     },
     ui::stdout_stderr::escape_controls,
 };
-use quorate_rest::Event;
+use quorate_rest::{Event, TaskEvent};
 use quorate_spec::legacy_names;
 use quorate_views::{clock_time, counted};
 use serde::Deserialize;
@@ -203,22 +203,18 @@ impl EventStream {
         }
         let json: Value = serde_json::from_str(&frame.data).unwrap_or_default();
         let event = Event::deserialize(&json).unwrap_or_default();
-        let text = |key: &str| event.detail(key);
-        if !text("command").is_empty() {
-            let only_reads = event
-                .details
-                .get("only_reads")
-                .and_then(Value::as_bool)
-                .unwrap_or_else(|| legacy_names::is_routine(text("command")));
-            let is_routine = only_reads && !text("schedule").is_empty();
-            self.tasks.insert(text("task").into(), (text("command").into(), is_routine));
+        let TaskEvent { task, schedule, command, only_reads, result } =
+            TaskEvent::deserialize(&json).unwrap_or_default();
+        if let Some(command) = command {
+            let only_reads = only_reads.unwrap_or_else(|| legacy_names::is_routine(&command));
+            self.tasks.insert(task.clone(), (command, only_reads && schedule.is_some()));
         }
         let task = match frame.name.as_str() {
-            "task-ended" => self.tasks.remove(text("task")),
-            _ => self.tasks.get(text("task")).cloned(),
+            "task-ended" => self.tasks.remove(&task),
+            _ => self.tasks.get(&task).cloned(),
         };
         let (command, is_routine) = task.unwrap_or_default();
-        let is_expected = frame.name == "task-started" || text("result") == "done";
+        let is_expected = frame.name == "task-started" || result.as_deref() == Some("done");
         if !SHOWN_EVENTS.contains(&frame.name.as_str()) || is_routine && is_expected {
             return;
         }

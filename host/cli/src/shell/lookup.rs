@@ -14,7 +14,7 @@ use quorate_engine::{ClusterManager, EngineError, Session};
 use quorate_journal::JobView;
 use quorate_rest::{Cluster, Finding, Health, Machine, NodeHealth, Schedule, Task, Token};
 use quorate_store::JobLock;
-use quorate_views::{JobSummary, listed_job_state};
+use quorate_views::JobSummary;
 use std::{collections::BTreeMap, time::Duration};
 use tokio::runtime::Handle;
 
@@ -67,13 +67,11 @@ fn unreadable(what: &str) -> EngineError {
 }
 
 fn task_info(task: &Received<Task>) -> Result<JobInfo, EngineError> {
-    let (state, is_partial) = (&task.state, task.job["partial"].is_array());
-    let state = listed_job_state(state, is_partial, task.job["findings"].is_number());
     Ok(JobInfo {
         id: task.id.clone(),
         cluster: Some(cluster_name(&task.cluster)?),
         cassandra_name: String::new(),
-        description: format!("{}, {state}", task.line),
+        description: format!("{}, {}", task.line, task.listed_state()),
     })
 }
 

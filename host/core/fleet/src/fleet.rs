@@ -350,13 +350,15 @@ impl Fleet {
         if let Some(cluster) = self.clusters.get(&task.cluster) {
             self.healing.note_task(cluster, task, change, at);
         }
-        let TaskChange::Ended { result, is_partial, has_skipped_nodes, .. } = change else {
+        let TaskChange::Ended { result, is_partial, has_skipped_nodes, has_findings, .. } = change
+        else {
             return;
         };
         let schedule = task.schedule.as_ref().and_then(|name| self.schedules.get_mut(name));
         if let Some(schedule) = schedule.filter(|it| it.owns(task)) {
             schedule.last_task = Some((task.id.clone(), *result));
             schedule.is_last_partial = *is_partial;
+            schedule.last_has_findings = *has_findings;
             // A request for one data center or for some tables is partial in every run. Such a
             // schedule must not be overdue for ever.
             if *result == TaskResult::Done && !has_skipped_nodes {

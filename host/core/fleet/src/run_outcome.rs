@@ -91,7 +91,7 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
         starts,
         is_parkable,
         holds_queue,
-        findings: _,
+        findings,
     } = report;
     let left = task.options.stop_after.map(|limit| limit.saturating_sub(starts));
     let is_own_stop = match stop_reason {
@@ -104,16 +104,18 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
     let is_limited = goes_on && task.halt.is_none() && stop_reason == StopReason::Limit;
     // The obstacle that limited this run may limit all later ones too.
     let delay = LIMITED_RUN_DELAYS_MS.get(task.limited_runs as usize).filter(|_| is_limited);
+    let (error, has_findings) = (None, findings.is_some());
+    let ended =
+        |result| TaskChange::Ended { result, error, is_partial, has_skipped_nodes, has_findings };
     let next = match task.halt {
         None if is_limited && delay.is_none() => {
             TaskChange::ended(result, Some(lasting_obstacle_error(task)))
         }
         None if goes_on => TaskChange::Parked(left),
         Some(halt) if result == TaskResult::Stopped || halt.result() == TaskResult::Cancelled => {
-            let result = if result == TaskResult::Done { result } else { halt.result() };
-            TaskChange::Ended { result, error: None, is_partial, has_skipped_nodes }
+            ended(if result == TaskResult::Done { result } else { halt.result() })
         }
-        None | Some(_) => TaskChange::Ended { result, error: None, is_partial, has_skipped_nodes },
+        None | Some(_) => ended(result),
     };
     let limited_runs = delay.map_or(0, |_| task.limited_runs + 1);
     let mut changes = vec![TaskChange::RunEnded { runs, holds_queue, limited_runs }, next];

@@ -138,6 +138,9 @@ pub struct Schedule {
     /// That task is done, but its job's result is partial.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_last_partial: bool,
+    /// That task's job has reported findings.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub last_has_findings: bool,
     /// Its deadline has passed.
     pub is_overdue: bool,
     /// The number of its slots so far, by outcome.

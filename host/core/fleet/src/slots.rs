@@ -104,6 +104,7 @@ impl Fleet {
             last_success: old.and_then(|old| old.last_success),
             last_task: old.and_then(|old| old.last_task.clone()),
             is_last_partial: old.is_some_and(|old| old.is_last_partial),
+            last_has_findings: old.is_some_and(|old| old.last_has_findings),
             is_overdue: old.is_some_and(|old| old.is_overdue),
             slot_counts: old.map(|old| old.slot_counts.clone()).unwrap_or_default(),
             next_slot: None,

@@ -185,13 +185,22 @@ pub enum TaskChange {
         /// Its job has left out targets that were down, or that an operator skipped.
         #[serde(default, skip_serializing_if = "is_default")]
         has_skipped_nodes: bool,
+        /// Its job has reported findings.
+        #[serde(default, skip_serializing_if = "is_default")]
+        has_findings: bool,
     },
 }
 
 impl TaskChange {
     /// Returns the end of a task whose job is not done.
     pub(crate) fn ended(result: TaskResult, error: Option<TaskError>) -> Self {
-        Self::Ended { result, error, is_partial: false, has_skipped_nodes: false }
+        Self::Ended {
+            result,
+            error,
+            is_partial: false,
+            has_skipped_nodes: false,
+            has_findings: false,
+        }
     }
 }
 

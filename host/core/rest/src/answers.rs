@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// An error, as in RFC 9457.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Problem {
@@ -24,7 +24,7 @@ pub struct Problem {
 }
 
 /// The output of a verb.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Report {
@@ -42,7 +42,7 @@ pub struct Report {
 }
 
 /// The manifests of the server's commands.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Commands {
@@ -51,7 +51,7 @@ pub struct Commands {
 }
 
 /// A part of a list.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Page {
     pub items: Vec<Value>,
     /// The cursor of the next page; null on the last.
@@ -59,5 +59,5 @@ pub struct Page {
 }
 
 /// An object whose keys are described elsewhere, or that has none.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct Object {}

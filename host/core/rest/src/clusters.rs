@@ -12,7 +12,7 @@ pub const MAX_REASON_CHARS: usize = 500;
 const HEALTH_STATES: [&str; 6] = ["UP", "SLOW", "UNAUTHORISED", "ERROR", "TIMEOUT", "DOWN"];
 
 /// A cluster.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Cluster {
@@ -35,7 +35,7 @@ pub struct Cluster {
 }
 
 /// A check that has reported findings, and has not passed since.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct CheckAlarm {
@@ -51,7 +51,7 @@ pub struct CheckAlarm {
 }
 
 /// A node as it was last seen.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Node {
@@ -60,7 +60,7 @@ pub struct Node {
 }
 
 /// The states of a cluster's CQL ports.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Health {
@@ -77,7 +77,7 @@ pub struct Health {
 }
 
 /// The state of one CQL port.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct NodeHealth {
@@ -97,7 +97,7 @@ pub struct NodeHealth {
 }
 
 /// The flags of `quorate suspend`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSuspension {
     #[schemars(length(min = 1, max = MAX_REASON_CHARS))]
@@ -112,7 +112,7 @@ pub struct NewSuspension {
 }
 
 /// A period in which a cluster's tasks do not begin.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Suspension {
@@ -125,7 +125,7 @@ pub struct Suspension {
 }
 
 /// The repairs and the last backup of a cluster.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct Coverage {
     #[serde(flatten)]
     pub repairs: RepairReport,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 /// An entry of the journal.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct AuditEntry {
@@ -17,7 +17,7 @@ pub struct AuditEntry {
 }
 
 /// The server's state, compared with the state that follows from its journal.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct StateCheck {
@@ -28,7 +28,7 @@ pub struct StateCheck {
 }
 
 /// An event of the server. Each kind has further keys.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Event {
@@ -38,28 +38,35 @@ pub struct Event {
     pub by: Option<String>,
     pub cluster: Option<String>,
     pub text: String,
-    /// The further keys.
-    #[serde(flatten)]
+    /// The further keys. A client reads them as their own type, such as [`TaskEvent`].
+    #[serde(flatten, skip_deserializing)]
     #[schemars(skip)]
     pub details: Map<String, Value>,
 }
 
-impl Event {
-    /// Returns the text of a further key. It is empty if this kind of event has none.
-    pub fn detail(&self, key: &str) -> &str {
-        self.details.get(key).and_then(Value::as_str).unwrap_or_default()
-    }
+/// The further keys that name an event's task. The event that queues it has all but `result`.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TaskEvent {
+    pub task: String,
+    pub schedule: Option<String>,
+    pub command: Option<String>,
+    /// Missing if the command declares no roles.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_reads: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub result: Option<String>,
 }
 
 /// The event `message` of a task or a statement.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Message {
     pub text: String,
 }
 
 /// The event `stalled` of a task.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Stalled {
     /// Why the job's journal cannot be written; null once it can.
@@ -67,7 +74,7 @@ pub struct Stalled {
 }
 
 /// The event `output` of a task.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeOutput {
     pub node: String,
@@ -77,7 +84,7 @@ pub struct NodeOutput {
 }
 
 /// The event `output` of `cql` and `stress`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StatementOutput {
     pub text: String,

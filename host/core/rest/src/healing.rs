@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// A fault that a rule of self-healing has found.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Finding {
@@ -39,7 +39,7 @@ pub struct Finding {
 }
 
 /// A reason why the server does not act on a finding.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default, inline)]
 pub struct Hold {
@@ -49,7 +49,7 @@ pub struct Hold {
 }
 
 /// An operator's decision about a finding.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Decision {
     pub decision: Choice,
@@ -68,7 +68,7 @@ pub enum Choice {
 }
 
 /// What keeps self-healing from acting until an admin resets it.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Healing {
@@ -78,7 +78,7 @@ pub struct Healing {
 }
 
 /// A rule that only proposes, because its tasks have failed.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default, inline)]
 pub struct DemotedRule {
@@ -87,7 +87,7 @@ pub struct DemotedRule {
 }
 
 /// With a cluster, its rules are reset; without, the breaker.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Reset {
     #[serde(default, skip_serializing_if = "crate::is_default")]
@@ -95,7 +95,7 @@ pub struct Reset {
 }
 
 /// A machine that has checked in.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Machine {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::num::NonZeroU32;
 
 /// A verb of the command line, with its flags.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "instruction", rename_all = "lowercase", deny_unknown_fields)]
 pub enum Instruction {
     Pause {},
@@ -24,7 +24,7 @@ pub enum Instruction {
 }
 
 /// The flags of `quorate set`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
 pub struct JobSettings {
@@ -50,7 +50,7 @@ pub struct JobSettings {
 }
 
 /// The result of an instruction.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Delivery {

@@ -28,7 +28,9 @@ pub use clusters::{
     CheckAlarm, Cluster, Coverage, Health, MAX_REASON_CHARS, NewSuspension, Node, NodeHealth,
     Suspension,
 };
-pub use events::{AuditEntry, Event, Message, NodeOutput, Stalled, StateCheck, StatementOutput};
+pub use events::{
+    AuditEntry, Event, Message, NodeOutput, Stalled, StateCheck, StatementOutput, TaskEvent,
+};
 pub use healing::{Choice, Decision, DemotedRule, Finding, Healing, Hold, Machine, Reset};
 pub use instructions::{Delivery, Instruction, JobSettings};
 pub use schedules::{SavedDefinition, Schedule, Slot};

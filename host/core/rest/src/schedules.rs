@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 /// A schedule.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Schedule {
@@ -29,6 +29,9 @@ pub struct Schedule {
     /// The last task is done, but its result is partial.
     #[schemars(skip_serializing_if = "crate::is_default")]
     pub last_is_partial: bool,
+    /// The last task has reported findings.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub last_has_findings: bool,
     #[schemars(extend("enum" = TASK_RESULTS))]
     pub last_result: Option<String>,
     pub last_success: Option<Timestamp>,
@@ -37,7 +40,7 @@ pub struct Schedule {
 }
 
 /// A [`ScheduleSpec`] in an answer. That type would refuse the keys and words of a newer server.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SavedDefinition {
     pub cluster: String,
@@ -61,7 +64,7 @@ impl From<ScheduleSpec> for SavedDefinition {
 }
 
 /// The further keys of the event `slot`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Slot {
     pub schedule: String,

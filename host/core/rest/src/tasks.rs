@@ -1,7 +1,7 @@
 //! Tasks, and the queues in which they wait.
 use crate::{DIGEST_PATTERN, TASK_RESULTS, clusters::Suspension};
 use quorate_fleet::{TASK_STATES, TaskRequest};
-use quorate_views::Timestamp;
+use quorate_views::{ListedJob, Timestamp, listed_state};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -28,7 +28,7 @@ const REASON_KINDS: [&str; 17] = [
 ];
 
 /// A request for one cluster, or for all clusters with some labels.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewTask {
     #[serde(default, skip_serializing_if = "crate::is_default")]
@@ -74,7 +74,21 @@ pub struct Task {
     pub ended: Option<Timestamp>,
     /// The job as `quorate jobs --output json` has it; only in answers to GET.
     #[schemars(with = "Option<serde_json::Map<String, Value>>")]
-    pub job: Value,
+    pub job: Option<ListedJob>,
+}
+
+impl Task {
+    /// Returns its state, unless its job is paused.
+    pub fn shown_state(&self) -> &str {
+        let paused = self.job.as_ref().filter(|job| job.state == "paused");
+        paused.map_or(&self.state, |job| &job.state)
+    }
+
+    /// Like [`Self::shown_state`], but says so if the result is partial or has findings.
+    pub fn listed_state(&self) -> &str {
+        let Some(job) = &self.job else { return &self.state };
+        listed_state(self.shown_state(), !job.partial.is_empty(), job.findings.is_some())
+    }
 }
 
 /// The approval that a task waits for.
@@ -116,7 +130,7 @@ pub struct TaskError {
 }
 
 /// The tasks that were queued.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Tasks {
@@ -124,7 +138,7 @@ pub struct Tasks {
 }
 
 /// A cluster's unfinished tasks.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Queue {
@@ -134,7 +148,7 @@ pub struct Queue {
 }
 
 /// The bytes that each node has printed.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Outputs {
@@ -142,7 +156,7 @@ pub struct Outputs {
 }
 
 /// The bytes that one node has printed.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default, inline)]
 pub struct OutputSizes {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const ROLES: [Role; 3] = [Role::Viewer, Role::Operator, Role::Admin];
 
 /// The flags of `quorate token create`.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewToken {
     #[schemars(pattern(NAME_PATTERN))]
@@ -38,7 +38,7 @@ pub struct NewToken {
 }
 
 /// A token.
-#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct Token {
@@ -64,7 +64,7 @@ pub struct Token {
 }
 
 /// A join token to create.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewJoinToken {
     pub name: String,
@@ -80,7 +80,7 @@ pub struct NewJoinToken {
 }
 
 /// A token for the first check-in of machines.
-#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(!default)]
 pub struct JoinToken {

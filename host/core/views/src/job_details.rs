@@ -12,7 +12,9 @@ use crate::{
     own_flags::reason_text,
     plugin_report::report_items_json,
     rolled_back_nodes::health_suffix,
-    stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
+    stage_text::{
+        dropped_targets, earlier_failed_stage, position_suffix, stages_json, stages_table,
+    },
     time_format::{date_time, duration, timestamp},
     wait_explanations::reason_json,
 };
@@ -102,15 +104,22 @@ fn nodes_text(view: &JobView, running: bool) -> String {
     let width = view.roster.hosts.iter().map(|h| h.key.0.len()).max().unwrap_or(0);
     for (node, overall) in overall_phases(view) {
         let place = view.job.topology().node(node);
-        let (state, spent, detail) = match view.job.nodes().get(&node) {
-            Some(run) => {
+        let run = view.job.nodes().get(&node);
+        let failed_stage =
+            earlier_failed_stage(view, node).filter(|_| overall == NodePhase::Failed);
+        let (state, spent, detail) = match (run, failed_stage) {
+            // A later success must not hide the failure.
+            (_, Some(stage)) if run.is_none_or(|run| run.phase != NodePhase::Failed) => {
+                (overall.word(), String::new(), format!("in stage {stage}"))
+            }
+            (Some(run), _) => {
                 let is_left = run.phase == NodePhase::Running && !running;
                 let times = run.started_at.zip(run.confirmed_at.or(run.ended_at));
                 let spent = times.map(|(start, end)| duration(end.saturating_sub(start)));
                 let state = if is_left { left } else { run.phase.word() };
                 (state, spent.unwrap_or_default(), node_detail(view, node, run, running))
             }
-            None => (overall.word(), String::new(), other_stage_detail(overall).into()),
+            (None, _) => (overall.word(), String::new(), other_stage_detail(overall).into()),
         };
         let (key, dc, rack) = (view.key(node), &place.data_center, &place.rack);
         let line = format!("{key:<width$}  {dc:<6} {rack:<6} {state:<11} {spent:>7}  {detail}");
@@ -156,7 +165,7 @@ pub fn interrupted_lines(view: &JobView) -> Vec<String> {
 
 /// Renders one job as JSON: its summary and each of its targets.
 pub fn job_json(view: &JobView, running: bool) -> Value {
-    let mut value = JobSummary::new(view).to_json(running);
+    let mut value = json!(JobSummary::new(view).to_json(running));
     value["format"] = json!(1);
     if let Some(line) = command_line(view) {
         value["line"] = json!(line);

@@ -53,10 +53,8 @@ pub fn jobs_table(lines: &[JobLine]) -> String {
     );
     for JobLine { job, created_at, state, counts, cluster, command } in lines {
         let [done, failed, left] = match counts {
-            Some(sum) => {
-                [sum.done + sum.skipped, sum.failed, sum.targets.saturating_sub(sum.finished())]
-                    .map(|count| count.to_string())
-            }
+            Some(sum) => [sum.succeeded(), sum.failed, sum.targets.saturating_sub(sum.finished())]
+                .map(|count| count.to_string()),
             None => ["-"; 3].map(str::to_owned),
         };
         let created = date_time(*created_at);
@@ -71,6 +69,6 @@ pub fn jobs_table(lines: &[JobLine]) -> String {
 
 /// Renders all jobs as JSON, oldest first.
 pub fn jobs_json(rows: &[JobRow<'_>]) -> Value {
-    let jobs: Vec<Value> = rows.iter().map(|row| row.summary.to_json(row.running)).collect();
+    let jobs: Vec<_> = rows.iter().map(|row| row.summary.to_json(row.running)).collect();
     json!({ "format": 1, "jobs": jobs })
 }

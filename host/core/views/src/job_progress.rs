@@ -4,14 +4,16 @@ use crate::{
     failure_advice::{advice_after_failure, advice_for_blocked_runs},
     job_result::JobResult,
     ring_change_text::unfinished_job_lines,
-    stage_text::{dropped_targets, phases, position_text, stopped_between_stages_parts},
+    stage_text::{
+        dropped_targets, earlier_failed_stage, phases, position_text, stopped_between_stages_parts,
+    },
     time_format::duration,
 };
 use quorate_journal::{JobView, ResultNote, legacy_names};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, NodePhase, Outcome, StageRun};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of targets in each phase.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +51,11 @@ impl PhaseCounts {
         sum
     }
 
+    /// Returns the number of targets that are done or skipped.
+    pub fn succeeded(&self) -> usize {
+        self.done + self.skipped
+    }
+
     /// Returns the number of targets that are done, skipped or failed.
     pub fn finished(&self) -> usize {
         self.done + self.skipped + self.failed
@@ -66,7 +73,7 @@ pub(crate) fn count_overall_phases(view: &JobView) -> PhaseCounts {
 }
 
 /// Returns the phase of each target over all stages. A node waits while a later stage is expected
-/// to select it. Afterwards it is done, unless every stage skipped it.
+/// to select it. Afterwards it is done, unless it failed in a stage or every stage skipped it.
 pub(crate) fn overall_phases(view: &JobView) -> BTreeMap<NodeId, NodePhase> {
     let job = &view.job;
     let current = job.nodes().iter().map(|(node, run)| (*node, run.phase));
@@ -77,6 +84,7 @@ pub(crate) fn overall_phases(view: &JobView) -> BTreeMap<NodeId, NodePhase> {
         view.definition.targets.iter().map(|node| (*node, NodePhase::Skipped)).collect();
     let past = (0..job.stages().len()).flat_map(|index| phases(view, index));
     all.extend(past.filter(|(node, phase)| *phase == NodePhase::Done && !job.is_dropped(*node)));
+    all.extend(job.failed_nodes().into_iter().map(|node| (node, NodePhase::Failed)));
     let (mut stages, candidates) = (job.stages().to_vec(), job.targets_for_later_stages());
     while stages.len() < job.policy().stages.len() {
         let selected = job.policy().select_stage_nodes(&stages, job.topology(), &candidates);
@@ -197,11 +205,22 @@ fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
     if let Some(parts) = end.and_then(|_| stopped_between_stages_parts(view, &job)) {
         return [parts, unfinished_job_lines(view)].concat();
     }
-    let stage =
-        position_text(view, view.last_record_at).map(|it| format!("{it}: ")).unwrap_or_default();
-    let result =
-        stage + &stage_end_text(view, end, &job, &time) + &failed_nodes_text(view, end) + &clauses;
-    let mut parts = vec![result];
+    let failed = view.job.failed_nodes();
+    let has_failed_earlier = failed.iter().any(|node| earlier_failed_stage(view, *node).is_some());
+    let has_run_all =
+        matches!(end, Some(JobEnd::Failed { left: 0, .. })) && view.job.next_stage().is_none();
+    // The name of the last stage would say that the failures are its own.
+    let (position, sum) = match has_run_all && has_failed_earlier {
+        true => (None, count_overall_phases(view)),
+        false => (position_text(view, view.last_record_at), count_phases(view)),
+    };
+    let mut result = position.map(|position| format!("{position}: ")).unwrap_or_default();
+    result += &counts_at_end_text(view, &sum, end, &job, &time);
+    let went_on = has_failed_earlier || view.job.policy().continues_after_failures();
+    if went_on && matches!(end, Some(JobEnd::Failed { .. })) {
+        result += &failed_nodes_text(view, &failed);
+    }
+    let mut parts = vec![result + &clauses];
     if end.is_some() && view.job.has_blocked_runs() {
         parts.push(advice_for_blocked_runs(view, &job));
     }
@@ -230,15 +249,13 @@ fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
 }
 
 /// Names the failed nodes of a job that went on without them: their failures may be hours old.
-fn failed_nodes_text(view: &JobView, end: Option<&JobEnd>) -> String {
+fn failed_nodes_text(view: &JobView, failed: &BTreeSet<NodeId>) -> String {
     const MAX_NAMES: usize = 20;
-    let continues = view.job.policy().continues_after_failures();
-    if !continues || !matches!(end, Some(JobEnd::Failed { .. })) {
-        return String::new();
-    }
-    let failed = view.job.failed_nodes();
-    let names: Vec<&str> =
-        failed.iter().take(MAX_NAMES).map(|node| view.key(*node).0.as_str()).collect();
+    let name = |node: &NodeId| match earlier_failed_stage(view, *node) {
+        Some(stage) => format!("{} (stage {stage})", view.key(*node)),
+        None => view.key(*node).to_string(),
+    };
+    let names = Vec::from_iter(failed.iter().take(MAX_NAMES).map(name));
     let more = match failed.len() - names.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
@@ -246,9 +263,14 @@ fn failed_nodes_text(view: &JobView, end: Option<&JobEnd>) -> String {
     format!("; failed on {}{more}", names.join(", "))
 }
 
-/// Describes how the nodes of one stage ended. `job` is the argument for `continue`.
-fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -> String {
-    let sum = count_phases(view);
+/// Describes how the counted nodes ended. `job` is the argument for `continue`.
+fn counts_at_end_text(
+    view: &JobView,
+    sum: &PhaseCounts,
+    end: Option<&JobEnd>,
+    job: &str,
+    time: &str,
+) -> String {
     match end {
         Some(JobEnd::Completed) if sum.skipped == 0 && sum.done != 1 => {
             format!("all {} nodes done in {time}", sum.done)
@@ -259,17 +281,17 @@ fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -
         }
         Some(JobEnd::Failed { failed, left }) => format!(
             "{}, {failed} failed, {left} not begun; see `quorate show {}`",
-            finished_text(&sum),
+            finished_text(sum),
             view.definition.job
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
             "cancelled with {} and {left} not begun; to resume, run `quorate continue {job}`",
-            finished_text(&sum)
+            finished_text(sum)
         ),
         Some(JobEnd::Stopped { left }) => {
             format!(
                 "{}, {left} not begun; continue with `quorate continue {job}`",
-                finished_text(&sum)
+                finished_text(sum)
             )
         }
         None => format!(

@@ -8,20 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of texts or nodes that one line lists.
 const MAX_LISTED: usize = 5;
 
-/// The state that lists show for a job with a partial result. In JSON and filters it is `done`.
-pub const DONE_PARTIALLY: &str = "done (partial)";
-
-/// Returns the state of a job or a task as lists show it.
-pub fn listed_state(state: &str, is_partial: bool) -> &str {
-    if is_partial && state == "done" { DONE_PARTIALLY } else { state }
-}
-
-/// Like [`listed_state`], and also says if a completed job has findings.
-pub fn listed_job_state(state: &str, is_partial: bool, has_findings: bool) -> &str {
+/// Returns the state of a job or a task as lists show it. JSON and filters have the plain state.
+pub fn listed_state(state: &str, is_partial: bool, has_findings: bool) -> &str {
     match (state, is_partial, has_findings) {
         ("done", true, true) => "done (partial, findings)",
         ("done", false, true) => "done (findings)",
-        _ => listed_state(state, is_partial),
+        ("done", true, false) => "done (partial)",
+        _ => state,
     }
 }
 
@@ -148,9 +141,9 @@ mod tests {
 
     #[test]
     fn lists_mark_a_completed_job_with_findings() {
-        assert_eq!(listed_job_state("done", false, true), "done (findings)");
-        assert_eq!(listed_job_state("done", true, true), "done (partial, findings)");
-        assert_eq!(listed_job_state("done", true, false), DONE_PARTIALLY);
-        assert_eq!(listed_job_state("failed", false, true), "failed");
+        assert_eq!(listed_state("done", false, true), "done (findings)");
+        assert_eq!(listed_state("done", true, true), "done (partial, findings)");
+        assert_eq!(listed_state("done", true, false), "done (partial)");
+        assert_eq!(listed_state("failed", false, true), "failed");
     }
 }

@@ -1,15 +1,13 @@
 //! [`JobSummary`]: the part of a job's view that lists show, small enough to store and to send.
 use crate::{
     job_progress::{PhaseCounts, count_overall_phases, count_phases, job_state_word},
-    job_result::{JobResult, listed_job_state},
-    json_events::phase_counts_json,
+    job_result::{JobResult, listed_state},
+    json_time::Timestamp,
     stage_text::position_suffix,
-    time_format::timestamp,
 };
 use quorate_journal::JobView;
 use quorate_schedule::JobId;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 /// A job as the list of jobs shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +38,7 @@ pub struct JobSummary {
     partial: Vec<String>,
     /// The number of findings in its report.
     #[serde(default)]
-    pub findings: usize,
+    findings: usize,
 }
 
 impl JobSummary {
@@ -70,34 +68,58 @@ impl JobSummary {
         if running { &self.state_if_running } else { &self.state_if_idle }
     }
 
-    /// Returns `true` if the job has completed with a partial result.
-    pub fn is_partial(&self) -> bool {
-        !self.partial.is_empty()
+    /// Returns the state that lists show for the job once it is done.
+    pub fn done_state(&self) -> &'static str {
+        listed_state("done", !self.partial.is_empty(), self.findings > 0)
     }
 
     /// Like [`state`](Self::state), but says so if the result is partial or has findings.
     pub fn listed_state(&self, running: bool) -> &str {
-        listed_job_state(self.state(running), self.is_partial(), self.findings > 0)
+        listed_state(self.state(running), !self.partial.is_empty(), self.findings > 0)
     }
 
     /// Returns the members that `jobs` and `show` both have in JSON.
-    pub fn to_json(&self, running: bool) -> Value {
-        let mut value = json!({
-            "job": self.job.0,
-            "cluster": self.cluster,
-            "command": { "name": self.command_name, "summary": self.command_summary },
-            "created": timestamp(self.created_at),
-            "newest": timestamp(self.last_record_at),
-            "state": self.state(running),
-            "counts": phase_counts_json(self.counts),
-            "total_counts": phase_counts_json(self.total_counts),
-        });
-        if self.findings > 0 {
-            value["findings"] = json!(self.findings);
+    pub fn to_json(&self, running: bool) -> ListedJob {
+        let (name, summary) = (self.command_name.clone(), self.command_summary.clone());
+        ListedJob {
+            job: self.job.0.clone(),
+            cluster: self.cluster.clone(),
+            command: ListedCommand { name, summary },
+            created: Timestamp::new(self.created_at),
+            newest: Timestamp::new(self.last_record_at),
+            state: self.state(running).into(),
+            counts: self.counts,
+            total_counts: self.total_counts,
+            findings: Some(self.findings).filter(|count| *count > 0),
+            partial: self.partial.clone(),
         }
-        if self.is_partial() {
-            value["partial"] = json!(self.partial);
-        }
-        value
     }
+}
+
+/// A [`JobSummary`] in JSON output and in a server's answers.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[expect(missing_docs, reason = "the summary describes the members")]
+pub struct ListedJob {
+    pub job: String,
+    pub cluster: String,
+    pub command: ListedCommand,
+    pub created: Timestamp,
+    pub newest: Timestamp,
+    pub state: String,
+    pub counts: PhaseCounts,
+    pub total_counts: PhaseCounts,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub findings: Option<usize>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub partial: Vec<String>,
+}
+
+/// The command of a [`ListedJob`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct ListedCommand {
+    /// Its name.
+    pub name: String,
+    /// The command as it would be typed.
+    pub summary: String,
 }

@@ -2,7 +2,7 @@
 use crate::{
     event_lines::call_texts,
     forecast::windows_json,
-    job_progress::{PhaseCounts, count_phases, end_line},
+    job_progress::{count_phases, end_line},
     job_result::JobResult,
     output_line_splitter::OutputLine,
     own_flags::cause_text,
@@ -415,19 +415,7 @@ fn created_json(created: &JobDefinition) -> Value {
 
 /// Returns the number of targets in each phase.
 pub(crate) fn counts_json(view: &JobView) -> Value {
-    phase_counts_json(count_phases(view))
-}
-
-pub(crate) fn phase_counts_json(sum: PhaseCounts) -> Value {
-    json!({
-        "targets": sum.targets,
-        "waiting": sum.waiting,
-        "running": sum.running,
-        "confirming": sum.confirming,
-        "done": sum.done,
-        "skipped": sum.skipped,
-        "failed": sum.failed,
-    })
+    json!(count_phases(view))
 }
 
 pub(crate) fn gate_json(topology: &Topology, gate: &GateFailure) -> Value {

@@ -67,10 +67,8 @@ pub use job_overview::{JobOverview, StageOverview, node_activity};
 pub use job_progress::{
     JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
 };
-pub use job_result::{
-    DONE_PARTIALLY, JobResult, has_partial_result, listed_job_state, listed_state,
-};
-pub use job_summary::JobSummary;
+pub use job_result::{JobResult, has_partial_result, listed_state};
+pub use job_summary::{JobSummary, ListedCommand, ListedJob};
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     journal_status_json, not_started_json, output_json, queued_json, report_json,

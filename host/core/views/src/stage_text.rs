@@ -151,6 +151,13 @@ pub(crate) fn phases(view: &JobView, index: usize) -> Vec<(NodeId, NodePhase)> {
     run.nodes.iter().map(|(id, phase)| (*id, present(id).map_or(*phase, |it| it.phase))).collect()
 }
 
+/// Returns the name of the first stage that a node has failed in, unless that is the current one.
+pub(crate) fn earlier_failed_stage(view: &JobView, node: NodeId) -> Option<&str> {
+    let (_, earlier) = view.job.stages().split_last()?;
+    let index = earlier.iter().position(|run| run.nodes.get(&node) == Some(&NodePhase::Failed))?;
+    Some(&view.job.policy().stages.get(index)?.planned.name)
+}
+
 fn stage_state_word(view: &JobView, index: usize) -> &'static str {
     match view.job.stages().get(index).map(|run| run.ended_at) {
         None => "waiting",

@@ -79,9 +79,7 @@ pub(super) async fn add_jobs(state: &State, tasks: &mut [rest::Task]) -> Result<
     }
     let summaries = state.session.job_summaries(&jobs).await?;
     for task in tasks {
-        if let Some(summary) = summaries.get(&id(task)) {
-            task.job = summary.to_json(task.state == "running");
-        }
+        task.job = summaries.get(&id(task)).map(|summary| summary.to_json(task.state == "running"));
     }
     Ok(())
 }

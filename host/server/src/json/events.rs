@@ -48,11 +48,13 @@ fn check_alarm(alarm: &CheckAlarm, change: CheckAlarmChange) -> Event {
 
 fn queued(task: &Task) -> Event {
     let (id, line) = (&task.id, task.request.command_line());
-    let mut details =
-        json!({ "task": id, "schedule": task.schedule, "command": task.request.command });
-    if task.needs.declares_roles {
-        details["only_reads"] = json!(task.needs.only_reads);
-    }
+    let mut details = json!(rest::TaskEvent {
+        task: id.clone(),
+        schedule: task.schedule.clone(),
+        command: Some(task.request.command.clone()),
+        only_reads: task.needs.declares_roles.then_some(task.needs.only_reads),
+        result: None,
+    });
     match (&task.approval, task.result) {
         (_, Some(_)) => {
             event("task-changed", Audience::Audit, format!("task {id} is changed"), details)
@@ -110,17 +112,15 @@ fn changed(id: &str, change: &TaskChange) -> Event {
         }
         TaskChange::Parkable(true) => ("task-changed", Audit, "can be parked".into()),
         TaskChange::Parkable(false) => ("task-changed", Audit, "cannot be parked now".into()),
-        TaskChange::Ended { result, error, is_partial, has_skipped_nodes } => {
+        TaskChange::Ended { result, error, is_partial, has_skipped_nodes, has_findings } => {
             details["result"] = json!(result);
             details["is_partial"] = json!(is_partial);
             details["has_skipped_nodes"] = json!(has_skipped_nodes);
+            details["has_findings"] = json!(has_findings);
             let verb = if *result == TaskResult::Failed { "has" } else { "is" };
             let why = error.as_ref().map(|it| format!(": {}", it.text)).unwrap_or_default();
-            (
-                "task-ended",
-                Webhook,
-                format!("{verb} {}{why}", listed_state(result.as_str(), *is_partial)),
-            )
+            let state = listed_state(result.as_str(), *is_partial, *has_findings);
+            ("task-ended", Webhook, format!("{verb} {state}{why}"))
         }
     };
     event(name, audience, format!("task {id} {text}"), details)
@@ -364,7 +364,8 @@ mod tests {
     /// A record without the member gives `false`, so a webhook always finds the key.
     #[test]
     fn ended_task_says_whether_nodes_were_skipped() {
-        let partial = json!({ "result": "done", "error": null, "is_partial": true });
+        let partial =
+            json!({ "result": "done", "error": null, "is_partial": true, "has_findings": true });
         let mut skipped = partial.clone();
         skipped["has_skipped_nodes"] = json!(true);
         for (ended, has_skipped_nodes) in [(partial, false), (skipped, true)] {
@@ -374,6 +375,7 @@ mod tests {
             let event = json!(Event::new(&entry.record).into_json(&entry));
             assert_eq!(event["event"], "task-ended");
             assert_eq!(event["is_partial"], true);
+            assert_eq!(event["text"], "task t1 is done (partial, findings)");
             assert_eq!(event["has_skipped_nodes"], has_skipped_nodes);
         }
     }

@@ -3,7 +3,7 @@ use crate::state::State;
 use quorate_fleet::{Phase, Task, TaskError, TaskResult, Verdict, WaitReason};
 use quorate_rest as rest;
 use quorate_views::{Timestamp, date_time};
-use serde_json::{Value, json};
+use serde_json::json;
 
 fn error_json(TaskError { text, at, hints, argument, exit_code }: &TaskError) -> rest::TaskError {
     let at = (!at.is_empty()).then_some(at);
@@ -101,9 +101,13 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Option<rest::Re
         Verdict::Run | Verdict::Park(_) => None,
         Verdict::Blocked => {
             let flag = if task.result == Some(TaskResult::Cancelled) { " --reopen" } else { "" };
+            let cause = if task.result == Some(TaskResult::Failed) {
+                "it has failed, so a node may be unhealthy or a change unfinished"
+            } else {
+                "it is half done or left a node unavailable"
+            };
             let text = format!(
-                "it is half done or left a node unavailable; run `quorate continue {0}{flag}` or \
-                 `quorate cancel {0}`",
+                "{cause}; run `quorate continue {0}{flag}` or `quorate cancel {0}`",
                 task.id
             );
             own("decision", &text)
@@ -136,7 +140,7 @@ pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) ->
         created: Timestamp::new(task.created_at),
         started: task.started_at.map(Timestamp::new),
         ended: task.ended_at.map(Timestamp::new),
-        job: Value::Null,
+        job: None,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Single rules of schedules. `simulation` tests their combinations.
 use crate::fixtures::*;
 use quorate_fleet::{
-    CronDialect, Fleet, JobReport, Record, RefusalKind, Role, RunOutcome, ScheduleSpec,
+    CronDialect, Fleet, JobFindings, JobReport, Record, RefusalKind, Role, RunOutcome, ScheduleSpec,
 };
 
 fn save(fleet: &mut Fleet, spec: &ScheduleSpec, now: u64) {
@@ -102,6 +102,21 @@ fn job_that_skips_nodes_is_no_success() {
         let schedule = &fleet.schedules["s"];
         assert_eq!(schedule.last_task, Some((task, DONE.result)));
         assert_eq!(schedule.last_success, Some(START + HOUR));
+    }
+}
+
+#[test]
+fn schedule_remembers_findings_until_a_clean_run() {
+    let mut fleet = fleet_of(&["a"]);
+    save(&mut fleet, &backup_schedule("@hourly"), START);
+    for (now, has_findings) in [(START + HOUR, true), (START + 2 * HOUR, false)] {
+        tick(&mut fleet, now);
+        commit(&mut fleet, now, |fleet| fleet.advance_queues(now, &LIMITS));
+        let task = fleet.tasks.keys().next().unwrap().clone();
+        let findings = has_findings.then(|| JobFindings { count: 1, texts: vec!["odd".into()] });
+        let outcome = RunOutcome::Ended(JobReport { findings, ..DONE });
+        commit(&mut fleet, now, |fleet| fleet.finish_try(&task, outcome, now));
+        assert_eq!(fleet.schedules["s"].last_has_findings, has_findings);
     }
 }
 

@@ -9,6 +9,7 @@ mod folded_output;
 mod overviews;
 mod partial_results;
 mod reasons;
+mod reports;
 mod rollback;
 mod snapshot;
 mod stages;

@@ -66,7 +66,7 @@ fn list_of_jobs_marks_a_partial_result() {
     let table = jobs_table(&lines);
     let states = Vec::from_iter(table.lines().map(|line| line[28..43].trim_end()));
     assert_eq!(states, ["STATE", "done (partial)", "done"]);
-    let [partial, whole] = summaries.map(|summary| summary.to_json(false));
+    let [partial, whole] = summaries.map(|summary| json!(summary.to_json(false)));
     assert_eq!((&partial["state"], &partial["partial"]), (&json!("done"), &json!(["only dc1"])));
     assert!(whole.get("partial").is_none());
 }

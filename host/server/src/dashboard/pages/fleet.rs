@@ -240,7 +240,7 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
                 @match jobs.get(&JobId(task.id.clone())) {
                     Some(job) => {
                         @let counts = job.total_counts;
-                        (progress_bar(&counts)) (counts.finished()) "/" (counts.targets)
+                        (progress_bar(&counts)) (counts.succeeded()) "/" (counts.targets)
                         @if job.state(true) == "paused" { ", paused" }
                     },
                     None => (task.state()),

@@ -20,7 +20,9 @@ use maud::{Markup, html};
 use quorate_fleet::{Phase, Task, TaskResult};
 use quorate_journal::JobView;
 use quorate_schedule::JobEnd;
-use quorate_views::{JobOverview, StageOverview, Timeline, end_paragraph, has_partial_result};
+use quorate_views::{
+    JobOverview, StageOverview, Timeline, end_paragraph, has_partial_result, listed_state,
+};
 use std::collections::BTreeMap;
 
 pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
@@ -43,7 +45,8 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
     let view = job.map(|job| &job.timeline.view);
     let is_paused = view.is_some_and(|view| view.job.paused().is_some());
     let is_partial = view.is_some_and(has_partial_result);
-    let badge = task_badge(task, is_paused, is_partial);
+    let has_findings = view.is_some_and(|view| view.results.findings().next().is_some());
+    let badge = task_badge(task, is_paused, listed_state("done", is_partial, has_findings));
     let details = match job {
         None => html! { .card { (without_job(task)) } },
         Some(FollowedJob { timeline, periods, .. }) => {
@@ -58,9 +61,9 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
                 overall_phases: &overview.overall_phases,
                 now,
             };
-            progress = format!(" {}/{}", overview.counts.finished(), overview.counts.targets);
+            progress = format!(" {}/{}", overview.counts.succeeded(), overview.counts.targets);
             html! {
-                #job-notices { (job_notices(task, view, &overview, is_partial)) }
+                #job-notices { (job_notices(task, view, &overview, is_partial || has_findings)) }
                 (reports::job_report(view))
                 (progress_card(task, &overview, now))
                 .columns #columns {
@@ -125,7 +128,7 @@ fn job_notices(
     task: &Task,
     view: &JobView,
     overview: &JobOverview<'_>,
-    is_partial: bool,
+    needs_attention: bool,
 ) -> Markup {
     if matches!(task.phase, Phase::Running | Phase::Waiting) {
         return html! {
@@ -133,9 +136,7 @@ fn job_notices(
         };
     }
     let tone = match view.job.end() {
-        Some(JobEnd::Completed) if is_partial || view.results.findings().next().is_some() => {
-            Tone::Warn
-        }
+        Some(JobEnd::Completed) if needs_attention => Tone::Warn,
         Some(JobEnd::Completed) => Tone::Ok,
         Some(JobEnd::Stopped { .. }) => Tone::Pause,
         Some(JobEnd::Failed { .. }) | None => Tone::Bad,
@@ -200,7 +201,7 @@ fn stage(stage: &StageOverview<'_>, is_running: bool) -> Markup {
                 (word)
                 @match stage.counts {
                     Some(counts) if counts.targets > 0 => {
-                        " · " (counts.finished()) "/" (counts.targets)
+                        " · " (counts.succeeded()) "/" (counts.targets)
                     },
                     Some(_) => {},
                     None if planned.no_way_back.is_some() => " · irreversible",

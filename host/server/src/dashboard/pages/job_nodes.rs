@@ -55,8 +55,12 @@ impl JobNodes<'_> {
     }
 
     fn badge(&self, node: NodeId) -> Badge {
-        let Some(run) = self.view.job.nodes().get(&node) else {
-            return match self.overall_phases.get(&node) {
+        let (run, overall) = (self.view.job.nodes().get(&node), self.overall_phases.get(&node));
+        if overall == Some(&NodePhase::Failed) && run.map(|run| &run.phase) != overall {
+            return Badge(Tone::Bad, "failed earlier");
+        }
+        let Some(run) = run else {
+            return match overall {
                 Some(NodePhase::Done) => Badge(Tone::Ok, "done earlier"),
                 Some(NodePhase::Waiting) => Badge(Tone::Idle, "for a later stage"),
                 _ => Badge(Tone::Skip, "skipped"),

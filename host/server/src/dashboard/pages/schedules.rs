@@ -1,7 +1,7 @@
 //! The list of schedules, and the page of one.
 use super::{
     calendar,
-    task_table::{result_link, short_line, task_table},
+    task_table::{last_result_link, short_line, task_table},
 };
 use crate::{
     dashboard::{
@@ -55,11 +55,7 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
                 td data-label="next" {
                     @if let Some(at) = next_run(schedule) { (relative(at, now)) }
                 }
-                td {
-                    @if let Some((id, result)) = &schedule.last_task {
-                        (result_link(id, *result, schedule.is_last_partial))
-                    }
-                }
+                td { (last_result_link(schedule)) }
                 td data-label="last success" {
                     @match schedule.last_success {
                         Some(at) => (relative(at, now)), None => "never"

@@ -13,9 +13,9 @@ use crate::{
     state::State,
 };
 use maud::{Markup, html};
-use quorate_fleet::{Phase, Task, TaskResult};
+use quorate_fleet::{Phase, Schedule, Task, TaskResult};
 use quorate_ports::JobId;
-use quorate_views::{DONE_PARTIALLY, JobSummary, listed_state};
+use quorate_views::{JobSummary, listed_state};
 use std::collections::BTreeMap;
 
 /// The number of characters of a command line in a table.
@@ -30,7 +30,8 @@ fn result_tone(result: TaskResult) -> Tone {
     }
 }
 
-pub(super) fn task_badge(task: &Task, is_paused: bool, is_partial: bool) -> Badge {
+/// Returns a task's badge. `done_state` is its text if it is done, as [`listed_state`] gives it.
+pub(super) fn task_badge(task: &Task, is_paused: bool, done_state: &'static str) -> Badge {
     let tone = match (task.phase, task.result) {
         (Phase::Running, _) if task.is_stopping() => return Badge(Tone::Busy, "stopping"),
         (Phase::Running, _) if task.held.is_some() => return Badge(Tone::Bad, "held"),
@@ -41,8 +42,8 @@ pub(super) fn task_badge(task: &Task, is_paused: bool, is_partial: bool) -> Badg
         (Phase::Blocked, Some(TaskResult::Stopped)) => {
             return Badge(Tone::Warn, "needs a decision");
         }
-        (Phase::Ended, Some(TaskResult::Done)) if is_partial => {
-            return Badge(Tone::Warn, DONE_PARTIALLY);
+        (Phase::Ended, Some(TaskResult::Done)) if done_state != task.state() => {
+            return Badge(Tone::Warn, done_state);
         }
         (Phase::Waiting, _) if task.is_interrupted => Tone::Warn,
         (Phase::Waiting, _) if task.is_parked => Tone::Pause,
@@ -116,7 +117,7 @@ pub(super) async fn task_table(
             @let job = jobs.get(&JobId(task.id.clone()));
             @let is_paused = job.is_some_and(|job| job.state(true) == "paused");
             tr id={ "task-" (task.id) } {
-                td { (task_badge(task, is_paused, job.is_some_and(JobSummary::is_partial))) }
+                td { (task_badge(task, is_paused, job.map_or("done", JobSummary::done_state))) }
                 td.wide {
                     a.title href=(path(&["jobs", &task.id])) {
                         (short_line(&task.request.command_line()))
@@ -132,7 +133,7 @@ pub(super) async fn task_table(
                 @if with_cluster { td { (cluster_link(&task.cluster)) } }
                 td.progress {
                     @if let Some(counts) = job.map(|job| job.total_counts) {
-                        (progress_bar(&counts)) (counts.finished()) "/" (counts.targets)
+                        (progress_bar(&counts)) (counts.succeeded()) "/" (counts.targets)
                     }
                 }
                 td { (relative(task.created_at, now)) }
@@ -151,8 +152,10 @@ pub(super) async fn task_table(
     Ok(table(&headings, rows))
 }
 
-/// Renders a link to a task with its result.
-pub(super) fn result_link(id: &str, result: TaskResult, is_partial: bool) -> Markup {
-    let tone = if is_partial { Tone::Warn } else { result_tone(result) };
-    html! { span.mark.(tone) { (listed_state(result.as_str(), is_partial)) } " " (job_link(id)) }
+/// Renders a link to a schedule's last task, with its result.
+pub(super) fn last_result_link(schedule: &Schedule) -> Markup {
+    let Some((id, result)) = &schedule.last_task else { return html! {} };
+    let state = listed_state(result.as_str(), schedule.is_last_partial, schedule.last_has_findings);
+    let tone = if state == result.as_str() { result_tone(*result) } else { Tone::Warn };
+    html! { span.mark.(tone) { (state) } " " (job_link(id)) }
 }
