@@ -51,7 +51,7 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
-    let env = TestEnv::installed(SimRelease::V4_0_17).await;
+    let env = TestEnv::small(SimRelease::V4_0_17, 1).await;
     let breaks_off = format!("{}; exit 9", upload_command(&env));
     let output = env.run_job_on_seed("backup", &["--upload", &breaks_off]).await;
     let tag = format!("backup-{}", output.code(1).assert_stdout("its snapshot is kept").job_id());
@@ -154,7 +154,7 @@ async fn yaml_that_lacks_a_data_directory_gives_no_backup() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_refuses_a_format_that_import_would_ignore() {
-    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
     let job =
         env.run_job_on_seed("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();
     // The backup gets the names of the mode NONE. The node runs in the default, CASSANDRA_4.

@@ -47,7 +47,7 @@ async fn cleanup_is_guarded_and_needs_a_ring_at_rest() {
     }
     for state in ["UJ", "UL", "UM", "DN"] {
         let arms = format!("status) nodetool status; echo '{state}  192.0.2.9  1 GiB'");
-        let refused = env.run_job("cleanup", &nodetool_with(&env, &arms)).await.code(1);
+        let refused = env.run_job_on_seed("cleanup", &nodetool_with(&env, &arms)).await.code(1);
         refused.assert_stdout(&format!("192.0.2.9 is {state}"));
     }
     env.run_job("cleanup", &["--jobs", "1"]).await.code(0).assert_stdout("all 3 nodes done");
@@ -85,7 +85,7 @@ async fn upgradesstables_needs_one_release() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn compact_needs_room_for_the_table() {
-    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
     env.install_program("df", "echo Filesystem; echo /dev/a 9216 8192 1024 89% /");
     let large = env.sim.disk(0).sstables("shop", "customers")[0].with_file_name("large");
     fs::write(large, vec![0; 3 << 20]).unwrap();
@@ -103,7 +103,7 @@ async fn compact_needs_room_for_the_table() {
 /// The default directory exists too, so a guess would measure the wrong one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn compact_refuses_an_unreadable_data_setting() {
-    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
     let yaml = env.sim.disk(0).yaml();
     for text in ["  data_file_directories: [/d]\n", "{\"a\": 1, \"data_file_directories\": [/d]}\n"]
     {
@@ -120,7 +120,7 @@ async fn compact_refuses_an_unreadable_data_setting() {
 /// The yaml names the data directory three times, and df has two names for its disk.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn compact_resolves_directories_and_devices() {
-    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let env = TestEnv::small(SimRelease::V5_0_4, 1).await;
     let disk = env.sim.disk(0);
     let large = disk.sstables("shop", "orders")[0].with_file_name("large");
     fs::write(&large, vec![0; 3 << 20]).unwrap();

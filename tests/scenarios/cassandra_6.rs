@@ -61,7 +61,7 @@ async fn single_metadata_member_needs_an_accepted_outage() {
     let keep = ["--keep", "system_cluster_metadata=ONE"];
     env.run_job("restart", &keep).await.code(2).assert_stderr("always needs a majority");
     let accepted = ["--strict", "--accept-outage", "system_cluster_metadata"];
-    env.run_job("restart", &accepted).await.code(0);
+    env.run_job_on_seed("restart", &accepted).await.code(0);
     env.shutdown().await;
 }
 

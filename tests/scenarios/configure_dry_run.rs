@@ -48,8 +48,8 @@ async fn dry_run_needs_no_cluster_lock() {
     let restart = env.spawn_on_seed("restart", &[]);
     env.wait_until(|sim| sim.held_calls() > 0).await;
     let change = split_args("--set concurrent_writes=64 --dry-run");
-    env.run_job("configure", &change[..2]).await.code(3);
-    env.run_job("configure", &change).await.code(0);
+    env.run_job_on_seed("configure", &change[..2]).await.code(3);
+    env.run_job_on_seed("configure", &change).await.code(0);
     env.sim.release_all();
     wait_for_exit(restart).await.code(0);
     env.shutdown_unharmed().await;

@@ -165,6 +165,7 @@ async fn unreachable_down_node_is_refused_unless_ignored() {
     let mut child = env.spawn_job("run", &without);
     let told = async {
         loop {
+            tokio::time::sleep(Duration::from_millis(500)).await;
             let jobs = env.run_cli(&["jobs"]).await.out;
             if jobs.lines().count() > 1 {
                 return;

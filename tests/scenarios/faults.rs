@@ -178,7 +178,7 @@ async fn keyspace_without_tolerance_is_reported() {
     spec.timings = Timings::fast();
     spec.keyspaces.push(KeyspaceSpec::network_topology("lean", &[("dc1", 2)]));
     let env = TestEnv::from_spec(spec).await;
-    let output = env.run_job("run", &["--command", "true"]).await.code(0);
+    let output = env.run_job_on_seed("run", &["--command", "true"]).await.code(0);
     output.assert_stdout(
         "lean (RF 2 in dc1) tolerates no unavailable replica: some LOCAL_QUORUM requests",
     );

@@ -47,7 +47,8 @@ async fn restart_queries_nodetool_only_for_status_and_info() {
 async fn killed_node_blocks_job_despite_up_reports() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(2, CqlSpec::default())).await;
     let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
-    let mut job = RunningCli::new(env.spawn_job("run", &["--command", &waits]));
+    let mut job =
+        RunningCli::new(env.spawn_job("run", &["--command", &waits, "--dc-filter", "dc1"]));
     job.wait_for_line("work begun").await;
     for observer in 0..6 {
         env.sim.misreport(observer, 2, Some(true));
@@ -194,7 +195,7 @@ async fn slow_node_is_not_confirmed() {
 async fn wait_timeout_reports_failing_gate() {
     let env = three_cql_nodes().await;
     env.sim.pending_compactions(0, 38);
-    let flags = ["--gate", "pending-compactions<20", "--wait-timeout", "8s"];
+    let flags = ["--gate", "pending-compactions<20", "--wait-timeout", "8s", "--round-pause", "1s"];
     let output = env.run_job("restart", &flags).await.code(1);
     output.assert_stdout("timed out after 8 s: it has 38 pending compactions");
     env.shutdown().await;

@@ -23,6 +23,7 @@ async fn command_runs_through_sh_and_stores_outputs() {
     env.run_cli(&["logs", &job]).await.code(0).assert_stdout(&format!("==> {first} out <=="));
     env.run_cli(&["show", &job[..6]]).await.code(0).assert_stdout("3 of 3 done");
     env.run_cli(&["jobs"]).await.code(0).assert_stdout(&job);
+    env.run_cli(&["continue", &job]).await.code(0).assert_stderr("is done");
     env.shutdown().await;
 }
 
@@ -257,14 +258,6 @@ async fn unterminated_last_line_is_shown() {
     let env = TestEnv::new(1, 1, 1).await;
     let output = env.run_job("run", &["-v", "--impact", "none", "--command", "printf hello"]).await;
     output.code(0).assert_stdout("| hello");
-    env.shutdown().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn continue_of_finished_job_reports_done() {
-    let env = TestEnv::new(1, 1, 1).await;
-    let output = env.run_job("run", &["--impact", "none", "--command", "true"]).await.code(0);
-    env.run_cli(&["continue", &output.job_id()]).await.code(0).assert_stderr("is done");
     env.shutdown().await;
 }
 

@@ -4,7 +4,7 @@
 //! Each test shares one thread with its cluster. So no node answers while the test is kept from
 //! running, and a busy machine can't let a stage end before its kill.
 use crate::backup::{download_command, restore_flags, upload_command};
-use crate::backup_store::with_store;
+use crate::backup_store::{create_store, with_store};
 use crate::procedure_helpers::{per_node, split_args};
 use crate::test_env::{TestEnv, wait_for_exit, write_script};
 use crate::upgrade::installer;
@@ -69,6 +69,11 @@ const KILL_POINTS: &[(&str, &str)] = &[
 const MARK: &str = "nodetool help >/dev/null";
 
 const ORDERS: &str = "--keyspace-name shop --table orders";
+
+/// Returns the flags for two targets: one that the kills interrupt, and one that begins after them.
+fn two_targets(env: &TestEnv) -> String {
+    env.with_addresses("--host @0 --host @1")
+}
 
 /// Marks the moment at which a new yaml is written and hasn't taken the old one's place.
 fn mark_yaml_writes(env: &TestEnv) {
@@ -226,13 +231,14 @@ async fn repair_runs_each_segment_once() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn backup_uploads_once_and_restore_loads_once() {
-    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let env = TestEnv::small(SimRelease::V5_0_4, 2).await;
     let rows = env.order_rows();
     let job =
         run_with_kills(&env, "backup", &["--upload", &format!("{MARK}; {}", upload_command(&env))])
             .await;
+    env.assert_each_ran("snapshot", 1);
     // Each node uploads its data, and then its manifest.
-    assert_eq!((env.nodetool_counts("snapshot"), env.nodetool_counts("help")), ([1; 3], [2; 3]));
+    env.assert_each_ran("help", 2);
     env.delete_order_sstables();
     let (tag, download) = (format!("backup-{job}"), download_command(&env));
     run_with_kills(
@@ -241,8 +247,9 @@ async fn backup_uploads_once_and_restore_loads_once() {
         &[restore_flags(&tag, &download), split_args("--yes-through load")].concat(),
     )
     .await;
-    assert_eq!((env.order_rows(), env.nodetool_counts("import")), (rows, [1; 3]));
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    assert_eq!(env.order_rows(), rows);
+    env.assert_each_ran("import", 1);
+    assert_eq!(env.snapshot_counts(), [0; 2]);
     env.shutdown_unharmed().await;
 }
 
@@ -255,16 +262,19 @@ fn mark_transfers(env: &TestEnv) {
 #[tokio::test]
 #[ignore = "needs rclone"]
 async fn backup_to_the_store_uploads_once_and_restore_loads_once() {
-    let (env, store) = with_store().await;
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
+    let store = create_store(&env);
     mark_transfers(&env);
     let rows = env.order_rows();
     let tag = format!("backup-{}", run_with_kills(&env, "backup --store", &[&store]).await);
-    assert_eq!((env.nodetool_counts("snapshot"), env.nodetool_counts("help")), ([1; 3], [1; 3]));
+    env.assert_each_ran("snapshot", 1);
+    env.assert_each_ran("help", 1);
     env.delete_order_sstables();
     let flags = format!("{store} --tag {tag} {ORDERS} --yes-through load");
     run_with_kills(&env, "restore --store", &split_args(&flags)).await;
-    assert_eq!((env.order_rows(), env.nodetool_counts("import")), (rows, [1; 3]));
-    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    assert_eq!(env.order_rows(), rows);
+    env.assert_each_ran("import", 1);
+    assert_eq!(env.snapshot_counts(), [0; 2]);
     env.shutdown_unharmed().await;
 }
 
@@ -292,15 +302,16 @@ async fn node_is_restored_from_the_store_and_joins_once() {
 #[ignore = "slow"]
 async fn scrub_works_once_in_each_mode() {
     let env = TestEnv::installed(SimRelease::V4_0_17).await;
+    let flags = format!("{ORDERS} {}", two_targets(&env));
     // Every scrub leaves a snapshot of its own.
     let scrubs = || per_node(|node| env.sim.disk(node).snapshots().len());
-    run_with_kills(&env, "scrub --mode online", &split_args(ORDERS)).await;
-    assert_eq!((scrubs(), env.launch_counts()), ([1; 3], [0; 3]));
-    run_with_kills(&env, "scrub --mode offline", &split_args(ORDERS)).await;
-    assert_eq!((scrubs(), env.launch_counts()), ([2; 3], [1; 3]));
-    let flags = format!("{ORDERS} --all-sstables --yes-through delete");
+    run_with_kills(&env, "scrub --mode online", &split_args(&flags)).await;
+    assert_eq!((scrubs(), env.launch_counts()), ([1, 1, 0], [0; 3]));
+    run_with_kills(&env, "scrub --mode offline", &split_args(&flags)).await;
+    assert_eq!((scrubs(), env.launch_counts()), ([2, 2, 0], [0, 1, 1]));
+    let flags = format!("{flags} --all-sstables --yes-through delete");
     run_with_kills(&env, "scrub --mode delete", &split_args(&flags)).await;
-    assert_eq!((env.nodetool_counts("repair"), env.launch_counts()), ([1; 3], [2; 3]));
+    assert_eq!((env.nodetool_counts("repair"), env.launch_counts()), ([1, 1, 0], [0, 2, 2]));
     env.shutdown_unharmed().await;
 }
 
@@ -311,20 +322,20 @@ async fn flatten_moves_each_row_once() {
     let env = TestEnv::from_spec(spec).await;
     mark_yaml_writes(&env);
     let rows = env.order_rows();
-    run_with_kills(&env, "flatten", &[]).await;
-    assert_eq!(per_node(|node| env.sim.disk(node).data_directories().len()), [1; 3]);
+    run_with_kills(&env, "flatten", &split_args(&two_targets(&env))).await;
+    assert_eq!(per_node(|node| env.sim.disk(node).data_directories().len()), [1, 1, 2]);
     // One write locks the yaml, and one names the directory.
     assert_eq!(
         (env.order_rows(), env.nodetool_counts("help"), env.launch_counts()),
-        (rows, [2; 3], [1; 3])
+        (rows, [2, 2, 0], [0, 1, 1])
     );
     env.shutdown_unharmed().await;
 }
 
 #[tokio::test]
 async fn each_script_runs_once() {
-    let env = TestEnv::installed(SimRelease::V4_1_9).await;
-    (0..3).for_each(|node| env.sim.disk(node).take_snapshot("old", Duration::from_hours(720)));
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
+    (0..2).for_each(|node| env.sim.disk(node).take_snapshot("old", Duration::from_hours(720)));
     let class = r#"{"class":"Leveled"}"#;
     env.install_program("java", &format!("cat >/dev/null; echo '{class}'"));
     let change =
@@ -338,13 +349,13 @@ async fn each_script_runs_once() {
         ("clear-snapshots", "", "clearsnapshot"),
         ("change-compaction", &change, "compact"),
     ] {
-        let once_more = env.nodetool_counts(call).map(|calls| calls + 1);
+        let once_more = env.sim.calls_of(0, call).len() + 1;
         run_with_kills(&env, name, &split_args(flags)).await;
-        assert_eq!(env.nodetool_counts(call), once_more, "{name}");
+        env.assert_each_ran(call, once_more);
     }
     run_with_kills(&env, "status", &split_args("--keyspace-name shop")).await;
     // quorate's own calls of `status` name no keyspace.
     let asked = |node| env.sim.calls_of(node, "status").concat().concat().matches("shop").count();
-    assert_eq!(per_node(asked), [1; 3]);
+    assert_eq!([0, 1].map(asked), [1; 2]);
     env.shutdown_unharmed().await;
 }

@@ -15,7 +15,7 @@ async fn last_is_refused_if_it_has_finished_while_another_job_runs() {
 
     for (id, command, code) in [("done", "true", 0), ("failed", "false", 1)] {
         let flags = ["--enforced-job-id", id, "--impact", "none", "--command", command];
-        env.run_job("run", &flags).await.code(code);
+        env.run_job_on_seed("run", &flags).await.code(code);
         for line in [
             "pause last",
             "resume last",
@@ -41,7 +41,7 @@ async fn last_is_refused_if_it_has_finished_while_another_job_runs() {
 async fn continue_last_after_checking_a_canary_names_the_stopped_job() {
     let env = TestEnv::new(1, 3, 1).await;
     env.run_job("run", &["--enforced-job-id", "patch", "--canary", "--", "true"]).await.code(4);
-    env.run_job("status", &[]).await.code(0);
+    env.run_job_on_seed("status", &[]).await.code(0);
     env.run_cli(&["continue", "last"]).await.code(3).assert_stderr("`quorate continue patch`");
     env.run_cli(&["continue", "patch"]).await.code(0);
     env.run_cli(&["continue", "last"]).await.code(0);

@@ -53,11 +53,11 @@ async fn strict_refuses_keyspace_without_tolerance() {
         )
         .assert_stderr("nothing was touched");
     let accepted = ["--strict", "--accept-outage", "lean", "--command", "true"];
-    let output = env.run_job("run", &accepted).await.code(0);
+    let output = env.run_job_on_seed("run", &accepted).await.code(0);
     assert!(!output.out.contains("requests fail"), "{}", output.out);
     let narrowed =
         ["--strict", "--keyspace", "lean", "--keep", "lean=LOCAL_ONE", "--command", "true"];
-    env.run_job("run", &narrowed).await.code(0);
+    env.run_job_on_seed("run", &narrowed).await.code(0);
     for (wrong, text) in [
         (["--keep", "nope=ONE"], "there is no keyspace nope"),
         (["--keep", "system=ONE"], "LocalStrategy"),
@@ -122,6 +122,7 @@ async fn explain_names_out_nodes() {
     let expected = format!("{dead} is down");
     let told = async {
         loop {
+            tokio::time::sleep(std::time::Duration::from_millis(500)).await;
             let jobs = env.run_cli(&["jobs"]).await;
             if let Some(job) =
                 jobs.out.lines().nth(1).and_then(|line| line.split_whitespace().next())

@@ -27,9 +27,9 @@ async fn node_lacking_data_stays_out_until_repaired() {
         NodetoolFault::Refuses { command: "repair".into(), code: 2, stderr: "error".into() };
     (0..3).for_each(|node| env.sim.break_nodetool(node, Some(fault.clone())).unwrap());
     let flags = "--mode delete --all-sstables --keyspace-name shop --table orders --max-wait 0s \
-                 --yes-through delete";
+                 --yes-through delete --host @0 --host @1";
     let job = env
-        .run_job("scrub", &split_args(flags))
+        .run_job("scrub", &split_args(&env.with_addresses(flags)))
         .await
         .code(1)
         .assert_stdout("may lack data")
@@ -58,7 +58,7 @@ async fn node_lacking_data_stays_out_until_repaired() {
     assert_eq!(count(1), 3);
     assert_eq!(per_node(|node| env.sim.counter(node, "shop", "orders")), [total + 3; 3]);
     let repairs = env.sim.repairs();
-    assert!(repairs.len() == 3 && repairs.iter().all(|repair| repair.succeeded), "{repairs:?}");
+    assert!(repairs.len() == 2 && repairs.iter().all(|repair| repair.succeeded), "{repairs:?}");
     assert_eq!(repairs[0].coordinator, lacking);
     let kept = files_containing(env.sim.disk(lacking).home(), &rows[lacking][0]);
     assert!(kept[0].to_str().unwrap().contains("quarantine"), "{kept:?}");

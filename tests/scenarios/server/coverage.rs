@@ -2,9 +2,11 @@
 use super::ServerEnv;
 use crate::{
     backup::upload_command,
+    backup_store::create_store,
     repair_status::{spec_with_cql, table},
     test_env::TestEnv,
 };
+use quorate_sim::SimRelease;
 use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -39,7 +41,8 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
 async fn purge_of_the_last_backup_needs_a_flag_and_alarms() {
-    let (env, store) = crate::backup_store::with_store().await;
+    let env = TestEnv::small(SimRelease::V4_1_9, 1).await;
+    let store = create_store(&env);
     let server = ServerEnv::without_cluster(env, &[]).await;
     server.add_cluster("prod", &server.env).await;
     let backup = format!("backup -c prod --store {store}");

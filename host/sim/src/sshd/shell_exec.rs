@@ -58,6 +58,8 @@ pub(super) fn spawn(
         .env("USER", user)
         .env("LOGNAME", user)
         .env("SHELL", "/bin/sh")
+        // Otherwise rclone collects garbage during each of its many starts.
+        .env("GOGC", "800")
         .env(
             "SSH_CONNECTION",
             format!("127.0.0.1 40000 {} 22", shared.world.machines[node].address),
