@@ -8,9 +8,8 @@ use quorate_lifecycle::{StartLimit, check_repairable};
 use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
     Args, Condition, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas,
-    Script, Shell,
+    Script, ServiceControl,
 };
-use quorate_service::Service;
 
 /// Cassandra opens CQL when gossip has settled, which takes up to a few minutes.
 const CQL_POLLS: u32 = 100;
@@ -87,12 +86,11 @@ pub(crate) fn can_start_closed<H: Host + Script + Files>(
 }
 
 /// Starts the node and closes CQL as soon as it has opened, before or after the node is healthy.
-fn start_and_close<H: Host + Nodetool + Shell>(
+fn start_and_close<H: Host + Nodetool + ServiceControl>(
     node: &Node<H>,
-    service: &Service,
     options: &ScrubOptions,
 ) -> Result<(), Failure> {
-    service.bring_up(node)?;
+    node.start_cassandra()?;
     let joined = node.wait(Condition::Mode { is: "NORMAL".into() }, options.wait_ms());
     if joined.is_ok() && !await_cql(node) {
         node.warn("CQL has not opened yet, so it may open during the repair");
@@ -118,7 +116,7 @@ fn await_cql(node: &Node<impl Host>) -> bool {
 }
 
 /// Every failure keeps the node out unless it is known to have its data.
-pub(crate) fn run<H: SegmentHost + Shell + Files>(
+pub(crate) fn run<H: SegmentHost + ServiceControl + Files>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
@@ -129,13 +127,13 @@ pub(crate) fn run<H: SegmentHost + Shell + Files>(
 }
 
 /// A retry restarts the node too, which ends whatever repair an earlier attempt has left running.
-fn quarantine_and_repair<H: SegmentHost + Shell + Files>(
+fn quarantine_and_repair<H: SegmentHost + ServiceControl + Files>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
     may_lack_data: &mut bool,
 ) -> Result<Outcome, Failure> {
-    let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
+    let table = TableFiles::find(node, args, options)?;
     let name = options.qualified_table();
     let no_clients = StartLimit::NoClients { table: Some(&name) };
     let state = table.query("state")?;
@@ -144,8 +142,8 @@ fn quarantine_and_repair<H: SegmentHost + Shell + Files>(
         "empty" => return Ok(Outcome::skipped("the table has no SSTable on this node")),
         "repaired" => {
             // Only letting clients in has failed; a restart allows that from any state.
-            stop(node, &service)?;
-            start(node, &service, options)?;
+            stop(node)?;
+            start(node, options)?;
             return open(&table, options, &table.query("repaired")?);
         }
         _ => check_sources(node, options)?,
@@ -161,7 +159,7 @@ fn quarantine_and_repair<H: SegmentHost + Shell + Files>(
     if node.context().attempt == 1 || !*may_lack_data {
         forget_segments(node)?;
     }
-    stop(node, &service)?;
+    stop(node)?;
     if starts_closed {
         table
             .limits
@@ -178,14 +176,14 @@ fn quarantine_and_repair<H: SegmentHost + Shell + Files>(
             }
             table.set_start_blocked(false)?;
             *may_lack_data = was_closed;
-            return Err(start_after_failure(node, &service, options, failure));
+            return Err(start_after_failure(node, options, failure));
         }
         return Err(failure.because("Cassandra is stopped, and cannot start"));
     }
     table.set_start_blocked(false)?;
     match starts_closed {
-        true => start(node, &service, options)?,
-        false => start_and_close(node, &service, options)?,
+        true => start(node, options)?,
+        false => start_and_close(node, options)?,
     }
     repair_table(&table, options)?;
     let quarantine = table.query("repaired")?;

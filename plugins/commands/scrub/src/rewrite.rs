@@ -8,9 +8,8 @@ use quorate_lifecycle::StartLimit;
 use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
     Args, Failure, Files, Finished, Host, Node, Nodetool, OnLost, Outcome, Replicas, ResultNote,
-    Script, Shell,
+    Script, ServiceControl,
 };
-use quorate_service::Service;
 
 /// The pause between polls of a scrub, which may last for days.
 const POLL_MS: u64 = 60_000;
@@ -77,24 +76,24 @@ fn is_replicated(
     Ok(keyspaces.iter().any(|it| it.name == options.keyspace_name() && it.replicas > 1))
 }
 
-pub(crate) fn offline<H: SegmentHost + Shell + Files>(
+pub(crate) fn offline<H: SegmentHost + ServiceControl + Files>(
     node: &Node<H>,
     args: &Args,
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
-    let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
+    let table = TableFiles::find(node, args, options)?;
     let (name, repairs) = (options.qualified_table(), needs_repair(node, &table, options)?);
     if repairs {
         // Each attempt may drop further rows.
         forget_segments(node)?;
     }
-    stop(node, &service)?;
+    stop(node)?;
     if repairs {
         let closed = table.limits.add(&[StartLimit::NoClients { table: Some(&name) }]);
         closed.map_err(|failure| failure.because("Cassandra is stopped"))?;
     }
     table.set_start_blocked(true)?;
-    let scrubbed = scrub_and_start(node, &service, &table, options);
+    let scrubbed = scrub_and_start(node, &table, options);
     if !repairs {
         return scrubbed.map(|()| scrubbed_outcome(node, options));
     }
@@ -105,9 +104,8 @@ pub(crate) fn offline<H: SegmentHost + Shell + Files>(
     Ok(Outcome::done(format!("scrubbed and repaired {name}; clear the snapshot pre-scrub-*")))
 }
 
-fn scrub_and_start<H: Host + Shell + Script + Files>(
+fn scrub_and_start<H: Host + ServiceControl + Script + Files>(
     node: &Node<H>,
-    service: &Service,
     table: &TableFiles<'_, H>,
     options: &ScrubOptions,
 ) -> Result<(), Failure> {
@@ -123,8 +121,8 @@ fn scrub_and_start<H: Host + Shell + Script + Files>(
     }
     table.set_start_blocked(false)?;
     match failure {
-        Some(failure) => Err(start_after_failure(node, service, options, failure)),
-        None => start(node, service, options),
+        Some(failure) => Err(start_after_failure(node, options, failure)),
+        None => start(node, options),
     }
 }
 

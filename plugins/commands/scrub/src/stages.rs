@@ -11,9 +11,9 @@ use quorate_membership::flags;
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
     Args, Arguments, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
-    PlanContext, PlanDocument, Stage, Stages,
+    PlanContext, PlanDocument, ServiceControl, Stage, Stages,
 };
-use quorate_service::{Service, check_may_start};
+use quorate_service::Service;
 
 /// Returns the manifest of `scrub`.
 pub fn manifest() -> Manifest {
@@ -125,13 +125,13 @@ enum ScrubStage {
 ///
 /// # Errors
 /// The step that failed, and how the node is left.
-pub fn run<H: BootstrapHost + SegmentHost>(
+pub fn run<H: BootstrapHost + SegmentHost + ServiceControl>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let options = ScrubOptions::checked(args)?;
     if matches!(options.mode()?, ScrubMode::Offline | ScrubMode::Delete) {
-        check_may_start(node).map_err(|failure| match node.context().stage.as_str() {
+        node.check_may_start().map_err(|failure| match node.context().stage.as_str() {
             "check" => failure,
             _ => quorate_bootstrap::keep_out_on_retry(node, failure),
         })?;

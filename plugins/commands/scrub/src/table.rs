@@ -3,9 +3,8 @@ use crate::options::ScrubOptions;
 use quorate_lifecycle::{Paths, StartLimit, StartLimits};
 use quorate_repair::embedded::{NodeRepair, SegmentHost};
 use quorate_sdk::{
-    Args, Call, Condition, Failure, Files, Host, Node, Nodetool, OnLost, STAYS_OUT, Script, Shell,
+    Args, Call, Condition, Failure, Files, Host, Node, OnLost, STAYS_OUT, Script, ServiceControl,
 };
-use quorate_service::Service;
 
 pub(crate) const SCRIPT: &str = include_str!("table.sh");
 /// How long Cassandra may go on answering after its service has stopped.
@@ -80,34 +79,29 @@ impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
 }
 
 /// Stops Cassandra and sees that it is gone, so that its files may be touched.
-pub(crate) fn stop<H: Host + Nodetool + Shell>(
-    node: &Node<H>,
-    service: &Service,
-) -> Result<(), Failure> {
-    service.take_down(node, true)?;
+pub(crate) fn stop<H: Host + ServiceControl>(node: &Node<H>) -> Result<(), Failure> {
+    node.stop_cassandra()?;
     node.wait(Condition::Stopped {}, Some(STOP_TIMEOUT_MS)).map(drop)
 }
 
 /// Starts Cassandra and waits until the node is healthy.
-pub(crate) fn start<H: Host + Shell>(
+pub(crate) fn start<H: Host + ServiceControl>(
     node: &Node<H>,
-    service: &Service,
     options: &ScrubOptions,
 ) -> Result<(), Failure> {
-    service.bring_up(node)?;
+    node.start_cassandra()?;
     node.progress("waiting until healthy");
     node.wait(Condition::Healthy {}, options.wait_ms()).map(drop)
 }
 
 /// Starts Cassandra after a harmless failure. The returned error describes both the failure and the
 /// start.
-pub(crate) fn start_after_failure<H: Host + Shell>(
+pub(crate) fn start_after_failure<H: Host + ServiceControl>(
     node: &Node<H>,
-    service: &Service,
     options: &ScrubOptions,
     failure: Failure,
 ) -> Failure {
-    match start(node, service, options) {
+    match start(node, options) {
         Ok(()) => failure.because("the node is running again, but the table is not fixed"),
         Err(down) => failure.because(format_args!("{down}; the first error was")),
     }

@@ -44,20 +44,14 @@ fn found() -> Calls {
     let yaml =
         Content { bytes: "data_file_directories:\n  - /d\n".into(), facts: Default::default() };
     vec![
+        ("service check-may-start", ok()),
         ("script [] paths", printed("conf /c\nyaml /c/cassandra.yaml\nhome /h\nstorage /h/data\n")),
         ("read /c/cassandra.yaml", Reply::Content(yaml)),
     ]
 }
 
 fn stopped() -> Calls {
-    vec![
-        ("wait service-controllable", up()),
-        ("nodetool disablebinary --force", ok()),
-        ("nodetool drain", ok()),
-        ("shell service cassandra stop", ok()),
-        ("wait stopped", up()),
-        ("wait stopped", up()),
-    ]
+    vec![("service stop", ok()), ("wait stopped", up())]
 }
 
 fn read_env(text: &str) -> Calls {
@@ -84,7 +78,7 @@ fn unblocked() -> Calls {
 }
 
 fn launched() -> Calls {
-    vec![("shell service cassandra start", ok()), ("wait healthy", up())]
+    vec![("service start", ok()), ("wait healthy", up())]
 }
 
 fn started() -> Calls {
@@ -92,7 +86,7 @@ fn started() -> Calls {
 }
 
 fn opened() -> Calls {
-    [edited_env(CLOSED), found().split_off(1), vec![("nodetool enablebinary", ok())]].concat()
+    [edited_env(CLOSED), found().split_off(2), vec![("nodetool enablebinary", ok())]].concat()
 }
 
 fn state(word: &str) -> Calls {
@@ -177,14 +171,7 @@ fn a_node_that_may_lack_data_stays_out() {
     for (attempt, calls) in [
         (1, vec![moved("whole", lost())]),
         (1, vec![moved("whole", exit(1, "")), state("lacking")]),
-        (
-            1,
-            vec![
-                moved("whole", ok()),
-                unblocked(),
-                vec![("shell service cassandra start", lost())],
-            ],
-        ),
+        (1, vec![moved("whole", ok()), unblocked(), vec![("service start", lost())]]),
         (
             1,
             vec![
@@ -195,7 +182,7 @@ fn a_node_that_may_lack_data_stays_out() {
             ],
         ),
         (1, vec![found(), state("lacking"), replicas(3), neighbour("DN")]),
-        (2, vec![vec![("script [] paths", lost())]]),
+        (2, vec![vec![("service check-may-start", ok()), ("script [] paths", lost())]]),
     ] {
         let failure = run_stage("delete", attempt, &calls).unwrap_err();
         assert_eq!(failure.code, STAYS_OUT);
@@ -381,7 +368,7 @@ fn read_only_configuration_closes_cql_after_the_start() {
     let restart =
         [forgotten(), stopped(), blocked(), vec![("script [] move /d", ok())], unblocked()];
     let repair = vec![
-        ("shell service cassandra start", ok()),
+        ("service start", ok()),
         ("wait mode NORMAL", up()),
         serving(false),
         ("sleep 2000", ok()),
@@ -393,7 +380,7 @@ fn read_only_configuration_closes_cql_after_the_start() {
         repaired(1),
         vec![("script [] repaired /d", printed("/q\n"))],
         env(),
-        found().split_off(1),
+        found().split_off(2),
         vec![("nodetool enablebinary", ok())],
     ];
     run_stage("delete", 1, &[checks.concat(), restart.concat(), repair, opening.concat()]).unwrap();
