@@ -18,6 +18,7 @@ mod backups;
 mod cql;
 mod facts;
 mod files;
+mod frozen;
 mod help;
 mod machines;
 mod manifest;
@@ -34,13 +35,14 @@ mod strategy;
 mod streams;
 pub mod wishes;
 
-pub use action::{ActionOptions, ErrorExtra, FinishedExtra, OnLost, Outcome};
+pub use action::{FinishedExtra, OnLost, Outcome};
 pub use backups::{
     BackupChange, BackupContext, BackupReport, JobState, RingRecord, RingRecordMember,
 };
 pub use cql::{CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, RANDOM_PASSWORD};
 pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology, WaitResult};
 pub use files::{FileFacts, Upload, WriteOptions};
+pub use frozen::{ActionOptions, ErrorExtra, StrategyManifest, StrategyNode, StrategyView};
 pub use help::{CommandHelp, HelpGroup, UsageHint};
 pub use machines::{Machine, NewMachine};
 pub use manifest::{Argument, ArgumentKind, ClusterChange, Impact, Manifest};
@@ -53,8 +55,15 @@ pub use result_note::ResultNote;
 pub use results::{NodeValue, ReportItem, ResultBuffer, ResultError, RunResult, RunStatus};
 pub use ring_change::{ChangeKind, RingChange};
 pub use roles::{ArgumentRole, CommandRole};
-pub use strategy::{Group, Proposal, StrategyFact, StrategyManifest, StrategyNode, StrategyView};
+pub use strategy::{Group, Proposal, StrategyFact};
 pub use streams::{StreamKind, Streams};
+
+/// The documents that have outgrown the released types of the same names. These have every member,
+/// and will get more, so build them with `..`.
+pub mod latest {
+    pub use crate::action::{ActionOptions, ErrorExtra};
+    pub use crate::strategy::{StrategyManifest, StrategyNode, StrategyView};
+}
 
 /// The version of the contract that this crate describes.
 pub const CONTRACT: &str = "0.1.0";

@@ -43,7 +43,7 @@ pub enum StrategyFact {
 }
 
 /// The input of `propose`. A strategy has no other information.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub struct StrategyView {

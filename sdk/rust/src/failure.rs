@@ -1,6 +1,6 @@
 //! The error type of commands and strategies.
 use core::fmt;
-use quorate_contract::{ErrorExtra, Remedy};
+use quorate_contract::{ErrorExtra, Remedy, latest};
 
 /// The reason why a run failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -9,7 +9,7 @@ pub struct Failure {
     pub code: String,
     /// A description for the operator.
     pub message: String,
-    /// The remedy and the argument at fault, or the details of a failed call to the host.
+    /// The details of a failed call to the host. [`Failure::details`] also has the remedy.
     pub extra: Box<ErrorExtra>,
 }
 
@@ -30,24 +30,29 @@ impl Failure {
             .with_remedy(Remedy::NewJob)
     }
 
+    /// Returns the details as the host gets them, with the remedy and the argument at fault.
+    pub fn details(&self) -> latest::ErrorExtra {
+        (*self.extra).clone().into()
+    }
+
     /// Sets the step that the host advises at the end of the job.
     #[must_use]
     pub fn with_remedy(mut self, remedy: Remedy) -> Self {
-        self.extra.remedy = Some(remedy);
+        *self.extra = latest::ErrorExtra { remedy: Some(remedy), ..self.details() }.into();
         self
     }
 
     /// Names the argument at fault, so that the host can show where its value came from.
     #[must_use]
     pub fn for_argument(mut self, name: &str) -> Self {
-        self.extra.argument = Some(name.into());
+        *self.extra = latest::ErrorExtra { argument: Some(name.into()), ..self.details() }.into();
         self
     }
 
     /// Names the value of a repeated argument that is at fault. Of `KEY=VALUE`, the key is enough.
     #[must_use]
     pub fn for_value(mut self, name: &str, value: &str) -> Self {
-        self.extra.value = Some(value.into());
+        *self.extra = latest::ErrorExtra { value: Some(value.into()), ..self.details() }.into();
         self.for_argument(name)
     }
 
@@ -66,3 +71,17 @@ impl fmt::Display for Failure {
 }
 
 impl core::error::Error for Failure {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn advice_adds_up_and_survives_a_new_message() {
+        let failure = Failure::usage("no").with_remedy(Remedy::NewJob).for_value("set", "a");
+        let failure = Failure { message: "never".into(), ..failure };
+        let document = json!({"remedy": "new-job", "argument": "set", "value": "a"});
+        assert_eq!(json!(failure.extra), document);
+    }
+}

@@ -15,8 +15,8 @@ use crate::{
     Finished, Host, JobState, Keyspace, Level, Machine, Machines, Manifest, Node, NodeFacts,
     Nodetool, Outcome, Output, PeerFiles, PeerScript, PlanContext, PlanDocument, Proposal, Range,
     RemainingRanges, RepairQuery, RepairedRanges, Repairs, Replicas, Request, RingRecord,
-    RingState, RunContext, Script, Shell, StrategyManifest, StrategyView, Topology, Tunables,
-    WaitResult, WriteOptions,
+    RingState, RunContext, Script, Shell, Topology, Tunables, WaitResult, WriteOptions,
+    latest::{StrategyManifest, StrategyView},
 };
 use bindings::quorate::plugin::{
     backups, cluster, cql, cql_change, files, flow, log, machines, nodetool, peer_files,
@@ -110,13 +110,13 @@ fn encode_plan(plan: PlanDocument) -> Result<String, Error> {
 }
 
 /// Implements the export `propose`.
-pub fn propose<A: Arguments>(
-    manifest: &StrategyManifest,
+pub fn propose<V: From<StrategyView>, A: Arguments>(
+    manifest: &(impl Clone + Into<StrategyManifest>),
     view: &str,
-    propose: impl FnOnce(&StrategyView, &A) -> Result<Proposal, Failure>,
+    propose: impl FnOnce(&V, &A) -> Result<Proposal, Failure>,
 ) -> Result<String, Error> {
-    let (view, args) = parse_view(manifest, view)?;
-    encode_proposal(propose(&view, &A::read(&args)?)?)
+    let (view, args) = parse_view(&manifest.clone().into(), view)?;
+    encode_proposal(propose(&V::from(view), &A::read(&args)?)?)
 }
 
 fn parse_view(manifest: &StrategyManifest, text: &str) -> Result<(StrategyView, Args), Failure> {

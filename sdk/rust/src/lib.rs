@@ -93,7 +93,7 @@ pub use quorate_contract::{
     RepairedRanges, ReportItem, ResultNote, RingChange, RingRecord, RingRecordMember, RingState,
     RunContext, RunStatus, STAYS_OUT, Select, Stage, StrategyFact, StrategyManifest, StrategyNode,
     StrategyView, StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult,
-    WriteOptions,
+    WriteOptions, latest,
 };
 pub use quorate_sdk_derive::{Arguments, Stages};
 pub use results::Results;
@@ -158,12 +158,31 @@ macro_rules! export_command {
     };
 }
 
+/// Compiles generic functions of a library for the real host, and with them all that they call.
+/// Components then link that code instead of each compiling it. This only saves build time: the
+/// linker drops what a component does not call. The list may use the names `Node` and `Real`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! instantiate {
+    ($($function:expr),+ $(,)?) => {
+        // Unlike a function, a static is compiled even if nothing uses it.
+        #[cfg(target_family = "wasm")]
+        static _INSTANCES: fn() = || {
+            #[allow(unused_imports)]
+            use $crate::{Node, guest::Real};
+            ::std::hint::black_box([$($function as *const ()),+]);
+        };
+    };
+}
+
 /// Makes the crate a component that exports one strategy. Expands to nothing in a native build.
 ///
 /// - `manifest: fn() -> StrategyManifest`.
 /// - `propose: fn(&StrategyView, &A) -> Result<Proposal, Failure>`, where `A` is [`Args`] or any
 ///   type that implements [`Arguments`]. After a failure, the operator sees its message and the job
 ///   starts no more nodes.
+///
+/// Both functions may use the types of [`latest`] instead.
 #[macro_export]
 macro_rules! export_strategy {
     (manifest: $manifest:path, propose: $propose:path $(,)?) => {

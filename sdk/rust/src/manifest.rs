@@ -44,7 +44,6 @@ pub fn strategy_manifest(name: &str, version: &str, summary: &str) -> StrategyMa
         summary: summary.into(),
         arguments: Vec::new(),
         dynamic: false,
-        needs: Vec::new(),
         minimum_host: None,
     }
 }

@@ -1,7 +1,7 @@
 //! The node that a command runs on.
 use crate::{
     Args, CallError, Condition, Failure, Finished, Host, Level, NodeFacts, Nodetool, OnLost,
-    PeerScript, Request, ResultNote, RunContext, Script, Shell, Tunables, WaitResult,
+    PeerScript, Request, ResultNote, RunContext, Script, Shell, Tunables, WaitResult, latest,
 };
 use core::{cell::RefCell, mem};
 use std::rc::Rc;
@@ -245,13 +245,17 @@ impl Call<'_> {
     /// Sets a variable to a secret. `handle` is the value of a `secret` argument. Needs
     /// [`Permission::RemoteSecrets`](crate::Permission::RemoteSecrets).
     pub fn secret_env(mut self, name: impl Into<String>, handle: impl Into<String>) -> Self {
-        self.request.options.secret_env.insert(name.into(), handle.into());
+        let mut options = latest::ActionOptions::from(self.request.options);
+        options.secret_env.insert(name.into(), handle.into());
+        self.request.options = options.into();
         self
     }
 
     /// Sends a secret as the first line of standard input. See [`Call::secret_env`].
     pub fn secret_stdin(mut self, handle: impl Into<String>) -> Self {
-        self.request.options.secret_stdin = Some(handle.into());
+        let mut options = latest::ActionOptions::from(self.request.options);
+        options.secret_stdin = Some(handle.into());
+        self.request.options = options.into();
         self
     }
 

@@ -11,7 +11,7 @@ pub use results::node_values;
 use crate::{
     BackupReport, CallError, Condition, Content, CqlOptions, Exit, Finished, Host, Level, Node,
     NodeFacts, NodeState, Output, RepairQuery, RepairedRanges, Request, RunContext, StrategyNode,
-    StrategyView, Topology, WaitResult, WriteOptions,
+    StrategyView, Topology, WaitResult, WriteOptions, latest,
 };
 use serde_json::Value;
 use std::{
@@ -239,7 +239,12 @@ impl Scripted {
 /// Returns a waiting target in the state `UN`, without optional facts. Its key is `n` followed by
 /// its id.
 pub fn target(id: u32, data_center: &str, rack: &str) -> StrategyNode {
-    StrategyNode {
+    latest_target(id, data_center, rack).into()
+}
+
+/// Returns a target like [`target`], for a strategy that takes a [`latest::StrategyView`].
+pub fn latest_target(id: u32, data_center: &str, rack: &str) -> latest::StrategyNode {
+    latest::StrategyNode {
         id,
         key: format!("n{id}"),
         data_center: data_center.into(),

@@ -1,11 +1,12 @@
 //! A strategy that misbehaves as its argument `how` says.
 #![cfg(target_family = "wasm")]
 use quorate_sdk::{
-    ArgumentKind, StrategyFact, StrategyView, argument,
+    ArgumentKind, StrategyFact, argument,
     guest::{
         bindings::quorate::plugin::{log, types::Error},
         strategy_bindings::{self, exports::quorate::plugin::strategy_plugin::Guest},
     },
+    latest::{StrategyManifest, StrategyView},
 };
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -13,8 +14,8 @@ struct Component;
 
 impl Guest for Component {
     fn describe() -> String {
-        let mut manifest =
-            quorate_sdk::strategy_manifest("misbehaves", "0.1.0", "A strategy for tests");
+        let mut manifest: StrategyManifest =
+            quorate_sdk::strategy_manifest("misbehaves", "0.1.0", "A strategy for tests").into();
         manifest.arguments = vec![argument("how", ArgumentKind::Text, "How it misbehaves")];
         manifest.needs = vec![StrategyFact::Seeds, StrategyFact::Load];
         quorate_sdk::guest::describe(&manifest)

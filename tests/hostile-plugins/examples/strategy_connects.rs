@@ -1,5 +1,5 @@
 //! Is a strategy that would open a connection.
-use quorate_sdk::{Args, Failure, Proposal, StrategyManifest, StrategyView};
+use quorate_sdk::{Args, Failure, Proposal, StrategyManifest, latest::StrategyView};
 
 fn manifest() -> StrategyManifest {
     quorate_sdk::strategy_manifest("connects", "0.1.0", "A strategy for tests")

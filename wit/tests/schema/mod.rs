@@ -19,8 +19,12 @@ fn contract_schema() -> Value {
     let settings = SchemaSettings::draft2020_12();
     let mut generator =
         settings.with_transform(RecursiveTransform(allow_optional)).into_generator();
+    use contract::{
+        latest::{ActionOptions, ErrorExtra, StrategyManifest, StrategyView},
+        *,
+    };
     macro_rules! documents {
-        ($($name:ident)*) => { $(generator.subschema_for::<contract::$name>();)* };
+        ($($name:ident)*) => { $(generator.subschema_for::<$name>();)* };
     }
     // The types of their members are added with them.
     documents! {

@@ -15,7 +15,7 @@ use crate::{
     v0_1::{CommandPlugin, Exports, StrategyPlugin},
     wasmtime_config::config,
 };
-use quorate_contract::{Manifest, StrategyManifest};
+use quorate_contract::{Manifest, latest::StrategyManifest};
 use quorate_ports::CommandError;
 use std::{fmt, path::PathBuf, sync::Arc};
 use wasmtime::component::Component;

@@ -8,7 +8,7 @@ use crate::{
     manifest_roles::{check_roles, check_values},
     v0_1::type_conversion::is_variable_name,
 };
-use quorate_contract::{Argument, ArgumentKind, Manifest, StrategyManifest, wishes};
+use quorate_contract::{Argument, ArgumentKind, Manifest, latest::StrategyManifest, wishes};
 use quorate_ports::{ComponentKind, Scopes};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 

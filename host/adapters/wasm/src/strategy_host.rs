@@ -9,7 +9,11 @@ use crate::{
     manifest_parser::ComponentManifest as _,
     v0_1::StrategyPlugin,
 };
-use quorate_contract::{Proposal, StrategyManifest, StrategyView, wishes};
+use quorate_contract::{
+    Proposal,
+    latest::{StrategyManifest, StrategyView},
+    wishes,
+};
 use quorate_ports::{BoxFuture, CommandError, LogLevel, StrategyHost, StrategyResponse};
 use wasmtime::Store;
 

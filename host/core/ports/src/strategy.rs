@@ -1,6 +1,9 @@
 //! The port that asks a strategy's component for an order of nodes.
 use crate::{BoxFuture, CommandError, LogLevel};
-use quorate_contract::{Proposal, StrategyManifest, StrategyView};
+use quorate_contract::{
+    Proposal,
+    latest::{StrategyManifest, StrategyView},
+};
 
 /// The response of a strategy's component.
 #[derive(Clone, Debug, PartialEq)]

@@ -21,7 +21,7 @@ use mock_cluster::MockNode;
 use node_run::run_node;
 use quorate_contract::{
     AfterFailure, Impact, NodeFacts, Permission, PlanContext, Proposal, RunContext, StrategyFact,
-    StrategyNode, StrategyView,
+    latest::{StrategyNode, StrategyView},
 };
 use quorate_journal::{LogLevel, RunResults};
 use quorate_ports::{CommandHost, Outcome, RunInput, StrategyHost};

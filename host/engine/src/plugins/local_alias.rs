@@ -1,5 +1,8 @@
 //! Presents a plugin under its local name, which may differ from the name in its manifest.
-use quorate_contract::{Manifest, PlanContext, PlanDocument, StrategyManifest, StrategyView};
+use quorate_contract::{
+    Manifest, PlanContext, PlanDocument,
+    latest::{StrategyManifest, StrategyView},
+};
 use quorate_ports::{
     BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput, StrategyHost,
     StrategyResponse,

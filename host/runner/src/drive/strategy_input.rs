@@ -1,5 +1,8 @@
 //! Converts a job into the input of a strategy's component, and its proposal into groups.
-use quorate_contract::{NodeState, Proposal, StrategyNode, StrategyView};
+use quorate_contract::{
+    NodeState, Proposal,
+    latest::{StrategyNode, StrategyView},
+};
 use quorate_journal::{JobDefinition, NodeHost};
 use quorate_ring::NodeId;
 use quorate_schedule::{Job, NodeGroup, NodePhase};

@@ -1,5 +1,5 @@
 //! The manifest of a plugin of either kind.
-use quorate_contract::{Manifest, StrategyManifest};
+use quorate_contract::{Manifest, latest::StrategyManifest};
 use quorate_ports::{ComponentKind, Scopes};
 use quorate_spec::CommandRoles;
 use serde::Deserialize;

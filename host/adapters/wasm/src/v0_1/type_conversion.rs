@@ -1,6 +1,10 @@
 //! Converts between the contract's types and the ports' types, and validates requests.
 use super::bindings::quorate::plugin::{log::Level, types};
-use quorate_contract::{ActionOptions, Claim, Condition, ErrorExtra, wishes};
+use quorate_contract::{
+    Claim, Condition,
+    latest::{ActionOptions, ErrorExtra},
+    wishes,
+};
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, ActionSecrets, CallError, CapturedOutput, Exit,
     LogLevel, OnLost, PeerScript, ProgressCount,

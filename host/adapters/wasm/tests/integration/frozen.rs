@@ -3,7 +3,10 @@
 //! break: the host is what has to change, never `tests/frozen-plugins`.
 
 use crate::support::{FakeCalls, engine, exited, frozen, input, run};
-use quorate_contract::{NodeState, StrategyNode, StrategyView};
+use quorate_contract::{
+    NodeState,
+    latest::{StrategyNode, StrategyView},
+};
 use quorate_ports::{CommandHost, Outcome, StrategyHost};
 use quorate_wasm::GuestLimits;
 use serde_json::json;

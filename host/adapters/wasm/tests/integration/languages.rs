@@ -6,8 +6,8 @@ mod case_host;
 use crate::support::{clear_build_env, engine, input, resident_bytes};
 use case_host::{CaseHost, facts_with_version};
 use quorate_contract::{
-    Argument, ClusterChange, Group, Manifest, NodeState, PlanContext, StrategyManifest,
-    StrategyNode, StrategyView,
+    Argument, ClusterChange, Group, Manifest, NodeState, PlanContext,
+    latest::{StrategyManifest, StrategyNode, StrategyView},
 };
 use quorate_ports::{BoxFuture, CommandHost, Outcome, StrategyHost};
 use quorate_templates::{SdkUpdate, UpdateOptions};
@@ -155,7 +155,7 @@ async fn check_runs(language: &str, command: &Arc<WasmCommand>, cases: &Value) {
             .iter()
             .map(|one| one["call"].as_str().unwrap())
             .collect();
-        assert_eq!(*host.calls.lock().unwrap(), expected, "{}", case["case"]);
+        assert_eq!(*host.calls.lock().unwrap(), expected, "{}: {end}", case["case"]);
         // What to type has another name in some.
         let answer = case.get(format!("answer in {language}")).unwrap_or(&case["answer"]);
         assert_eq!(end, *answer, "{}", case["case"]);
@@ -346,6 +346,11 @@ async fn renamed_go_module_with_reflection_builds() {
         command.capabilities(),
         [Capability::Nodetool, Capability::Shell, Capability::Script, Capability::Service]
     );
+
+    let import = "  import quorate:plugin/service@0.1.0;\n";
+    replace_in(&world, import, "");
+    let output = process::Command::new(project.join("build.sh")).output().unwrap();
+    assert!(!output.status.success() && output.stderr.ends_with(import.as_bytes()), "{output:?}");
 }
 
 /// The number of runs for the median, and of instances that wait at the same time.

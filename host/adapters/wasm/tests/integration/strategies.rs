@@ -1,7 +1,10 @@
 //! Strategies: the bundled ones as components, and one that misbehaves.
 
 use crate::support::{bundled, bundled_engine, engine, hostile, lock};
-use quorate_contract::{Group, NodeState, Proposal, StrategyNode, StrategyView};
+use quorate_contract::{
+    Group, NodeState, Proposal,
+    latest::{StrategyNode, StrategyView},
+};
 use quorate_ports::{CommandError, ComponentKind, LogLevel, StrategyHost};
 use quorate_wasm::{CacheUse, GuestLimits, WasmEngine, WasmEngineOptions, WasmStrategy};
 use serde_json::{Value, json};
