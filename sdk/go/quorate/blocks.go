@@ -85,9 +85,9 @@ func ReadSettings(node *Node, keys ...string) ([]SettingValue, error) {
 	return settingsHost(node.host).ReadSettings(keys)
 }
 
-// EditSettings makes all edits or none, and returns whether the file has changed. Cassandra reads
-// it at its next start. wit/world.wit must import `settings-change`, and the manifest's Settings
-// must list the keys.
+// EditSettings makes all edits or none, and returns whether the run must now stop and start
+// Cassandra. That start writes the file, and rolls it back if the node fails. wit/world.wit must
+// import `settings-change` and `service`, and the manifest's Settings must list the keys.
 func EditSettings(node *Node, edits ...SettingEdit) (bool, error) {
 	for _, edit := range edits {
 		if err := checkWords([]string{edit.Key, edit.Value}); err != nil {

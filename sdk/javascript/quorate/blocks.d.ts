@@ -33,8 +33,8 @@ export interface Settings {
   read(...keys: string[]): SettingValue[];
   /**
    * Gives each key one line of YAML as its value, or removes it for null. Makes all edits or none,
-   * and returns whether the file has changed. The manifest's `settings` must list the keys.
-   * Cassandra reads the file at its next start.
+   * and returns whether the run must now stop and start Cassandra. That start writes the file, and
+   * rolls it back if the node fails. The manifest's `settings` must list the keys.
    */
   edit(edits: Record<string, string | null>): boolean;
 }

@@ -75,8 +75,8 @@ class Settings:
     def edit(self, edits: Mapping[str, str | None]) -> bool:
         """Gives each key one line of YAML as its value, or removes it for None.
 
-        Makes all edits or none, and returns whether the file has changed. The manifest's `settings`
-        must list the keys. Cassandra reads the file at its next start.
+        Makes all edits or none, and returns whether the run must now stop and start Cassandra. That start
+        writes the file, and rolls it back if the node fails. The manifest's `settings` must list the keys.
         """
         words([*edits, *(value for value in edits.values() if value is not None)])
         return self._host.edit_settings(edits)

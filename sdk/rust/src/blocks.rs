@@ -83,14 +83,16 @@ pub trait Settings {
     /// Returns one value for each key. A key is `name` or `name.child`.
     ///
     /// # Errors
-    /// cassandra.yaml cannot be found or read, or a key is malformed (`invalid`).
+    /// cassandra.yaml cannot be found or read, or a key is malformed (`invalid`) or misspelt
+    /// (`refused`).
     fn read_settings(&self, keys: &[&str]) -> Result<Vec<SettingValue>, Failure>;
 }
 
 /// The permission `settings-change`: to edit the keys that the manifest lists in `settings`.
 pub trait SettingsChange {
     /// Gives each key one line of YAML as its value, or removes it for `None`. Makes all edits or
-    /// none, and returns `true` if the file has changed. Cassandra reads it at its next start.
+    /// none, and returns `true` if the run must now stop and start Cassandra. That start writes the
+    /// file, and rolls it back if the node does not become healthy.
     ///
     /// # Errors
     /// `denied` for a key that is not listed, `invalid` for a malformed edit, and `refused` if the

@@ -177,6 +177,7 @@ func editSettings(node *quorate.Node) (quorate.Outcome, error) {
 	}
 	edits := []quorate.SettingEdit{{Key: "concurrent_reads", Value: "64"}, {Key: "concurrent_writes", Remove: true}}
 	if must(quorate.EditSettings(node, edits...)) {
+		must(restart(node))
 		return quorate.Done(strings.Join(parts, "|"))
 	}
 	return quorate.Skipped(strings.Join(parts, "|"))

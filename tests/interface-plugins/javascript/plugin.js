@@ -98,10 +98,12 @@ function restart(node) {
   return done('restarted');
 }
 
-function editSettings({ settings }) {
+function editSettings(node) {
+  const { settings } = node;
   const { confDir, yaml, home, log, commitlog, hints, savedCaches, data } = settings.paths();
   const values = settings.read('concurrent_reads', 'data_file_directories', 'num_tokens', 'client_encryption_options');
   const hasChanged = settings.edit({ concurrent_reads: '64', concurrent_writes: null });
+  if (hasChanged) restart(node);
   const summary = [confDir, yaml, home, log, commitlog, hints, savedCaches, ...data, ...values].join('|');
   return hasChanged ? done(summary) : skipped(summary);
 }

@@ -146,6 +146,8 @@ def edit_settings(node: Node) -> Outcome:
     paths = node.settings.paths()
     values = node.settings.read("concurrent_reads", "data_file_directories", "num_tokens", "client_encryption_options")
     has_changed = node.settings.edit({"concurrent_reads": "64", "concurrent_writes": None})
+    if has_changed:
+        restart(node)
     found = [paths.conf_dir, paths.yaml, paths.home, paths.log, paths.commitlog, paths.hints, paths.saved_caches]
     summary = "|".join(str(part or "") for part in [*found, *(paths.data or []), *values])
     return Done(summary) if has_changed else Skipped(summary)

@@ -108,6 +108,12 @@ async fn template_restarts_with_the_saved_service() {
     let env = TestEnv::installed(SimRelease::V5_0_4).await;
     save_as_prod(&env, &["--service", "systemctl {verb} cassandra"]).await;
     let file = write_guest(&env, "template");
+    let page = include_str!("../../../docs/how-to/test-a-plugin.md");
+    let sample = page.split("```").find_map(|block| block.strip_prefix("toml")).unwrap();
+    let topology = env.home.path().join("nodes.toml");
+    std::fs::write(&topology, sample).unwrap();
+    let tested = plugin(&env, &["test", &file, "--topology", topology.to_str().unwrap()]).await;
+    tested.code(1).assert_stdout("  done: restarted\non node2\n");
     plugin(&env, &["add", &file, "--grant", "nodetool,service"]).await.code(0);
     let line = env.with_addresses("hello-restart -c prod --host @0");
     run(&env, &line).await.code(0);
@@ -123,5 +129,8 @@ async fn template_restarts_with_the_saved_service() {
     plugin(&env, &["add", &file, "--grant", "service,settings,settings-change"]).await.code(0);
     env.run_job_on_seed("blocks", &steps).await.code(0);
     assert!(env.yamls()[0].contains("concurrent_reads: 64 # 16 for each drive"));
+    let why = run(&env, "plugin why last").await.code(0);
+    why.assert_stdout("settings-change edit concurrent_reads=64: read /");
+    assert!(!env.sim.disk(0).yaml().with_extension("yaml.quorate-was").exists());
     env.shutdown_unharmed().await;
 }

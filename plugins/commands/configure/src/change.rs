@@ -7,13 +7,10 @@ use crate::{
     drafts::{ABSENT_SUFFIX, FileDraft},
     owner,
 };
-use quorate_lifecycle::Process;
+use quorate_lifecycle::{Process, rollback::OLD_COPY_SUFFIX};
 use quorate_sdk::{
     Failure, FileFacts, Files, Host, Node, NodeFactsExt, Nodetool, Script, Shell, WriteOptions,
 };
-
-/// Suffix of a marker that is a copy of the old file.
-const OLD_COPY_SUFFIX: &str = ".quorate-was";
 
 /// All files of one node that a request concerns.
 pub(crate) struct FileChangeSet<'a, H> {

@@ -3,13 +3,13 @@ use crate::{jmx::JmxSetter, jvm_files::is_jvm_file, settings};
 use quorate_confedit::{Yaml, jvm};
 use quorate_lifecycle::{
     Paths, Release,
+    rollback::ROLL_BACK_MINUTES,
     setting_edits::{self, UnknownKeys},
     settings::{holds_secret, top},
 };
 use quorate_sdk::{Args, Argument, ArgumentKind, ArgumentRole, Failure, Upload, argument};
 use quorate_service::Service;
 
-const ROLL_BACK_MINUTES: u64 = 10;
 pub(crate) const ALLOW_UNKNOWN: &str = "allow-unknown-settings";
 pub(crate) const SKIP_JVM_CHECK: &str = "skip-jvm-check";
 

@@ -9,6 +9,7 @@ mod process;
 mod release;
 mod repairs;
 mod report;
+pub mod rollback;
 mod schema_snapshot;
 pub mod setting_access;
 pub mod setting_edits;
@@ -29,3 +30,24 @@ pub use schema_snapshot::with_schema_snapshot;
 pub use snapshots::clear_snapshot;
 pub use start::{Started, start_limit_ms, try_start};
 pub use start_limits::{StartLimit, StartLimits, require_no_start_limit, without_start_limits};
+
+quorate_sdk::instantiate![
+    DirectorySettings::with_working_directory::<Real>,
+    Paths::directory_settings::<Real>,
+    Paths::find::<Real>,
+    Paths::find_on_peer::<Real>,
+    Paths::find_stopped::<Real>,
+    Paths::find_stopped_on_peer::<Real>,
+    Paths::has_process::<Real>,
+    Paths::read_yaml::<Real>,
+    Process::find::<Real>,
+    StartLimits::<Real>::add,
+    StartLimits::<Real>::check,
+    StartLimits::<Real>::new,
+    StartLimits::<Real>::open_to_clients,
+    StartLimits::<Real>::reset_to_no_clients,
+    clear_snapshot as fn(&Node<Real>, _, _) -> _,
+    repair::<Real>,
+    repairs_by_itself::<Real>,
+    try_start::<Real>,
+];

@@ -20,24 +20,16 @@ impl Process {
     /// # Errors
     /// The node can't be reached, or doesn't tell when its Cassandra started.
     pub fn find<H: Host + Nodetool + Shell>(node: &Node<H>) -> Result<Option<Self>, Failure> {
-        let info = node.nodetool(["info"]).timeout_ms(Some(ANSWER_MS));
-        let info = match info.on_lost(OnLost::Again).internal().check() {
-            Err(failure) if ["exit", "timed-out"].contains(&&*failure.code) => return Ok(None),
-            info => info?.stdout.text()?,
-        };
+        let Some(info) = read_info(node)? else { return Ok(None) };
         let now = node.shell(["date", "+%s"]).on_lost(OnLost::Again).internal().check()?;
-        let field = |name: &str| {
-            let mut fields = info.lines().filter_map(|line| line.split_once(':'));
-            fields.find(|field| field.0.trim() == name).map_or("", |field| field.1.trim())
-        };
         let (Ok(now), Ok(uptime)) =
-            (now.stdout.text()?.trim().parse::<u64>(), field("Uptime (seconds)").parse())
+            (now.stdout.text()?.trim().parse::<u64>(), field(&info, "Uptime (seconds)").parse())
         else {
             let why = "cannot read Cassandra's start time from nodetool info and date";
             return Err(Failure::new("nodetool", why));
         };
         Ok(Some(Self {
-            serves: field("Gossip active") == "true" && field("Native Transport active") == "true",
+            serves: shows_serving(&info),
             started_ms: now.saturating_sub(uptime).saturating_mul(1000),
         }))
     }
@@ -51,4 +43,27 @@ impl Process {
     pub fn is_surely_older_than(&self, file: &FileFacts) -> bool {
         file.modified_ms.saturating_sub(self.started_ms) > DOUBT_MS
     }
+}
+
+/// Returns `true` if a Cassandra on the node gossips and takes clients.
+pub(crate) fn is_serving<H: Host + Nodetool>(node: &Node<H>) -> Result<bool, Failure> {
+    Ok(read_info(node)?.is_some_and(|info| shows_serving(&info)))
+}
+
+/// Returns the output of `nodetool info`, or `None` if no Cassandra answers.
+fn read_info<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<String>, Failure> {
+    let info = node.nodetool(["info"]).timeout_ms(Some(ANSWER_MS));
+    match info.on_lost(OnLost::Again).internal().check() {
+        Err(failure) if ["exit", "timed-out"].contains(&&*failure.code) => Ok(None),
+        info => info?.stdout.text().map(Some),
+    }
+}
+
+fn shows_serving(info: &str) -> bool {
+    field(info, "Gossip active") == "true" && field(info, "Native Transport active") == "true"
+}
+
+fn field<'a>(info: &'a str, name: &str) -> &'a str {
+    let mut fields = info.lines().filter_map(|line| line.split_once(':'));
+    fields.find(|field| field.0.trim() == name).map_or("", |field| field.1.trim())
 }

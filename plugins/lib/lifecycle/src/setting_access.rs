@@ -2,9 +2,12 @@
 //!
 //! The lists come from the fields of `Config.java` in 3.11 to 5.0 that are no number, switch or
 //! enum, and from their nested options. A key that `settings.txt` lacks is never taken as harmless.
-use crate::settings::{holds_secret, is_known, other_names, top};
-use quorate_confedit::Yaml;
-use quorate_sdk::SettingValue;
+use crate::{
+    Release,
+    settings::{all_names, has_all_keys_of, holds_secret, is_known, other_names, top},
+};
+use quorate_confedit::{Yaml, spelling};
+use quorate_sdk::{Failure, Remedy, SettingValue};
 
 /// Keys that name a class, a command or a path, have a child that does, or let clients run code.
 const CODE_KEYS: &str = "allow_extra_insecure_udfs allow_insecure_udfs audit_logging_options \
@@ -90,6 +93,44 @@ pub fn public_value(yaml: &Yaml, key: &str) -> SettingValue {
     }
 }
 
+/// Checks that Cassandra's default really applies to each of these keys that the file lacks.
+///
+/// # Errors
+/// Code `refused`: a key is misspelt, or the file sets it under a name that is not among `keys`.
+pub fn check_absent_keys(
+    yaml: &Yaml,
+    keys: &[String],
+    release: Option<&Release>,
+) -> Result<(), Failure> {
+    let is_table_complete = release.is_some_and(has_all_keys_of);
+    let is_missed =
+        |name: &&str| !matches!(yaml.scalar(name), Ok(None)) && !keys.iter().any(|key| key == name);
+    let problem = keys.iter().filter(|key| !yaml.has(key)).find_map(|key| {
+        match other_names(key).into_iter().find(is_missed) {
+            Some(name) => Some(format!("cassandra.yaml sets {key} as {name}; read that key too")),
+            None => describe_misspelling(yaml, key, is_table_complete),
+        }
+    });
+    problem.map_or(Ok(()), |why| {
+        Err(Failure::new("refused", why).with_remedy(Remedy::CorrectArgument))
+    })
+}
+
+/// Returns `None` if the key may exist. Newer releases and vendors have keys that no list here has.
+fn describe_misspelling(yaml: &Yaml, key: &str, is_table_complete: bool) -> Option<String> {
+    let (name, child) = key.split_once('.').unwrap_or((key, ""));
+    if is_known(name) || yaml.has(name) {
+        let lists = PLAIN_CHILDREN.iter().filter(|(parents, _)| has_word(parents, name));
+        let meant = spelling::closest(child, lists.flat_map(|(_, children)| children.split(' ')))?;
+        return (meant != child)
+            .then(|| format!("Cassandra has no setting {key}; did you mean {name}.{meant}?"));
+    }
+    let meant = spelling::closest(name, all_names());
+    let is_typo = meant.is_some_and(|meant| spelling::distance(name, meant) <= 1);
+    let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
+    (is_typo || is_table_complete).then(|| format!("Cassandra has no setting {name}{hint}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -124,6 +165,27 @@ mod tests {
     fn child_covers_neither_parent_nor_sibling() {
         assert!(covers("a", "a.b") && covers("read_request_timeout", "read_request_timeout_in_ms"));
         assert!(!covers("a.b", "a") && !covers("a.b", "a.c") && !covers("a", "ab"));
+    }
+
+    #[test]
+    fn misspelt_or_renamed_key_is_not_unset() {
+        let yaml = Yaml::parse("read_request_timeout_in_ms: 5\npatched: {a: 1}\n").unwrap();
+        let check = |keys: &str, version| {
+            let keys = Vec::from_iter(keys.split(' ').map(String::from));
+            check_absent_keys(&yaml, &keys, Some(&Release::parse(version).unwrap()))
+        };
+        for (key, version, expected) in [
+            ("concurent_reads", "6.0.1", "did you mean concurrent_reads?"),
+            ("nonsense", "5.0.4", "no setting nonsense"),
+            ("audit_logging_options.enabeld", "5.0.4", "mean audit_logging_options.enabled?"),
+            ("read_request_timeout", "5.0.4", "as read_request_timeout_in_ms"),
+        ] {
+            assert!(check(key, version).unwrap_err().message.contains(expected), "{key}");
+        }
+        let valid = "start_rpc patched.b read_request_timeout read_request_timeout_in_ms \
+            audit_logging_options audit_logging_options.enabled audit_logging_options.logger";
+        check(valid, "5.0.4").unwrap();
+        check("a_future_key", "5.0.99").unwrap();
     }
 
     #[test]

@@ -64,14 +64,30 @@ pub fn top(key: &str) -> &str {
     key.split_once('.').map_or(key, |(top, _)| top)
 }
 
+/// Returns `None` for vendors' builds and pre-releases, which have no plain patch number.
+fn patch_number(release: &Release) -> Option<u32> {
+    release.to_string().splitn(3, '.').nth(2)?.parse().ok()
+}
+
+/// Returns `true` if the table has every key of the release.
+pub(crate) fn has_all_keys_of(release: &Release) -> bool {
+    patch_number(release).is_some_and(|patch| {
+        NEWEST.iter().any(|(line, newest)| *line == release.line() && patch <= *newest)
+    })
+}
+
+/// Returns the keys of all releases.
+pub(crate) fn all_names() -> impl Iterator<Item = &'static str> {
+    rows().map(|row| row.name)
+}
+
 /// Looks up whether the release starts with the key. Of `name.child`, only `name` is looked up.
 pub fn support(key: &str, release: &Release) -> Support {
     let (key, line) = (top(key), release.line());
     let Some((_, newest)) = NEWEST.into_iter().find(|(covered, _)| *covered == line) else {
         return Support::NoTable;
     };
-    // Vendors' builds and pre-releases have no plain patch number.
-    let patch = release.to_string().splitn(3, '.').nth(2).and_then(|it| it.parse::<u32>().ok());
+    let patch = patch_number(release);
     let row = row(key);
     if let Some(first) = row.as_ref().and_then(|row| row.first_patch(line)) {
         let is_too_old = patch.is_some_and(|patch| patch < first);

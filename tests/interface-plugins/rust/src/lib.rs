@@ -94,7 +94,7 @@ pub fn run<
         "backups" => return report_backups(node.host()),
         "repairs" => return add_remaining(node.host()),
         "service" => return restart(node),
-        "settings" => return edit_settings(node.host()),
+        "settings" => return edit_settings(node),
         "results" => return report(node),
         "secrets" => return send_secret(node, args),
         _ => {}
@@ -204,7 +204,10 @@ fn restart<H: Host + ServiceControl>(node: &Node<H>) -> Result<Outcome, Failure>
     Ok(Outcome::done("restarted"))
 }
 
-fn edit_settings(host: &(impl Settings + SettingsChange)) -> Result<Outcome, Failure> {
+fn edit_settings<H: Host + ServiceControl + Settings + SettingsChange>(
+    node: &Node<H>,
+) -> Result<Outcome, Failure> {
+    let host = node.host();
     let paths = host.cassandra_paths()?;
     let mut parts = vec![paths.conf_dir, paths.yaml];
     let optional = [paths.home, paths.log, paths.commitlog, paths.hints, paths.saved_caches];
@@ -214,7 +217,7 @@ fn edit_settings(host: &(impl Settings + SettingsChange)) -> Result<Outcome, Fai
         ["concurrent_reads", "data_file_directories", "num_tokens", "client_encryption_options"];
     parts.extend(host.read_settings(&keys)?.iter().map(ToString::to_string));
     match host.edit_settings(&[("concurrent_reads", Some("64")), ("concurrent_writes", None)])? {
-        true => Ok(Outcome::done(parts.join("|"))),
+        true => restart(node).map(|_| Outcome::done(parts.join("|"))),
         false => Ok(Outcome::skipped(parts.join("|"))),
     }
 }

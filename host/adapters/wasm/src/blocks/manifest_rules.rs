@@ -22,6 +22,8 @@ pub(crate) fn complete(
         // Without `program`, the operator's value adds nothing to what `shell` may run.
         let standard = Argument { program: false, ..ServiceCommand::argument() };
         provide(&mut manifest, ArgumentRole::Service, standard)?;
+    } else if capabilities.contains(&Capability::SettingsChange) {
+        return Err("`settings-change` needs `service`: only a restart applies an edit".into());
     }
     if uses_paths(capabilities) {
         provide(&mut manifest, ArgumentRole::ConfDir, Paths::argument())?;
@@ -96,6 +98,7 @@ mod tests {
         assert_eq!(arguments[0].roles, [ArgumentRole::Service]);
         assert_eq!(arguments[1].roles, [ArgumentRole::ConfDir]);
         assert!(!arguments[0].program);
+        assert!(completed(json!({}), &[SettingsChange]).unwrap_err().contains("needs `service`"));
         let unit = json!({"name": "unit", "kind": "text", "help": "h", "roles": ["service"]});
         let why = completed(json!({"arguments": [unit]}), &[Service]).unwrap_err();
         assert!(why.contains("needs `roles`"), "{why}");
@@ -132,7 +135,10 @@ mod tests {
     #[test]
     fn class_names_need_a_full_shell() {
         let listing = |key: &str, programs: &[&str], other| {
-            completed(json!({"settings": [key], "programs": programs}), &[SettingsChange, other])
+            completed(
+                json!({"settings": [key], "programs": programs}),
+                &[Service, SettingsChange, other],
+            )
         };
         assert!(listing("concurrent_reads", &[], Service).is_ok());
         assert!(listing("authenticator", &[], Shell).is_ok());

@@ -1,13 +1,11 @@
-//! The checks and procedures of `settings` and `settings-change`.
-use quorate_confedit::{Refusal, Yaml};
+//! The checks of a call of `settings` or `settings-change` against its grant and limits.
+use quorate_confedit::Yaml;
 use quorate_lifecycle::{
-    Paths, Release,
-    setting_access::{covers, is_plain_value, may_run_code, public_value},
-    setting_edits::{self, IDENTITY_KEYS, IRREVERSIBLE_KEYS, SettingEdit, UnknownKeys},
+    setting_access::{covers, is_plain_value, may_run_code},
+    setting_edits::{self, IDENTITY_KEYS, IRREVERSIBLE_KEYS, SettingEdit},
     settings::{holds_secret, top},
 };
 use quorate_ports::CallError;
-use quorate_sdk::{Failure, Files, Host, Node, SettingValue, WriteOptions};
 
 /// The most keys in a manifest and in one edit. Each edit parses the file again.
 pub(super) const MAX_KEYS: usize = 50;
@@ -84,55 +82,4 @@ pub(crate) fn check_read(keys: &[String]) -> Result<(), CallError> {
         return Err(CallError::Invalid(format!("a read has more than {MAX_READ_KEYS} keys")));
     }
     keys.iter().try_for_each(|key| check_key(key).map_err(CallError::Invalid))
-}
-
-fn refused(paths: &Paths) -> impl Fn(Refusal) -> Failure {
-    move |refusal| Failure::new("refused", refusal.to_string()).because(&paths.yaml)
-}
-
-pub(crate) fn read<H: Host + Files>(
-    node: &Node<H>,
-    paths: &Paths,
-    keys: &[String],
-) -> Result<Vec<SettingValue>, Failure> {
-    let yaml = Yaml::parse(&paths.read_yaml(node)?.0).map_err(refused(paths))?;
-    Ok(keys.iter().map(|key| public_value(&yaml, key)).collect())
-}
-
-/// Replaces the file in one write, unless somebody has changed it since it was read. Returns
-/// `false` if it has these values already.
-pub(crate) fn edit<H: Host + Files>(
-    node: &Node<H>,
-    paths: &Paths,
-    edits: &[SettingEdit],
-) -> Result<bool, Failure> {
-    let (text, file) = paths.read_yaml(node)?;
-    let old = Yaml::parse(&text).map_err(refused(paths))?;
-    let mut new = old.clone();
-    let differences = setting_edits::apply(&mut new, edits).map_err(refused(paths))?;
-    if differences.is_empty() {
-        return Ok(false);
-    }
-    let warnings = match Release::of(node.facts()) {
-        Ok(release) => setting_edits::check_release(
-            &paths.yaml,
-            (&old, &new),
-            &release,
-            edits,
-            UnknownKeys::Refused,
-        )?,
-        Err(_) => vec!["cannot check the new settings: the node's version is unknown".into()],
-    };
-    warnings.iter().for_each(|warning| node.warn(warning));
-    // The digest in the name keeps the backups of several edits and attempts apart.
-    let digest = file.sha256.as_deref().unwrap_or_default();
-    let backup = format!("{}.quorate-{}-{digest:.8}", file.path, node.context().job);
-    let options = WriteOptions {
-        replaces: file.sha256,
-        backup: Some(backup.clone()),
-        ..WriteOptions::default()
-    };
-    node.host().write_atomic(&file.path, new.text().as_bytes(), &options)?;
-    node.info(&format!("{}; the old file is {backup}", differences.join(", ")));
-    Ok(true)
 }

@@ -63,23 +63,23 @@ impl SimulatedNodes {
     }
 
     pub(super) fn action(&self, node: NodeId, work: &ActionRequest) -> ActionOutcome {
-        self.action_outcome(node, &action_line(work), work)
+        self.action_outcome(node, &action_lines(work), work)
     }
 
     pub(super) fn file(&self, node: NodeId, call: &FileCall) -> Result<FileResponse, CallError> {
-        self.file_answer(node, &action_line(&call.to_work(None)), call)
+        self.file_answer(node, &action_lines(&call.to_work(None)), call)
     }
 
     pub(super) fn peer_script(&self, script: &PeerScript) -> Result<ActionOutcome, CallError> {
         let line = CallRequest::PeerScript(script.clone()).to_string();
-        Ok(self.action_outcome(self.target(&script.node)?, &line, &script.to_work()))
+        Ok(self.action_outcome(self.target(&script.node)?, &[line], &script.to_work()))
     }
 
     /// Returns the digest and the content of a peer's file.
     pub(super) fn peer_read(&self, read: &PeerRead) -> Result<(String, Secret), CallError> {
         let line = CallRequest::PeerRead(read.clone()).to_string();
         let call = FileCall::new(read.path.clone(), FileOperation::Read(read.max_bytes));
-        let file = self.file_answer(self.target(&read.node)?, &line, &call)?;
+        let file = self.file_answer(self.target(&read.node)?, &[line], &call)?;
         let digest = file.facts.and_then(|facts| facts.sha256).unwrap_or_default();
         Ok((digest, file.content.unwrap_or_else(|| Secret::new(""))))
     }
@@ -141,22 +141,23 @@ impl SimulatedNodes {
     }
 
     /// Looks up the answer that was given for a call: whether it fails, and what it prints.
-    fn given_answer(&self, node: NodeId, line: &str) -> (bool, Option<&[u8]>) {
-        self.asked.lock().unwrap_or_else(PoisonError::into_inner).insert((node, line.into()));
+    fn given_answer(&self, node: NodeId, lines: &[String]) -> (bool, Option<&[u8]>) {
+        let asked = lines.iter().map(|line| (node, line.clone()));
+        self.asked.lock().unwrap_or_else(PoisonError::into_inner).extend(asked);
+        let matches = |prefix: &String| lines.iter().any(|line| line.starts_with(prefix));
         let (own, shared) = (&self.cluster.nodes[node.index()].answers, &self.cluster.answers);
-        let fails =
-            own.failing.iter().chain(&shared.failing).any(|prefix| line.starts_with(prefix));
+        let fails = own.failing.iter().chain(&shared.failing).any(matches);
         let mut printing = own.printing.iter().chain(&shared.printing);
-        (fails, printing.find(|(prefix, _)| line.starts_with(prefix)).map(|(_, text)| &**text))
+        (fails, printing.find(|(prefix, _)| matches(prefix)).map(|(_, text)| &**text))
     }
 
     fn file_answer(
         &self,
         node: NodeId,
-        line: &str,
+        lines: &[String],
         call: &FileCall,
     ) -> Result<FileResponse, CallError> {
-        if let (true, _) = self.given_answer(node, line) {
+        if let (true, _) = self.given_answer(node, lines) {
             let message = format!("{}: simulated failure (--failing)", call.path);
             return Err(CallError::Other { code: "file".into(), message });
         }
@@ -170,7 +171,7 @@ impl SimulatedNodes {
         request: &CallRequest,
         code: &str,
     ) -> Result<Option<T>, CallError> {
-        let (fails, printed) = self.given_answer(node, &request.to_string());
+        let (fails, printed) = self.given_answer(node, &[request.to_string()]);
         if fails {
             let message = "simulated failure (--failing)".into();
             return Err(CallError::Other { code: code.into(), message });
@@ -203,16 +204,22 @@ impl SimulatedNodes {
         )
     }
 
-    fn action_outcome(&self, node: NodeId, line: &str, work: &ActionRequest) -> ActionOutcome {
-        let (fails, printed) = self.given_answer(node, line);
+    fn action_outcome(
+        &self,
+        node: NodeId,
+        lines: &[String],
+        work: &ActionRequest,
+    ) -> ActionOutcome {
+        let (fails, printed) = self.given_answer(node, lines);
         let response = match (printed, &work.kind) {
             (Some(text), _) => text.to_vec(),
             (None, ActionKind::Nodetool(args)) if *args == ["version"] => {
                 let version = self.facts(node).version.as_deref().unwrap_or_default();
                 format!("ReleaseVersion: {version}\n").into()
             }
-            // The only script of the building blocks is their search.
-            (None, ActionKind::Script { args, .. }) if work.block.is_some() => {
+            (None, ActionKind::Script { args, .. })
+                if work.block.is_some() && args.first().is_some_and(|step| step == "paths") =>
+            {
                 self.find_paths(node, args.get(1).map_or("/etc/cassandra", String::as_str)).into()
             }
             _ => Vec::new(),
@@ -223,13 +230,19 @@ impl SimulatedNodes {
     }
 }
 
-/// Formats an action as the line that the prefixes are matched against.
-fn action_line(work: &ActionRequest) -> String {
+/// Returns the lines that the prefixes are matched against. A block's nodetool call has two, so
+/// that `nodetool drain` fails whoever calls it.
+fn action_lines(work: &ActionRequest) -> Vec<String> {
     let requested = CallRequest::Act(work.clone());
-    match &work.kind {
+    let line = match &work.kind {
         ActionKind::Shell(_) => format!("shell {requested}"),
         ActionKind::Nodetool(_) | ActionKind::Files(_) | ActionKind::Script { .. } => {
             requested.to_string()
         }
+    };
+    let is_nodetool = matches!(work.kind, ActionKind::Nodetool(_));
+    match work.block_line() {
+        Some(step) if is_nodetool => vec![step, line],
+        step => vec![step.unwrap_or(line)],
     }
 }
