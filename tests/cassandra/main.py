@@ -22,6 +22,7 @@ import lookout
 import membership
 import old_data
 import named_cluster
+import own_plugins
 import procedures
 import repairs
 import restore_indexes
@@ -44,7 +45,7 @@ NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + mem
 NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
 NIGHTLY += restore_indexes.LONG
-NIGHTLY += dead_nodes.LONG
+NIGHTLY += dead_nodes.LONG + own_plugins.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY
