@@ -16,7 +16,7 @@ const RULES: [(&str, &[&str]); 33] = [
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),
     ("cql", &["ports", "ring", "tls"]),
-    ("wasm", ADAPTER_DEPENDENCIES),
+    ("wasm", &["contract", "journal", "ports", "ring", "schedule", "spec"]),
     // An OpenSSH client, and nothing of what runs at its other end.
     ("ssh", &["ports"]),
     ("actions", &["ports", "ssh"]),
@@ -79,9 +79,6 @@ const RULES: [(&str, &[&str]); 33] = [
     ("oracle", &[]),
     ("fixtures", &["contract", "journal", "oracle", "ring", "schedule"]),
 ];
-
-/// The dependencies of an adapter: the ports and the types that they use.
-const ADAPTER_DEPENDENCIES: &[&str] = &["contract", "journal", "ports", "ring", "schedule"];
 
 #[test]
 fn crate_dependencies_follow_the_rules() {

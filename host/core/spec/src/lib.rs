@@ -58,7 +58,7 @@ pub use provider::{
     BUNDLED_PROVIDERS, PROVIDER_SETTING, ProviderSettings, add_provider_setting,
     merge_provider_settings, remove_provider_setting,
 };
-pub use roles::{CommandRoles, legacy_names, remove_ungranted_roles};
+pub use roles::{CommandRoles, legacy_names, remove_ungranted_roles, rename_flags};
 pub use secret_reference::SecretReference;
 pub use targets::{Addressing, Targets};
 pub use to_command_line::{

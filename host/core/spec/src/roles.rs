@@ -15,6 +15,12 @@ const EXCEPTIONS: [(ArgumentRole, &str); 5] = [
     (ArgumentRole::AllowRackChange, "changes the number of racks"),
 ];
 
+/// The other roles whose usual flags stand in messages of the host or of `plugins/lib`.
+const NAMED_IN_MESSAGES: [ArgumentRole; 8] = {
+    use ArgumentRole::*;
+    [ConfDir, DeletesMachines, Keyspaces, NewHost, NewMachines, Service, Settings, Store]
+};
+
 /// The resolved roles of one command. Jobs and schedules store them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
@@ -111,20 +117,16 @@ impl CommandRoles {
         argument.roles.iter().any(|role| !self.argument_has(&argument.name, *role))
     }
 
+    /// Returns this command's name for the argument that the host and the libraries call `usual`.
+    pub fn own_name(&self, usual: &str) -> Option<&str> {
+        let mut roles = EXCEPTIONS.iter().map(|(role, _)| *role).chain(NAMED_IN_MESSAGES);
+        let role = roles.find(|role| legacy_names::usual_name(*role) == usual)?;
+        self.arguments(role).find(|name| *name == usual).or_else(|| self.argument(role))
+    }
+
     /// Replaces the usual flags in a hint of the host with those that this command has for them.
     pub fn with_own_flags(&self, hint: &str) -> String {
-        let is_border = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
-        let convert = |piece: &str| {
-            let word = piece.trim_end_matches(is_border);
-            let mut roles = EXCEPTIONS.iter().map(|(role, _)| *role).chain([ArgumentRole::Service]);
-            match roles
-                .find(|role| word.strip_prefix("--") == Some(legacy_names::usual_name(*role)))
-            {
-                Some(role) => self.flag(role) + &piece[word.len()..],
-                None => piece.to_owned(),
-            }
-        };
-        hint.split_inclusive(is_border).map(convert).collect()
+        rename_flags(hint, |usual| self.own_name(usual))
     }
 
     /// Returns `true` if the command backs up all data of its targets with the given arguments.
@@ -177,6 +179,20 @@ impl CommandRoles {
             BTreeSet::new()
         }
     }
+}
+
+/// Replaces each `--NAME` in a message for which `new_name` has a name. Text in backticks stays,
+/// since it is the command line of another command.
+pub fn rename_flags<'a>(message: &str, new_name: impl Fn(&str) -> Option<&'a str>) -> String {
+    let is_border = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
+    let mut is_quoted = false;
+    let convert = |piece: &str| {
+        let word = piece.trim_end_matches(is_border);
+        let name = word.strip_prefix("--").filter(|_| !is_quoted).and_then(&new_name);
+        is_quoted ^= piece.ends_with('`');
+        name.map_or_else(|| piece.to_owned(), |name| format!("--{name}{}", &piece[word.len()..]))
+    };
+    message.split_inclusive(is_border).map(convert).collect()
 }
 
 /// Removes the roles that need a grant from the manifest of a script, which cannot have one. A role
