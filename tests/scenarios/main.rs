@@ -15,6 +15,7 @@ mod clusters;
 mod command_coverage;
 mod completions_and_man;
 mod component_cql;
+mod component_source;
 mod configure;
 mod configure_dry_run;
 mod cql;

@@ -2,6 +2,7 @@
 //! same checks, approvals and history.
 use crate::{
     backup::upload_command,
+    component_source::compile,
     long_down::kill_days_ago,
     repair_status::{spec_with_cql, table},
     server::ServerEnv,
@@ -10,41 +11,12 @@ use crate::{
 use quorate_sim::SimRelease;
 use serde_json::Value;
 use std::{fs, path::Path};
-use tokio::process::Command;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_quorate");
 
-/// Compiles one crate against the libraries of the bundled components. Cargo would build those
-/// again for another workspace. `sdk` is the crate that stands for `quorate_sdk`.
-async fn compile(source: &str, kind: &str, sdk: Option<&Path>, output: &Path) {
-    let components = Path::new(BINARY).with_file_name("build/quorate-components");
-    let profile = if cfg!(debug_assertions) { "quick" } else { "release" };
-    let libraries = components.join("wasm32-wasip2").join(profile);
-    let mut rustc = Command::new("rustc");
-    rustc.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
-    rustc.env("CARGO_PKG_VERSION", env!("CARGO_PKG_VERSION"));
-    rustc.args([source, "--edition=2024", "--target=wasm32-wasip2", "--crate-type", kind]);
-    rustc.args(["-Copt-level=s", "-Cpanic=abort", "-Cstrip=debuginfo", "-o"]).arg(output);
-    rustc.arg(format!("--crate-name=renamed_{kind}"));
-    for directory in [&libraries, &components.join(profile)] {
-        rustc.arg(format!("-Ldependency={}/deps", directory.display()));
-    }
-    for entry in fs::read_dir(&libraries).unwrap().map(Result::unwrap) {
-        let (file, path) = (entry.file_name().into_string().unwrap(), entry.path());
-        let name = file.strip_prefix("libquorate_").and_then(|rest| rest.strip_suffix(".rlib"));
-        rustc.args(name.map(|name| match name {
-            "sdk" => format!("--extern=sdk={}", path.display()),
-            _ => format!("--extern=quorate_{name}={}", path.display()),
-        }));
-    }
-    rustc.args(sdk.map(|sdk| format!("--extern=quorate_sdk={}", sdk.display())));
-    let result = rustc.output().await.unwrap();
-    assert!(result.status.success(), "{}", String::from_utf8_lossy(&result.stderr));
-}
-
 /// Builds and installs renamed commands. Returns the grants that each has asked for.
 async fn install(home: &Path, commands: &[&str]) -> Vec<String> {
-    let (sdk, mut grants) = (home.join("librenamed_rlib.rlib"), Vec::new());
+    let (sdk, mut grants) = (home.join("libplugin_rlib.rlib"), Vec::new());
     compile("tests/scenarios/renamed/sdk.rs", "rlib", None, &sdk).await;
     for command in commands {
         let file = home.join(format!("x-{command}.wasm"));

@@ -1,11 +1,11 @@
 //! Command lines of released versions end with the same exit code, and print the same JSON keys.
 use super::{
     SampleEnv,
-    samples::{json_lines, of_all_releases, text},
+    samples::{golden, json_lines, of_all_releases, text},
 };
-use crate::component_cql::write_guest;
+use crate::component_source::compile;
 use serde_json::Value;
-use std::{collections::BTreeSet, fs};
+use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
 /// Returns the path and type of every member that has a value.
 ///
@@ -36,16 +36,29 @@ pub(super) fn assert_keeps_members(old: &Value, new: &Value, what: &str) {
     assert!(gone.is_empty(), "{what}: {gone:?} are gone from {new}");
 }
 
+/// Builds the released `restart`, which the calls install. Today's needs other grants.
+async fn released_restart() -> Vec<u8> {
+    // A fixed path gives the same component each time, which the cache then knows.
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released-restart");
+    let mut tar = Command::new("python3");
+    tar.args(["-m", "tarfile", "--extract"]).arg(golden("1d9d2f63/plugin-source.tar.xz"));
+    assert!(tar.arg(&directory).status().unwrap().success());
+    let file = directory.join("restart.wasm");
+    let source = directory.join("plugins/commands/restart/src/lib.rs");
+    compile(source.to_str().unwrap(), "cdylib", None, &file).await;
+    fs::read(file).unwrap()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_calls_keep_exit_codes_and_json_keys() {
+    let restart = released_restart().await;
     for calls in of_all_releases("calls.jsonl") {
         let recorded = SampleEnv::with_database(&calls.with_file_name("state.sql")).await;
         let env = &recorded.0;
         let old_lock = text(&calls.with_file_name("plugins.lock"));
         let lock = env.home.path().join(".quorate/plugins.lock");
         fs::write(&lock, &old_lock).unwrap();
-        // The grants of the released `restart` cover its imports.
-        fs::rename(write_guest(env, "acts"), env.home.path().join("restart.wasm")).unwrap();
+        fs::write(env.home.path().join("restart.wasm"), &restart).unwrap();
 
         for call in json_lines(&recorded.relocate(&text(&calls))) {
             let line = call["args"].as_str().unwrap();
@@ -56,6 +69,11 @@ async fn released_calls_keep_exit_codes_and_json_keys() {
                 let whole = serde_json::from_str(&output.out);
                 let new = whole.unwrap_or_else(|_| json_lines(&output.out).pop().unwrap());
                 assert_keeps_members(old, &new, line);
+                if line.starts_with("plugin info") {
+                    for key in ["own_name", "capabilities", "programs"] {
+                        assert_eq!(new[key], old[key], "{key} in {line}");
+                    }
+                }
             }
         }
 
