@@ -25,7 +25,7 @@ pub enum UsageKind {
 pub struct UsedCall {
     /// The kind of call.
     pub kind: UsageKind,
-    /// The permission that it used; `None` for a refusal, and in journals too old to hold it.
+    /// The permission that it used; `None` for a refusal, a block, and in too old a journal.
     pub capability: Option<&'static str>,
     /// The program with its arguments, or nodetool's arguments. For a script: the interpreter, if
     /// one was named, and the script's arguments.
@@ -282,6 +282,7 @@ fn describe_call(request: CallRequest) -> Option<(Option<String>, UsedCall)> {
 
 fn describe_action(work: ActionRequest) -> UsedCall {
     let call = match work.kind {
+        _ if work.block.is_some() => UsedCall { argv: work.block_step(), ..UsedCall::default() },
         ActionKind::Shell(argv) => used("shell", argv),
         ActionKind::Nodetool(args) => used("nodetool", args),
         ActionKind::Files(words) => used("files", DirectoryLimits::strip(&words)),

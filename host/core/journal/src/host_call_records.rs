@@ -220,7 +220,7 @@ pub struct ActionRequest {
     /// Only the component gets the action's output.
     #[serde(default, skip_serializing_if = "is_false")]
     pub internal: bool,
-    /// The call for which the host chose this action, such as `service.stop`.
+    /// The call for which the host chose this action, such as `settings.read num_tokens`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block: Option<String>,
 }

@@ -10,6 +10,7 @@ mod action_secrets;
 mod action_usage;
 mod apply_amendments;
 mod backup_call;
+mod block_steps;
 mod component_replacement;
 pub mod coverage;
 mod cql_call;

@@ -157,6 +157,9 @@ fn answer_suffix(answer: &CallAnswer) -> String {
 
 /// Renders an action. Returns the lines of its script, if any, and its own line.
 fn action_lines(work: &ActionRequest) -> (Vec<String>, String) {
+    if let Some(line) = work.block_line() {
+        return (Vec::new(), line.replace(char::is_control, " "));
+    }
     let ActionRequest { kind, stdin, env, secrets, timeout_ms, on_lost, internal, block: _ } = work;
     let words =
         |words: &[String]| words.iter().map(|word| shell_quote(word)).collect::<Vec<_>>().join(" ");

@@ -83,7 +83,10 @@ fn action_text(call: &ReportedCall) -> String {
         let login = call.login.as_deref().map_or_else(|| "the job's login".into(), shell_quote);
         text += &format!("  as {login}");
     }
-    text.extend(call.block.iter().map(|block| format!("  for {block}")));
+    // The line begins with the block's interface already.
+    if let Some((_, function)) = call.block.as_ref().and_then(|block| block.split_once('.')) {
+        text = format!("{function}: {text}");
+    }
     if !call.secrets.is_empty() {
         text += &format!("  with {}", call.secrets.join(", "));
     }
@@ -133,7 +136,7 @@ mod tests {
         for expected in [
             "tables: k writable-tables: none",
             "shell keytool with KEY={quorate:secret:key}, {quorate:secret:key} as input on",
-            "service drain for service.stop on 192.0.2.1 1 failed: not found",
+            "service stop: nodetool drain on 192.0.2.1 1 failed: not found",
             "peer-files read /srv/a on 192.0.2.2 1 refused: leads out",
             "'DROP ROLE a' as the job's login on 192.0.2.1 1 failed: unauthorized",
             "'DROP ROLE a' as cassandra with {quorate:default-password} on 192.0.2.1: ok",
