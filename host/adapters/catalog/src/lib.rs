@@ -12,3 +12,4 @@ mod toml_file;
 mod trusted_io;
 
 pub use error::CatalogError;
+pub use toml_file::decode_toml;

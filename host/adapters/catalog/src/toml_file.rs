@@ -1,5 +1,6 @@
 //! Reads the TOML files that operators write by hand. No error quotes a line of the file.
 use crate::{CatalogError, error::line_at, trusted_io::open_regular};
+use serde::de::DeserializeOwned;
 use std::{fmt::Display, io::Read, path::Path};
 use toml_edit::{Document, Key, TableLike};
 
@@ -48,6 +49,20 @@ pub(crate) fn parse(
         let source = text.lines().nth(line - 1).unwrap_or_default();
         CatalogError::at_line(path, line, what).hint(syntax_hint(source))
     })
+}
+
+/// Decodes a file that holds no secret: an error may quote a value. `noun` names its kind.
+///
+/// # Errors
+/// The bytes are not UTF-8, not TOML, or not a `T`. The error has the line.
+pub fn decode_toml<T: DeserializeOwned>(
+    path: &Path,
+    bytes: &[u8],
+    noun: &str,
+) -> Result<T, CatalogError> {
+    let document = parse(path, bytes, noun)?;
+    let text = document.raw();
+    toml::from_str(text).map_err(|error| CatalogError::from_toml(path, text, &error))
 }
 
 /// Returns the error for a key of a table, at the key's line. `text` is the parsed document's.

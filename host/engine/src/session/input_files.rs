@@ -9,7 +9,7 @@ use std::{
 };
 
 /// The size limit of one file. A longer file is the wrong one, or never ends.
-const MAX_FILE_BYTES: u64 = 64 << 20;
+pub(crate) const MAX_FILE_BYTES: u64 = 64 << 20;
 
 /// The files that a request has read, by their given path. Each is read once: an inventory's
 /// targets and connection settings must come from one version of it, and a pipe cannot be read
@@ -50,7 +50,8 @@ impl InputFiles {
     }
 }
 
-fn read_bounded(file: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
+/// Reads a file to its end, and fails if it is too long.
+pub(crate) fn read_bounded(file: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.take(max_bytes + 1).read_to_end(&mut bytes)?;
     match bytes.len() as u64 > max_bytes {

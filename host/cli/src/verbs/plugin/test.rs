@@ -120,10 +120,7 @@ fn mock_cluster(args: &TestArgs) -> Result<MockCluster, EngineError> {
     let Some(file) = &args.topology else {
         return Ok(MockCluster::uniform([args.dcs, args.racks, args.nodes], defaults));
     };
-    fs::read_to_string(file)
-        .map_err(EngineError::unreadable)
-        .and_then(|text| MockCluster::parse(&text, defaults))
-        .map_err(|error| error.at(file.display()))
+    MockCluster::read(file, defaults)
 }
 
 /// Parses `BEGIN=FILE` into the prefix of an action and its output.

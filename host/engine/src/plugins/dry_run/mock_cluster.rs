@@ -1,8 +1,18 @@
 //! The description of a dry run's cluster: its nodes, its keyspaces, and what each node answers.
-use crate::EngineError;
+use crate::{
+    EngineError,
+    session::input_files::{MAX_FILE_BYTES, read_bounded},
+};
+use quorate_catalog::decode_toml;
 use quorate_contract::{NodeFacts, NodeState};
-use serde::Deserialize;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_ring::NodeStatus;
+use serde::{Deserialize, Deserializer, de};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    net::IpAddr,
+    path::Path,
+};
 
 /// The most nodes in a topology file.
 const MAX_NODES: usize = 3_000;
@@ -61,9 +71,11 @@ struct TopologyFile {
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 struct NodeEntry {
     key: Option<String>,
+    #[serde(deserialize_with = "checked_address")]
     address: Option<String>,
     data_center: Option<String>,
     rack: Option<String>,
+    #[serde(deserialize_with = "checked_state")]
     state: Option<String>,
     version: Option<String>,
     target: Option<bool>,
@@ -72,6 +84,25 @@ struct NodeEntry {
     failing: Vec<String>,
     printing: BTreeMap<String, String>,
     files: BTreeMap<String, String>,
+}
+
+fn checked_address<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error> {
+    Ok(Some(IpAddr::deserialize(value)?.to_string()))
+}
+
+fn checked_state<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error> {
+    let state = String::deserialize(value)?;
+    parse_state(&state).map_err(|error| de::Error::custom(error.message))?;
+    Ok(Some(state))
+}
+
+pub(super) fn parse_state(state: &str) -> Result<NodeStatus, EngineError> {
+    NodeStatus::from_letters(state).ok_or_else(|| {
+        EngineError::usage(format!(
+            "invalid state {state:?}: use two capital letters from `nodetool status`, such as UN, \
+             DN or UJ"
+        ))
+    })
 }
 
 impl NodeEntry {
@@ -127,14 +158,26 @@ impl MockCluster {
         Self::from_file(TopologyFile { node: entries, keyspaces: None }, defaults)
     }
 
-    /// Parses a topology file, which is TOML.
+    /// Reads a topology file, which is TOML.
     ///
     /// # Errors
-    /// The text is malformed, or describes no usable cluster.
-    pub fn parse(text: &str, defaults: MockDefaults) -> Result<Self, EngineError> {
-        let file = toml::from_str(text).map_err(|error| invalid(error.to_string().trim_end()))?;
+    /// The file is unreadable or malformed, or describes no usable cluster.
+    pub fn read(path: &Path, defaults: MockDefaults) -> Result<Self, EngineError> {
+        let bytes = File::open(path)
+            .and_then(|file| read_bounded(file, MAX_FILE_BYTES))
+            .map_err(|error| EngineError::unreadable(error).at(path.display()))?;
+        Self::parse(path, &bytes, defaults)
+    }
+
+    pub(super) fn parse(
+        path: &Path,
+        bytes: &[u8],
+        defaults: MockDefaults,
+    ) -> Result<Self, EngineError> {
+        let file = decode_toml(path, bytes, "file")
+            .map_err(|error| invalid(&error.message).at(&error.at).hints(&error.hints))?;
         let cluster = Self::from_file(file, defaults);
-        cluster.check()?;
+        cluster.check().map_err(|error| error.at(path.display()))?;
         Ok(cluster)
     }
 

@@ -1,10 +1,10 @@
 //! The topology of the simulated nodes: one token each.
-use super::mock_cluster::MockCluster;
+use super::mock_cluster::{MockCluster, parse_state};
 use crate::EngineError;
 use quorate_contract::NodeFacts;
 use quorate_ring::{
-    Address, ClusterName, DataCenter, Keyspace, KeyspaceName, Node, NodeId, NodeStatus,
-    Partitioner, Rack, Replication, ReplicationFactor, RingShape, Token, TokenRing, Topology,
+    Address, ClusterName, DataCenter, Keyspace, KeyspaceName, Node, NodeId, Partitioner, Rack,
+    Replication, ReplicationFactor, RingShape, Token, TokenRing, Topology,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,12 +20,7 @@ pub(super) fn build_topology(cluster: &MockCluster) -> Result<Topology, EngineEr
                 .map_err(|_| EngineError::usage(format!("{address} is not an IP address")))?,
             data_center: DataCenter::new(&facts.data_center),
             rack: Rack::new(&facts.rack),
-            status: NodeStatus::from_letters(state).ok_or_else(|| {
-                EngineError::usage(format!(
-                    "invalid state {state}: use a state from `nodetool status`, such as UN, DN \
-                     or UJ"
-                ))
-            })?,
+            status: parse_state(state)?,
             version: facts.version.clone(),
         })
     };

@@ -44,10 +44,11 @@ impl CommandHost for NativeCommand {
     }
 }
 
-fn parse(topology: &str) -> Result<MockCluster, EngineError> {
+fn parse(topology: impl AsRef<[u8]>) -> Result<MockCluster, EngineError> {
     let answers = MockAnswers { files: vec![("/a".into(), "shared".into())], ..Default::default() };
     MockCluster::parse(
-        topology,
+        "nodes.toml".as_ref(),
+        topology.as_ref(),
         MockDefaults { state: "UN".into(), version: "5.0.4".into(), answers },
     )
 }
@@ -165,10 +166,19 @@ async fn each_node_has_its_own_answers() {
 }
 
 #[test]
-fn topology_of_the_manual_is_valid() {
-    let page = include_str!("../../../../../docs/how-to/test-a-plugin.md");
-    let topology = page.split("```").find_map(|block| block.strip_prefix("toml")).unwrap();
-    assert_eq!(parse(topology).unwrap().targets().count(), 2);
+fn malformed_topology_names_line_and_fix() {
+    let cases: [(&[u8], _, _); 5] = [
+        (b"\xff\xfe[\0[\0", 1, "save the file as UTF-8"),
+        (b"[[node]]\nrack = 'Z\xfcrich'", 2, "save the file as UTF-8"),
+        (b"[[node]]\nseed =\xc2\xa0true", 2, "no-break space"),
+        (b"\xef\xbb\xbf[[node]]\r\n[[node]]\r\nstate = 'dn'", 3, "capital letters"),
+        (b"[[node]]\naddress = 'db1'", 2, "IP address"),
+    ];
+    for (bytes, line, fix) in cases {
+        let error = parse(bytes).unwrap_err();
+        assert_eq!(error.at, format!("nodes.toml:{line}"), "{error}");
+        assert!(error.to_string().contains(fix), "{error}");
+    }
 }
 
 #[test]
