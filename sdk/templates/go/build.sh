@@ -10,4 +10,10 @@ jco=.build/node_modules/.bin/jco
 GOTRACEBACK=none go run .
 GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -trimpath -ldflags='-s -w' -o .build/core.wasm .
 "$jco" embed .build/core.wasm --wit wit --world-name plugin --output .build/typed.wasm
-"$jco" new .build/typed.wasm --wasi-reactor --output plugin.wasm
+output=$("$jco" new .build/typed.wasm --wasi-reactor --output plugin.wasm 2>&1) || {
+    missing=$(printf '%s\n' "$output" | sed -n 's/.*requires an import interface named .\(.*\).$/\1/p')
+    [ -z "$missing" ] || output="the plugin uses an interface that wit/world.wit lacks. Add this line to its imports:
+  import $missing;"
+    printf '%s\n' "$output" >&2
+    exit 1
+}

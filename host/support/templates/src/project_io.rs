@@ -42,7 +42,7 @@ pub(crate) fn back_up(project: &Path, path: &str) -> Result<String, SdkError> {
     Ok(backup)
 }
 
-/// Replaces each file atomically, or removes it if its content is `None`.
+/// Replaces each file atomically and keeps its mode, or removes it if its content is `None`.
 ///
 /// Writes all contents before the first replacement, so a full disk leaves the files unchanged.
 /// The changes are on disk when this returns.
@@ -53,7 +53,12 @@ pub(crate) fn replace(project: &Path, files: &[(&str, Option<&[u8]>)]) -> Result
     let staged = |index: usize| staging.path().join(index.to_string());
     for (index, (path, content)) in files.iter().enumerate() {
         if let Some(bytes) = content {
-            write_new(&staged(index), bytes).map_err(SdkError::io("write", &project.join(path)))?;
+            let file = project.join(path);
+            write_new(&staged(index), bytes).map_err(SdkError::io("write", &file))?;
+            if let Ok(old) = file.metadata() {
+                fs::set_permissions(staged(index), old.permissions())
+                    .map_err(SdkError::io("write", &file))?;
+            }
         }
     }
     let mut directories = BTreeSet::new();

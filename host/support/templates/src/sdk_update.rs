@@ -1,10 +1,10 @@
 //! Compares a project's copy of the SDK with the embedded one, and updates it.
 //!
-//! Only files that belong to the old or the new SDK are touched. The lock file is replaced last, so
-//! after an interruption each file has either its locked or its new content, and the next update
-//! completes the work.
+//! Only files of the old or the new SDK, and an unedited build script, are touched. The lock file
+//! is replaced last, so after an interruption each file has either its locked or its new content,
+//! and the next update completes the work.
 use crate::{
-    embedded::{SDK_VERSION, sdk_files},
+    embedded::{SDK_VERSION, files_in, sdk_files},
     go_module, project_io,
     sdk_error::SdkError,
     sdk_lock::{self, SDK_LOCK, SdkLock, digest, unix_text},
@@ -18,6 +18,16 @@ const MARKER_FILES: [(&str, &str); 4] = [
     ("javascript", "quorate/index.js"),
     ("python", "quorate/__init__.py"),
     ("rust", "quorate/sdk/rust/Cargo.toml"),
+];
+
+const BUILD_SCRIPT: &str = "build.sh";
+
+/// The digests of released build scripts that have been corrected since: two of Go, two of Rust.
+const OUTDATED_BUILD_SCRIPTS: [&str; 4] = [
+    "d2f937eb62b2a556071b6c6216c4b74d948ed4ffb455e7af12516565b60982d4",
+    "e955b28f97bb90e25e0271375c72cc5e510c166d4f2b33557280dc90ad96dc1b",
+    "1a2fc5ab888312e6f740613e40c021cc6fc72d42f91f29be827cada4db65c7d2",
+    "c91581c3c761b24f367fd54c3812e04e39f231685b0ba37fa47d694fa288148c",
 ];
 
 /// The difference between a project's SDK and the embedded one.
@@ -90,7 +100,8 @@ impl SdkUpdate {
                 *bytes = go_module::with_import_path(&unix_text(bytes), &import_path).into_bytes();
             }
         }
-        let differences = differences(project, &lock, files)?;
+        let mut differences = differences(project, &lock, files)?;
+        differences.extend(outdated_build_script(project, language));
         Ok(Some(Self { project: project.into(), installed: lock.version, differences, new_lock }))
     }
 
@@ -155,6 +166,19 @@ impl SdkUpdate {
         let selected = self.differences.iter().filter(|file| causes.contains(&file.cause));
         selected.map(|file| file.path.clone()).collect()
     }
+}
+
+/// Returns the replacement of a build script that is still an earlier template's. Any other script,
+/// also one behind a link, is the author's own.
+fn outdated_build_script(project: &Path, language: &str) -> Option<Difference> {
+    let present = project_io::read(project, BUILD_SCRIPT).ok()??;
+    let template = format!("sdk/templates/{language}/");
+    let (path, bytes) = files_in(&template).find(|(path, _)| *path == BUILD_SCRIPT)?;
+    OUTDATED_BUILD_SCRIPTS.contains(&digest(&present).as_str()).then(|| Difference {
+        path: path.into(),
+        new_content: Some(bytes.into()),
+        cause: Cause::Outdated,
+    })
 }
 
 /// Compares the files of the new SDK, and those that only the old one has, with the project's.

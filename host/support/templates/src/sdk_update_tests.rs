@@ -6,7 +6,12 @@ use crate::{
     project_io::STAGING_PREFIX,
     sdk_lock::{self, SdkLock},
 };
-use std::{collections::BTreeMap, fs, os::unix::fs::symlink, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::{PermissionsExt, symlink},
+    path::PathBuf,
+};
 use tempfile::TempDir;
 
 const FORCE: UpdateOptions = UpdateOptions { force: true, downgrade: false };
@@ -93,6 +98,26 @@ fn update_replaces_only_sdk_files() {
     assert!(project.compare().is_outdated());
     assert_eq!(project.update().changed, [ADDED, CHANGED, OBSOLETE, SDK_LOCK]);
     assert_eq!(project.files(), expected.files());
+}
+
+#[test]
+fn update_replaces_a_released_build_script() {
+    let released = r#"#!/bin/sh
+# Makes the component plugin.wasm. Needs Rust 1.95 or newer and its target wasm32-wasip2
+# (`rustup target add wasm32-wasip2`).
+set -eu
+cd "$(dirname "$0")"
+command -v cargo >/dev/null || { echo "Rust is not installed: see https://rustup.rs" >&2; exit 1; }
+cargo build --release --target wasm32-wasip2
+cp "${CARGO_TARGET_DIR:-target}/wasm32-wasip2/release/plugin.wasm" plugin.wasm
+"#;
+    let project = Project::new("rust");
+    let (expected, script) = (project.files(), project.path("build.sh"));
+    project.write("build.sh", released);
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o750)).unwrap();
+    assert_eq!(project.update().changed, ["build.sh"]);
+    assert_eq!(project.files(), expected);
+    assert_eq!(script.metadata().unwrap().permissions().mode() & 0o777, 0o750);
 }
 
 #[test]
