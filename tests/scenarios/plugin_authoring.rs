@@ -20,25 +20,23 @@ async fn command_is_tested_without_nodes() {
     let first = plugin(&env, &["test", file]).await.code(0);
     let first = first
         .assert_stdout("on dc1-rack1-1, dc1-rack2-1, dc1-rack3-1")
-        .assert_stdout("  nodetool drain\n")
-        .assert_stdout("  shell service cassandra stop, retried if the result is unknown\n")
+        .assert_stdout("  service stop: nodetool drain\n")
+        .assert_stdout("  service stop: service cassandra stop\n")
         .assert_stdout("  done: restarted");
     let second = plugin(&env, &["test", file, "--no-crashes"]).await.code(0);
     assert_eq!(first.out, second.out, "it is the same text each time, and with crashes");
     first.assert_stderr("every replay made the same calls");
     plugin(&env, &["test", file, "--plugin-limit", "speed=1"]).await.code(2).assert_stderr("speed");
     let topology = env.home.path().join("nodes.toml");
-    fs::write(&topology, "node = [{}, { failing = ['shell service cassandra start'] }]").unwrap();
+    fs::write(&topology, "node = [{}, { failing = ['nodetool drain', 'service stop'] }]").unwrap();
     let mixed =
         plugin(&env, &["test", file, "--topology", topology.to_str().unwrap()]).await.code(1);
     let (healthy, broken) = mixed.out.split_once("on node2\n").unwrap();
     assert!(healthy.contains("  done: ") && broken.contains("  failed, "), "{}", mixed.out);
-    plugin(&env, &["test", file, "--failing", "shell service cassandra start"])
+    plugin(&env, &["test", file, "--failing", "service start"])
         .await
         .code(1)
-        .assert_stdout(
-            "  shell service cassandra start, retried if the result is unknown -> exit status 1\n",
-        )
+        .assert_stdout("  service start: service cassandra start -> exit status 1\n")
         .assert_stdout("  failed, exit: ");
     plugin(&env, &["test", file, "--", "--service", "x"])
         .await
@@ -51,7 +49,7 @@ async fn command_is_tested_without_nodes() {
         .assert_stderr("no remote command of the plugin begins with 'df'");
     let printed = env.home.path().join("service.txt");
     fs::write(&printed, "is there\n").unwrap();
-    let printing = format!("shell service cassandra start={}", printed.display());
+    let printing = format!("service start={}", printed.display());
     plugin(&env, &["test", file, "--printing", &printing]).await.code(0);
     let missing = env.home.path().join("plugin.wasm");
     plugin(&env, &["test", missing.to_str().unwrap()])
@@ -174,17 +172,25 @@ async fn trial_builds_runs_and_leaves_nothing_after_ctrl_c() {
     crate::scripts::write(&project.path().join("latency"), script, 0o755);
     let build = format!("'{program}' plugin wrap latency -o plugin.wasm");
     fs::write(project.path().join("build.sh"), build).unwrap();
-    let words = ["plugin", "try", "--grant", "script", "--keep-running", "--", "-v"];
-    let mut command = operator_command(home.path(), Path::new(program), &words);
-    command.current_dir(&project).env("TMPDIR", temporary.path()).env("QUORATE_CLUSTER", "prod");
-    let mut trial = RunningCli::new(command.spawn().unwrap());
+    let start = |line: &str| {
+        let words = Vec::from_iter(line.split(' '));
+        let mut command = operator_command(home.path(), Path::new(program), &words);
+        command
+            .current_dir(&project)
+            .env("TMPDIR", temporary.path())
+            .env("QUORATE_CLUSTER", "prod");
+        RunningCli::new(command.spawn().unwrap())
+    };
+    let refused = start("plugin try --grant script").finish().await.code(3);
+    refused.assert_stderr("cannot try the plugin safely: with script");
+    let mut trial = start("plugin try --grant script --allow-local-access --keep-running -- -v");
     trial.wait_for_line("3 nodes done").await;
     send_signal(&trial.child, "INT");
     let output = trial.finish().await.assert_stderr("not a sandbox");
     output.assert_stdout("(script)").assert_stdout("CAS Read Latency");
-    for directory in [home, temporary] {
-        assert_eq!(fs::read_dir(&directory).unwrap().count(), 0, "{directory:?}");
-    }
+    let count = |directory: &Path| fs::read_dir(directory).unwrap().count();
+    assert_eq!([count(temporary.path()), count(&home.path().join(".quorate"))], [0, 1]);
+    assert!(count(&home.path().join(".quorate/cache")) > 0, "the next trial compiles nothing");
 }
 
 /// Both projects are written before the first build, so cargo's timestamps cannot tell them apart.

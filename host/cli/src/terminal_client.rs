@@ -32,7 +32,8 @@ use quorate_views::{detached_json, not_started_json};
 use std::{
     env,
     io::{self, IsTerminal, Read},
-    path::PathBuf,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -80,6 +81,19 @@ struct TerminalClient {
 /// Opens the home directory: `QUORATE_HOME`, or `.quorate` in the user's home.
 pub(crate) fn home() -> Result<Home, EngineError> {
     Ok(Home::open(&home_path()?)?)
+}
+
+/// Creates a home for a demo. It shares the operator's cache if there is one, so that no component
+/// is compiled again.
+pub(crate) fn create_demo_home(path: &Path) -> Result<Home, EngineError> {
+    let home = Home::open(path)?;
+    let existing = home_path().ok().filter(|path| path.is_dir());
+    let cache = existing.and_then(|path| Home::open(&path).ok()).map(|own| own.cache());
+    if let Some(cache) = cache.filter(|cache| cache.is_dir()) {
+        symlink(cache, home.cache())
+            .map_err(|error| EngineError::not_started(error).at(home.cache().display()))?;
+    }
+    Ok(home)
 }
 
 /// The directory that replaces the operator's for the rest of this process.

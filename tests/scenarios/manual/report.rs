@@ -27,12 +27,20 @@ async fn write_a_report() {
     assert_eq!(words, format!("NODE VALUE {first} 32 {second} 64 finding: {FINDING}"));
     // The first is from `plugin test`, and the second from `logs`.
     reader.assert_printed("report\nNODE");
+    reader.assert_printed("  settings read concurrent_reads: find paths\n  settings read ");
     reader.assert_printed(&report);
+
+    // Like the script of a released Rust project, this one would follow a shared target directory.
+    let binary = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    fs::write(reader.path("build.sh"), "[ ${CARGO_TARGET_DIR:-target} = target ]").unwrap();
+    let mut build = operator_command(reader.env.home.path(), binary, &["plugin", "build"]);
+    build.current_dir(plugin.parent().unwrap()).env("CARGO_TARGET_DIR", "shared");
+    let built = wait_for_exit(build.spawn().unwrap()).await.code(0);
+    built.assert_stdout("drift asks for: settings,operator-arguments\n");
 
     let server = ServerEnv::without_cluster(reader.env, &[]).await;
     server.add_cluster("prod", &server.env).await;
     let add = ["plugin", "add", plugin.to_str().unwrap(), "--grant", "settings,operator-arguments"];
-    let binary = Path::new(env!("CARGO_BIN_EXE_quorate"));
     wait_for_exit(operator_command(server.home.path(), binary, &add).spawn().unwrap())
         .await
         .code(0);

@@ -79,6 +79,8 @@ pub(crate) struct BuildArgs {
     /// Project directory
     #[arg(default_value = ".")]
     pub(crate) directory: String,
+    #[command(flatten)]
+    pub(crate) limits: LimitArgs,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -177,6 +179,10 @@ pub(crate) struct TryArgs {
     /// Keep the cluster and the job until you press Ctrl-C
     #[arg(long)]
     pub(crate) keep_running: bool,
+    /// Let the plugin run programs and use files on THIS machine; only for a container or a
+    /// virtual machine that you can throw away
+    #[arg(long)]
+    pub(crate) allow_local_access: bool,
     /// Run it under this name
     #[arg(long = "as", value_name = "NAME")]
     pub(crate) name: Option<String>,

@@ -4,7 +4,7 @@ use super::{
     demo_ring::{quoted, rehearsal, row_verdict},
 };
 use crate::{
-    remote::api_client::ApiClient, terminal_client::home_path, ui::stdout_stderr::print_line,
+    remote::api_client::ApiClient, terminal_client::create_demo_home, ui::stdout_stderr::print_line,
 };
 use quorate_engine::EngineError;
 use quorate_rest::Finding;
@@ -14,7 +14,7 @@ use quorate_store::Home;
 use serde_json::{Value, json};
 use std::{
     fs, io,
-    os::unix::fs::{DirBuilderExt, symlink},
+    os::unix::fs::DirBuilderExt,
     path::Path,
     time::{Duration, Instant},
 };
@@ -75,16 +75,9 @@ impl ServerDemo {
         Ok(demo)
     }
 
-    /// Creates the server's home. It shares the operator's cache if there is one, so that the demo
-    /// does not compile each command again.
+    /// Creates the server's home.
     pub(super) fn home(&self) -> Result<Home, EngineError> {
-        let home = Home::open(&self.directory.path().join("home"))?;
-        let existing = home_path().ok().filter(|path| path.is_dir());
-        let cache = existing.and_then(|path| Home::open(&path).ok()).map(|own| own.cache());
-        if let Some(cache) = cache.filter(|cache| cache.is_dir()) {
-            symlink(cache, home.cache()).map_err(file_error(&home.cache()))?;
-        }
-        Ok(home)
+        create_demo_home(&self.directory.path().join("home"))
     }
 
     /// Adds the clusters and the schedules through the API, as an operator would.

@@ -195,18 +195,30 @@ fn name_of(path: &Path) -> &str {
 mod tests {
     use super::*;
 
-    #[test]
-    fn mode_cassandra_4_refuses_newer_sstables() {
-        let home = tempfile::tempdir().unwrap();
+    fn empty_disk(home: &tempfile::TempDir) -> NodeDisk {
         let local =
             DiskTable { keyspace: "system".into(), name: "local", folder: "system/l".into() };
-        let disk = NodeDisk {
+        NodeDisk {
             home: home.path().into(),
             tables: vec![local],
             created_keyspaces: Mutex::default(),
             counter_tables: Mutex::default(),
             process: Mutex::default(),
-        };
+        }
+    }
+
+    #[test]
+    fn absolute_snapshot_tag_stays_on_the_node() {
+        let [home, outside] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let disk = empty_disk(&home);
+        disk.snapshot(&disk.tables[0], outside.path().to_str().unwrap()).unwrap();
+        assert_eq!(fs::read_dir(&outside).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn mode_cassandra_4_refuses_newer_sstables() {
+        let home = tempfile::tempdir().unwrap();
+        let disk = empty_disk(&home);
         for folder in ["conf", "lib"] {
             fs::create_dir(disk.home.join(folder)).unwrap();
         }

@@ -35,6 +35,8 @@ impl NodeDisk {
 
     /// Even an empty table gets a manifest, in one of the data directories.
     pub(crate) fn snapshot(&self, table: &DiskTable, tag: &str) -> io::Result<()> {
+        // Cassandra joins the path as text, so an absolute tag stays below the table's folder.
+        let tag = tag.trim_start_matches('/');
         let sstables = self.sstables(&table.keyspace, table.name);
         for file in sstables.iter().flat_map(|data| components(data)) {
             let folder = file.with_file_name("snapshots").join(tag);

@@ -11,15 +11,14 @@ use crate::{
     ui::stdout_stderr::print_line,
 };
 use quorate_contract::Permission;
-use quorate_engine::{
-    EngineError, PluginManager, PluginManifest, PluginName, bundled_manifests, named_permissions,
-};
+use quorate_engine::{EngineError, PluginManager, PluginManifest, PluginName, bundled_manifests};
 use quorate_ports::ComponentKind;
 use std::path::Path;
 
 /// Installs a plugin. Returns the exit code.
 pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, EngineError> {
-    let (name, manifest) = install(plugins, args, |name| format!("install {name}")).await?;
+    let (name, manifest) =
+        install(plugins, args, |name, _, _| Ok(format!("install {name}"))).await?;
     print_line(&match manifest {
         PluginManifest::Command(_) => {
             format!("{name} is installed; run `quorate {name} --help` to see how to use it")
@@ -32,11 +31,11 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
 }
 
 /// Shows what a plugin may do, asks the question, and installs the plugin. Returns its local name
-/// and its manifest.
+/// and its manifest. `question` gets the wanted permissions too, and may refuse the plugin.
 pub(super) async fn install(
     plugins: &PluginManager,
     args: &AddArgs,
-    question: fn(&PluginName) -> String,
+    question: impl FnOnce(&PluginName, &PluginManifest, &[&str]) -> Result<String, EngineError>,
 ) -> Result<(PluginName, PluginManifest), EngineError> {
     let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
     let offer = plugins.fetch(&args.source, args.consent.signature.as_deref())?;
@@ -68,9 +67,8 @@ pub(super) async fn install(
             "  will be used instead of the built-in `{name}`; add --as NAME to keep both"
         ));
     }
-    let mut wanted = Vec::from_iter(offer.capabilities.iter().map(|capability| capability.name()));
-    wanted.extend(named_permissions(&entry.capabilities).into_iter().map(Permission::name));
-    let (runs, question) = (&shell_scope_text(&entry), question(&name));
+    let wanted = describe::wanted_grants(&offer, &entry);
+    let (runs, question) = (&shell_scope_text(&entry), question(&name, &described, &wanted)?);
     ConsentRequest { wanted, runs, subject: ConsentSubject::Install, question }
         .obtain(&args.consent)?;
     plugins.add((&name, &entry), &offer, &described)?;

@@ -1,11 +1,12 @@
 //! `plugin build`: builds a project's component with the project's `build.sh`.
-use super::{describe, update_sdk::warn_if_outdated};
+use super::{describe, update_sdk::warn_if_outdated, with_compile_message};
 use crate::{
     args::BuildArgs,
     ui::stdout_stderr::{eprint_line, print_line},
 };
-use quorate_engine::{EngineError, PluginManager};
+use quorate_engine::{EngineError, PluginCandidate, PluginManager};
 use std::{
+    fs,
     path::{self, Path, PathBuf},
     process::Stdio,
 };
@@ -33,9 +34,29 @@ pub(super) fn warn_if_stale(component: &Path) {
 
 /// Builds a project. Returns the exit code.
 pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u8, EngineError> {
+    let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
     let component = run_build_script(Path::new(&args.directory)).await?;
-    print_line(&describe::offer_text(&plugins.fetch(&component, None)?));
+    let offer = plugins.fetch(&component, None)?;
+    print_line(&describe::offer_text(&offer));
+    // The file may be for another machine, with other policies and limits.
+    match with_compile_message(grants_line(plugins, &offer)).await {
+        Ok(line) => print_line(&line),
+        Err(error) => eprint_line(&format!("warning: built, but cannot be loaded here: {error}")),
+    }
     Ok(0)
+}
+
+/// Names the plugin and all its permissions. The next verb finds the compiled form in the cache.
+async fn grants_line(
+    plugins: &PluginManager,
+    offer: &PluginCandidate,
+) -> Result<String, EngineError> {
+    let manifest = plugins.read_manifest(offer).await?;
+    let (name, entry) = plugins.build_lock_entry(offer, &manifest, None)?;
+    Ok(match describe::wanted_grants(offer, &entry).as_slice() {
+        [] => format!("{name} asks for no permission"),
+        wanted => format!("{name} asks for: {}", wanted.join(",")),
+    })
 }
 
 /// Runs a project's `build.sh`. Returns the path of the component.
@@ -46,8 +67,13 @@ pub(super) async fn run_build_script(directory: &Path) -> Result<String, EngineE
             .hint("create a project with `quorate plugin new`"));
     }
     warn_if_outdated(directory);
+    // The script of older Rust projects follows this variable. Their crates all have one name, so
+    // in a shared directory cargo would take another project's build for this one's.
+    let shares_builds = fs::read_to_string(directory.join("build.sh"))
+        .is_ok_and(|script| script.contains("${CARGO_TARGET_DIR:-target}"));
     // The build's output goes straight to the operator.
     let status = Command::new("sh")
+        .envs(shares_builds.then_some(("CARGO_TARGET_DIR", "target")))
         .arg("./build.sh")
         .current_dir(directory)
         .stdin(Stdio::null())

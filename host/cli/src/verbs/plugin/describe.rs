@@ -3,7 +3,8 @@ use super::{
     permission_lines::permission_lines,
     short_text::{MAX_LINE_CHARS, MAX_NAME_CHARS, truncate},
 };
-use quorate_engine::{Capability, LockEntry, PluginCandidate, PluginManifest};
+use quorate_contract::Permission;
+use quorate_engine::{Capability, LockEntry, PluginCandidate, PluginManifest, named_permissions};
 use quorate_spec::CommandRoles;
 use quorate_views::date_time;
 use std::{collections::BTreeSet, fmt::Write};
@@ -17,13 +18,20 @@ pub(super) fn offer_text(offer: &PluginCandidate) -> String {
         (Some(key), Ok(signer)) => writeln!(text, "  signed by {signer} ({key})"),
         (Some(key), Err(why)) => writeln!(text, "  signed by an unknown signer ({key}): {why}"),
     };
-    // Their meaning depends on the manifest, which is not known yet.
+    // The manifest, which is not known yet, can narrow these and ask for more.
     let wanted = Vec::from_iter(offer.capabilities.iter().map(|capability| capability.name()));
     text.push_str(&match wanted.is_empty() {
-        true => "  asks for no access to your nodes".to_owned(),
-        false => format!("  asks for: {}", wanted.join(", ")),
+        true => "  imports nothing that reaches your nodes".to_owned(),
+        false => format!("  imports: {}", wanted.join(", ")),
     });
     text
+}
+
+/// Returns all names that `--grant` needs: those of the imports, then those of the manifest.
+pub(super) fn wanted_grants(offer: &PluginCandidate, entry: &LockEntry) -> Vec<&'static str> {
+    let imported = offer.capabilities.iter().map(|capability| capability.name());
+    let declared = named_permissions(&entry.capabilities).into_iter().map(Permission::name);
+    imported.chain(declared).collect()
 }
 
 /// Describes what a component declares about itself.
