@@ -32,7 +32,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("core/schedule/src/gauge.rs", "no-repair"),
     ("engine/src/prepare/launch_request.rs", "reboot restart"),
     ("engine/src/prepare/strategy_facts.rs", "seeds"),
-    ("runner/src/host_calls/stop_detection.rs", "decommission reboot restart"),
+    ("runner/src/host_calls/action_impact.rs", "assassinate decommission"),
     ("server/src/dashboard/actions.rs", "confirm"),
     ("server/src/dashboard/pages/cluster_coverage.rs", "backup"),
     ("server/src/files/retention.rs", "cleanup"),
