@@ -23,3 +23,18 @@ pub use old_snapshots::{OldSnapshots, job_of_tag};
 pub use records::{Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, StartRecord};
 pub use schema::SchemaObject;
 pub use store::{DOWNLOAD_SCRIPT, Store, StoreOptions, to_json_line};
+
+quorate_sdk::instantiate![
+    NodeFiles::<Real>::download,
+    NodeSource::read::<Real>,
+    OldSnapshots::<Real>::clear_abandoned,
+    Store::<Real>::backups,
+    Store::<Real>::describe_empty,
+    Store::<Real>::find,
+    Store::<Real>::inventory,
+    Store::<Real>::manifest,
+    Store::<Real>::members,
+    Store::<Real>::parts,
+    Store::<Real>::report_damage,
+    Store::<Real>::schema,
+];

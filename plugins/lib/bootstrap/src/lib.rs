@@ -55,3 +55,18 @@ pub use join_history::JoinHistory;
 pub use member_views::{has_unchecked_join, unchecked_join_refusal, was_leave_announced};
 pub use prepare::join_order;
 pub use scripts::BootstrapHost;
+
+quorate_sdk::instantiate![
+    Join::<Real>::open,
+    Join::<Real>::open_to_clients,
+    Join::<Real>::run,
+    has_unchecked_join as fn(&Node<Real>, _) -> _,
+    new_cluster::prepare as fn(&Node<Real>, _, _) -> _,
+    new_dc::join as fn(&Node<Real>, _, _) -> _,
+    new_dc::open as fn(&Node<Real>, _) -> _,
+    new_dc::prepare::<Real>,
+    prepare::run::<Real>,
+    restored::check_settings as fn(&Node<Real>, _, _, _) -> _,
+    restored::start as fn(&Node<Real>, _, _, _) -> _,
+    temporary_seed::run as fn(&Node<Real>, _, _, _) -> _,
+];

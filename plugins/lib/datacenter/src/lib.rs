@@ -19,3 +19,5 @@ mod repair;
 pub mod replication;
 
 pub use cluster::DataCenterHost;
+
+quorate_sdk::instantiate![add::run::<Real>, remove::run::<Real>,];

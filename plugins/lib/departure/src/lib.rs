@@ -26,3 +26,10 @@ pub use stages::{
     check_arguments, check_leaver, check_transfers, leave, leave_closed, leave_with_cql, stop,
     stop_stage, wipe_flag,
 };
+
+quorate_sdk::instantiate![
+    check_leaver as fn(&Node<Real>, _, _, _) -> _,
+    dead_cleanup::clean as fn(&Node<Real>, _) -> _,
+    leave_closed as fn(&Node<Real>, _, _) -> _,
+    stop as fn(&Node<Real>, _, _, _) -> _,
+];

@@ -295,3 +295,9 @@ fn warn_of_new_java(
     }
     Ok(())
 }
+
+quorate_sdk::instantiate![
+    Installer::fetch as fn(_, &Node<Real>, _) -> _,
+    Installer::install as fn(_, &Node<Real>, _) -> _,
+    Installer::run_config_script as fn(_, &Node<Real>, _) -> _,
+];

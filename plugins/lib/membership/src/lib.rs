@@ -31,3 +31,24 @@ use quorate_sdk::{Files, Host, Nodetool, PeerScript, Replicas, Script};
 pub trait MembershipHost: Host + Nodetool + Script + Files + Replicas + PeerScript {}
 
 impl<H: Host + Nodetool + Script + Files + Replicas + PeerScript> MembershipHost for H {}
+
+quorate_sdk::instantiate![
+    cleanup::run_on as fn(&Node<Real>, _) -> _,
+    clients::require_none::<Real>,
+    counters::read_keyspaces as fn(&Node<Real>, _, _) -> _,
+    dead::check_also_dead::<Real>,
+    dead::check_removable::<Real>,
+    dead::check_stopped::<Real>,
+    disk::check_receivers as fn(&Node<Real>, _, _, _, _) -> _,
+    gossip::location_of::<Real>,
+    indexes::purge_tombstones as fn(&Node<Real>) -> _,
+    machines::create::<Real>,
+    machines::run::<Real>,
+    repair::require_none as fn(&Node<Real>) -> _,
+    repair::summarize as fn(&Node<Real>, _) -> _,
+    seeds::for_new_node::<Real>,
+    seeds::preview::<Real>,
+    seeds::run_removal::<Real>,
+    seeds::update_and_reload::<Real>,
+    start_block::apply::<Real>,
+];

@@ -22,3 +22,9 @@ mod tests;
 mod tokens;
 
 pub use stages::{RepairHost, full_manifest, manifest, plan, run};
+
+quorate_sdk::instantiate![
+    embedded::NodeRepair::<Real>::all_keyspaces,
+    embedded::PrimaryRepair::<Real>::run,
+    embedded::check_node::<Real>,
+];

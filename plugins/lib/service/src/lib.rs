@@ -326,6 +326,15 @@ pub fn drain<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
     })
 }
 
+quorate_sdk::instantiate![
+    Service::bring_up::<Real>,
+    Service::check::<Real>,
+    Service::halt::<Real>,
+    Service::is_enabled_on::<Real>,
+    Service::take_down::<Real>,
+    check_may_start as fn(&Node<Real>) -> _,
+];
+
 #[cfg(test)]
 mod tests {
     use super::*;
