@@ -16,6 +16,7 @@ use crate::{
 };
 use quorate_engine::{EngineError, Session};
 use quorate_fleet::{Fleet, Record};
+use quorate_ports::BoxFuture;
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -77,7 +78,18 @@ impl Server {
     ///
     /// # Errors
     /// Another server uses the directory, the address is taken, or a file is unusable.
-    pub async fn start(session: Session, options: ServerOptions) -> Result<Self, EngineError> {
+    pub fn start(
+        session: Session,
+        options: ServerOptions,
+    ) -> BoxFuture<'static, Result<Self, EngineError>> {
+        // Boxed, so that it is compiled here and not in every crate that calls it.
+        Box::pin(Self::open_and_listen(session, options))
+    }
+
+    async fn open_and_listen(
+        session: Session,
+        options: ServerOptions,
+    ) -> Result<Self, EngineError> {
         let directories = Directories::open(&session.home).await?;
         let tls = Tls::open(&options, &directories)?.map(Arc::new);
         let cannot_listen = |error| {

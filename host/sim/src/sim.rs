@@ -1,6 +1,7 @@
 //! The handle on a running simulation.
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -57,7 +58,12 @@ impl Sim {
     ///
     /// # Errors
     /// Where the spec contradicts itself, or the addresses, files or keys can't be had.
-    pub async fn start(spec: SimSpec) -> Result<Self, SimError> {
+    pub fn start(spec: SimSpec) -> Pin<Box<dyn Future<Output = Result<Self, SimError>> + Send>> {
+        // Boxed, so that it is compiled here and not in every test binary.
+        Box::pin(Self::start_nodes(spec))
+    }
+
+    async fn start_nodes(spec: SimSpec) -> Result<Self, SimError> {
         spec.check()?;
         // Nodes don't inherit from whoever started the simulation, in the background or behind
         // nohup.

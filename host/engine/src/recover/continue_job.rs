@@ -35,8 +35,8 @@ use lease_and_variables::{check_lease, host_variables};
 use messages::{recovery_error, recovery_summary};
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NotifySettings, Record};
 use quorate_ports::{
-    CommandHost, CqlStatements, JobId, JournalWriter, PreemptedHolder, Provider, StoreError,
-    StrategyHost,
+    BoxFuture, CommandHost, CqlStatements, JobId, JournalWriter, PreemptedHolder, Provider,
+    StoreError, StrategyHost,
 };
 use quorate_runner::{RecoveryError, RecoveryPlan, RetryOptions};
 use quorate_schedule::JobEnd;
@@ -103,15 +103,17 @@ impl Session {
     /// # Errors
     /// The job does not exist, has nothing left to run, or cannot be recovered; its nodes are not
     /// found, or fail the preflight.
-    pub async fn continue_job(
-        &self,
-        request: &ContinueRequest,
-    ) -> Result<Vec<JobOutcome>, EngineError> {
-        let session = self.for_next_request();
-        let ended = session.recover_and_execute(request).await;
-        session.flush_notices(ended.iter().flatten()).await;
-        session.status_tasks.finish().await;
-        ended
+    pub fn continue_job<'a>(
+        &'a self,
+        request: &'a ContinueRequest,
+    ) -> BoxFuture<'a, Result<Vec<JobOutcome>, EngineError>> {
+        Box::pin(async move {
+            let session = self.for_next_request();
+            let ended = session.recover_and_execute(request).await;
+            session.flush_notices(ended.iter().flatten()).await;
+            session.status_tasks.finish().await;
+            ended
+        })
     }
 
     async fn recover_and_execute(
