@@ -1,4 +1,4 @@
-// Text stays text, and other sites can do nothing. `host/server/src/handler_tests` has what needs
+// Text stays text, and other sites can do nothing. `host/server/tests` has what needs
 // no browser.
 import assert from "node:assert/strict";
 import { once } from "node:events";

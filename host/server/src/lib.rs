@@ -18,8 +18,6 @@
 mod api;
 mod dashboard;
 mod files;
-#[cfg(test)]
-mod handler_tests;
 mod http;
 mod json;
 mod live;

@@ -142,26 +142,3 @@ pub(super) fn document(routes: &[Route]) -> Value {
         },
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::api::routes::ROUTES;
-
-    #[test]
-    fn request_schemas_refuse_no_more_than_the_server() {
-        let schemas = &document(ROUTES)["components"]["schemas"];
-        // This request is also part of an answer, which has all keys.
-        assert_eq!(
-            schemas["ScheduleDefinition"]["required"],
-            json!(["cluster", "request", "cron", "zone"])
-        );
-        let impact = json!({ "type": ["string", "null"], "enum": ["none", "load", "down", null] });
-        assert_eq!(schemas["Request"]["properties"]["impact"], impact);
-        let name = json!({ "type": "string", "pattern": quorate_fleet::NAME_PATTERN });
-        assert_eq!(
-            schemas["NewSuspension"]["properties"]["allow"],
-            json!({ "type": "array", "items": name })
-        );
-    }
-}

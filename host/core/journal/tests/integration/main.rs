@@ -8,4 +8,5 @@ mod golden;
 mod host_calls;
 mod notices;
 mod records;
+mod scopes;
 mod topology_records;

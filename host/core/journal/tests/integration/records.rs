@@ -335,7 +335,7 @@ fn reads_definitions_of_older_and_newer_versions() {
     let read = |change: &dyn Fn(&mut serde_json::Value)| {
         let mut other = now.clone();
         change(&mut other);
-        serde_json::from_value::<JobDefinition>(other).unwrap()
+        serde_json::from_str::<JobDefinition>(&other.to_string()).unwrap()
     };
     for (is_on, gates) in [(true, [Gate::NewProcess].into()), (false, BTreeSet::new())] {
         let old = read(&|v| v["policy"]["gates"] = serde_json::json!({ "new-process": is_on }));

@@ -4,8 +4,8 @@ use super::{
     client::{Answer, Client, command, merged, text, wait_for, yearly},
     test_server::TestServer,
 };
-use crate::sha256_hex;
 use Allowed::{Admins, Everybody, Machines, Operators, OperatorsInScope, Viewers, ViewersInScope};
+use quorate_server::sha256_hex;
 use serde_json::{Value, json};
 use std::{
     cell::Cell,

@@ -1,4 +1,4 @@
-//! Idempotency keys, ETags and cursors.
+//! Idempotency keys, ETags, cursors and the schemas of requests.
 use super::{
     client::{Answer, Client, command, merged, text, yearly},
     test_server::TestServer,
@@ -113,4 +113,23 @@ fn cursors_skip_and_repeat_nothing() {
     assert_eq!(ids("cluster=a&limit=1"), [newest.as_str(), &tasks[0]]);
     assert_eq!(ids("command=restart&state=queued&by=admin"), [newest]);
     assert!(ids("state=done").is_empty() && ids("since=2999-01-01T00:00:00Z").is_empty());
+}
+
+#[test]
+fn request_schemas_refuse_no_more_than_the_server() {
+    let server = TestServer::empty(|_| ());
+    let document = server.admin().get("openapi.json");
+    let schemas = &document["components"]["schemas"];
+    // This request is also part of an answer, which has all keys.
+    assert_eq!(
+        schemas["ScheduleDefinition"]["required"],
+        json!(["cluster", "request", "cron", "zone"])
+    );
+    let impact = json!({ "type": ["string", "null"], "enum": ["none", "load", "down", null] });
+    assert_eq!(schemas["Request"]["properties"]["impact"], impact);
+    let name = json!({ "type": "string", "pattern": quorate_fleet::NAME_PATTERN });
+    assert_eq!(
+        schemas["NewSuspension"]["properties"]["allow"],
+        json!({ "type": "array", "items": name })
+    );
 }

@@ -1,9 +1,9 @@
 //! A server on a thread of the test's process, and its clusters.
 use super::client::{Client, merged, text, wait_for};
-use crate::{Server, ServerOptions, SharedOptions};
 use quorate_engine::{Session, SystemClock, bundled_manifests};
 use quorate_fixtures::shared_cache;
 use quorate_fleet::DEFAULT_POOL;
+use quorate_server::{Server, ServerOptions, SharedOptions};
 use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimSpec, Timings};
 use quorate_sql::{Postgres, sql};
 use quorate_store::{Home, PostgresStore, new_nonce};
@@ -155,8 +155,11 @@ impl TestServer {
     }
 
     pub(super) fn write_secret(&self, name: &str, content: &str) {
-        crate::files::directories::write_private(&self.path("home/secrets").join(name), content)
-            .unwrap();
+        let directory = self.path("home/secrets");
+        // A temporary file is private, and the server never sees half of it.
+        let file = tempfile::NamedTempFile::new_in(&directory).unwrap();
+        fs::write(&file, content).unwrap();
+        file.persist(directory.join(name)).unwrap();
     }
 
     pub(super) fn closed_address(&self) -> SocketAddr {
