@@ -83,7 +83,7 @@ impl WasmCommand {
             argument: None,
         };
         let refuse = |message: &str, extra: &str| {
-            let failure = CommandFailure::parse(message, extra, &self.manifest);
+            let failure = CommandFailure::parse(message, extra, &self.manifest, &[]);
             CommandError { argument: failure.argument, ..fail(failure.message) }
         };
         if let Err(failure) =
@@ -160,8 +160,12 @@ impl WasmCommand {
                     "" => "failed".to_owned(),
                     code => printable(code, 40),
                 };
-                let CommandFailure { message, remedy, argument } =
-                    CommandFailure::parse(&message, &extra, &self.manifest);
+                let CommandFailure { message, remedy, argument } = CommandFailure::parse(
+                    &message,
+                    &extra,
+                    &self.manifest,
+                    &store.data().action_flags,
+                );
                 let advice = FailureAdvice { remedy, argument: argument.map(|fault| fault.name) };
                 Outcome::Failed { code, message, advice }
             }

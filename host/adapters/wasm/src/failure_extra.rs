@@ -1,7 +1,7 @@
 //! Reads a command's failure: its message, its remedy and the argument at fault.
 use crate::guest_error::printable;
 use quorate_contract::{Manifest, Remedy};
-use quorate_ports::ArgumentFault;
+use quorate_ports::{ActionKind, ArgumentFault};
 use quorate_spec::{CommandRoles, rename_flags};
 use serde::Deserialize;
 use serde_json::Value;
@@ -11,9 +11,6 @@ pub(crate) const MAX_MESSAGE_CHARS: usize = 4_000;
 
 /// Leaves room for the output of an action, which a command may pass on.
 const MAX_EXTRA_BYTES: usize = 1 << 20;
-
-/// The words that the SDKs put after the command line of a failed action.
-const ACTION_ENDS: [&str; 4] = [": exit status ", ": signal ", ": timed out ", ": lost, "];
 
 /// A command's failure, as the operator sees it.
 pub(crate) struct CommandFailure {
@@ -27,17 +24,22 @@ impl CommandFailure {
     /// failure itself more than an error about its advice.
     ///
     /// Building blocks and libraries call an argument by its usual name. If the command has no
-    /// such argument, they mean the one with that role.
-    pub(crate) fn parse(message: &str, extra: &str, manifest: &Manifest) -> Self {
+    /// such argument, they mean the one with that role. `action_flags` are those of a program on
+    /// the node, and stay.
+    pub(crate) fn parse(
+        message: &str,
+        extra: &str,
+        manifest: &Manifest,
+        action_flags: &[String],
+    ) -> Self {
         let roles = CommandRoles::of(manifest);
         let own_name = |name: &str| {
             let mut declared = manifest.arguments.iter().map(|argument| argument.name.as_str());
             declared.find(|own| *own == name).or_else(|| roles.own_name(name))
         };
-        let mut message = printable(message, MAX_MESSAGE_CHARS);
-        if !quotes_flags_of_action(&message) {
-            message = rename_flags(&message, own_name);
-        }
+        let message = rename_flags(&printable(message, MAX_MESSAGE_CHARS), |name| {
+            own_name(name).filter(|_| action_flags.iter().all(|flag| flag != name))
+        });
         let extra = if extra.len() > MAX_EXTRA_BYTES { "" } else { extra };
         let extra: Value = serde_json::from_str(extra).unwrap_or_default();
         let argument = extra["argument"].as_str().and_then(own_name).map(|name| ArgumentFault {
@@ -48,10 +50,15 @@ impl CommandFailure {
     }
 }
 
-/// Returns `true` if the flags in a message are those of a program on the node.
-fn quotes_flags_of_action(message: &str) -> bool {
-    let mut parts = ACTION_ENDS.iter().filter_map(|end| message.split_once(end));
-    parts.any(|(command_line, _)| command_line.contains(" --"))
+/// Returns the names of an action's first long flags. A message has no room for more.
+pub(crate) fn flag_names(kind: &ActionKind) -> Vec<String> {
+    const MAX_FLAGS: usize = MAX_MESSAGE_CHARS / "--a ".len();
+    let (ActionKind::Shell(args)
+    | ActionKind::Nodetool(args)
+    | ActionKind::Files(args)
+    | ActionKind::Script { args, .. }) = kind;
+    let words = args.iter().flat_map(|argument| argument.split([' ', '=']));
+    words.filter_map(|word| word.strip_prefix("--")).take(MAX_FLAGS).map(str::to_owned).collect()
 }
 
 #[cfg(test)]
@@ -60,6 +67,10 @@ mod tests {
     use quorate_sdk::{ArgumentKind, ArgumentRole, Impact, argument, testing::args};
 
     fn parse(message: &str, extra: &str) -> CommandFailure {
+        CommandFailure::parse(message, extra, &manifest(), &[])
+    }
+
+    fn manifest() -> Manifest {
         let text = |name| argument(name, ArgumentKind::Text, "h");
         let arguments = vec![
             text("set"),
@@ -67,11 +78,7 @@ mod tests {
             text("etc").with_role(ArgumentRole::ConfDir),
         ];
         let plain = quorate_sdk::manifest("a", "1.0.0", "s", Impact::None);
-        CommandFailure::parse(
-            message,
-            extra,
-            &Manifest { arguments, roles: Some(Vec::new()), ..plain },
-        )
+        Manifest { arguments, roles: Some(Vec::new()), ..plain }
     }
 
     #[test]
@@ -102,12 +109,13 @@ mod tests {
 
     #[test]
     fn declared_and_foreign_flags_stay() {
-        for message in [
-            "--set needs --conf-dirs and --store",
-            "run `quorate cluster set NAME --conf-dir DIR`",
-            "tool --conf-dir /a: exit status 2: unknown option --conf-dir",
-        ] {
+        for message in
+            ["--set needs --conf-dirs and --store", "run `quorate cluster set NAME --conf-dir DIR`"]
+        {
             assert_eq!(parse(message, "").message, message);
         }
+        let flags = flag_names(&ActionKind::Shell(vec!["tool".into(), "--conf-dir=/a".into()]));
+        let message = "the tool does not know --conf-dir";
+        assert_eq!(CommandFailure::parse(message, "", &manifest(), &flags).message, message);
     }
 }

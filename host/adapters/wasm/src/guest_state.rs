@@ -65,6 +65,8 @@ pub(crate) struct GuestState {
     pub(crate) blocks: Option<Box<RunBlocks>>,
     /// The run's value and report so far.
     pub(crate) result: ResultBuffer,
+    /// The flags of the last action that the guest chose. Its failure may quote them.
+    pub(crate) action_flags: Vec<String>,
 }
 
 /// Creates a store for one guest, with its limits in force. `instance_bytes` is the host memory for
@@ -97,6 +99,7 @@ pub(crate) fn new_store(
         log,
         blocks: None,
         result: ResultBuffer::default(),
+        action_flags: Vec::new(),
     };
     let mut store = Store::new(engine, state);
     store.limiter(|state| &mut state.memory);

@@ -6,7 +6,7 @@ use super::{
     },
     type_conversion,
 };
-use crate::{guest_error::GuestAbort, guest_state::GuestState};
+use crate::{failure_extra::flag_names, guest_error::GuestAbort, guest_state::GuestState};
 use quorate_ports::{ActionRequest, CallError, HostCalls, JobCall};
 use serde::Serialize;
 use std::sync::Arc;
@@ -172,6 +172,7 @@ impl GuestState {
             Ok(work) => work,
             Err(refused) => return Ok(Err(refused)),
         };
+        self.action_flags = flag_names(&work.kind);
         let outcome = calls.run_action(work).await;
         Ok(outcome.map(type_conversion::finished).map_err(type_conversion::call_error))
     }
