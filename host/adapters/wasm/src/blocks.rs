@@ -175,7 +175,7 @@ impl BlockState {
     }
 
     /// Keeps the edits for the next start. Returns `true` if the node needs that restart.
-    pub(crate) fn edit_settings<H: Host + Files + Script>(
+    pub(crate) fn edit_settings<H: Host + Files + Nodetool + Script + Shell>(
         &mut self,
         node: &Node<H>,
         edits: &[SettingEdit],

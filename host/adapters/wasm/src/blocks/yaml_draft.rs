@@ -4,7 +4,7 @@
 //! run that ends earlier, in whatever way, leaves the file as it was.
 use quorate_confedit::{Refusal, Yaml};
 use quorate_lifecycle::{
-    Paths, Release,
+    Paths, Process, Release,
     rollback::{OLD_COPY_SUFFIX, ROLL_BACK_MINUTES, TrialStart},
     setting_access::{check_absent_keys, public_value},
     setting_edits::{self, SettingEdit, UnknownKeys},
@@ -23,13 +23,15 @@ pub(super) struct YamlDraft {
     yaml: Yaml,
     /// The copy of an older file, which an unfinished attempt or job has left.
     leftover: Option<FileFacts>,
+    /// Cassandra ran with that copy's content: `configure` writes before it stops a node.
+    ran_with_leftover: bool,
 }
 
 impl YamlDraft {
     pub(super) fn read<H: Host + Files>(node: &Node<H>, paths: &Paths) -> Result<Self, Failure> {
         let (old_text, file) = paths.read_yaml(node)?;
         let yaml = Yaml::parse(&old_text).map_err(|refusal| refused(&file, &refusal))?;
-        Ok(Self { file, old_text, yaml, leftover: None })
+        Ok(Self { file, old_text, yaml, leftover: None, ran_with_leftover: false })
     }
 
     pub(super) fn values(
@@ -42,7 +44,7 @@ impl YamlDraft {
     }
 
     /// Returns the draft with these edits, or `None` if the node needs no restart.
-    pub(super) fn edited<H: Host + Files>(
+    pub(super) fn edited<H: Host + Files + Nodetool + Shell>(
         mut self,
         node: &Node<H>,
         edits: &[SettingEdit],
@@ -66,6 +68,10 @@ impl YamlDraft {
         }
         if !self.file.replaceable {
             return Err(Failure::new("refused", format!("cannot change {path} (try --sudo)")));
+        }
+        if let Some(copy) = self.leftover.as_ref().filter(|_| node.facts().is_up()) {
+            self.ran_with_leftover |=
+                Process::find(node)?.is_some_and(|process| process.is_surely_older_than(copy));
         }
         if !differences.is_empty() {
             node.info(&format!("at the next start: {}", differences.join(", ")));
@@ -111,9 +117,9 @@ impl YamlDraft {
         if node.wait(Condition::Stopped {}, Some(0)).is_err() && node.refresh().is_ok() {
             return Err(Failure::new("refused", "something has started Cassandra after its stop"));
         }
-        // A node that was up before this job has started since the copy was left.
+        // The copy is outdated if the node has come up with the present file.
         let was_up = node.facts().is_up() && node.context().attempt == 1;
-        if self.leftover.is_some() && was_up && self.differs() {
+        if self.leftover.is_some() && was_up && !self.ran_with_leftover && self.differs() {
             self.remove_old_copy(node.host())?;
             self.leftover = None;
         }
@@ -156,7 +162,7 @@ mod tests {
     use super::*;
     use quorate_sdk::{
         CallError, Content,
-        testing::{Reply, Scripted, args, exit, facts, ok},
+        testing::{Reply, Scripted, args, exit, facts, ok, printed},
     };
     use serde_json::json;
 
@@ -165,7 +171,12 @@ mod tests {
     const REMOVE: &str = "remove /y.quorate-was";
 
     fn file() -> FileFacts {
-        FileFacts { path: "/y".into(), replaceable: true, ..FileFacts::default() }
+        FileFacts {
+            path: "/y".into(),
+            replaceable: true,
+            modified_ms: 50_000,
+            ..FileFacts::default()
+        }
     }
 
     fn on_file(call: &'static str) -> Call {
@@ -174,6 +185,13 @@ mod tests {
 
     fn seen(call: &'static str) -> Call {
         (call, Reply::Node(facts("UN")))
+    }
+
+    /// Puts the look at the process before the calls. The files are 50 seconds old.
+    fn with_uptime(seconds: u32, calls: &[Call]) -> Vec<Call> {
+        let info = printed(&format!("Uptime (seconds) : {seconds}"));
+        let look = [("nodetool info", info), ("shell date +%s", printed("100"))];
+        [&look[..], calls].concat()
     }
 
     /// Sets `concurrent_reads` to 1 and starts. Returns the error's code, and the write's backup.
@@ -217,6 +235,7 @@ mod tests {
         assert_eq!(apply("UN", 32, false, &calls), (code(), Some("/y.quorate-was".into())));
         assert_eq!(apply("DN", 1, true, &calls), (code(), None));
         assert_eq!(apply("DN", 0, true, &calls), (code(), None));
+        assert_eq!(apply("UN", 0, true, &with_uptime(90, &calls)), (code(), None));
     }
 
     #[test]
@@ -230,6 +249,7 @@ mod tests {
             seen("wait healthy"),
             remove(),
         ];
+        let calls = with_uptime(50, &calls);
         assert_eq!(apply("UN", 32, true, &calls), (None, Some("/y.quorate-was".into())));
     }
 
