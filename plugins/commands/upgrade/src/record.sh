@@ -60,11 +60,11 @@ restore-settings | restore-service)
   done
   ;;
 new-uuids)
-  # A setting that cannot be read may be on.
+  # is_on YAML ASSUMED. A setting that cannot be read may be on now, and off in the copy.
   is_on() {
-    [ -f "$1" ] && { yaml_values "$1" uuid_sstable_identifiers_enabled || echo on; } | grep -qiE '^(true|yes|on)'
+    [ -f "$1" ] && { yaml_values "$1" uuid_sstable_identifiers_enabled || echo "$2"; } | grep -qiE '^(true|yes|on)'
   }
-  if is_on "$5" && ! is_on "$state/$3/yaml"; then echo yes; fi
+  if is_on "$5" on && ! is_on "$state/$3/yaml" off && ! cmp -s "$5" "$state/$3/yaml"; then echo yes; fi
   ;;
 restore)
   kept=$state/$3

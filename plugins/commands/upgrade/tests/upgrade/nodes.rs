@@ -122,8 +122,9 @@ fn unsafe_rollback_leaves_node_running() {
     let disk = "echo \"data_file_directories: [$PWD/data/data, /new]\" >>conf/cassandra.yaml";
     for (change, why) in [(uuids, "UUIDs in their names"), (disk, "does not list /new")] {
         let machine = MockNode::on("4.1.8");
+        machine.sh("echo 'uuid_sstable_identifiers_enabled: &off false' >>conf/cassandra.yaml");
         machine.run("canary", &upgrade_args("4.1.9", "")).unwrap();
-        machine.sh(&format!("{change}; rm calls"));
+        machine.sh(&format!("sed -i /^uuid_/d conf/cassandra.yaml; {change}; rm calls"));
         let failure = machine.run("back", &rollback_args("4.1.8", true)).unwrap_err();
         assert!(failure.message.contains(why) && machine.calls().is_empty(), "{failure}");
     }
