@@ -291,6 +291,8 @@ async fn check_interfaces(language: &str) {
         Arc::new(CaseHost { further_targets: 3_000, ..CaseHost::new(&json!({"calls": []})) });
     let mut input = input("UN", json!({}));
     input.context.stage = "results".into();
+    // As in a stage with `once`, whose limits grow with the values.
+    input.context.targets = Some(Vec::new());
     let end = command.run(input, Arc::<CaseHost>::clone(&host)).await;
     let rows = host.result.lock().unwrap()["report"][1]["table"]["rows"].as_array().map(Vec::len);
     assert_eq!(rows, Some(3_004), "{end:?}");
