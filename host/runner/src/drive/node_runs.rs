@@ -290,6 +290,7 @@ impl Driver {
             round_pause_ms: policy.round_pause_ms,
             limit: policy.timeout_ms,
             service: self.definition.service().map(str::to_owned),
+            journal_format: self.definition.format,
         };
         let builder = ActionBuilder {
             job: self.journal.job.clone(),

@@ -1,6 +1,6 @@
 //! Decides whether a run may send an action now. The states are `Contact` and `Admission`.
 use super::{
-    action_impact::may_stop_cassandra,
+    action_impact::{FIRST_DECLARING_FORMAT, may_stop_cassandra},
     claim_calls::ReplicaClaims,
     driver_link::{DriverLink, DriverMessage},
     node_access::NodeAccess,
@@ -63,12 +63,18 @@ impl AdmissionControl {
             && self.access.clock.now() > expires_at
     }
 
+    /// An older job keeps its plugin, which declares nothing. Counting all of its steps as stops
+    /// would hold the repair of a node that already serves old data.
+    fn may_stop_again(&self, work: &ActionRequest) -> bool {
+        self.settings.journal_format >= FIRST_DECLARING_FORMAT && may_stop_cassandra(work)
+    }
+
     /// Returns `true` if the run's node has replaced itself and is back. The rest of the run, such
     /// as its repair, no longer changes the ring.
     fn follows_change(&self, work: &ActionRequest) -> bool {
         self.settings.changes_ring
             && self.state.follows_restart(&work.kind)
-            && !may_stop_cassandra(work)
+            && !self.may_stop_again(work)
     }
 
     /// Asks the guard again before an action if the run was interrupted, this machine was
@@ -94,7 +100,8 @@ impl AdmissionControl {
         let was_down = self.link.was_admitted_down(self.access.node) || self.state.was_found_down();
         let kind = work.map(|work| &work.kind);
         let is_recent = !work.is_some_and(|work| self.needs_ring_check(work));
-        let takes_down = self.state.may_take_down(kind) || work.is_some_and(may_stop_cassandra);
+        let takes_down =
+            self.state.may_take_down(kind) || work.is_some_and(|work| self.may_stop_again(work));
         let may_be_back = was_down && !self.settings.changes_ring && takes_down;
         if is_recent && is_allowed && !may_be_back || !self.settings.observes {
             return Ok(false);

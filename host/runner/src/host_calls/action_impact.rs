@@ -4,22 +4,34 @@ use quorate_ports::{ActionKind, ActionRequest};
 const STOPPING_COMMANDS: [&str; 5] =
     ["assassinate", "decommission", "disablegossip", "drain", "stopdaemon"];
 
-/// The lines with which a script declares that Cassandra keeps running.
-const DECLARATIONS: [&[u8]; 2] = [b"# C* impact: none", b"# C* impact: load"];
+/// The lines with which a script declares that Cassandra keeps running, or that it stops one with
+/// the wrong identity or data, which is no replica.
+const DECLARATIONS: [&[u8]; 3] =
+    [b"# C* impact: none", b"# C* impact: load", b"# quorate: emergency stop"];
 
-/// Returns `false` only if the action is known or declared to leave Cassandra running. The host
+/// The first journal format whose jobs have plugins that know these lines.
+pub(super) const FIRST_DECLARING_FORMAT: u32 = 6;
+
+/// Returns `false` only if the action is known or declared to leave a replica running. The host
 /// cannot see what a program or a script does, so each counts as a stop.
 pub(super) fn may_stop_cassandra(work: &ActionRequest) -> bool {
     match &work.kind {
         ActionKind::Nodetool(args) => {
             args.first().is_some_and(|word| STOPPING_COMMANDS.contains(&word.as_str()))
         }
+        ActionKind::Shell(argv) if enables_unit(argv) => false,
         ActionKind::Shell(_) => work.block.as_deref().is_none_or(|block| block == "service.stop"),
         ActionKind::Script { text, .. } => {
             !text.split(|&byte| byte == b'\n').any(|line| DECLARATIONS.contains(&line))
         }
         ActionKind::Files(_) => false,
     }
+}
+
+fn enables_unit(argv: &[String]) -> bool {
+    let mut words = argv.iter().filter(|word| *word != "sudo" && !word.starts_with('-'));
+    words.next().is_some_and(|program| program.rsplit('/').next() == Some("systemctl"))
+        && words.next().is_some_and(|verb| verb == "enable")
 }
 
 #[cfg(test)]
@@ -39,6 +51,8 @@ mod tests {
             (ActionKind::Shell(words("docker compose down")), None, true),
             (ActionKind::Shell(words("/opt/start-stop stop")), Some("service.stop"), true),
             (ActionKind::Shell(words("/opt/start-stop start")), Some("service.start"), false),
+            (ActionKind::Shell(words("sudo -n systemctl enable c")), None, false),
+            (ActionKind::Shell(words("sudo -n systemctl stop c")), None, true),
             (ActionKind::Nodetool(words("stopdaemon")), None, true),
             (ActionKind::Nodetool(words("stop COMPACTION")), None, false),
             (ActionKind::Files(words("stat /stop")), None, false),

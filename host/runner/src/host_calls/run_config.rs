@@ -24,6 +24,8 @@ pub(crate) struct NodeRunConfig {
     pub(crate) limit: Option<u64>,
     /// The job's argument `service`, if its command has one.
     pub(crate) service: Option<String>,
+    /// The journal format in which the job was created.
+    pub(crate) journal_format: u32,
 }
 
 impl NodeRunConfig {

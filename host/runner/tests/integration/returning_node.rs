@@ -2,6 +2,7 @@
 
 use crate::fake::{self, RunnerEnv, StartupTimes, command, shell};
 use quorate_contract::Condition;
+use quorate_journal::FORMAT;
 use quorate_ports::{ActionKind, ActionRequest, Outcome};
 use quorate_ring::NodeId;
 use quorate_schedule::{Job, JobEnd, Policy};
@@ -10,20 +11,32 @@ use tokio::{sync::Notify, time::sleep};
 
 #[tokio::test(start_paused = true)]
 async fn returned_node_waits_for_a_dead_replica() {
-    assert!(waits_for_replica(false, shell(&["true"])).await);
+    assert!(waits_for_replica(FORMAT, false, shell(&["true"])).await);
 }
 
 #[tokio::test(start_paused = true)]
 async fn second_stop_without_a_drain_waits_for_a_dead_replica() {
     let internal = ActionRequest { internal: true, ..shell(&["/opt/bounce"]) };
     for work in [internal, script("service cassandra stop")] {
-        assert!(waits_for_replica(true, work).await);
+        assert!(waits_for_replica(FORMAT, true, work).await);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn declared_script_finishes_beside_a_dead_replica() {
-    assert!(!waits_for_replica(true, script("# C* impact: none\nrm marker")).await);
+    assert!(!waits_for_replica(FORMAT, true, script("# C* impact: none\nrm marker")).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn emergency_stop_does_not_wait() {
+    let stop = script("# quorate: emergency stop\nservice cassandra stop");
+    assert!(!waits_for_replica(FORMAT, true, stop).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn older_job_finishes_without_declarations() {
+    assert!(!waits_for_replica(5, true, script("rm marker")).await);
+    assert!(waits_for_replica(5, false, script("rm marker")).await);
 }
 
 fn script(text: &str) -> ActionRequest {
@@ -32,7 +45,7 @@ fn script(text: &str) -> ActionRequest {
 }
 
 /// Returns whether the action is held while its node is one of two live replicas out of three.
-async fn waits_for_replica(is_past_stop: bool, work: ActionRequest) -> bool {
+async fn waits_for_replica(format: u32, is_past_stop: bool, work: ActionRequest) -> bool {
     let admitted = Arc::new(Notify::new());
     let notifier = admitted.clone();
     let slow_to_begin = command(move |_, calls| {
@@ -52,6 +65,7 @@ async fn waits_for_replica(is_past_stop: bool, work: ActionRequest) -> bool {
     let boot = Some(StartupTimes { answers: zero, serves: zero, up: zero });
     let policy = Policy::default();
     let mut env = RunnerEnv::with(5, policy, slow_to_begin, |it| it.boot = boot, usize::MAX);
+    env.view.definition.format = format;
     env.set_job(Job::new(fake::topology(5), &[NodeId(0)].into(), Policy::default()).unwrap());
     env.cluster.down.lock().unwrap().extend([1, 2]);
     env.cluster.mute.lock().unwrap().extend([1, 2]);

@@ -3,11 +3,13 @@ use crate::layout::{DataLayout, LOCK_KEY};
 use quorate_node_data::{Identity, answer, step};
 use quorate_sdk::{
     Args, Call, Condition, Failure, FileFacts, Files, Healthy, Host, Node, NodeFactsExt, Nodetool,
-    Outcome, STAYS_OUT, Script, Shell, WriteOptions,
+    OnLost, Outcome, STAYS_OUT, Script, Shell, WriteOptions,
 };
 use quorate_service::{Service, check_may_start, drain};
 
 const STOPPED_MESSAGE: &str = "Cassandra stays stopped until you run flatten again";
+/// Runs a stop that does not wait for a dead replica.
+const EMERGENCY_STOP: &str = "# quorate: emergency stop\nexec \"$@\"\n";
 
 /// Runs one stage on one node, and recovers from what an earlier attempt or job left there.
 ///
@@ -155,7 +157,11 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> NodeFlatten<'a, H> {
         self.start()?;
         if self.identity()? != identity {
             let what = "the node came back with a different host ID or different tokens";
-            self.service.halt(self.node).map_err(|failure| failure.because(what))?;
+            let stop = self.node.script(EMERGENCY_STOP, self.service.argv("stop"));
+            let sent = stop.titled("stopping Cassandra").on_lost(OnLost::Again).finish();
+            // The ordinary stop verifies that Cassandra is gone.
+            sent.and_then(|_| self.service.halt(self.node))
+                .map_err(|failure| failure.because(what))?;
             return Err(Failure::new(STAYS_OUT, format!("{what}, and was stopped again")));
         }
         self.step("clean_up").check()?;

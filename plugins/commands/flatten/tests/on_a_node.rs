@@ -113,9 +113,11 @@ fn transaction_log_restarts_node_unchanged() {
 fn changed_identity_stops_node_in_every_attempt() {
     let machine = machine();
     machine.sh("echo 'sed -i s/7/8/ info' >before-start");
+    // Only the script of the emergency stop finds this program.
+    machine.sh("echo '[ $2 = stop ] && mv up stopped-at-once' >bin/service; chmod +x bin/service");
     for _attempt in 0..2 {
         assert_eq!(stage(&machine, "flatten").unwrap_err().code, STAYS_OUT);
-        machine.sh("test ! -f up");
+        machine.sh("test ! -f up; rm stopped-at-once");
     }
 }
 

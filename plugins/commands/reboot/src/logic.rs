@@ -1,6 +1,6 @@
 //! The steps of `reboot`: drain, stop, reboot, wait for the file systems, start, wait until
 //! healthy.
-use crate::machine::{MachineState, is_unreachable};
+use crate::machine::{CommandEffect, MachineState, is_unreachable};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, CommandHelp, CommandRole, Failure, Healthy, HelpGroup, Host,
     Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost, Outcome, PlanContext, PlanDocument,
@@ -107,7 +107,7 @@ pub fn run<H: Host + Nodetool + ServiceControl + Shell + Script>(
 
     node.progress("rebooting");
     let started_ms = node.host().now_ms();
-    let reboot_result = before.run_in_boot(node, &reboot, OnLost::Expected);
+    let reboot_result = before.run_in_boot(node, &reboot, CommandEffect::Stops, OnLost::Expected);
     if let Err(failure) = &reboot_result
         && failure.code != "exit"
     {
@@ -198,9 +198,19 @@ fn start<H: Host + Script>(
     node.progress("starting");
     if stop_first {
         // The stop may fail if nothing runs. A problem that affects both shows at the start.
-        let _ = machine.run_in_boot(node, &service.argv("stop"), OnLost::Again);
+        let _ = machine.run_in_boot(
+            node,
+            &service.argv("stop"),
+            CommandEffect::StopsBrokenProcess,
+            OnLost::Again,
+        );
     }
-    let started = machine.run_in_boot(node, &service.argv("start"), OnLost::Again);
+    let started = machine.run_in_boot(
+        node,
+        &service.argv("start"),
+        CommandEffect::LeavesRunning,
+        OnLost::Again,
+    );
     started.map_err(|failure| failure.because(STOPPED_MESSAGE))
 }
 
@@ -220,7 +230,12 @@ fn wait_until_healthy<H: Host + Nodetool + Script>(
             Err(failure) if failure.code == "exit" => Some(failure),
             ended => return ended.map(Some),
         };
-        if !machine.run_in_boot(node, &["true".into()], OnLost::Again)? {
+        if !machine.run_in_boot(
+            node,
+            &["true".into()],
+            CommandEffect::LeavesRunning,
+            OnLost::Again,
+        )? {
             return Ok(None);
         }
         let has_exited = exit.is_some();

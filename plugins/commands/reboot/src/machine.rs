@@ -13,6 +13,26 @@ const TRANSIENT_FILE_SYSTEMS: [&str; 4] = ["iso9660", "squashfs", "udf", "vfat"]
 const IGNORED_MOUNT_ROOTS: [&str; 4] =
     ["/run/", "/var/lib/containers/", "/var/lib/docker/", "/var/lib/kubelet/"];
 
+/// What a command does to Cassandra. The host decides by it whether the quorum is checked again.
+#[derive(Clone, Copy)]
+pub(crate) enum CommandEffect {
+    Stops,
+    LeavesRunning,
+    /// It stops a Cassandra that has exited, or may have started without its data.
+    StopsBrokenProcess,
+}
+
+impl CommandEffect {
+    fn script(self) -> String {
+        let declaration = match self {
+            Self::Stops => "",
+            Self::LeavesRunning => "# C* impact: none\n",
+            Self::StopsBrokenProcess => "# quorate: emergency stop\n",
+        };
+        [declaration, IN_BOOT_SCRIPT].concat()
+    }
+}
+
 /// A machine as it was seen.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MachineState {
@@ -114,10 +134,11 @@ impl MachineState {
         &self,
         node: &Node<H>,
         command: &[String],
+        effect: CommandEffect,
         on_lost: OnLost,
     ) -> Result<bool, Failure> {
         let words = [&self.boot_id].into_iter().chain(command).cloned();
-        let run = node.script(IN_BOOT_SCRIPT, words).titled(command.join(" ")).on_lost(on_lost);
+        let run = node.script(effect.script(), words).titled(command.join(" ")).on_lost(on_lost);
         match run.check() {
             Err(failure)
                 if is_unreachable(&failure) || failure.message.ends_with(OTHER_BOOT_MESSAGE) =>
@@ -191,6 +212,15 @@ mod tests {
             ["/bound", "/tank"].iter().all(|point| machine.unit_mounts.contains(*point)),
             "{output}"
         );
+    }
+
+    #[test]
+    fn only_the_reboot_is_undeclared() {
+        assert!(CommandEffect::LeavesRunning.script().starts_with("# C* impact: none\n"));
+        let emergency = CommandEffect::StopsBrokenProcess.script();
+        assert!(emergency.starts_with("# quorate: emergency stop\n"));
+        let reboot = CommandEffect::Stops.script();
+        assert!(!reboot.contains("# C* impact") && !reboot.contains("# quorate:"));
     }
 
     #[test]
