@@ -340,8 +340,9 @@ fn read_only_configuration_is_refused_only_with_counters() {
     };
     let step = |verb| [found(), vec![(verb, ok()), ("wait service-controllable", up())]].concat();
     let delete = |rest: &[Calls]| {
-        let calls =
-            [status_calls(""), step("script [] names /d"), env_file("", false), rest.concat()];
+        let mut names = step("script [] names /d");
+        let may_start = vec![names.remove(0)];
+        let calls = [may_start, status_calls(""), names, env_file("", false), rest.concat()];
         check(json!({"all-sstables": true}), &calls)
     };
     check(json!({"mode": "offline"}), &[step("script [] tool /d")]).unwrap();
