@@ -180,8 +180,9 @@ impl BlockState {
         node: &Node<H>,
         edits: &[SettingEdit],
     ) -> Result<bool, Failure> {
-        self.draft = self.current_draft(node)?.edited(node, edits)?;
-        Ok(self.draft.is_some())
+        let draft = self.current_draft(node)?;
+        self.draft = draft.clone().edited(node, edits)?;
+        Ok(self.draft.is_some() || draft.is_newer_than_process(node)?)
     }
 
     fn current_draft<H: Host + Files + Script>(

@@ -43,7 +43,7 @@ impl YamlDraft {
         Ok(keys.iter().map(|key| public_value(&self.yaml, key)).collect())
     }
 
-    /// Returns the draft with these edits, or `None` if the node needs no restart.
+    /// Returns the draft with these edits, or `None` if there is nothing to write.
     pub(super) fn edited<H: Host + Files + Nodetool + Shell>(
         mut self,
         node: &Node<H>,
@@ -77,6 +77,14 @@ impl YamlDraft {
             node.info(&format!("at the next start: {}", differences.join(", ")));
         }
         Ok(Some(self))
+    }
+
+    /// Returns `true` if Cassandra runs with an earlier content of the file.
+    pub(super) fn is_newer_than_process<H: Host + Nodetool + Shell>(
+        &self,
+        node: &Node<H>,
+    ) -> Result<bool, Failure> {
+        Ok(Process::find(node)?.is_some_and(|process| process.is_surely_older_than(&self.file)))
     }
 
     /// Writes the file of a stopped node, starts Cassandra, and rolls back as `configure` does.

@@ -99,8 +99,8 @@ async fn edit_without_a_restart_fails_and_writes_nothing() {
 #[tokio::test]
 async fn start_writes_all_edits_at_once() {
     let (calls, edit) = (installed_node(), "edit concurrent_reads=64;read_request_timeout=9s");
-    let all = steps(&["edit concurrent_reads=64", "stop", edit, "start", edit]);
-    assert_eq!(results(all, &calls).await, "true stopped true started false");
+    let all = steps(&["edit concurrent_reads=64", "stop", edit, "start"]);
+    assert_eq!(results(all, &calls).await, "true stopped true started");
     let file = calls.file.lock().unwrap().clone().unwrap();
     let text = String::from_utf8_lossy(file.expose());
     assert!(text.contains("64 # kept\n") && text.contains("read_request_timeout: 9s"), "{text}");
@@ -110,6 +110,16 @@ async fn start_writes_all_edits_at_once() {
     assert_eq!(write.replaces, Some("ab".repeat(32)));
     assert_eq!(write.backup.as_deref(), Some("/c/cassandra.yaml.quorate-was"));
     assert_eq!(calls.lines().iter().filter(|line| line.contains("32 -> 64")).count(), 1);
+}
+
+#[tokio::test]
+async fn value_that_cassandra_has_not_read_needs_a_restart() {
+    for (uptime, expected) in [(100, "true"), (1, "false")] {
+        let calls = installed_node();
+        let info = exited(0, &format!("Uptime (seconds) : {uptime}"), "");
+        calls.answers.lock().unwrap().extend([info, exited(0, "100", "")]);
+        assert_eq!(results(steps(&["edit concurrent_reads=32"]), &calls).await, expected);
+    }
 }
 
 /// The runner repeats the quorum check before a program of `service.stop`.

@@ -300,7 +300,7 @@ impl HostCalls for FakeCalls {
         }
         let facts = serde_json::from_value(serde_json::json!({
             "sha256": "ab".repeat(32),
-            "path": call.path, "size": 0, "mode": "600", "modified-ms": 0, "replaceable": true,
+            "path": call.path, "size": 0, "mode": "600", "modified-ms": 9000, "replaceable": true,
         }));
         Box::pin(std::future::ready(Ok(FileResponse {
             facts: facts.unwrap(),

@@ -222,6 +222,13 @@ impl SimulatedNodes {
             {
                 self.find_paths(node, args.get(1).map_or("/etc/cassandra", String::as_str)).into()
             }
+            // For the blocks, Cassandra is as old as the mock files.
+            (None, ActionKind::Nodetool(args)) if work.block.is_some() && *args == ["info"] => {
+                b"Uptime (seconds) : 0\n".into()
+            }
+            (None, ActionKind::Shell(argv)) if work.block.is_some() && *argv == ["date", "+%s"] => {
+                b"0\n".into()
+            }
             _ => Vec::new(),
         };
         let stdout =
