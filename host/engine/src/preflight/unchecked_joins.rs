@@ -116,7 +116,7 @@ fn foreign_join(key: &str) -> EngineError {
     .hint("ask the operator who added the node to continue that job")
     .hint(
         "if it cannot finish, repair the node, and then run there: sudo rm -rf ~/.quorate-join \
-         /root/.quorate-join /var/tmp/.quorate-join,*",
+         ~root/.quorate-join /var/tmp/.quorate-join,*",
     )
     .hint("if a keyspace has one replica, remove the node without a cleanup instead")
 }
