@@ -253,6 +253,21 @@ async fn queries_share_a_shell_and_nothing_else() {
     }
 }
 
+#[test]
+fn search_for_leftovers_survives_wrapped_process_ids() {
+    let leftover = "sleep 60 & trap \"kill -KILL $!\" EXIT;";
+    // The program's ID is below the shell's, or above that of what it has left.
+    for (setup, program, expected) in [("", "$early", 0), (leftover, "4194304", 7)] {
+        let mut early = std::process::Command::new("true").spawn().unwrap();
+        early.wait().unwrap();
+        let library = include_str!("remote/serve_queries.sh");
+        let text = format!("{library}{setup} apart=1 code=7; require_no_leftovers {program}; true");
+        let mut shell = std::process::Command::new("sh");
+        let end = shell.args(["-c", &text]).env("early", early.id().to_string()).output().unwrap();
+        assert_eq!(end.status.code(), Some(expected), "{program}");
+    }
+}
+
 /// As with a wrapper of nodetool that prints through `tee`.
 #[tokio::test]
 async fn late_output_stays_with_its_query() {
