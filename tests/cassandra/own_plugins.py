@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from quorate import Quorate
-from scenarios import Scenario
+from scenarios import Scenario, make_guarded_keyspace
 from watch import Watch
 
 REPOSITORY = Path(__file__).resolve().parents[2]
@@ -32,6 +32,7 @@ def install(quorate: Quorate, name: str, grants: str, source: str | None = None)
 
 def template_restarts(cluster: Cluster, quorate: Quorate) -> None:
     install(quorate, "own-restart", "nodetool,service")
+    make_guarded_keyspace(cluster)
     targets = cluster.nodes[1:]
     drains = [node.count_logged("DRAINED") for node in targets]
     with Watch(cluster.nodes) as watch:
