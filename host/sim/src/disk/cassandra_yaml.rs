@@ -44,7 +44,7 @@ const KEYS: [&str; 29] = [
 pub(super) struct YamlSettings(BTreeMap<String, Vec<String>>);
 
 impl YamlSettings {
-    /// Refuses a key that the release doesn't know, in Cassandra's words.
+    /// Refuses a key that the release doesn't know, or a wrong number, in Cassandra's words.
     pub(super) fn read(text: &str, version: SimRelease) -> io::Result<Self> {
         let mut found: Vec<(String, Vec<String>)> = Vec::new();
         for line in text.lines().filter(|line| !line.starts_with('#')) {
@@ -59,6 +59,7 @@ impl YamlSettings {
                         "Invalid yaml. Please remove properties [{key}] from your cassandra.yaml"
                     )));
                 }
+                scalar(value).map_or(Ok(()), |value| check_number(key, &value))?;
                 found.push((key.to_owned(), scalar(value).into_iter().collect()));
             }
         }
@@ -110,6 +111,20 @@ fn scalar(text: &str) -> Option<String> {
     Some(value).filter(|value| !value.is_empty())
 }
 
+fn check_number(key: &str, value: &str) -> io::Result<()> {
+    let is_numeric = key.starts_with("concurrent_")
+        || ["_in_ms", "_mb_per_sec", "_port"].iter().any(|unit| key.ends_with(unit));
+    match value.parse::<i64>() {
+        Err(_) if is_numeric && !["null", "~"].contains(&value) => {
+            Err(io::Error::other(format!("Invalid yaml: {key}")))
+        }
+        Ok(..2) if matches!(key, "concurrent_reads" | "concurrent_writes") => {
+            Err(io::Error::other(format!("{key} must be at least 2, but was {value}")))
+        }
+        _ => Ok(()),
+    }
+}
+
 fn is_known_key(version: SimRelease, key: &str) -> bool {
     match key {
         "allocate_tokens_for_local_replication_factor" => version >= SimRelease::V4_0_17,
@@ -119,5 +134,28 @@ fn is_known_key(version: SimRelease, key: &str) -> bool {
         }
         "storage_compatibility_mode" => version >= SimRelease::V5_0_4,
         _ => KEYS.contains(&key),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrong_number_is_refused() {
+        for (line, is_accepted) in [
+            ("concurrent_reads: 2 # few", true),
+            ("concurrent_reads: 1", false),
+            ("concurrent_reads: banana", false),
+            ("read_request_timeout_in_ms: 5s", false),
+            ("read_request_timeout: 5s", true),
+        ] {
+            let text = format!("partitioner: a\nendpoint_snitch: b\n{line}\n");
+            assert_eq!(
+                YamlSettings::read(&text, SimRelease::V5_0_4).is_ok(),
+                is_accepted,
+                "{line}"
+            );
+        }
     }
 }
