@@ -49,20 +49,28 @@ async fn write_a_report() {
     assert_eq!(as_operator(DRIFT).await.code(6).out, report);
     as_operator("show last").await.code(0).assert_stdout(&report);
     server.wait_for_log(&format!("has 1 finding: {FINDING}")).await;
-    let agent = ureq::Agent::config_builder().proxy(None).build().new_agent();
+    let agent = ureq::Agent::config_builder().proxy(None).max_redirects(0).build().new_agent();
+    let login = agent.post(format!("{}/login", server.url)).header("Origin", &server.url);
+    let login = login.send_form([("token", token.trim())]).unwrap();
+    let cookie = login.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap();
     let get = |path: &str| {
-        let request = agent.get(format!("{}{path}", server.url));
+        let request = agent.get(format!("{}{path}", server.url)).header("Cookie", cookie);
         let reply = request.header("Authorization", format!("Bearer {}", token.trim())).call();
         reply.unwrap().body_mut().read_to_string().unwrap()
     };
     let metric = r#"quorate_check_findings{cluster="prod",command="drift"} 1"#;
-    let alarms =
-        || [get("/metrics").contains(metric), get("/api/v1/clusters/prod").contains(FINDING)];
-    assert_eq!(alarms(), [true; 2]);
+    let alarms = || {
+        [
+            get("/metrics").contains(metric),
+            get("/api/v1/clusters/prod").contains(FINDING),
+            get("/findings").contains(FINDING),
+        ]
+    };
+    assert_eq!(alarms(), [true; 3]);
     let listed = as_operator("findings").await.code(0).out;
     assert!(listed.contains(FINDING) && !listed.contains("no findings"), "{listed}");
     as_operator("findings dismiss last").await.code(0);
-    assert_eq!(alarms(), [false; 2]);
+    assert_eq!(alarms(), [false; 3]);
     as_operator(DRIFT).await.code(6);
 
     fs::write(&yaml, stock).unwrap();
@@ -70,6 +78,6 @@ async fn write_a_report() {
     let event: Value = serde_json::from_str(clean.lines().nth_back(1).unwrap()).unwrap();
     assert_eq!(event["report"][0]["rows"], json!([[first, "32"], [second, "32"]]));
     server.wait_for_log("has no findings any more").await;
-    assert_eq!(alarms(), [false; 2]);
+    assert_eq!(alarms(), [false; 3]);
     server.shutdown().await;
 }

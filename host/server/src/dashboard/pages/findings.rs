@@ -1,4 +1,5 @@
-//! The findings of self-healing, with their evidence and their buttons.
+//! The findings of self-healing, with their evidence and their buttons, and those of checks.
+use super::reports::check_notices;
 use crate::{
     dashboard::{
         fields::{path, query_string},
@@ -151,17 +152,21 @@ pub(super) fn render(context: &PageContext) -> Page {
     let (shown, pager) = paginate(&current, FINDINGS_PER_PAGE, &context.query);
     let ended = visible(context, &fleet, fleet.healing.ended_findings());
     let rows = html! { @for it in ended.iter().rev().take(MAX_ENDED) { (ended_row(it, now)) } };
-    let advice =
-        "A cluster has findings only with a rule: `quorate cluster set NAME --heal all=propose`.";
+    let mut checked = Vec::from_iter(fleet.clusters.iter());
+    checked.retain(|(name, cluster)| {
+        !cluster.check_alarms.is_empty() && fleet.cluster_for(&context.rights, name).is_ok()
+    });
+    let advice = "Self-healing needs a rule: `quorate cluster set NAME --heal all=propose`.";
     let body = html! {
         .heading {
-            div { h1 { "Findings" } p.muted { "Faults that the server can repair with a job." } }
+            div { h1 { "Findings" } p.muted { "Faults that a job can repair, and results of checks." } }
         }
         (breaker_notice(context, &fleet))
         (demotion_notices(context, &fleet))
         @for finding in shown { (finding_card(context, &fleet, finding, now)) }
-        @if current.is_empty() { .card { (empty("No open findings", advice)) } }
+        @if current.is_empty() && checked.is_empty() { .card { (empty("No open findings", advice)) } }
         (pager)
+        @for (name, cluster) in checked { h2 { (cluster_link(name)) } (check_notices(cluster)) }
         @if !ended.is_empty() {
             @let headings = ["Finding", "Cluster", "Fault", "End", "Job", "Ended"];
             (card("ended-findings", "Ended", "", table(&headings, rows)))

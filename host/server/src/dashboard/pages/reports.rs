@@ -41,7 +41,7 @@ fn report_item(item: &ReportItem) -> Markup {
     }
 }
 
-/// Renders the alarms of a cluster's checks, for the top of its page.
+/// Renders the alarms of a cluster's checks.
 pub(super) fn check_notices(cluster: &Cluster) -> Markup {
     html! {
         @for alarm in &cluster.check_alarms {
