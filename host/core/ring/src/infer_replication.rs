@@ -133,7 +133,7 @@ impl Topology {
     /// How many nodes of each data center can hold a range now.
     fn owner_counts(&self) -> BTreeMap<&DataCenter, u32> {
         let owners: BTreeSet<NodeId> =
-            self.ring.owned().iter().map(|(_, shown)| self.ring.effective_owner(*shown)).collect();
+            self.ring.owners().into_iter().map(|shown| self.ring.effective_owner(shown)).collect();
         let holds = |id: &NodeId| self.node(*id).status.mode != NodeMode::Joining;
         let mut owner_counts = BTreeMap::new();
         for id in owners.into_iter().filter(holds) {

@@ -7,7 +7,7 @@
 //! the nodes and racks that it has visited, nearest first. Only RF of each matter, because an entry
 //! moves forward only when it is visited again. So a range costs a few steps, whatever the racks
 //! look like.
-use crate::{DataCenter, NodeId, NodeMode, Replication, ReplicationFactor, Topology};
+use crate::{DataCenter, Node, NodeId, NodeMode, Replication, ReplicationFactor, Topology};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -69,17 +69,20 @@ pub(crate) fn for_each_range(
     mut visit: impl FnMut(PlacedRange<'_>),
 ) {
     let ring = topology.ring.owned();
-    let in_scope = |id: NodeId| {
+    let covers = |node: &Node| {
         cuts == RangeBoundaries::AllTokens
-            || scopes.iter().any(|scope| scope.covers(&topology.node(id).data_center))
+            || scopes.iter().any(|scope| scope.covers(&node.data_center))
     };
+    let in_scope: Vec<bool> = topology.nodes.iter().map(covers).collect();
     let cuts: Vec<(u32, NodeId)> = (0..)
         .zip(ring)
         .map(|(index, (_, id))| (index, *id))
-        .filter(|(_, id)| in_scope(*id))
+        .filter(|(_, id)| in_scope[id.index()])
         .collect();
-    let mut now = RingWalk::new(topology, scopes, &cuts, RingScenario::Current);
-    let mut futures = future_walks(topology, scopes, &cuts);
+    let mut shown = topology.ring.owners();
+    shown.retain(|id| in_scope[id.index()]);
+    let mut now = RingWalk::new(topology, scopes, &shown, RingScenario::Current);
+    let mut futures = future_walks(topology, scopes, &shown);
     for (_, id) in cuts.iter().rev() {
         now.visit(*id);
         futures.iter_mut().for_each(|walk| walk.visit(*id));
@@ -116,15 +119,15 @@ pub(crate) fn for_each_range(
 fn future_walks(
     topology: &Topology,
     scopes: &[PlacementScope],
-    cuts: &[(u32, NodeId)],
+    shown: &BTreeSet<NodeId>,
 ) -> Vec<RingWalk> {
     let mode = |id: NodeId| topology.node(id).status.mode;
     let of_mode = |wanted: NodeMode| -> BTreeSet<NodeId> {
-        cuts.iter().map(|(_, id)| *id).filter(|id| mode(*id) == wanted).collect()
+        shown.iter().copied().filter(|id| mode(*id) == wanted).collect()
     };
     let left = (!of_mode(NodeMode::Leaving).is_empty()).then_some(RingScenario::AfterLeaves);
     let joined = of_mode(NodeMode::Joining).into_iter().map(RingScenario::AfterJoin);
-    left.into_iter().chain(joined).map(|f| RingWalk::new(topology, scopes, cuts, f)).collect()
+    left.into_iter().chain(joined).map(|f| RingWalk::new(topology, scopes, shown, f)).collect()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -149,7 +152,7 @@ impl RingWalk {
     fn new(
         topology: &Topology,
         scopes: &[PlacementScope],
-        cuts: &[(u32, NodeId)],
+        shown: &BTreeSet<NodeId>,
         scenario: RingScenario,
     ) -> Self {
         let owner = |shown: NodeId| {
@@ -168,7 +171,6 @@ impl RingWalk {
             }
         };
         let owner: Vec<_> = (0..topology.nodes.len() as u32).map(NodeId).map(owner).collect();
-        let shown: BTreeSet<NodeId> = cuts.iter().map(|(_, id)| *id).collect();
         let owners: BTreeSet<NodeId> = shown.iter().filter_map(|id| owner[id.index()]).collect();
         let pickers =
             scopes.iter().map(|scope| ReplicaPicker::new(topology, scope, &owners)).collect();
@@ -273,15 +275,13 @@ impl ReplicaPicker {
 
 /// Moves an element to the front, or puts it there; what doesn't matter any more falls off the end.
 fn move_to_front<T: Copy>(list: &mut Vec<T>, index: Option<usize>, element: T, max_len: usize) {
-    match index {
-        Some(index) => {
-            list[..=index].rotate_right(1);
-            list[0] = element;
-        }
-        None => {
-            list.truncate(max_len - 1);
-            list.insert(0, element);
-        }
+    if index.is_none() && list.len() < max_len {
+        list.push(element);
+    }
+    let last = index.unwrap_or(list.len() - 1);
+    let mut carried = element;
+    for slot in &mut list[..=last] {
+        core::mem::swap(slot, &mut carried);
     }
 }
 

@@ -116,35 +116,33 @@ impl ReplicaSets {
         });
     }
 
-    /// Keeps one of the sets that have the same members: the last that was added.
+    /// Keeps one of the sets that have the same members: the last that was added. Reverses the
+    /// order.
     fn deduplicate(self) -> Self {
-        let key = |bounds: &SetBounds| (bounds.full, bounds.transient, bounds.pending);
-        let mut order: Vec<(u64, u32)> =
-            (0..self.len()).map(|i| (self.hash(i), i as u32)).collect();
-        order.sort_unstable();
-        let mut retained: Vec<u32> = Vec::with_capacity(order.len());
-        let mut begin = 0;
-        while begin < order.len() {
-            let alike = order[begin..].iter().take_while(|(hash, _)| *hash == order[begin].0);
-            let alike: Vec<u32> = alike.map(|(_, i)| *i).collect();
-            begin += alike.len();
-            // Almost always one; different sets of one hash are possible.
-            for (index, i) in alike.iter().enumerate() {
-                let again = alike[index + 1..].iter().any(|j| {
-                    key(&self.bounds[*i as usize]) == key(&self.bounds[*j as usize])
-                        && self.members_of(*i as usize) == self.members_of(*j as usize)
-                });
-                if !again {
-                    retained.push(*i);
-                }
+        const FREE: u32 = u32::MAX;
+        // A hash table of the kept sets' numbers, with linear probing. It is at most half full.
+        let mut slots = vec![FREE; (2 * self.len()).next_power_of_two()];
+        let mask = slots.len() - 1;
+        let mut sets = Self {
+            members: Vec::with_capacity(self.members.len()),
+            bounds: Vec::with_capacity(self.len()),
+        };
+        for (number, &bounds) in self.bounds.iter().enumerate().rev() {
+            let is_same = |kept: usize| {
+                let SetBounds { full, transient, .. } = sets.bounds[kept];
+                (full, transient) == (bounds.full, bounds.transient)
+                    && sets.members_of(kept) == self.members_of(number)
+            };
+            let mut slot = self.hash(number) as usize & mask;
+            while slots[slot] != FREE && !is_same(slots[slot] as usize) {
+                slot = (slot + 1) & mask;
             }
-        }
-        retained.sort_unstable_by(|a, b| b.cmp(a));
-        let mut sets = Self::default();
-        for i in retained {
-            let bounds = self.bounds[i as usize];
+            if slots[slot] != FREE {
+                continue;
+            }
+            slots[slot] = sets.len() as u32;
             sets.bounds.push(SetBounds { begin: sets.members.len() as u32, ..bounds });
-            sets.members.extend_from_slice(self.members_of(i as usize));
+            sets.members.extend_from_slice(self.members_of(number));
         }
         sets
     }

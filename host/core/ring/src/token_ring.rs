@@ -1,6 +1,6 @@
 //! All tokens of a cluster and who owns them.
 use crate::{NodeId, Token};
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use serde::{Deserialize, Serialize};
 
 /// All tokens with their owners, ascending. Joining nodes' tokens are among them: they own nothing
@@ -28,7 +28,8 @@ impl TokenRing {
         mut owned: Vec<(Token, NodeId)>,
         replaced: Vec<NodeReplacement>,
     ) -> Result<Self, Token> {
-        owned.sort_unstable();
+        // This sort only merges the data centers' tokens, which nodetool prints in order.
+        owned.sort();
         match owned.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             Some(pair) => Err(pair[0].0.clone()),
             None => Ok(Self { owned: owned.into(), replaced }),
@@ -38,6 +39,18 @@ impl TokenRing {
     /// Tokens and owners as `ring` shows them, ascending.
     pub fn owned(&self) -> &[(Token, NodeId)] {
         &self.owned
+    }
+
+    /// Returns the nodes at which `ring` shows a token.
+    pub(crate) fn owners(&self) -> BTreeSet<NodeId> {
+        let mut has_token = Vec::new();
+        for (_, id) in self.owned() {
+            if has_token.len() <= id.index() {
+                has_token.resize(id.index() + 1, false);
+            }
+            has_token[id.index()] = true;
+        }
+        (0..).map(NodeId).zip(has_token).filter_map(|(id, owns)| owns.then_some(id)).collect()
     }
 
     /// Dead nodes that are being replaced.

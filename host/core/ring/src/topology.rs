@@ -299,7 +299,7 @@ impl Topology {
         &self,
         data_center: Option<&DataCenter>,
     ) -> Option<UnknownPendingCause> {
-        let owners: BTreeSet<NodeId> = self.ring.owned().iter().map(|(_, id)| *id).collect();
+        let owners = self.ring.owners();
         self.ids()
             .filter(|id| data_center.is_none_or(|dc| self.node(*id).data_center == *dc))
             .find_map(|id| {

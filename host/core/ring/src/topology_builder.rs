@@ -10,6 +10,10 @@ use alloc::{
     vec::Vec,
 };
 
+/// Maximum number of ranges, over all keyspaces, that are read to compare them with the tokens. One
+/// keyspace of a thousand nodes with 256 tokens each prints some 100 MB.
+const MAX_COMPARED_RANGES: usize = 100_000;
+
 impl Topology {
     /// One guarded keyspace of every distinct replication: those whose ranges are worth comparing
     /// with the tokens. A user's keyspace is preferred to a system keyspace, then the first by
@@ -30,6 +34,21 @@ impl Topology {
         }
         let mut keyspaces: Vec<Keyspace> = chosen.into_values().cloned().collect();
         keyspaces.sort_by(|a, b| preference_key(a).cmp(&preference_key(b)));
+        keyspaces
+    }
+
+    /// Selects the keyspaces whose ranges are compared with the tokens: as many as the limit
+    /// allows, and at least one. If a node is joining, selects all: it may be replacing a node that
+    /// is shown nowhere else.
+    pub fn keyspaces_to_compare(
+        cluster: &ClusterDescription,
+        rows: &[RingMember],
+        ring: &[OwnedToken],
+    ) -> Vec<Keyspace> {
+        let mut keyspaces = Self::distinct_replications(cluster, rows);
+        if !rows.iter().any(|row| row.status.mode == NodeMode::Joining) {
+            keyspaces.truncate((MAX_COMPARED_RANGES / ring.len().max(1)).max(1));
+        }
         keyspaces
     }
 
@@ -186,14 +205,14 @@ fn token_ring(
     let ids: BTreeMap<Address, NodeId> =
         (0..).map(NodeId).zip(nodes).map(|(id, node)| (node.address, id)).collect();
     let mut owned = Vec::with_capacity(rows.len());
-    let mut listed: BTreeMap<Address, u32> = BTreeMap::new();
+    let mut listed = alloc::vec![0; nodes.len()];
     for row in rows {
         let id = ids.get(&row.address).ok_or(TopologyError::UnknownOwner(row.address))?;
-        *listed.entry(row.address).or_default() += 1;
+        listed[id.index()] += 1;
         owned.push((row.token, *id));
     }
     for (address, counted) in counts {
-        let listed = listed.get(address).copied().unwrap_or(0);
+        let listed = ids.get(address).map_or(0, |id| listed[id.index()]);
         if let Some(counted) = counted.filter(|counted| *counted != listed) {
             return Err(TopologyError::TokenCount { address: *address, counted, listed });
         }

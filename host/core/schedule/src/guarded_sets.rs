@@ -148,8 +148,10 @@ impl GuardedSets {
         };
         let number = self.groups.len() as u16;
         self.groups.push(group.clone());
+        let mut natural = Vec::new();
         for set in found.iter() {
-            let natural = set.natural().collect::<Vec<_>>();
+            natural.clear();
+            natural.extend(set.natural());
             let required = group.required_replicas(natural.len()) + set.pending.len() as u32;
             self.push(number, required, &natural, set.pending, has_ranges.then_some(set.range));
         }

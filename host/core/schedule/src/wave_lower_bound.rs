@@ -151,9 +151,13 @@ fn data_center_bound(
     }
     let apart = rule.keeps_neighbours_apart();
     if policy.is_guarded() || apart {
-        for set in guard.sets.ids() {
+        let mut targets_per_set = alloc::vec![0_u16; guard.sets.len()];
+        for set in nodes.iter().flat_map(|node| guard.sets.containing(*node)) {
+            targets_per_set[*set as usize] += 1;
+        }
+        let counts = guard.sets.ids().zip(targets_per_set.into_iter().map(usize::from));
+        for (set, targets) in counts.filter(|(_, targets)| *targets > 1) {
             let head = guard.sets.header(set);
-            let targets = guard.sets.members(set).iter().filter(|id| nodes.contains(id)).count();
             let tolerated = match head.member_count().saturating_sub(head.required) {
                 _ if apart => 1,
                 0 => 1,

@@ -133,7 +133,8 @@ impl<'a> LineReader<'a> {
 /// would do more than stand there.
 fn has_controls(text: &str) -> bool {
     let is_control = |b: u8| b < b' ' && b != b'\t' || b == 0x7f;
-    text.bytes().any(is_control)
+    // Without an early exit, the compiler checks many bytes at once.
+    text.bytes().fold(false, |found, byte| found | is_control(byte))
         || !text.is_ascii() && text.chars().any(|c| c.is_control() && c != '\t')
 }
 

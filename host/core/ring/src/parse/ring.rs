@@ -226,7 +226,10 @@ fn is_number(text: &str) -> bool {
 /// The last word and what comes before it.
 fn last_word(text: &str) -> (&str, &str) {
     let text = text.trim_ascii_end();
-    text.rsplit_once(' ').unwrap_or(("", text))
+    match text.bytes().rposition(|byte| byte == b' ') {
+        Some(space) => (&text[..space], &text[space + 1..]),
+        None => ("", text),
+    }
 }
 
 #[cfg(test)]
