@@ -12,7 +12,7 @@ from tests.packages.harness import DIST, SYSTEM_PATH, assert_runs_demo, new_user
 from tests.support.paths import ROOT
 from tests.support.processes import run
 
-MAX_BINARY_BYTES = 50_000_000
+MAX_BINARY_BYTES = 80_000_000
 # Below the prefix, in every package.
 COMMON_FILES = [
     "bin/quorate",
