@@ -1,8 +1,14 @@
-//! A node's background work: hints, repairs and streams. nodetool and CQL show the same state.
+//! A node's background work: hints, repairs and streams. nodetool, JMX and CQL show the same.
 use std::collections::BTreeMap;
 
 /// The id of every stream.
 pub(crate) const STREAM_ID: &str = "05e98fe0-0016-11f2-a94d-dbe86846c616";
+
+/// The id of a bootstrap that has nothing to stream.
+pub(crate) const EMPTY_PLAN_ID: &str = "84c30ca0-0440-11f2-983c-df4eb99357cb";
+
+/// The number of files in every stream session.
+pub(crate) const SESSION_FILES: u64 = 12;
 
 /// The thread pools that a node shows.
 pub(crate) const POOLS: [&str; 7] = [

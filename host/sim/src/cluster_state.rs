@@ -16,7 +16,7 @@ use crate::ring::node_membership::{NodeMembership, RingState};
 use crate::ring::row_ledger::RowLedger;
 use crate::ring::start_config::DiskWrite;
 use crate::roles::Roles;
-use crate::sim_spec::{FreshView, KeyspaceSpec, SimSpec, Timings};
+use crate::sim_spec::{FreshView, KeyspaceSpec, SimRelease, SimSpec, Timings};
 
 /// The phase of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -565,13 +565,24 @@ impl NodeState {
         (self.uptime_before + now.saturating_sub(self.launched)).as_secs()
     }
 
+    /// Returns the part of a start that has passed; 1 in every other phase.
+    pub(crate) fn start_progress(&self, now: Duration) -> f64 {
+        let until = self.until.filter(|until| self.phase == ProcessPhase::Starting && now < *until);
+        until.map_or(1.0, |until| (now - self.since).div_duration_f64(until - self.since))
+    }
+
+    /// Returns `true` if a running process can answer nodetool. 5.0.4 registers its MBeans only
+    /// after the bootstrap (CASSANDRA-19902).
+    pub(crate) fn is_initialized(&self, version: SimRelease) -> bool {
+        let is_late = version == SimRelease::V5_0_4 && self.ring.is_in_first_bootstrap();
+        self.phase != ProcessPhase::Starting && !is_late
+    }
+
     /// The management port of a starting node opens some time before the node can answer.
     pub(crate) fn management_port_open(&self, now: Duration) -> bool {
         match self.phase {
             ProcessPhase::Down | ProcessPhase::Stopping => false,
-            ProcessPhase::Starting => {
-                self.until.is_some_and(|until| (now - self.since) * 4 >= until - self.since)
-            }
+            ProcessPhase::Starting => self.start_progress(now) >= 0.25,
             ProcessPhase::Up | ProcessPhase::Draining | ProcessPhase::Drained => true,
         }
     }

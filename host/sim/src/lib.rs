@@ -2,7 +2,7 @@
 //! server on its own loopback address, with real shells behind it. Its nodetool, `service` and
 //! `systemctl` print what real ones print, from a model of how restarts and crashes look to the
 //! node and to its peers. Faults are injected on demand. Nodes join and leave the ring, and a judge
-//! records every lost quorum and every missing row.
+//! records every lost quorum and every missing row. Tunnels reach each node's CQL and JMX ports.
 //!
 //! Replica placement and the judge use only the oracle, so that a bug of the product cannot hide
 //! here as well.
@@ -24,6 +24,7 @@ mod exposures;
 mod fault_injection;
 mod heartbeat;
 mod held_calls;
+mod jmx;
 mod lifecycle_controls;
 mod loopback_addresses;
 mod machine_controls;
@@ -58,6 +59,7 @@ pub use cluster_state::{HistoryEntry, ProcessPhase};
 pub use cql::{CqlEvent, CqlPortFault};
 pub use disk::NodeDisk;
 pub use error::SimError;
+pub use jmx::JmxFault;
 pub use machine_controls::MachineControls;
 pub use node_events::SimEvent;
 pub use nodetool::NodetoolFault;

@@ -4,16 +4,15 @@ use std::net::Ipv4Addr;
 
 use crate::shared_state::World;
 use crate::tool_reply::ToolReply;
-use crate::{clients, cql};
+use crate::{clients, cql, jmx};
 
 const STORAGE_PORT: u16 = 7000;
-const JMX_PORT: u16 = 7199;
 
 fn open_ports(world: &World, node: usize) -> Vec<u16> {
     let ports = world.with_cluster(|cluster, now| {
         [
             (STORAGE_PORT, cluster.gossips(node)),
-            (JMX_PORT, cluster.node(node).management_port_open(now)),
+            (jmx::REGISTRY_PORT, cluster.node(node).management_port_open(now)),
             (cql::PORT, cluster.node(node).serves_clients()),
         ]
     });

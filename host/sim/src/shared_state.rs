@@ -11,6 +11,8 @@ use crate::cluster_state::{ClusterState, HistoryEntry, ProcessPhase};
 use crate::cql::CqlPorts;
 use crate::disk::NodeDisk;
 use crate::held_calls::CallHolds;
+use crate::jmx::JmxPort;
+use crate::node_events::SimEvent;
 use crate::node_properties::SimMember;
 use crate::nodetool::NodetoolFault;
 use crate::oracle_placement::place;
@@ -28,6 +30,7 @@ const EVENT_BUFFER: usize = 4096;
 #[derive(Debug, Default)]
 pub(crate) struct NodeAccess {
     pub(crate) fault: Option<NodetoolFault>,
+    pub(crate) jmx: JmxPort,
     pub(crate) refuses_tunnels: bool,
     pub(crate) drops_probes: bool,
     pub(crate) commands_run: usize,
@@ -128,6 +131,11 @@ impl World {
         cluster.judge_default_login(now);
         self.with_ports(|ports| ports.apply_events(&cluster, &cluster.history()[known..]));
         for entry in &cluster.history()[known..] {
+            if let (_, node, SimEvent::StopStarted | SimEvent::Killed | SimEvent::StartFailed) =
+                entry
+            {
+                self.with_access(*node, |access| access.jmx.close());
+            }
             // Nobody needs to listen.
             let _ = self.events.send(*entry);
         }
@@ -135,6 +143,12 @@ impl World {
             self.changed.notify_one();
         }
         result
+    }
+
+    /// Runs `read` on the cluster as [`Self::drive`] has left it. Unlike [`Self::with_cluster`],
+    /// this takes no time for each node.
+    pub(crate) fn read_cluster<T>(&self, read: impl FnOnce(&ClusterState, Duration) -> T) -> T {
+        read(&lock(&self.cluster), self.started.elapsed())
     }
 
     /// Runs `change`, and then updates the nodes' files and the keyspaces' ranges.

@@ -19,7 +19,7 @@ use crate::sim_spec::SimSpec;
 use crate::ssh_client_files::{ClientFiles, new_key};
 use crate::sshd::{Sshd, SshdShared};
 use crate::tool_call_fifo::RequestFifo;
-use crate::{SimError, cql, loopback_addresses, path_shims, process_cleanup};
+use crate::{SimError, cql, jmx, loopback_addresses, path_shims, process_cleanup};
 
 /// Entries of the history that an error shows.
 const SHOWN_ENTRIES: usize = 12;
@@ -104,6 +104,7 @@ impl Sim {
             client_key: client_key.public_key().clone(),
             port: bound.port,
             cql: cql::CqlServer::new(Arc::clone(&world))?,
+            jmx: jmx::JmxServer::new(Arc::clone(&world)),
             closed: RwLock::new(false),
         };
         let shared = Arc::new(shared);
@@ -165,6 +166,9 @@ impl Sim {
             sshd.abort();
         }
         self.world.with_ports(|ports| ports.close(|_| true));
+        for node in 0..self.sshds.len() {
+            self.world.with_access(node, |access| access.jmx.close());
+        }
     }
 
     // What it is made of.

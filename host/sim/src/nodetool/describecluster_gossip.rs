@@ -21,24 +21,7 @@ impl CallContext<'_> {
             "Cluster Information:\n\tName: {}\n\tSnitch: org.apache.cassandra.locator.GossipingPropertyFileSnitch\n\tDynamicEndPointSnitch: enabled\n{proximity}\tPartitioner: org.apache.cassandra.dht.Murmur3Partitioner\n\tSchema versions:\n",
             self.cluster.name
         );
-        // Every node is asked: one that gossip still believes up but that doesn't answer is
-        // unreachable.
-        let mut versions: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        let mut unreachable = Vec::new();
-        for seen in &view {
-            let address = self.address(seen.node);
-            if seen.node == self.node || (seen.up && self.cluster.is_live(seen.node)) {
-                let version =
-                    world.schema_version(seen.node, self.cluster.node(seen.node).schema_disagrees);
-                versions.entry(version).or_default().push(address);
-            } else {
-                unreachable.push(address);
-            }
-        }
-        let groups = versions
-            .into_iter()
-            .chain((!unreachable.is_empty()).then(|| ("UNREACHABLE".to_owned(), unreachable)));
-        for (version, addresses) in groups {
+        for (version, addresses) in self.schema_versions() {
             let _ = writeln!(out, "\t\t{version}: [{}]\n", addresses.join(", "));
         }
         if self.version() < SimRelease::V4_0_17 {
@@ -66,26 +49,13 @@ impl CallContext<'_> {
         for (dc, (nodes, down)) in dcs {
             let _ = writeln!(out, "\t{dc} #Nodes: {nodes} #Down: {down}");
         }
-        let mut releases: BTreeMap<SimRelease, Vec<String>> = BTreeMap::new();
-        for seen in &view {
-            let address = format!("{}:7000", self.cluster.members[seen.node].address);
-            releases.entry(world.version_of(seen.node)).or_default().push(address);
-        }
         out.push_str("\nDatabase versions:\n");
-        for (release, addresses) in releases {
-            let _ = writeln!(out, "\t{}: [{}]\n", release.in_gossip(), addresses.join(", "));
+        for (release, addresses) in self.release_versions() {
+            let _ = writeln!(out, "\t{release}: [{}]\n", addresses.join(", "));
         }
         out.push_str("Keyspaces:\n");
-        for (keyspace, _) in world.keyspaces().iter().map(AsRef::as_ref) {
-            let _ =
-                writeln!(out, "\t{} -> Replication class: {}", keyspace.name, keyspace.replication);
-        }
-        if world.spec.has_metadata_service() {
-            let factors = self.metadata_factors();
-            let _ = writeln!(
-                out,
-                "\tsystem_cluster_metadata -> Replication class: MetaStrategy {{{factors}}}"
-            );
+        for (keyspace, replication) in self.replications() {
+            let _ = writeln!(out, "\t{keyspace} -> Replication class: {replication}");
         }
         if meaningless && self.version() >= SimRelease::V5_0_4 {
             let _ = writeln!(out, "\nNote: {MEANINGLESS}");
@@ -93,7 +63,52 @@ impl CallContext<'_> {
         out
     }
 
-    pub(super) fn gossipinfo(&self) -> String {
+    /// Returns the addresses with each schema version, and then the `UNREACHABLE` ones.
+    pub(crate) fn schema_versions(&self) -> Vec<(String, Vec<String>)> {
+        // Every node is asked: one that gossip still believes up but that doesn't answer is
+        // unreachable.
+        let mut versions: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        let mut unreachable = Vec::new();
+        for seen in self.cluster.monitored(self.node) {
+            let address = self.address(seen.node);
+            if seen.node == self.node || (seen.up && self.cluster.is_live(seen.node)) {
+                let version = self
+                    .world
+                    .schema_version(seen.node, self.cluster.node(seen.node).schema_disagrees);
+                versions.entry(version).or_default().push(address);
+            } else {
+                unreachable.push(address);
+            }
+        }
+        let groups = versions
+            .into_iter()
+            .chain((!unreachable.is_empty()).then(|| ("UNREACHABLE".to_owned(), unreachable)));
+        groups.collect()
+    }
+
+    /// Returns the endpoints with each release.
+    pub(crate) fn release_versions(&self) -> Vec<(String, Vec<String>)> {
+        let mut releases: BTreeMap<SimRelease, Vec<String>> = BTreeMap::new();
+        for seen in self.cluster.monitored(self.node) {
+            let address = format!("{}:7000", self.cluster.members[seen.node].address);
+            releases.entry(self.world.version_of(seen.node)).or_default().push(address);
+        }
+        releases.into_iter().map(|(release, nodes)| (release.in_gossip(), nodes)).collect()
+    }
+
+    /// Returns each keyspace's name and replication.
+    pub(crate) fn replications(&self) -> Vec<(String, String)> {
+        let placed = self.world.keyspaces();
+        let ordinary =
+            placed.iter().map(|placed| (placed.0.name.clone(), placed.0.replication.to_string()));
+        let metadata = self.world.spec.has_metadata_service().then(|| {
+            let factors = self.metadata_factors();
+            ("system_cluster_metadata".to_owned(), format!("MetaStrategy {{{factors}}}"))
+        });
+        ordinary.chain(metadata).collect()
+    }
+
+    pub(crate) fn endpoint_states(&self) -> String {
         let world = self.world;
         let mut out = String::new();
         for seen in self.cluster.view(self.node) {
@@ -147,7 +162,6 @@ impl CallContext<'_> {
             }
             out.push_str("  TOKENS:21:<hidden>\n");
         }
-        out.push('\n');
         out
     }
 

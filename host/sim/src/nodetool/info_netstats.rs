@@ -2,10 +2,16 @@
 use std::fmt::Write as _;
 
 use super::CallContext;
+use crate::background_work::EMPTY_PLAN_ID;
 use crate::ring::node_membership::RingState;
 use crate::sim_spec::SimRelease;
 
 impl CallContext<'_> {
+    pub(crate) fn has_joined(&self) -> bool {
+        let state = self.state().ring.state;
+        state.owns_tokens() || state == RingState::Outside
+    }
+
     pub(super) fn info(&self) -> String {
         let member = self.member();
         let state = self.cluster.node(self.node);
@@ -25,7 +31,7 @@ impl CallContext<'_> {
         if five {
             line("Uncompressed load", "146.42 KiB");
         }
-        let generation = if state.ring.decommissioned { 0 } else { state.generation };
+        let generation = if self.cluster.gossips(self.node) { state.generation } else { 0 };
         line("Generation No", &generation.to_string());
         line("Uptime (seconds)", &state.uptime_s(self.now).to_string());
         line("Heap Memory (MB)", "130.85 / 247.50");
@@ -55,7 +61,7 @@ impl CallContext<'_> {
         }
         line("Percent Repaired", "100.0%");
         match member.tokens.as_slice() {
-            _ if !state.ring.state.owns_tokens() && state.ring.state != RingState::Outside => {
+            _ if !self.has_joined() => {
                 line("Token", "(node is not joined to the cluster)");
             }
             tokens if self.tokens || tokens.len() == 1 => {
@@ -82,8 +88,8 @@ impl CallContext<'_> {
         let mut streams = self.streams();
         if state.ring.has_empty_plan {
             let is_idle = self.cluster.stream_sessions(self.now, self.node).is_empty();
-            let plan = "Bootstrap 84c30ca0-0440-11f2-983c-df4eb99357cb";
-            streams = if is_idle { plan.into() } else { format!("{plan}\n{streams}") };
+            let plan = format!("Bootstrap {EMPTY_PLAN_ID}");
+            streams = if is_idle { plan } else { format!("{plan}\n{streams}") };
         }
         let uptime = state.uptime_s(self.now);
         let mut out = format!(

@@ -24,24 +24,16 @@ pub(super) fn password(arguments: &NodetoolArgs<'_>) -> Result<Option<String>, T
     Ok(own.map(str::to_owned))
 }
 
-/// Whether JMX lets the caller in.
-pub(super) fn check(
+/// Returns the message of the `SecurityException`; `None` if JMX lets the caller in.
+pub(crate) fn login_refusal(
     required: Option<&(String, String)>,
-    host: &str,
     user: Option<&str>,
     password: Option<&str>,
-) -> Result<(), ToolReply> {
-    let Some((name, secret)) = required else { return Ok(()) };
-    let why = match user {
-        None => "Credentials required",
-        Some(user) if user == name && password == Some(secret) => return Ok(()),
-        Some(_) => "Invalid username or password",
-    };
-    Err(ToolReply::new(
-        1,
-        "",
-        format!(
-            "nodetool: Failed to connect to '{host}:7199' - SecurityException: 'Authentication failed! {why}'.\n"
-        ),
-    ))
+) -> Option<&'static str> {
+    let (name, secret) = required?;
+    match user {
+        None => Some("Authentication failed! Credentials required"),
+        Some(user) if user == name && password == Some(secret) => None,
+        Some(_) => Some("Authentication failed! Invalid username or password"),
+    }
 }

@@ -20,12 +20,13 @@ mod tpstats_hints;
 use std::time::Duration;
 
 use crate::clients;
-use crate::cluster_state::{ClusterState, ProcessPhase};
+use crate::cluster_state::{ClusterState, NodeState, ProcessPhase};
 use crate::node_properties::SimMember;
 use crate::oracle_placement::fraction;
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 use crate::tool_reply::ToolReply;
+pub(crate) use jmx_auth::login_refusal;
 pub use nodetool_faults::NodetoolFault;
 pub(crate) use sstable_commands::scrub;
 
@@ -42,25 +43,39 @@ impl NodetoolFault {
 const MEANINGLESS: &str = "Non-system keyspaces don't have the same replication settings, effective ownership information is meaningless";
 const MEANINGLESS_LOCAL: &str = "Ownership values for keyspaces with LocalStrategy are meaningless";
 
-/// One call that has got through to a node.
-struct CallContext<'a> {
-    world: &'a World,
-    cluster: &'a ClusterState,
-    /// Whose nodetool it is.
-    node: usize,
-    now: Duration,
-    with_ports: bool,
-    tokens: bool,
-    keyspace: Option<&'a str>,
+/// One call that has got through to a node, from nodetool or from another JMX client.
+pub(crate) struct CallContext<'a> {
+    pub(crate) world: &'a World,
+    pub(crate) cluster: &'a ClusterState,
+    /// The node that is asked.
+    pub(crate) node: usize,
+    pub(crate) now: Duration,
+    pub(crate) with_ports: bool,
+    pub(crate) tokens: bool,
+    pub(crate) keyspace: Option<&'a str>,
 }
 
-impl CallContext<'_> {
+impl<'a> CallContext<'a> {
+    /// Creates a call without options.
+    pub(crate) fn new(
+        world: &'a World,
+        cluster: &'a ClusterState,
+        node: usize,
+        now: Duration,
+    ) -> Self {
+        Self { world, cluster, node, now, with_ports: false, tokens: false, keyspace: None }
+    }
+
+    pub(crate) fn state(&self) -> &NodeState {
+        self.cluster.node(self.node)
+    }
+
     /// The release of the node that is asked.
-    fn version(&self) -> SimRelease {
+    pub(crate) fn version(&self) -> SimRelease {
         self.world.version_of(self.node)
     }
 
-    fn member(&self) -> &SimMember {
+    pub(crate) fn member(&self) -> &SimMember {
         &self.cluster.members[self.node]
     }
 
@@ -70,7 +85,7 @@ impl CallContext<'_> {
     }
 
     /// A node's address as this call prints it; the port is that of the storage protocol.
-    fn address(&self, node: usize) -> String {
+    pub(crate) fn address(&self, node: usize) -> String {
         let address = self.world.machines[node].address;
         if self.with_ports { format!("{address}:7000") } else { address.to_string() }
     }
@@ -307,7 +322,7 @@ impl CallContext<'_> {
                 Some(other) => unexpected(&[other]),
             },
             "describering" => self.describering(),
-            "gossipinfo" => ToolReply::out(self.gossipinfo()),
+            "gossipinfo" => ToolReply::out(self.endpoint_states() + "\n"),
             "failuredetector" => ToolReply::out(self.failuredetector()),
             "info" => ToolReply::out(self.info()),
             "proxyhistograms" => ToolReply::out(proxyhistograms()),
@@ -427,15 +442,16 @@ fn connect(
     if ![own.as_str(), "localhost", "127.0.0.1"].contains(&host) {
         return Err(refused());
     }
-    // This release registers its MBeans only after the bootstrap (CASSANDRA-19902).
-    let registers_late = world.version_of(node) == SimRelease::V5_0_4;
     world.with_cluster(|cluster, now| {
         let state = cluster.node(node);
         if !state.management_port_open(now) {
             return Err(refused());
         }
-        jmx_auth::check(world.spec.jmx_login.as_ref(), host, arguments.user, password)?;
-        if state.phase == ProcessPhase::Starting || registers_late && state.ring.is_in_first_bootstrap() {
+        if let Some(why) = login_refusal(world.spec.jmx_login.as_ref(), arguments.user, password) {
+            let failure = format!("'{host}:7199' - SecurityException: '{why}'");
+            return Err(ToolReply::new(1, "", format!("nodetool: Failed to connect to {failure}.\n")));
+        }
+        if !state.is_initialized(world.version_of(node)) {
             let text = "Exception in thread \"main\" java.lang.IllegalArgumentException: Server is not initialized yet, cannot run nodetool.\n\tat org.apache.cassandra.tools.NodeTool.err(NodeTool.java:319)\n\tat org.apache.cassandra.tools.NodeTool.execute(NodeTool.java:282)\n\tat org.apache.cassandra.tools.NodeTool.main(NodeTool.java:85)\n";
             return Err(ToolReply::new(1, "", text));
         }

@@ -1,6 +1,7 @@
 //! A nodetool that is broken.
 
-/// How a node's nodetool can be broken.
+/// How a node's nodetool can be broken. `Refuses` and `Hangs` are faults of Cassandra, which a
+/// read over JMX meets too. The others are faults of the program alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodetoolFault {
     /// Every call ends with this exit status and prints this on stderr.

@@ -1,5 +1,4 @@
 //! The commands that change the ring or the seeds. A change goes on when its caller is gone.
-use std::collections::BTreeSet;
 
 use super::command_options::CommandOptions;
 use super::{lost_connection, sstable_commands, unexpected, usage_error};
@@ -163,19 +162,7 @@ impl RingCall<'_> {
     }
 
     fn removal_status(&self) -> String {
-        self.look(|cluster| {
-            let Some(removed) = cluster.removal_by(self.node) else {
-                return "RemovalStatus: No token removals in process.\n".into();
-            };
-            let transfers = cluster.node(removed).ring.streams.iter().flat_map(|it| &it.transfers);
-            let receivers: BTreeSet<_> =
-                transfers.map(|it| format!("/{}", cluster.members[it.target].address)).collect();
-            format!(
-                "RemovalStatus: Removing token ({}). Waiting for replication confirmation from [{}].\n",
-                cluster.members[removed].tokens[0],
-                Vec::from_iter(receivers).join(",")
-            )
-        })
+        format!("RemovalStatus: {}\n", self.look(|cluster| cluster.removal_status(self.node)))
     }
 
     /// Removes every leaving node, as Cassandra does: also one that is being decommissioned.

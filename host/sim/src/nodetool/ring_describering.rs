@@ -80,10 +80,17 @@ impl CallContext<'_> {
         };
         let schema = world.schema_version(self.node, self.cluster.node(self.node).schema_disagrees);
         let mut out = format!("Schema Version:{schema}\nTokenRange: \n");
-        let placed = world.schema().keyspace(name);
-        let Some((keyspace, ranges)) = placed.as_deref() else {
+        let Some(ranges) = self.described_ranges(name) else {
             return ToolReply::new(2, out, no_such_keyspace(name, self.version()));
         };
+        out.extend(ranges.iter().flat_map(|range| ["\t", range, "\n"]));
+        ToolReply::out(out)
+    }
+
+    /// Describes each range of a keyspace; `None` if there is no such keyspace.
+    pub(crate) fn described_ranges(&self, name: &str) -> Option<Vec<String>> {
+        let placed = self.world.schema().keyspace(name)?;
+        let (keyspace, ranges) = &*placed;
         let local;
         let ranges = if keyspace.replication == SimReplication::Local {
             local = self.own_ranges();
@@ -91,10 +98,7 @@ impl CallContext<'_> {
         } else {
             ranges
         };
-        for range in self.shuffled(ranges.iter().collect()) {
-            self.describe_range(&mut out, range);
-        }
-        ToolReply::out(out)
+        Some(self.shuffled(ranges.iter().map(|range| self.describe_range(range)).collect()))
     }
 
     /// With `LocalStrategy` a node shows every range as its own.
@@ -114,7 +118,7 @@ impl CallContext<'_> {
             .collect()
     }
 
-    fn describe_range(&self, out: &mut String, range: &HeldRange) {
+    fn describe_range(&self, range: &HeldRange) -> String {
         let members = &self.cluster.members;
         let endpoints: Vec<String> =
             range.replicas.iter().map(|node| self.address(*node)).collect();
@@ -130,13 +134,12 @@ impl CallContext<'_> {
             )
         };
         let details: Vec<String> = range.replicas.iter().map(detail).collect();
-        let _ = writeln!(
-            out,
-            "\tTokenRange(start_token:{}, end_token:{}, endpoints:[{endpoints}], rpc_endpoints:[{rpc}], endpoint_details:[{}])",
+        format!(
+            "TokenRange(start_token:{}, end_token:{}, endpoints:[{endpoints}], rpc_endpoints:[{rpc}], endpoint_details:[{}])",
             range.start,
             range.end,
             details.join(", ")
-        );
+        )
     }
 }
 

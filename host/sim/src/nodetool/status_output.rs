@@ -61,11 +61,15 @@ impl CallContext<'_> {
         ToolReply::out(out)
     }
 
+    /// Returns `true` if this node reports a peer as up, rightly or not.
+    pub(crate) fn shows_up(&self, seen: PeerView) -> bool {
+        self.state().misreported.get(&seen.node).copied().unwrap_or(seen.up)
+    }
+
     fn status_row(&self, seen: PeerView, owned: Option<&[f64]>, single: bool) -> Vec<String> {
         let member = &self.cluster.members[seen.node];
-        let lie = self.cluster.node(self.node).misreported.get(&seen.node).copied();
         let ring = self.cluster.ring_state(seen.node);
-        let status = if lie.unwrap_or(seen.up) { "U" } else { "D" };
+        let status = if self.shows_up(seen) { "U" } else { "D" };
         let state = format!("{status}{}", &ring.column()[..1]);
         let owns = owned
             .filter(|_| ring.owns_tokens())

@@ -2,12 +2,9 @@
 use std::fmt::Write as _;
 
 use super::CallContext;
-use crate::background_work::STREAM_ID;
+use crate::background_work::{SESSION_FILES, STREAM_ID};
 use crate::ring::node_membership::StreamSession;
 use crate::sim_spec::SimRelease;
-
-/// The number of files in every stream session.
-const SESSION_FILES: u64 = 12;
 
 /// When every hint was written.
 const WRITTEN: &str = "2026-12-25 03:50:20,588";

@@ -16,7 +16,7 @@ pub(crate) struct FinishedRanges {
     /// the timestamp of the entry, in microseconds.
     pub(crate) transferred: BTreeMap<(KeyspaceRange, usize), i64>,
     /// The memtable of `transferred` has entries or tombstones.
-    is_dirty: bool,
+    pub(crate) is_dirty: bool,
     /// The SSTables of `transferred`.
     pub(crate) sstables: usize,
 }

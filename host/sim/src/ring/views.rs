@@ -1,4 +1,6 @@
 //! The ring's state as nodetool and the system tables show it.
+use std::collections::BTreeSet;
+
 use super::node_membership::RingState;
 use super::start_config::BootstrapState;
 use crate::cluster_state::{ClusterState, PeerView, ProcessPhase};
@@ -56,6 +58,22 @@ impl ClusterState {
             ring if ring.state.is_bootstrapping() => BootstrapState::InProgress,
             _ => BootstrapState::Completed,
         }
+    }
+
+    /// Describes the removal that a node coordinates.
+    pub(crate) fn removal_status(&self, node: usize) -> String {
+        let Some(removed) = self.removal_by(node) else {
+            return "No token removals in process.".into();
+        };
+        let transfers = self.nodes[removed].ring.streams.iter().flat_map(|plan| &plan.transfers);
+        let receivers: BTreeSet<_> = transfers
+            .map(|transfer| format!("/{}", self.members[transfer.target].address))
+            .collect();
+        format!(
+            "Removing token ({}). Waiting for replication confirmation from [{}].",
+            self.members[removed].tokens[0],
+            Vec::from_iter(receivers).join(",")
+        )
     }
 
     /// Returns a node's `STATUS` in gossip; `None` before it has announced one.

@@ -12,6 +12,7 @@ use russh::{Channel, ChannelId, ChannelOpenFailure};
 use super::channel_state::{PendingChannel, SessionSlot};
 use super::{SshdShared, shell_exec};
 use crate::cql::PORT;
+use crate::jmx::{JmxFault, REGISTRY_PORT};
 
 pub(super) struct SessionHandler {
     shared: Arc<SshdShared>,
@@ -33,6 +34,18 @@ impl SessionHandler {
         } else {
             Auth::reject()
         }
+    }
+
+    /// Returns the injected failure of a tunnel to this port.
+    fn tunnel_failure(&self, port: u32) -> Option<ChannelOpenFailure> {
+        let prohibited = Some(ChannelOpenFailure::AdministrativelyProhibited);
+        self.shared.world.with_access(self.node, |access| match access.jmx.fault {
+            _ if access.refuses_tunnels => prohibited,
+            _ if port == u32::from(PORT) => None,
+            Some(JmxFault::SecondPortProhibited) if port != u32::from(REGISTRY_PORT) => prohibited,
+            Some(JmxFault::TunnelsFail) => Some(connect_failure("Too many open files")),
+            _ => None,
+        })
     }
 
     fn run(
@@ -58,6 +71,11 @@ impl SessionHandler {
             Err(_) => session.channel_failure(id),
         }
     }
+}
+
+/// Returns `SSH_OPEN_CONNECT_FAILED` with the system's reason, as OpenSSH sends it.
+fn connect_failure(reason: &str) -> ChannelOpenFailure {
+    ChannelOpenFailure::Other { code: 2, reason: reason.to_owned() }
 }
 
 impl Handler for SessionHandler {
@@ -114,19 +132,21 @@ impl Handler for SessionHandler {
         reply: ChannelOpenHandle,
         _session: &mut Session,
     ) -> Result<(), Self::Error> {
-        if self.shared.world.with_access(self.node, |desk| desk.refuses_tunnels) {
-            reply.reject(ChannelOpenFailure::AdministrativelyProhibited).await;
-            return Ok(());
-        }
-        let is_cql = port == u32::from(PORT);
-        let connection = if is_cql { self.shared.cql.connect_from(self.node, host) } else { None };
-        match connection {
-            // As with sshd, a tunnel doesn't count towards MaxSessions.
-            Some(connection) => {
-                reply.accept().await;
-                tokio::spawn(connection.serve(channel.into_stream()));
-            }
-            None => reply.reject(ChannelOpenFailure::ConnectFailed).await,
+        // As with sshd, a tunnel doesn't count towards MaxSessions.
+        if let Some(failure) = self.tunnel_failure(port) {
+            reply.reject(failure).await;
+        } else if port == u32::from(PORT)
+            && let Some(connection) = self.shared.cql.connect_from(self.node, host)
+        {
+            reply.accept().await;
+            tokio::spawn(connection.serve(channel.into_stream()));
+        } else if let Some((connection, ended)) =
+            self.shared.jmx.connect_from(self.node, host, port)
+        {
+            reply.accept().await;
+            tokio::spawn(connection.serve(channel.into_stream(), ended));
+        } else {
+            reply.reject(connect_failure("Connection refused")).await;
         }
         Ok(())
     }

@@ -17,6 +17,7 @@ use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::SimError;
 use crate::cql::CqlServer;
+use crate::jmx::JmxServer;
 use crate::shared_state::World;
 use login_and_channels::SessionHandler;
 
@@ -32,6 +33,7 @@ pub(crate) struct SshdShared {
     pub(crate) client_key: PublicKey,
     pub(crate) port: u16,
     pub(crate) cql: CqlServer,
+    pub(crate) jmx: JmxServer,
     /// Set once the simulation ends: nothing may be spawned then.
     pub(crate) closed: RwLock<bool>,
 }

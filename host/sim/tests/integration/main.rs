@@ -1,6 +1,7 @@
 //! Integration tests of `quorate-sim`, in one binary so that they link once.
 #![allow(clippy::unwrap_used)]
 
+mod jmx;
 mod life;
 mod lifecycle;
 mod ring_departures;

@@ -1,0 +1,90 @@
+//! Some of Cassandra's metrics and of the JVM's beans, with the figures that nodetool prints.
+use super::java_value::Java;
+use crate::nodetool::CallContext;
+use crate::ring::finished_ranges::transfers_table;
+
+/// A bean's name and its attributes.
+pub(super) type Bean = (String, Vec<(&'static str, Java)>);
+
+pub(super) fn of_jvm(call: &CallContext<'_>) -> Vec<Bean> {
+    let uptime_s = call.state().uptime_s(call.now);
+    let heap = Java::Composite(vec![
+        ("committed", Java::Long(259_522_560)),
+        ("init", Java::Long(268_435_456)),
+        ("max", Java::Long(259_522_560)),
+        ("used", Java::Long(137_206_170)),
+    ]);
+    let collections = |count: u64| {
+        vec![("CollectionCount", Java::Long(count)), ("CollectionTime", Java::Long(count * 12))]
+    };
+    let runtime = vec![
+        ("StartTime", Java::Long(call.state().generation * 1000)),
+        ("Uptime", Java::Long(uptime_s * 1000)),
+    ];
+    let beans = [
+        ("Memory", vec![("HeapMemoryUsage", heap)]),
+        ("GarbageCollector,name=G1 Young Generation", collections(uptime_s / 10)),
+        ("GarbageCollector,name=G1 Old Generation", collections(0)),
+        ("Runtime", runtime),
+        ("Threading", vec![("ThreadCount", Java::Int(64))]),
+    ];
+    beans.map(|(keys, attributes)| (format!("java.lang:type={keys}"), attributes)).into()
+}
+
+pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
+    let (state, mut beans) = (call.state(), Vec::new());
+    let mut add = |group: &str, name: &str, attributes| {
+        beans.push((format!("org.apache.cassandra.metrics:type={group},name={name}"), attributes));
+    };
+    let gauge = |value: usize| vec![("Value", Java::Int(value as i32))];
+    let counter = |count: u64| vec![("Count", Java::Long(count))];
+    add("Compaction", "PendingTasks", gauge(state.pending_compactions));
+    let tasks = Java::Map(vec![("orders".into(), Java::Int(state.pending_compactions as i32))]);
+    let busy = Vec::from_iter((state.pending_compactions > 0).then(|| ("shop".into(), tasks)));
+    add("Compaction", "PendingTasksByTableName", vec![("Value", Java::Map(busy))]);
+    for pool in call.cluster.pools(call.node) {
+        let path = match pool.as_str() {
+            "MutationStage" | "ReadStage" => "request",
+            "Native-Transport-Requests" => "transport",
+            _ => "internal",
+        };
+        let group = format!("ThreadPools,path={path},scope={pool}");
+        add(&group, "ActiveTasks", gauge(state.active_tasks(&pool)));
+        add(&group, "PendingTasks", gauge(0));
+    }
+    add("Storage", "Load", counter(call.member().load_bytes));
+    add("Storage", "Exceptions", counter(0));
+    for group in ["ClientRequest,scope=Read", "ClientRequest,scope=Write"] {
+        let mut latency = counter(0);
+        let figures = ["50thPercentile", "99thPercentile", "Max", "OneMinuteRate"];
+        latency.extend(figures.map(|name| (name, Java::Double(0.0))));
+        add(group, "Latency", latency);
+        add(group, "Timeouts", counter(0));
+        add(group, "Unavailables", counter(0));
+    }
+    let transfers = format!("Table,keyspace=system,scope={}", transfers_table(call.version()));
+    add(&transfers, "WriteLatency", counter(state.ring.finished.is_dirty.into()));
+    add(&transfers, "LiveSSTableCount", gauge(state.ring.finished.sstables));
+    let schema = call.world.schema();
+    let keyspaces = || schema.keyspaces.iter().map(|placed| &placed.0.name);
+    for keyspace in keyspaces() {
+        let mut bytes = 0;
+        for ((_, name), table) in schema.tables.iter().filter(|(name, _)| name.0 == *keyspace) {
+            let group = format!("Table,keyspace={keyspace},scope={name}");
+            add(&group, "LiveDiskSpaceUsed", counter(table.facts.bytes));
+            bytes += table.facts.bytes;
+        }
+        let group = format!("Keyspace,keyspace={keyspace}");
+        add(&group, "LiveDiskSpaceUsed", vec![("Value", Java::Long(bytes))]);
+    }
+    for keyspace in keyspaces() {
+        for index in schema.indexes(keyspace) {
+            let keys = format!("type=IndexTables,keyspace={keyspace},table={index}");
+            beans.push((
+                format!("org.apache.cassandra.db:{keys}"),
+                vec![("TableName", Java::Text(index))],
+            ));
+        }
+    }
+    beans
+}
