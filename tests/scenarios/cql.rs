@@ -21,7 +21,8 @@ async fn cql_matches_nodetool_and_needs_only_status() {
     for version in [SimRelease::V4_0_17, SimRelease::V5_0_4] {
         let env =
             TestEnv::from_spec(SimSpec { version, ..TestEnv::cql_spec(2, CqlSpec::default()) })
-                .await;
+                .await
+                .without_jmx();
         env.kill_node(4).await;
         let by_cql = ring(&env, "cql").await;
         assert!(env.sim.nodetool_arguments(0).iter().all(|words| words == &["status"]));
@@ -50,7 +51,7 @@ async fn wrong_system_tables_are_reported_and_ignored() {
             "has stale peers, which drivers may try to reach: 192.0.2.1, 192.0.2.2",
         ),
         (CqlPortFault::Ghost, "disagree with the ring about the tokens of 192.0.2.2"),
-        (CqlPortFault::LacksPeer(2), "the system tables and nodetool status disagree about"),
+        (CqlPortFault::LacksPeer(2), "the system tables and gossip disagree about"),
         (CqlPortFault::WrongTokens(2), "disagree with the ring about the tokens of 127."),
     ] {
         env.sim.cql_fault(0, Some(fault));

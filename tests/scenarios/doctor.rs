@@ -44,6 +44,7 @@ async fn healthy_cluster_has_no_issues() {
     for node in nodes {
         let proofs = ["reached", "writable", "outlives_connection"].map(|fact| node[fact] == true);
         assert_eq!(proofs, [true; 3], "{node}");
+        assert_eq!(node["read_by"], "jmx");
         assert_eq!((&node["sessions"], &node["version"]), (&8.into(), &"5.0.4".into()));
     }
     assert_eq!(

@@ -106,7 +106,8 @@ async fn error_messages_match_snapshot() {
     let mut spec = SimSpec::uniform(1, 3, 1);
     spec.timings = Timings::fast();
     spec.jmx_login = Some(("ops".into(), RIGHT.into()));
-    let env = TestEnv::from_spec(spec).await;
+    // The messages are those of the default, also in the suite `without-jmx`.
+    let env = TestEnv { jmx_flags: &[], ..TestEnv::from_spec(spec).await };
     let mut transcript = ErrorTranscript { env: &env, text: String::new() };
     let right = transcript.file("right", &format!("{RIGHT}\n"));
     let login = ["--jmx-username", "ops", "--jmx-password-file", &right];

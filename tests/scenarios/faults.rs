@@ -48,7 +48,7 @@ async fn unusable_nodetool_output_refuses_job() {
         (NodetoolFault::MissingFromPath, "nodetool wasn't found"),
         (NodetoolFault::Hangs, "did not answer within 1000 ms"),
     ];
-    let env = TestEnv::new(1, 1, 2).await;
+    let env = TestEnv::new(1, 1, 2).await.without_jmx();
     for (fault, text) in faults {
         env.sim.break_nodetool(0, Some(fault)).unwrap();
         let output = env.run_job("restart", &["--nodetool-timeout", "1s"]).await.code(3);

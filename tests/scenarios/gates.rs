@@ -32,7 +32,7 @@ async fn assert_completes(env: TestEnv, job: RunningCli) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_queries_nodetool_only_for_status_and_info() {
-    let env = three_cql_nodes().await;
+    let env = three_cql_nodes().await.without_jmx();
     env.run_job("restart", &["--cql-timeout", "30s"]).await.code(0);
     for words in (0..3).flat_map(|node| env.sim.nodetool_arguments(node)) {
         assert!(
@@ -160,9 +160,10 @@ async fn new_process_gate_detects_missing_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn busy_neighbour_blocks_start_via_cql_and_nodetool() {
-    for via in ["cql", "nodetool"] {
-        let env = three_cql_nodes().await;
+async fn busy_neighbour_blocks_start_however_it_is_read() {
+    // Without a CQL port, `auto` reads over JMX.
+    for via in ["cql", "auto", "nodetool"] {
+        let env = if via == "auto" { TestEnv::new(1, 3, 1).await } else { three_cql_nodes().await };
         env.sim.pending_hints(2, 1, 3);
         env.sim.repairing(2, true);
         env.sim.streaming(2, Some("Bulk Load"));

@@ -203,7 +203,7 @@ async fn retry_keeps_data_of_joined_node() {
 async fn restart_during_join_loses_no_write() {
     let mut spec = SimSpec { spares: 1, vnodes: 8, ..TestEnv::one_rack_spec(V4_1_9, 3) };
     spec.keyspaces.push(KeyspaceSpec::network_topology("single", &[("dc1", 1)]));
-    let env = TestEnv::from_spec(spec).await;
+    let env = TestEnv::from_spec(spec).await.without_jmx();
     env.sim.stall_streams(3);
     let job = env.spawn_line("grow --new-host @3 --keep-seeds");
     env.wait_until(|sim| sim.is_stalled(3)).await;

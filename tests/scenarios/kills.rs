@@ -209,7 +209,7 @@ async fn upgrade_installs_once_and_restarts_once_per_roll() {
 
 #[tokio::test]
 async fn canary_is_rolled_back_once() {
-    let env = TestEnv::installed(SimRelease::V4_0_17).await;
+    let env = TestEnv::installed(SimRelease::V4_0_17).await.without_jmx();
     let to = |release| format!("{} --to {release}", installer(&env, MARK));
     let paused =
         env.spawn_job("upgrade", &split_args(&to("4.1.9"))).wait_with_output().await.unwrap();

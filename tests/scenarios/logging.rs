@@ -95,7 +95,7 @@ async fn trace_log_holds_no_secret() {
     let login = Some(("ops".to_owned(), SECRET.to_owned()));
     let mut spec = TestEnv::cql_spec(1, CqlSpec { login: login.clone(), ..CqlSpec::default() });
     (spec.jmx_login, spec.ssh_password) = (login, Some(SECRET.into()));
-    let stage = TestEnv::from_spec(spec).await;
+    let mut stage = TestEnv::from_spec(spec).await;
     let file = stage.home.path().join("password");
     fs::write(&file, SECRET).unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
@@ -109,15 +109,20 @@ async fn trace_log_holds_no_secret() {
         ["--cql-username", "ops", "--cql-password-file", &file],
         ["--ssh-password-file", &file, "--via", "cql"],
     ];
-    let mut run = stage.command(&[]);
-    run.args(stage.job_args("run", flags.as_flattened())).env("QUORATE_LOG", "trace");
-    let said = wait_for_exit(run.spawn().unwrap()).await.code(0);
-    let log: Vec<&str> = said.err.lines().filter(|line| level(line).is_some()).collect();
-    for event in ["method=Password", "quorate_cql", "quorate_nodetool", "remote command ended"] {
-        assert!(log.iter().any(|line| line.contains(event)), "{event}: {}", said.err);
+    for (jmx_flags, reader) in
+        [(&["--jmx", "auto"], "quorate_jmx"), (&["--jmx", "off"], "quorate_nodetool")]
+    {
+        stage.jmx_flags = jmx_flags;
+        let mut run = stage.command(&[]);
+        run.args(stage.job_args("run", flags.as_flattened())).env("QUORATE_LOG", "trace");
+        let said = wait_for_exit(run.spawn().unwrap()).await.code(0);
+        let log: Vec<&str> = said.err.lines().filter(|line| level(line).is_some()).collect();
+        for event in ["method=Password", "quorate_cql", reader, "remote command ended"] {
+            assert!(log.iter().any(|line| line.contains(event)), "{event}: {}", said.err);
+        }
+        assert!(log.iter().all(|line| line.contains(" quorate_")), "{}", said.err);
+        assert!(!said.err.contains(SECRET), "{}", said.err);
     }
-    assert!(log.iter().all(|line| line.contains(" quorate_")), "{}", said.err);
-    assert!(!said.err.contains(SECRET), "{}", said.err);
     stage.shutdown().await;
 }
 

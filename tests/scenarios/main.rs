@@ -41,6 +41,7 @@ mod help;
 mod input_files;
 mod interrupted;
 mod jmx;
+mod jmx_reads;
 mod job_answers;
 mod job_control;
 mod job_history;

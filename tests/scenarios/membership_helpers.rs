@@ -33,7 +33,8 @@ impl TestEnv {
 
     /// Returns the flags for the SSH configuration and for short waits.
     pub fn access_flags(&self) -> String {
-        format!("-F {} --stable 200ms --round-pause 100ms", self.sim.ssh_config().display())
+        let (config, jmx) = (self.sim.ssh_config().display(), self.jmx_flags.join(" "));
+        format!("-F {config} {jmx} --stable 200ms --round-pause 100ms")
     }
 
     /// Replaces `@0` to `@9` with the addresses of those nodes.

@@ -9,7 +9,7 @@ const HUGE: NodetoolFault = NodetoolFault::Huge { bytes: 100 << 20 };
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn huge_nodetool_output_is_refused_in_little_memory() {
     const PEAK_KB: u64 = 160 << 10;
-    let env = TestEnv::new(1, 1, 2).await;
+    let env = TestEnv::new(1, 1, 2).await.without_jmx();
     env.sim.break_nodetool(0, Some(HUGE)).unwrap();
     let mut child = env.spawn_job("restart", &[]);
     let peak = peak_memory_kb(&mut child).await;
@@ -29,7 +29,7 @@ async fn huge_nodetool_output_is_refused_in_little_memory() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unreadable_observers_block_every_start() {
     for fault in [NodetoolFault::Garbage, NodetoolFault::Silent, HUGE] {
-        let env = TestEnv::new(1, 3, 1).await;
+        let env = TestEnv::new(1, 3, 1).await.without_jmx();
         for node in [1, 2] {
             env.sim.break_nodetool(node, Some(fault.clone())).unwrap();
         }

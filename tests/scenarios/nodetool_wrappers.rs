@@ -188,7 +188,10 @@ async fn restart_uses_nodetool_in_container() {
         .await
         .code(4)
         .job_id();
-    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
+    let output = env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
+    let warnings = output.err.matches("instead of JMX: --nodetool is a wrapper").count();
+    assert_eq!(warnings, usize::from(env.jmx_flags.is_empty()), "{}", output.err);
+    assert_eq!(env.sim.jmx_tunnels(0), 0);
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
     for node in 0..2 {
         let calls = env.sim.nodetool_arguments(node);

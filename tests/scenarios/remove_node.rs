@@ -67,7 +67,7 @@ async fn stalled_removal_is_followed_and_never_forced() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_dead_nodes_are_removed_in_turn() {
-    let env = TestEnv::one_rack(V4_1_9, 5).await;
+    let env = TestEnv::one_rack(V4_1_9, 5).await.without_jmx();
     env.kill_node(3).await;
     env.sim.kill(4);
     env.wait_until(|sim| (0..3).all(|node| sim.observed_up(node, 4) == Some(false))).await;

@@ -62,8 +62,8 @@ async fn continue_waits_for_orphaned_repair() {
     let mut second = RunningCli::new(env.command(&["continue", &first.job_id()]).spawn().unwrap());
     second.wait_for_line("waiting for Cassandra to finish the repair").await;
     let coordinator = env.sim.repairs()[0].coordinator;
-    let looks = env.sim.calls_of(coordinator, "tpstats").len();
-    env.wait_until(|sim| sim.calls_of(coordinator, "tpstats").len() > looks + 2).await;
+    let looks = env.sim.reads_of(coordinator, "tpstats");
+    env.wait_until(|sim| sim.reads_of(coordinator, "tpstats") > looks + 2).await;
     assert_eq!(env.sim.repairs().len(), 1);
     env.sim.release_all();
     second.finish().await.code(0);

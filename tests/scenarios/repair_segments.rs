@@ -29,8 +29,10 @@ async fn segments_follow_the_data_and_not_the_tokens() {
         with_cql(SimSpec { vnodes: 256, ..TestEnv::installed_spec(SimRelease::V5_0_4) }).await;
     assert_eq!(segments(&env, "--segment-size 1G", "other replicas have repaired").await.len(), 1);
     assert_repaired_once(&env);
-    let started = |command| env.nodetool_counts(command).into_iter().sum::<usize>();
-    assert_eq!(["tablestats", "compactionstats", "status"].map(started), [0, 0, 1]);
+    let reads = |command| (0..3).map(|node| env.sim.reads_of(node, command)).sum::<usize>();
+    assert_eq!(["tablestats", "compactionstats"].map(reads), [0, 0]);
+    // Over JMX, one look at the ring reads the states before and after the tokens.
+    assert_eq!(reads("status"), if env.jmx_flags.is_empty() { 2 } else { 1 });
 
     env.sim.set_table("shop", "events", SimTable { bytes: 6 << 30, is_twcs: true });
     let incremental = segments(&env, "--incremental", "repaired 2 segments").await;

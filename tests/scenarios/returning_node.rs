@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 /// Kills nodes 0 and 1, and begins a restart of `targets`. Returns when the first node of the job
 /// has come back, after the guard admitted it as down and before its command does anything.
 async fn restart_of_returning_node(targets: &[usize]) -> (TestEnv, RunningCli, usize) {
-    let env = TestEnv::new(1, 3, 1).await;
+    let env = TestEnv::new(1, 3, 1).await.without_jmx();
     env.sim.kill(0);
     env.sim.kill(1);
     let both_down = |sim: &quorate_sim::Sim| (0..2).all(|it| sim.observed_up(2, it) == Some(false));

@@ -120,7 +120,7 @@ async fn missing_second_view_is_only_a_warning() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lone_node_is_not_queried_twice() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.without_jmx();
     let asked = env.home.path().join("asked");
     let text = format!("echo \"$*\" >> '{}'\nexec nodetool \"$@\"", asked.display());
     let nodetool = write_script(&env.home.path().join("nodetool"), &text);
@@ -164,7 +164,7 @@ async fn topology_and_doctor_query_second_node() {
     let (seed, config) = (env.sim.seed(), env.sim.ssh_config().display().to_string());
     let nodes = env.sim.nodes();
     let (first, second) = (nodes[0].address, nodes[1].address);
-    let look = ["--seed-host", &seed, "-F", &config, "--nodetool", &nodetool];
+    let look = ["--seed-host", &seed, "-F", &config, "--nodetool", &nodetool, "--jmx", "off"];
     let differs = format!(
         "nodes disagree about the ring: {first} shows {second} in rack UNKNOWN_RACK of dc1"
     );

@@ -19,7 +19,7 @@ fn noisy(env: &TestEnv, body: &str, flags: &'static str) -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repair_and_scripts_succeed_despite_noise() {
-    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let env = TestEnv::installed(SimRelease::V4_1_9).await.without_jmx();
     for (command, flags) in
         [("repair", "--keyspace-name shop --whole"), ("snapshot", "--tag a --ttl 3d")]
     {

@@ -13,7 +13,7 @@ impl TestEnv {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn everything_runs_under_sudo_and_continue_remembers_it() {
-    let env = TestEnv::new(1, 1, 2).await;
+    let env = TestEnv::new(1, 1, 2).await.without_jmx();
     let logs: Vec<_> = (0..2)
         .map(|node| {
             env.replace_sudo(

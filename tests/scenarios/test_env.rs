@@ -21,6 +21,8 @@ use tokio::{
 pub struct TestEnv {
     pub sim: Sim,
     pub home: TempDir,
+    /// The flags that choose how jobs and inspections read the nodes.
+    pub jmx_flags: &'static [&'static str],
 }
 
 /// The output and exit code of one run of the binary.
@@ -173,7 +175,14 @@ impl TestEnv {
         let everywhere = std::env::var_os("QUORATE_SIM_CQL").map(|_| CqlSpec::default());
         let spec = SimSpec { cql: spec.cql.or(everywhere), ..spec };
         let home = home_with_shared_cache();
-        Self { sim: Sim::start(spec).await.unwrap(), home }
+        let env = Self { sim: Sim::start(spec).await.unwrap(), home, jmx_flags: &[] };
+        // The suite `without-jmx` sets this.
+        if std::env::var_os("QUORATE_SIM_NO_JMX").is_some() { env.without_jmx() } else { env }
+    }
+
+    /// Adds `--jmx off` to jobs and inspections, so that every read runs nodetool.
+    pub fn without_jmx(self) -> Self {
+        Self { jmx_flags: &["--jmx", "off"], ..self }
     }
 
     /// Gives the operator an empty component cache that no other test sees.
@@ -219,9 +228,8 @@ impl TestEnv {
         let seed = self.sim.seed();
         let fixed = [verb, "--seed-host", &seed, "-F", &config, "--stable", "200ms"];
         let pause = (!rest.contains(&"--round-pause")).then_some(["--round-pause", "100ms"]);
-        let words =
-            fixed.into_iter().chain(pause.into_iter().flatten()).chain(rest.iter().copied());
-        words.map(str::to_owned).collect()
+        let words = fixed.into_iter().chain(pause.into_iter().flatten());
+        words.chain([self.jmx_flags, rest].concat()).map(str::to_owned).collect()
     }
 
     pub fn spawn_job(&self, verb: &str, rest: &[&str]) -> Child {
@@ -238,7 +246,7 @@ impl TestEnv {
     /// Starts a verb that inspects this cluster.
     pub fn spawn_inspect(&self, verb: &str, rest: &[&str]) -> Child {
         let mut command = self.command(&[verb, "--seed-host", &self.sim.seed(), "-F"]);
-        command.arg(self.sim.ssh_config()).args(rest).spawn().unwrap()
+        command.arg(self.sim.ssh_config()).args(self.jmx_flags).args(rest).spawn().unwrap()
     }
 
     /// Runs a verb that inspects this cluster to its end.
@@ -254,7 +262,7 @@ impl TestEnv {
             .code(3)
             .assert_stderr(text);
         let output = self.inspect("topology", flags).await.code(0);
-        output.assert_stderr("using nodetool instead of CQL").assert_stderr(text);
+        output.assert_stderr("using JMX or nodetool instead of CQL").assert_stderr(text);
     }
 
     /// Runs the binary with any arguments.

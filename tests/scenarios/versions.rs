@@ -1,4 +1,5 @@
-//! Clusters of every version that is read, and nodetools that print what nobody can read.
+//! Clusters of every version that is read, and nodetools that print what nobody can read. Over
+//! JMX, 3.11.17 reports its replication, so the tests of an unknown one run without JMX.
 use crate::test_env::TestEnv;
 use quorate_sim::{CqlSpec, KeyspaceSpec, SimRelease, SimSpec, Timings};
 
@@ -16,7 +17,7 @@ async fn restarts_4_0_cluster() {
 
 #[tokio::test]
 async fn derives_3_11_replication_from_ranges() {
-    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 2)).await;
+    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 2)).await.without_jmx();
     let output = env.run_job("restart", &[]).await.code(0);
     let output = output.assert_stdout(
         "3.11.17 does not report the replication of keyspaces, and cqlsh failed too",
@@ -30,7 +31,7 @@ async fn derives_3_11_replication_from_ranges() {
 async fn reads_3_11_replication_from_cqlsh() {
     let mut spec = spec_for(SimRelease::V3_11_17, 3, 1);
     spec.cqlsh = true;
-    let env = TestEnv::from_spec(spec).await;
+    let env = TestEnv::from_spec(spec).await.without_jmx();
     let output = env.expect_line("restart --host @0 --host @1", 0, "all 2 nodes done").await;
     assert!(!output.out.contains("does not report the replication"), "{}", output.out);
     assert!(!output.out.contains("configured RF is unknown"), "{}", output.out);
@@ -42,7 +43,9 @@ async fn reads_3_11_replication_from_cqlsh() {
 #[tokio::test]
 async fn reads_3_11_replication_by_cql_when_nodetool_reads_the_ring() {
     let cql = Some(CqlSpec::default());
-    let env = TestEnv::from_spec(SimSpec { cql, ..spec_for(SimRelease::V3_11_17, 3, 1) }).await;
+    let env = TestEnv::from_spec(SimSpec { cql, ..spec_for(SimRelease::V3_11_17, 3, 1) })
+        .await
+        .without_jmx();
     env.sim.disagree_on_schema(1, true);
     let output = env.inspect("topology", &[]).await.code(0);
     let text = format!("{}{}", output.out, output.err);
@@ -55,13 +58,14 @@ async fn reads_3_11_replication_by_cql_when_nodetool_reads_the_ring() {
 /// With as many nodes as replicas, the factor is unknown until the operator gives it.
 #[tokio::test]
 async fn rf_flag_supplies_unknown_factor() {
-    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await;
+    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await.without_jmx();
     let open = "shop has 3 replicas in dc1, but its configured RF is unknown";
     let config = env.sim.ssh_config().display().to_string();
     let seed = env.sim.seed();
-    let topology = ["topology", "--seed-host", &seed, "-F", &config];
     let plan = |rest: &[&'static str]| {
-        let words = [&["plan", "restart", "--seed-host", &seed, "-F", &config][..], rest].concat();
+        let words =
+            [&["plan", "restart", "--seed-host", &seed, "-F", &config][..], env.jmx_flags, rest]
+                .concat();
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         words
     };
@@ -72,7 +76,7 @@ async fn rf_flag_supplies_unknown_factor() {
     assert!(first.out.contains("give the RF with --rf shop:dc1=N"), "{}", first.out);
     let told = output(plan(&["--rf", "shop:dc1=3"])).await.code(0);
     assert!(!told.out.contains(open), "{}", told.out);
-    env.run_cli(&topology).await.code(0).assert_stdout("shop");
+    env.inspect("topology", &[]).await.code(0).assert_stdout("shop");
     env.run_job("restart", &["--strict"]).await.code(3).assert_stderr("configured RF is unknown");
     let strict = "restart --strict --rf shop:dc1=3 --host @0 --host @1";
     env.expect_line(strict, 0, "all 2 nodes done").await;
@@ -91,7 +95,7 @@ async fn rf_flag_supplies_unknown_factor() {
 /// `continue` goes by the same.
 #[tokio::test]
 async fn rf_flag_persists_across_continue() {
-    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await;
+    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await.without_jmx();
     let args = ["--strict", "--rf", "shop:dc1=3", "--stop-after", "1"];
     let job = env.run_job("restart", &args).await.code(4).job_id();
     // A new schema makes it reload the topology, with the given factor.
@@ -142,9 +146,8 @@ async fn derives_multi_dc_simple_strategy_from_ranges() {
         ..SimSpec::uniform(2, 3, 1)
     };
     spec.keyspaces.push(KeyspaceSpec::simple("old", 2));
-    let env = TestEnv::from_spec(spec).await;
-    let config = env.sim.ssh_config().display().to_string();
-    let output = env.run_cli(&["topology", "--seed-host", &env.sim.seed(), "-F", &config]).await;
+    let env = TestEnv::from_spec(spec).await.without_jmx();
+    let output = env.inspect("topology", &[]).await;
     output
         .code(0)
         .assert_stdout("SimpleStrategy {replication_factor=2}")

@@ -146,6 +146,8 @@ async fn stopped_format_5_jobs_continue_to_their_end() {
     assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
     recorded.continue_job("repair-stopped", &[]).await.code(0);
     assert_eq!(env.nodetool_counts("repair"), [0, 1, 1]);
+    // These jobs are older than the JMX client, so they go on without it.
+    assert_eq!([0, 1, 2].map(|node| env.sim.jmx_tunnels(node)), [0; 3]);
     recorded.0.shutdown_unharmed().await;
 }
 
