@@ -8,7 +8,8 @@ use crate::{
 };
 use quorate_ports::{
     BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
-    CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
+    CqlNode, DiscoveredTopology, Gauge, Jmx, NodeHost, OwnState, ReplicationOverrides,
+    SchemaReport,
 };
 use quorate_ring::{
     Address, ClusterName, Keyspace, Node, RingMember, Topology, is_release_before, parse::NetStats,
@@ -16,7 +17,7 @@ use quorate_ring::{
 use std::sync::Arc;
 
 /// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
-/// Queries to a bare host still use nodetool: only a host id proves that a port belongs to the
+/// Queries to a bare host use JMX or nodetool: only a host id proves that a port belongs to the
 /// intended node.
 pub struct CqlFirstCluster {
     nodetool: Arc<dyn Cluster>,
@@ -39,7 +40,7 @@ impl CqlFirstCluster {
         self.pool.session_opener(node)
     }
 
-    /// Returns the adapter that uses only nodetool.
+    /// Returns the adapter below this one, which uses JMX or nodetool, and never CQL.
     pub fn nodetool(&self) -> Arc<dyn Cluster> {
         self.nodetool.clone()
     }
@@ -95,11 +96,14 @@ impl CqlFirstCluster {
         match read {
             Ok(topology) => {
                 check_given(seed, &topology.keyspaces, given)?;
+                if let Some(jmx) = self.jmx() {
+                    jmx.expect_addresses(&topology);
+                }
                 Ok(DiscoveredTopology { topology, notes, from_tables: true })
             }
             Err(reason) => {
                 let mut map = self.read_by_nodetool(seed, given).await?;
-                map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
+                map.notes.push(format!("JMX or nodetool read the ring instead of CQL: {reason}"));
                 map.notes.extend(notes);
                 Ok(map)
             }
@@ -159,7 +163,8 @@ impl CqlFirstCluster {
                 Ok(_) => {
                     let address = topology.node(id).address;
                     let reason = format!("{} accepts clients only at {address}", seed.host);
-                    map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
+                    map.notes
+                        .push(format!("JMX or nodetool read the ring instead of CQL: {reason}"));
                     return Ok(map);
                 }
             }
@@ -205,6 +210,28 @@ impl Cluster for CqlFirstCluster {
 
     fn cql(&self) -> Option<&dyn Cql> {
         Some(&self.pool)
+    }
+
+    fn jmx(&self) -> Option<&dyn Jmx> {
+        self.nodetool.jmx()
+    }
+
+    fn poll_ring_members<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>> {
+        self.nodetool.poll_ring_members(node)
+    }
+
+    fn poll_own_state<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+        self.nodetool.poll_own_state(node)
+    }
+
+    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
+        self.nodetool.mode(node)
     }
 
     fn ring_members<'a>(

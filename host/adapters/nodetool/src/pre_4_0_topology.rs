@@ -95,19 +95,6 @@ pub(crate) fn require_legacy_release(
     Err(nodetool.truncated_error(target, &["describecluster"], error))
 }
 
-/// Groups the nodes that gossip knows by release.
-pub(crate) fn releases(
-    gossip: &BTreeMap<Address, GossipEndpoint>,
-) -> BTreeMap<String, Vec<Address>> {
-    let mut releases: BTreeMap<String, Vec<Address>> = BTreeMap::new();
-    for (address, endpoint) in gossip {
-        if let Some(release) = &endpoint.release {
-            releases.entry(release.clone()).or_default().push(*address);
-        }
-    }
-    releases
-}
-
 fn description(
     schema: SchemaDescription,
     members: &[RingMember],
@@ -125,7 +112,7 @@ fn description(
         schema_versions: schema.schema_versions,
         unreachable: schema.unreachable,
         data_centers,
-        versions: releases(gossip),
+        versions: parse::gossip_releases(gossip),
         keyspaces: LOCAL_KEYSPACES.map(local).into(),
     }
 }

@@ -1,8 +1,5 @@
 //! Reads the schema versions from one node.
-use crate::{
-    Nodetool, NodetoolError,
-    pre_4_0_topology::{releases, require_legacy_release},
-};
+use crate::{Nodetool, NodetoolError, pre_4_0_topology::require_legacy_release};
 use quorate_ports::{NodeHost, SchemaReport};
 use quorate_ring::parse::{self, DescribeClusterOutput};
 
@@ -26,7 +23,7 @@ pub(crate) async fn read_schema(
             require_legacy_release(nodetool, target, &release)?;
             Ok(SchemaReport {
                 versions: description.schema_versions,
-                releases: releases(&gossip),
+                releases: parse::gossip_releases(&gossip),
                 metadata_members: None,
                 cluster: Some(description.name),
             })

@@ -8,14 +8,9 @@ use quorate_ports::{
     ClusterError, ClusterErrorKind, DiscoveredTopology, NodeHost, ReplicationOverrides,
 };
 use quorate_ring::{
-    ClusterDescription, Keyspace, NodeMode, OwnedToken, Partitioner, RingMember, Topology,
-    TopologyError,
+    Partitioner, Topology, TopologyError,
     parse::{self, DescribeClusterOutput},
 };
-
-/// Maximum number of ranges, over all keyspaces, that are read to compare them with the tokens. One
-/// keyspace of a thousand nodes with 256 tokens each prints some 100 MB.
-const MAX_COMPARED_RANGES: usize = 100_000;
 
 /// Failure to read the topology.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -113,7 +108,7 @@ async fn read_once(
         return Ok(DiscoveredTopology { topology, notes, from_tables: false });
     }
     Topology::check_given_replications(&cluster.keyspaces, given).map_err(inconsistent)?;
-    let compared = keyspaces_to_compare(&cluster, &rows, &ring);
+    let compared = Topology::keyspaces_to_compare(&cluster, &rows, &ring);
     let named = compared.into_iter().map(|ks| (ks.name.clone(), ks)).collect();
     let ranges = describe_ranges(nodetool, seed, named).await?;
     let mut topology = Topology::from_parts(rows, cluster, ring, &ranges).map_err(inconsistent)?;
@@ -122,19 +117,4 @@ async fn read_once(
         topology.set_metadata_members(&service.members).map_err(inconsistent)?;
     }
     Ok(DiscoveredTopology { topology, notes, from_tables: false })
-}
-
-/// Selects the keyspaces whose ranges are compared with the tokens: as many as the limit allows,
-/// and at least one. If a node is joining, selects all: it may be replacing a node that is shown
-/// nowhere else.
-fn keyspaces_to_compare(
-    cluster: &ClusterDescription,
-    rows: &[RingMember],
-    ring: &[OwnedToken],
-) -> Vec<Keyspace> {
-    let mut keyspaces = Topology::distinct_replications(cluster, rows);
-    if !rows.iter().any(|row| row.status.mode == NodeMode::Joining) {
-        keyspaces.truncate((MAX_COMPARED_RANGES / ring.len().max(1)).max(1));
-    }
-    keyspaces
 }

@@ -1,6 +1,7 @@
 //! The [`Cluster`] port: read-only queries about a cluster's topology and the state of its nodes.
 use crate::{
-    BoxFuture, Cql, CqlError, CqlErrorKind, Gauge, NodeHost, OwnState, PrivateFile, SchemaReport,
+    BoxFuture, Cql, CqlError, CqlErrorKind, Gauge, Jmx, NodeHost, OwnState, PrivateFile,
+    SchemaReport,
 };
 use quorate_ring::{
     Address, ClusterName, KeyspaceName, Replication, RingMember, Topology, parse::NetStats,
@@ -125,6 +126,15 @@ pub trait Cluster: Send + Sync {
         observer: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>>;
 
+    /// Like [`Cluster::ring_members`], for callers that need only addresses, host ids and states.
+    /// In a large ring, racks and token counts may be older, and come from another observer.
+    fn poll_ring_members<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>> {
+        self.ring_members(observer)
+    }
+
     /// Returns the size in bytes of the data of each node for which `observer` knows it.
     fn loads<'a>(
         &'a self,
@@ -134,6 +144,16 @@ pub trait Cluster: Send + Sync {
     /// Returns the state that a node reports about itself.
     fn own_state<'a>(&'a self, node: &'a NodeHost)
     -> BoxFuture<'a, Result<OwnState, ClusterError>>;
+
+    /// Like [`Cluster::own_state`], for a wait until the node stops or starts. Only here may
+    /// [`ClusterErrorKind::Stopped`] come without nodetool: the JMX port at which this node has
+    /// just answered refuses connections, and SSH has stayed up.
+    fn poll_own_state<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+        self.own_state(node)
+    }
 
     /// Returns the kinds of streams that move ranges to or from a node, such as `Bootstrap` or
     /// `Rebuild`. Repair streams are excluded.
@@ -182,6 +202,21 @@ pub trait Cluster: Send + Sync {
     /// Returns access to the nodes' CQL ports, or `None` if only nodetool is used.
     fn cql(&self) -> Option<&dyn Cql> {
         None
+    }
+
+    /// Returns access to the nodes' MBeans, or `None` if JMX is off.
+    fn jmx(&self) -> Option<&dyn Jmx> {
+        None
+    }
+
+    /// Tells the adapter which node should answer at each host. `hosts` is in the order of the
+    /// topology's nodes.
+    fn expect_topology(&self, topology: &Topology, hosts: &[NodeHost]) {
+        let Some(jmx) = self.jmx() else { return };
+        let nodes = topology.expected_nodes().into_iter();
+        let located =
+            nodes.filter_map(|(id, node)| Some((hosts.get(id.index())?.host.clone(), node)));
+        jmx.expect_nodes(located.collect());
     }
 
     /// Returns the program that these queries need on every node.

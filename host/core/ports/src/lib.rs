@@ -9,6 +9,7 @@ mod control;
 mod cql;
 mod fence;
 mod files;
+mod jmx;
 mod lease;
 mod logins;
 mod node_reports;
@@ -37,6 +38,7 @@ pub use cql::{
 };
 pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir};
 pub use files::{FileCall, FileOperation, FileResponse, UploadFile, check_path};
+pub use jmx::{BeanError, Jmx, JmxError, JmxFuture, JmxUnavailable};
 pub use lease::{Lease, Leases};
 pub use logins::LoginTransport;
 pub use node_reports::{OwnState, SchemaReport};
@@ -46,10 +48,10 @@ pub use provider::{MachineRequest, ProvidedMachine, Provider, ProviderError, Pro
 pub use quorate_contract::OnLost;
 pub use quorate_journal::coverage::TableSchema;
 pub use quorate_journal::{
-    ActionId, ActionKind, ActionOutcome, ActionRequest, ActionSecrets, BackupCall, BootId,
-    CallError, CapturedOutput, CqlCall, DirectoryLimits, Exit, JobCall, JobValues, LogLevel,
-    MachineCall, NodeHost, Nonce, PastAction, PeerRead, PeerScript, ProgressCount, RepairCall,
-    Scope, Scopes,
+    ActionId, ActionKind, ActionOutcome, ActionRequest, ActionSecrets, AttributeResult, BackupCall,
+    BootId, CallError, CapturedOutput, CqlCall, DirectoryLimits, Exit, JmxAnswer, JmxCall,
+    JmxRequest, JobCall, JobValues, LogLevel, MachineCall, NodeHost, Nonce, PastAction, PeerRead,
+    PeerScript, ProgressCount, RepairCall, Scope, Scopes,
 };
 pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, FailureAdvice, Gauge, Instruction, IssuedInstruction,

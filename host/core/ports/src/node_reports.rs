@@ -1,4 +1,4 @@
-//! Data that nodes report in the same form through nodetool and over CQL.
+//! Data that nodes report in the same form through nodetool, JMX and CQL.
 use quorate_ring::{Address, ClusterName, ExpectedNode, HostId, NodeMatch};
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ pub struct OwnState {
     pub generation: u64,
     /// Its tokens. Read only if the host id is a counter, which identifies no node by itself.
     pub tokens: Vec<String>,
-    /// Its cluster's name. Read only if the host id is a counter, and only over CQL.
+    /// Its cluster's name. Read only if the host id is a counter, and not by nodetool.
     pub cluster: Option<ClusterName>,
 }
 
@@ -33,6 +33,6 @@ pub struct SchemaReport {
     pub releases: BTreeMap<String, Vec<Address>>,
     /// The members of the cluster metadata service; `None` if they were not read.
     pub metadata_members: Option<Vec<Address>>,
-    /// The cluster's name. Only nodetool reports it.
+    /// The cluster's name. CQL does not report it.
     pub cluster: Option<ClusterName>,
 }

@@ -139,6 +139,12 @@ pub enum NodeMismatch {
 }
 
 impl ExpectedNode {
+    /// Describes a node of `cluster` by its host id and its lowest token.
+    pub fn new(host_id: HostId, cluster: ClusterName, first_token: Option<String>) -> Self {
+        let first_token = first_token.filter(|_| host_id.is_counter());
+        Self { host_id, cluster, first_token }
+    }
+
     /// Compares the node with what a host reports about itself. `cluster` is `None` if the host was
     /// not asked for it.
     pub fn compare(
@@ -206,6 +212,17 @@ impl Topology {
         let first = host_id.is_counter().then(find_token).flatten();
         let first_token = first.map(|(token, _)| token.to_string());
         Some(ExpectedNode { host_id, cluster: self.cluster.clone(), first_token })
+    }
+
+    /// Returns [`Topology::expected_node`] for all nodes in the ring, in one pass over the tokens.
+    pub fn expected_nodes(&self) -> Vec<(NodeId, ExpectedNode)> {
+        let is_known =
+            |id: &NodeId| self.node(*id).host_id.is_some() && !self.new_hosts.contains(id);
+        let ids = || self.ids().filter(is_known);
+        let expected = |member: MemberIdentity| {
+            ExpectedNode::new(member.host_id, self.cluster.clone(), member.first_token)
+        };
+        ids().zip(self.identity_of(ids()).members.into_iter().map(expected)).collect()
     }
 
     /// Returns `true` if these rows of `status` may be of another cluster with the same host ids.

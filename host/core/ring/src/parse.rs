@@ -28,22 +28,25 @@ mod statusbinary_version;
 mod tablestats;
 mod unknown_prefix;
 
-pub use cms::{CmsDescription, CmsState, cms};
+pub use address::{address, host_id};
+pub use cms::{CmsDescription, CmsState, cms, members as cms_members};
 pub use cqlsh_keyspaces::{CqlKeyspaces, KEYSPACES_QUERY, cql_keyspaces};
 pub use describecluster::{
     DescribeClusterOutput, SchemaDescription, describecluster, describecluster_of_any_version,
 };
-pub use describering::describering;
+pub use describering::{describering, token_ranges};
 pub use error::{ParseError, is_unprintable};
 pub use failure_causes::{FailureCause, ToolFailure, classify_failure, missing_program};
-pub use gossipinfo::{GossipEndpoint, gossipinfo};
+pub use gossipinfo::{GossipEndpoint, gossip_releases, gossipinfo};
 pub use info::{NodeInfo, info};
 pub use known_noise::is_noise;
 pub use netstats::{NetStats, StreamBytes, StreamOperation, StreamPlan, StreamSession, netstats};
 pub use pending_tasks::{compactionstats, listpendinghints, tpstats};
-pub use replication_options::{from_options as replication_of_options, replication_from_flag};
+pub use replication_options::{
+    from_options as replication_of_options, replication, replication_from_flag,
+};
 pub use ring::ring;
-pub use status::{StatusRow, members, status};
+pub use status::{StatusRow, load_bytes, members, status};
 pub use statusbinary_version::{statusbinary, version};
 pub use tablestats::tablestats_keyspaces;
 pub use unknown_prefix::{OutputStart, classify_start};

@@ -6,7 +6,15 @@ use alloc::{collections::BTreeMap, string::String};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ThreadPools(pub BTreeMap<String, u64>);
 
+const HINT_POOL: &str = "HintsDispatcher";
+const REPAIR_POOLS: [&str; 3] = ["Repair-Task", "ValidationExecutor", "AntiEntropyStage"];
+
 impl ThreadPools {
+    /// Returns `true` if the tasks of this pool are counted. Of other pools only the name is used.
+    pub fn counts_tasks_of(pool: &str) -> bool {
+        pool == HINT_POOL || REPAIR_POOLS.contains(&pool)
+    }
+
     fn tasks(&self, pool: &str) -> u64 {
         self.0.get(pool).copied().unwrap_or(0)
     }
@@ -14,14 +22,13 @@ impl ThreadPools {
     /// Deliveries of hints. Cassandra's lists of pending hints leave out a file that is being
     /// delivered (seen on 5.0.4).
     pub fn hint_deliveries(&self) -> u64 {
-        self.tasks("HintsDispatcher")
+        self.tasks(HINT_POOL)
     }
 
     /// Repairs that the node coordinates, and its validations. A coordinator has a pool `Repair#N`
     /// for as long as the repair lasts, mostly without a task (seen on 4.0 to 5.0).
     pub fn repairs(&self) -> u64 {
         let coordinated = self.0.keys().filter(|name| name.starts_with("Repair#")).count() as u64;
-        let pools = ["Repair-Task", "ValidationExecutor", "AntiEntropyStage"];
-        pools.iter().map(|pool| self.tasks(pool)).fold(coordinated, u64::saturating_add)
+        REPAIR_POOLS.iter().map(|pool| self.tasks(pool)).fold(coordinated, u64::saturating_add)
     }
 }

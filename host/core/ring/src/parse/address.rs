@@ -7,7 +7,7 @@ use core::net::{IpAddr, Ipv6Addr};
 /// and some sections always have: `10.0.0.1:7000`, `[::1]:7000`. The port is dropped.
 ///
 /// The error is what an address should have been, in words for [`ParseError`](super::ParseError).
-pub(super) fn address(text: &str) -> Result<Address, &'static str> {
+pub fn address(text: &str) -> Result<Address, &'static str> {
     if text.contains('%') {
         return Err("an address without a scope id (`%…`), which is valid on one machine only");
     }
@@ -48,7 +48,7 @@ pub(super) fn addresses(text: &str) -> Result<Vec<Address>, String> {
 }
 
 /// Reads a UUID.
-pub(super) fn host_id(text: &str) -> Option<HostId> {
+pub fn host_id(text: &str) -> Option<HostId> {
     is_uuid(text).then(|| HostId::new(text))
 }
 

@@ -145,8 +145,8 @@ fn meta(text: &str) -> Option<Replication> {
     Some(Replication::Meta(options.into()))
 }
 
-/// The members in either form. The error is what should have been there.
-fn members(text: &str) -> Result<Vec<Address>, String> {
+/// Reads the members in either form. The error is what should have been there.
+pub fn members(text: &str) -> Result<Vec<Address>, String> {
     let members = if text.is_empty() {
         Vec::new()
     } else if let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) {

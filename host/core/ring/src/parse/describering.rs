@@ -31,6 +31,19 @@ pub fn describering(keyspace: &KeyspaceName, text: &str) -> Result<DescribedRing
         return Err(lines.unexpected(line, "`Schema Version:UUID`"));
     }
     lines.literal("TokenRange:")?;
+    read_ranges(lines)
+}
+
+/// Reads the ranges that Cassandra returns over JMX, which `describering` prints one to a line.
+///
+/// # Errors
+/// Those of [`describering`].
+pub fn token_ranges(keyspace: &KeyspaceName, ranges: &[&str]) -> Result<DescribedRing, ParseError> {
+    let text: String = ranges.iter().flat_map(|range| ["\t", range, "\n"]).collect();
+    read_ranges(LineReader::new(format!("describeRingJMX({keyspace})"), &text))
+}
+
+fn read_ranges(mut lines: LineReader<'_>) -> Result<DescribedRing, ParseError> {
     let mut ranges = Vec::new();
     let mut locations = BTreeMap::new();
     while let Some(line) = lines.next()? {

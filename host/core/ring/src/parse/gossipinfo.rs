@@ -13,7 +13,7 @@
 //! More states come with every version: those that aren't needed are passed over.
 use super::{ParseError, address, line_reader::LineReader, line_reader::NumberedLine};
 use crate::{Address, HostId};
-use alloc::{collections::BTreeMap, string::String};
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 /// The gossip states of a node that quorate needs. States that the node has not published are
 /// `None`.
@@ -61,6 +61,19 @@ pub fn gossipinfo(text: &str) -> Result<BTreeMap<Address, GossipEndpoint>, Parse
             return Err(lines.unexpected(line, "no duplicate endpoints"));
         }
     }
+}
+
+/// Groups the nodes that gossip knows by release.
+pub fn gossip_releases(
+    gossip: &BTreeMap<Address, GossipEndpoint>,
+) -> BTreeMap<String, Vec<Address>> {
+    let mut releases: BTreeMap<String, Vec<Address>> = BTreeMap::new();
+    for (address, endpoint) in gossip {
+        if let Some(release) = &endpoint.release {
+            releases.entry(release.clone()).or_default().push(*address);
+        }
+    }
+    releases
 }
 
 fn endpoint(lines: &LineReader<'_>, line: NumberedLine<'_>) -> Result<Address, ParseError> {

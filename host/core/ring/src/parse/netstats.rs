@@ -26,6 +26,13 @@ pub struct NetStats {
 }
 
 impl NetStats {
+    /// Combines a node's mode with the plans that it lists.
+    pub fn new(mode: &str, mut streams: Vec<StreamPlan>) -> Self {
+        // A plan that had nothing to stream never ends, and is listed until the node restarts.
+        streams.retain(|plan| mode != "NORMAL" || !plan.sessions.is_empty());
+        Self { mode: mode.into(), streams }
+    }
+
     /// The streams that change who owns what: while one runs the node isn't done.
     pub fn topology_streams(&self) -> impl Iterator<Item = &StreamPlan> {
         self.streams.iter().filter(|stream| stream.operation.is_topology())
@@ -145,7 +152,8 @@ impl StreamOperation {
         }
     }
 
-    fn from_description(text: &str) -> Option<Self> {
+    /// Returns the operation with this [`description`](Self::description).
+    pub fn from_description(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|operation| operation.description() == text)
     }
 }
@@ -188,9 +196,7 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
         read_statistics(&mut lines)?;
     }
     lines.finish()?;
-    // A plan that had nothing to stream never ends, and is listed until the node restarts.
-    streams.retain(|it| mode != "NORMAL" || !it.sessions.is_empty());
-    Ok(NetStats { mode: mode.into(), streams })
+    Ok(NetStats::new(mode, streams))
 }
 
 fn stream(text: &str) -> Option<StreamPlan> {

@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 
 /// Reads a strategy. The error is what should have been there, in words for
 /// [`ParseError`](super::ParseError).
-pub(super) fn replication(text: &str) -> Result<Replication, String> {
+pub fn replication(text: &str) -> Result<Replication, String> {
     let (class, options) = text
         .split_once(" {")
         .and_then(|(class, options)| Some((class, options.strip_suffix('}')?)))

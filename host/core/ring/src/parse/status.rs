@@ -44,15 +44,20 @@ pub struct StatusRow {
 }
 
 impl StatusRow {
-    /// Returns the load in bytes, or `None` if it is unknown. Cassandra prints at most two
-    /// decimals, after a point or a comma, and its units are powers of 1024.
+    /// Returns the load in bytes, or `None` if it is unknown.
     pub fn load_bytes(&self) -> Option<u64> {
-        let (number, unit) = self.load.split_once(' ')?;
-        let power = "bKMGTP".find(unit.chars().next()?)?;
-        let number: f64 = number.replace(',', ".").parse().ok()?;
-        (number.is_finite() && number >= 0.0)
-            .then_some((number * (1_u64 << (10 * power)) as f64) as u64)
+        load_bytes(&self.load)
     }
+}
+
+/// Converts a load to bytes; `None` if it is unknown. Cassandra prints at most two decimals, after
+/// a point or a comma, and its units are powers of 1024.
+pub fn load_bytes(load: &str) -> Option<u64> {
+    let (number, unit) = load.split_once(' ')?;
+    let power = "bKMGTP".find(unit.chars().next()?)?;
+    let number: f64 = number.replace(',', ".").parse().ok()?;
+    (number.is_finite() && number >= 0.0)
+        .then_some((number * (1_u64 << (10 * power)) as f64) as u64)
 }
 
 /// Reads the members of the ring off the output of `nodetool status`.
