@@ -1,0 +1,61 @@
+//! Decides whether a session shows the Cassandra that is meant. A machine may run several, and
+//! nodetool may find its port in a file or enter a container, so a port proves nothing.
+use quorate_ports::OwnState;
+use quorate_ring::{ExpectedNode, NodeMatch};
+
+/// The facts about the node at one host.
+#[derive(Default)]
+pub(crate) struct KnownIdentity {
+    /// The node that the job or a topology puts there.
+    pub(crate) expected: Option<ExpectedNode>,
+    /// The latest answer of `nodetool info`. It overrules `expected`, because actions go where
+    /// nodetool goes.
+    reported: Option<OwnState>,
+    /// The latest answer of a session that was accepted.
+    accepted: Option<OwnState>,
+}
+
+impl KnownIdentity {
+    pub(super) fn matches(&self, shown: &OwnState) -> bool {
+        let is_named = match (&self.reported, &self.expected) {
+            (Some(reported), _) => is_same_process(reported, shown),
+            (None, Some(expected)) => shown.compare_with(expected) == NodeMatch::Same,
+            (None, None) => false,
+        };
+        is_named || self.accepted.as_ref().is_some_and(|accepted| is_same_node(accepted, shown))
+    }
+
+    pub(crate) fn accept(&mut self, mut shown: OwnState) {
+        // One token is enough to recognise the node, and 3,000 nodes may have 256 each.
+        shown.tokens = Vec::from_iter(shown.tokens.first().cloned());
+        self.accepted = Some(shown);
+    }
+
+    /// Records nodetool's answer, and forgets the session that was accepted before.
+    pub(super) fn report(&mut self, mut reported: OwnState) {
+        reported.tokens = Vec::from_iter(reported.tokens.first().cloned());
+        (self.reported, self.accepted) = (Some(reported), None);
+    }
+
+    pub(super) fn has_report(&self) -> bool {
+        self.reported.is_some()
+    }
+}
+
+/// Compares nodetool's answer, which has no cluster name, with a session's. Host ids that are
+/// counters repeat in other clusters, and so may tokens, so the start time must agree too.
+pub(super) fn is_same_process(reported: &OwnState, shown: &OwnState) -> bool {
+    is_same_node(reported, shown)
+        && (!shown.host_id.is_counter() || reported.generation == shown.generation)
+}
+
+fn is_same_node(known: &OwnState, shown: &OwnState) -> bool {
+    let is_same_member = match known.tokens.first() {
+        Some(token) if !shown.tokens.is_empty() => shown.tokens.contains(token),
+        // A node that joins, moves or leaves shows no tokens.
+        _ => known.generation == shown.generation && known.generation != 0,
+    };
+    let is_same_cluster = known.cluster.is_none() || known.cluster == shown.cluster;
+    known.host_id == shown.host_id
+        && (!shown.host_id.is_counter() || is_same_cluster && is_same_member)
+}

@@ -1,0 +1,155 @@
+//! Keeps the costly parts of a large ring between polls: the number of tokens of each node, and its
+//! rack. The token map itself is never kept. Nothing is reused once the membership has changed.
+use quorate_ring::{DataCenter, HostId, Rack};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet, VecDeque},
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+use tokio::time::Instant;
+
+/// The size of the largest ring whose tokens are read at every poll.
+pub(crate) const MAX_NODES_FOR_FRESH_TOKENS: usize = 16;
+/// The size of the largest ring whose racks are read at every poll.
+const MAX_NODES_FOR_FRESH_RACKS: usize = 64;
+const MAX_OBSERVERS: usize = 16;
+/// The time for which an observer's own answer is reused.
+const MAX_OWN_AGE: Duration = Duration::from_secs(30);
+/// The time for which an answer is reused for all observers, where that is allowed.
+const MAX_SHARED_AGE: Duration = Duration::from_secs(300);
+
+pub(crate) type EndpointSet = HashSet<Arc<str>>;
+
+/// The cheap facts that change whenever a node gains or loses tokens. Nodes are named as the
+/// observer lists them, which from 4.0 includes the port.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Membership {
+    pub(crate) host_ids: HashMap<Arc<str>, HostId>,
+    pub(crate) joining: EndpointSet,
+    pub(crate) leaving: EndpointSet,
+    pub(crate) moving: EndpointSet,
+}
+
+/// The owners in a token map.
+pub(crate) struct TokenOwners {
+    /// Each node's number of tokens, and the first of them.
+    pub(crate) nodes: BTreeMap<String, (u32, String)>,
+    pub(crate) read_at: Instant,
+}
+
+impl TokenOwners {
+    pub(crate) fn has_single_tokens(&self) -> bool {
+        self.nodes.values().all(|(count, _)| *count == 1)
+    }
+}
+
+/// The data center and rack of each owner, in the order of [`TokenOwners::nodes`].
+pub(crate) struct Locations {
+    /// The host whose snitch answered.
+    pub(crate) observer: String,
+    pub(crate) nodes: Vec<(DataCenter, Rack)>,
+    pub(crate) read_at: Instant,
+}
+
+/// One observer's ring, without liveness.
+pub(crate) struct RingLayout {
+    pub(crate) observer: String,
+    pub(crate) key: LayoutKey,
+    pub(crate) owners: Arc<TokenOwners>,
+    pub(crate) locations: Arc<Locations>,
+}
+
+/// The facts that must be equal for a layout to be reused.
+#[derive(PartialEq, Eq)]
+pub(crate) struct LayoutKey {
+    /// The metadata's epoch in Cassandra 6, where a node that has left keeps its host id.
+    pub(crate) epoch: Option<String>,
+    pub(crate) membership: Membership,
+}
+
+impl RingLayout {
+    /// Returns `true` if all observers with this key must show the same owners.
+    fn is_settled(&self) -> bool {
+        let Membership { host_ids, joining, leaving, moving } = &self.key.membership;
+        self.key.epoch.is_some()
+            || [joining, leaving, moving].iter().all(|nodes| nodes.is_empty())
+                && host_ids.len() == self.owners.nodes.len()
+                && self.owners.nodes.keys().all(|owner| host_ids.contains_key(owner.as_str()))
+    }
+}
+
+fn is_usable(read_at: Instant, is_own: bool, may_share: bool) -> bool {
+    let age = read_at.elapsed();
+    is_own && age < MAX_OWN_AGE || may_share && age < MAX_SHARED_AGE
+}
+
+/// The use that a caller makes of the ring.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RingUse {
+    /// The racks decide something, so they must be recent and the observer's own.
+    Placement,
+    /// Only addresses, host ids and states count.
+    States,
+}
+
+/// The layouts of the latest observers, the newest first.
+#[derive(Default)]
+pub(crate) struct RingCache(Mutex<VecDeque<Arc<RingLayout>>>);
+
+impl RingCache {
+    /// Returns owners that need not be read again. A node with several tokens cannot move. Single
+    /// tokens can, between two polls, but their map is small.
+    pub(crate) fn owners(&self, observer: &str, key: &LayoutKey) -> Option<Arc<TokenOwners>> {
+        let layout = self.find(key, |layout| {
+            layout.owners.nodes.len() > MAX_NODES_FOR_FRESH_TOKENS
+                && !layout.owners.has_single_tokens()
+                && is_usable(
+                    layout.owners.read_at,
+                    layout.observer == observer,
+                    layout.is_settled(),
+                )
+        });
+        Some(layout?.owners.clone())
+    }
+
+    /// Returns locations that fit these owners and need not be read again.
+    pub(crate) fn locations(
+        &self,
+        observer: &str,
+        key: &LayoutKey,
+        owners: &TokenOwners,
+        usage: RingUse,
+    ) -> Option<Arc<Locations>> {
+        let layout = self.find(key, |layout| {
+            let is_own = layout.locations.observer == observer;
+            owners.nodes.len() > MAX_NODES_FOR_FRESH_RACKS
+                && is_usable(layout.locations.read_at, is_own, usage == RingUse::States)
+                && layout.owners.nodes.keys().eq(owners.nodes.keys())
+        });
+        Some(layout?.locations.clone())
+    }
+
+    fn find(&self, key: &LayoutKey, fits: impl Fn(&RingLayout) -> bool) -> Option<Arc<RingLayout>> {
+        let layouts = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        layouts.into_iter().find(|layout| fits(layout) && layout.key == *key)
+    }
+
+    pub(crate) fn store(&self, layout: RingLayout) {
+        let mut layouts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // Polls of many nodes that read nothing new must not displace the observers that did.
+        let has_all = |known: &Arc<RingLayout>| {
+            Arc::ptr_eq(&known.locations, &layout.locations)
+                && (Arc::ptr_eq(&known.owners, &layout.owners) || layout.owners.has_single_tokens())
+        };
+        if layouts.iter().any(has_all) {
+            return;
+        }
+        layouts.retain(|known| known.observer != layout.observer);
+        layouts.push_front(Arc::new(layout));
+        layouts.truncate(MAX_OBSERVERS);
+    }
+
+    pub(crate) fn clear(&self) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+}
