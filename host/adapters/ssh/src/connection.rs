@@ -27,6 +27,8 @@ const CHANNEL_WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_LONG_CHANNELS: usize = 6;
 /// How long a count of the allowed channels waits for open ones to close.
 const CLOSE_WAIT_TIMEOUT: Duration = Duration::from_secs(2);
+/// OpenSSH reports `strerror(ECONNREFUSED)`, and its server sets no locale.
+const CONNECTION_REFUSED: &str = "Connection refused";
 
 /// An authenticated connection to a host. It ends when it and all its channels are dropped.
 pub struct SshConnection {
@@ -53,7 +55,9 @@ pub enum ChannelLifetime {
 pub enum TunnelError {
     /// Its sshd forbids it, with the server's message.
     Prohibited(String),
-    /// The host could not connect, with the server's message.
+    /// The host's connect was refused, so nothing listens on the port.
+    Refused,
+    /// The host could not connect for another or an unknown reason, with the server's message.
     Failed(String),
     /// The host gave no answer in time.
     TimedOut,
@@ -152,6 +156,7 @@ impl SshConnection {
         limit: Duration,
     ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, TunnelError> {
         let (session, name) = (self.session.clone(), host.to_owned());
+        let (started, failures_before) = (Instant::now(), session.open_failures.count());
         // As with a channel for a command: a stream that comes too late has to be closed.
         let open = detached(async move {
             let handle = &session.handle;
@@ -160,10 +165,22 @@ impl SshConnection {
             Ok(TunnelStream::new(channel, session))
         });
         let opened = timeout(limit, open).await.map_err(|_| TunnelError::TimedOut)?;
-        opened.map_err(|error| match error {
+        let error = match opened {
+            Ok(stream) => return Ok(stream),
+            Err(error) => error,
+        };
+        Err(match error {
             russh::Error::ChannelOpenFailure(
                 reason @ ChannelOpenFailure::AdministrativelyProhibited,
             ) => TunnelError::Prohibited(reason.description().into()),
+            russh::Error::ChannelOpenFailure(reason @ ChannelOpenFailure::ConnectFailed) => {
+                let text = self.session.connect_failure(failures_before);
+                let text = timeout(limit.saturating_sub(started.elapsed()), text).await;
+                match text.ok().flatten().as_deref().unwrap_or(reason.description()) {
+                    CONNECTION_REFUSED => TunnelError::Refused,
+                    other => TunnelError::Failed(one_line(other)),
+                }
+            }
             russh::Error::ChannelOpenFailure(reason) => {
                 TunnelError::Failed(one_line(reason.description()))
             }
@@ -183,6 +200,12 @@ impl SshConnection {
     ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, TransportFault> {
         let unreachable = |message| TransportFault::new(TransportErrorKind::Unreachable, message);
         let jump = self.name();
+        let failed = |why: &str| {
+            unreachable(format!("the jump host {jump} can't connect to {host}:{port}: {why}")).hint(
+                "log in to the jump host and try ssh to the node from there; check DNS and the \
+                 firewall on the jump host",
+            )
+        };
         self.tunnel(host, port, limit).await.map_err(|refused| match refused {
             TunnelError::Prohibited(why) => TransportFault::new(
                 TransportErrorKind::Configuration,
@@ -192,13 +215,8 @@ impl SshConnection {
                 "in the jump host's sshd_config, set `AllowTcpForwarding yes` and allow the node \
                  in PermitOpen",
             ),
-            TunnelError::Failed(why) => unreachable(format!(
-                "the jump host {jump} can't connect to {host}:{port}: {why}"
-            ))
-            .hint(
-                "log in to the jump host and try ssh to the node from there; check DNS and the \
-                 firewall on the jump host",
-            ),
+            TunnelError::Refused => failed(CONNECTION_REFUSED),
+            TunnelError::Failed(why) => failed(&why),
             TunnelError::Disconnected(fault) => fault,
             TunnelError::TimedOut => unreachable(format!(
                 "{TIMEOUT_PREFIX} through the jump host {jump} from {host}:{port} within {} s",

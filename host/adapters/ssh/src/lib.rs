@@ -28,6 +28,7 @@ mod known_hosts_index;
 mod known_hosts_parser;
 mod login;
 mod login_failure_report;
+mod open_failures;
 mod open_stream;
 mod options;
 mod proxy_streams;

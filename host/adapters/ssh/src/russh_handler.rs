@@ -1,11 +1,13 @@
-//! The russh client handler: verifies the host key and records why the session ended.
+//! The russh client handler: verifies the host key and records why channels and sessions fail.
 use crate::{
     host_key_verifier::{HostKeyVerifier, KeyAcceptance},
+    open_failures::OpenFailures,
     options::MessageSink,
     transport_fault::{TransportFault, describe_error},
 };
 use russh::{
-    client::{DisconnectReason, Handler},
+    ChannelId, ChannelOpenFailure,
+    client::{DisconnectReason, Handler, Session},
     keys::PublicKeyOrCertificate,
 };
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -53,6 +55,8 @@ pub(crate) struct ClientHandler {
     pub(crate) key_change: HostKeyChange,
     /// Set when the session ends.
     pub(crate) close_reason: CloseReason,
+    /// Receives the reasons for failed connects.
+    pub(crate) open_failures: OpenFailures,
 }
 
 /// How a handshake fails.
@@ -101,6 +105,20 @@ impl Handler for ClientHandler {
             }
             Err(fault) => Err(HandshakeError::HostKey(fault)),
         }
+    }
+
+    async fn channel_open_failure(
+        &mut self,
+        _channel: ChannelId,
+        reason: ChannelOpenFailure,
+        description: &str,
+        _language: &str,
+        _session: &mut Session,
+    ) -> Result<(), Self::Error> {
+        if matches!(reason, ChannelOpenFailure::ConnectFailed) {
+            self.open_failures.record(description);
+        }
+        Ok(())
     }
 
     async fn disconnected(

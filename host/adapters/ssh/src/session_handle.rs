@@ -2,6 +2,7 @@
 use crate::{
     config::{HostConfig, host_label},
     guarded_stream::StreamGuard,
+    open_failures::OpenFailures,
     russh_handler::{ClientHandler, CloseReason},
     transport_fault::TransportFault,
 };
@@ -27,6 +28,8 @@ pub(crate) struct SshSession {
     pub(crate) config: HostConfig,
     /// Why it ended, when it has.
     pub(crate) close_reason: CloseReason,
+    /// The server's reasons for failed connects.
+    pub(crate) open_failures: OpenFailures,
     /// Set when the server stops answering. The session is not reused, and its users see it end.
     pub(crate) unresponsive: AtomicBool,
     /// Ends the session's task when dropped.
@@ -68,6 +71,14 @@ impl SshSession {
                 ))
             }
         }
+    }
+
+    /// Returns the server's reason for a connect that has just failed, if it is certain.
+    /// `failures_before` is the count of failures when the attempt began.
+    pub(crate) async fn connect_failure(&self, failures_before: u64) -> Option<String> {
+        // russh wakes the opener before it calls the handler. A ping is answered after both.
+        self.handle.send_ping().await.ok()?;
+        self.open_failures.common_text_after(failures_before).filter(|text| !text.is_empty())
     }
 
     /// The fault of a session that ended.

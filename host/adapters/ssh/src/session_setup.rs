@@ -6,6 +6,7 @@ use crate::{
     handshake_errors::{BannerRecorder, ServerBanner, handshake_fault, protocol_1_fault},
     host_key_verifier::HostKeyVerifier,
     login::{LoginCredentials, login},
+    open_failures::OpenFailures,
     open_stream::{DialledStream, dial},
     options::MessageSink,
     russh_handler::{ClientHandler, CloseReason, HandshakeError, HostKeyChange},
@@ -74,11 +75,13 @@ pub(crate) async fn connect(
     ssh.keepalive_max = 3;
     let ssh = Arc::new(ssh);
     let key_change = HostKeyChange::default();
+    let open_failures = OpenFailures::default();
     let client = ClientHandler {
         host_keys,
         notice: notice.clone(),
         key_change: key_change.clone(),
         close_reason: close_reason.clone(),
+        open_failures: open_failures.clone(),
     };
     let handshake = timeout(config.connect_timeout, connect_stream(ssh, stream, client)).await;
     let fault = match handshake {
@@ -89,6 +92,7 @@ pub(crate) async fn connect(
                 handle,
                 config,
                 close_reason,
+                open_failures,
                 unresponsive,
                 _stream_guard: tether,
             });

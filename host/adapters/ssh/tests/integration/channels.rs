@@ -4,7 +4,7 @@
 use crate::server;
 use bytes::Bytes;
 use quorate_ports::{Exit, TransportErrorKind};
-use quorate_ssh::{ChannelLifetime, ChannelOutput, ExecChannel};
+use quorate_ssh::{ChannelLifetime, ChannelOutput, ExecChannel, TunnelError};
 use russh::{
     ChannelId, ChannelOpenFailure, MethodKind,
     server::{Auth, ChannelOpenHandle, Handler, Msg, Session},
@@ -97,7 +97,15 @@ impl Handler for ShellServer {
         _: &mut Session,
     ) -> Result<(), russh::Error> {
         if port != 7 {
-            reply.reject(ChannelOpenFailure::ConnectFailed).await;
+            let failed =
+                |reason: &str| ChannelOpenFailure::Other { code: 2, reason: reason.into() };
+            let failure = match port {
+                8 => failed("Connection refused"),
+                9 => failed("No route to host"),
+                10 => ChannelOpenFailure::AdministrativelyProhibited,
+                _ => return Err(russh::Error::Disconnect),
+            };
+            reply.reject(failure).await;
             return Ok(());
         }
         reply.accept().await;
@@ -193,5 +201,18 @@ async fn forwards_stream_to_another_host() {
     assert_eq!(&back, b"hello");
     let fault = connection.forward("db1", 8, within).await.err().unwrap();
     assert_eq!(fault.kind, TransportErrorKind::Unreachable);
-    assert!(fault.message.contains("can't connect to db1:8"), "{fault:?}");
+    assert!(fault.message.contains("can't connect to db1:8: Connection refused"), "{fault:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_tunnel_reports_its_cause() {
+    let port = server::start(MethodKind::Password, ShellServer::default).await;
+    let (connections, _home) = server::client(port);
+    let connection = connections.get("127.0.0.1").await.unwrap();
+    let failure =
+        async |port| connection.tunnel("db1", port, Duration::from_secs(20)).await.err().unwrap();
+    assert!(matches!(failure(8).await, TunnelError::Refused));
+    assert!(matches!(failure(9).await, TunnelError::Failed(why) if why == "No route to host"));
+    assert!(matches!(failure(10).await, TunnelError::Prohibited(_)));
+    assert!(matches!(failure(11).await, TunnelError::Disconnected(_)));
 }

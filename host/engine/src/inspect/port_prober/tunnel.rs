@@ -150,7 +150,9 @@ impl Tunnel {
                     hint: "set `AllowTcpForwarding local` in sshd_config, or use cql-direct".into(),
                 }));
             }
-            Err(TunnelError::Failed(_)) => (CqlErrorKind::Closed, "is closed"),
+            Err(TunnelError::Refused | TunnelError::Failed(_)) => {
+                (CqlErrorKind::Closed, "is closed")
+            }
             Err(TunnelError::TimedOut) => (CqlErrorKind::Unresponsive, "accepts no connection"),
         };
         let message = format!("the CQL port {name}:{port} {what}");
