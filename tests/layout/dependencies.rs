@@ -3,7 +3,7 @@ use crate::workspace::DependencyGraph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 33] = [
+const RULES: [(&str, &[&str]); 35] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["contract", "ring"]),
@@ -15,7 +15,8 @@ const RULES: [(&str, &[&str]); 33] = [
     ("rest", &["fleet", "spec", "views"]),
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),
-    ("cql", &["ports", "ring", "tls"]),
+    ("cql", &["dial", "ports", "ring"]),
+    ("jmx", &["dial", "ports", "ring"]),
     ("wasm", &["contract", "journal", "ports", "ring", "schedule", "spec"]),
     // An OpenSSH client, and nothing of what runs at its other end.
     ("ssh", &["ports"]),
@@ -28,6 +29,7 @@ const RULES: [(&str, &[&str]); 33] = [
     // Bytes by their digests: it knows neither plugins nor clusters.
     ("registry", &["tls"]),
     ("tls", &[]),
+    ("dial", &["tls"]),
     // Shares no code with ring or schedule, or one mistake would hide in both.
     ("sim", &["oracle", "ports", "signals"]),
     ("signals", &[]),
@@ -38,9 +40,9 @@ const RULES: [(&str, &[&str]); 33] = [
     (
         "engine",
         &[
-            "actions", "bundled", "catalog", "contract", "cql", "journal", "nodetool", "notify",
-            "ports", "provider", "registry", "ring", "runner", "schedule", "spec", "ssh", "store",
-            "views", "wasm",
+            "actions", "bundled", "catalog", "contract", "cql", "dial", "jmx", "journal",
+            "nodetool", "notify", "ports", "provider", "registry", "ring", "runner", "schedule",
+            "spec", "ssh", "store", "views", "wasm",
         ],
     ),
     // A client of the engine, which alone drives jobs.

@@ -2,7 +2,7 @@
 //! over any byte stream. Those read only system tables.
 //!
 //! The layers, from the bottom: `response_frame` and `row_decoder` decode, `request_stream` matches
-//! responses to requests, `dial` and `tls` open a wire, `password_auth` turns it into a
+//! responses to requests, `quorate_dial` opens a wire, `password_auth` turns it into a
 //! `query_session`, `system_table_queries` and `gauge_queries` query, `topology_from_tables` builds
 //! a topology, and `connection_pool` keeps one `node_connection` for each node. `port_probe` asks
 //! a port one question on a connection of its own.
@@ -12,9 +12,9 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod client_addresses;
+mod connect_errors;
 mod connection_pool;
 mod cql_value;
-mod dial;
 mod error;
 #[doc(hidden)]
 pub mod fuzzing;
@@ -36,7 +36,6 @@ mod statement_error;
 mod statement_result;
 mod statement_session;
 mod system_table_queries;
-mod tls;
 mod topology_from_tables;
 mod value_decoder;
 mod value_type;
@@ -44,7 +43,6 @@ mod value_type;
 pub use client_addresses::ClientAddress;
 pub use connection_pool::DEFAULT_PORT;
 pub use cql_value::CqlValue;
-pub use dial::{ByteStream, Dialer, TcpDialer};
 pub use nodetool_fallback::CqlFirstCluster;
 pub use options::{CqlCredentials, CqlOptions};
 pub use password_auth::is_unchecked_login;
@@ -52,4 +50,3 @@ pub use port_probe::{AnsweredPort, PROBE_TIMEOUT};
 pub use statement_error::StatementError;
 pub use statement_result::{StatementResult, Truncation};
 pub use statement_session::{ConsistencyLevel, SessionOpener, Statement, StatementSession};
-pub use tls::{ClientTls, TlsFiles};

@@ -1,8 +1,9 @@
 //! The connection to one node: one wire for pings and one session for queries. The ping wire needs
 //! no login, never waits behind a query, and survives a failed login.
 use crate::{
-    ByteStream, CqlOptions,
+    CqlOptions,
     client_addresses::ClientAddresses,
+    connect_errors::{dial_error, tls_error},
     error::{cql_error, with_host},
     gauge_queries,
     password_auth::Authenticator,
@@ -14,6 +15,7 @@ use crate::{
     system_table_queries,
     topology_from_tables::differences,
 };
+use quorate_dial::ByteStream;
 use quorate_ports::{
     BoxFuture, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode, EventSubscription, Gauge,
     Heartbeats, OwnState, PushedEvent, SchemaReport, TableSchema, TopologyDifferences,
@@ -48,10 +50,9 @@ pub(crate) struct CqlRoute {
 
 impl CqlRoute {
     pub(crate) async fn dial(&self) -> Result<Box<dyn ByteStream>, CqlError> {
-        self.options
-            .dialer
-            .open(&self.node.host, (&self.endpoint.0, self.endpoint.1), self.options.timeout)
-            .await
+        let (dialer, to) = (&self.options.dialer, (self.endpoint.0.as_str(), self.endpoint.1));
+        let opened = dialer.open(&self.node.host, to, self.options.timeout).await;
+        opened.map_err(|error| dial_error(error, to, dialer.is_direct()))
     }
 
     /// Opens a wire on which an answer may take `limit`.
@@ -62,7 +63,7 @@ impl CqlRoute {
     ) -> Result<CqlWire, CqlError> {
         let Some(tls) = &self.options.tls else { return Ok(CqlWire::new(stream, limit)) };
         let encrypted = timeout(limit, tls.wrap(stream, &self.tls_names)).await;
-        Ok(CqlWire::new(encrypted.map_err(|_| timeout_error(limit))??, limit))
+        Ok(CqlWire::new(encrypted.map_err(|_| timeout_error(limit))?.map_err(tls_error)?, limit))
     }
 
     /// Checks that the node that has answered is the intended one.

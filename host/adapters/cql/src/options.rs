@@ -1,5 +1,5 @@
 //! Connection and login options for CQL ports.
-use crate::{ClientTls, Dialer};
+use quorate_dial::{ClientTls, Dialer};
 use quorate_ports::Secret;
 use std::{sync::Arc, time::Duration};
 

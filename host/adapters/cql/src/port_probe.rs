@@ -1,12 +1,14 @@
 //! One `OPTIONS` request on a new connection. A connection that stays open would hide a full accept
 //! queue. A probe runs in its caller's task; only a login starts another.
 use crate::{
-    ByteStream, CqlOptions,
+    CqlOptions,
+    connect_errors::tls_error,
     error::cql_error,
     password_auth::{Authenticator, NO_RETRY_SUFFIX},
     request_stream::CqlWire,
     response_frame::{Frame, TLS_HINT, stream_error},
 };
+use quorate_dial::ByteStream;
 use quorate_ports::{CqlError, CqlErrorKind};
 use scylla_cql::frame::response::ResponseOpcode;
 use std::{
@@ -54,7 +56,7 @@ impl AnsweredPort {
         let exchange = async {
             let mut stream = match &options.tls {
                 // Boxed, because the state of TLS would make every probe's future large.
-                Some(tls) => Box::pin(tls.wrap(stream, tls_names)).await?,
+                Some(tls) => Box::pin(tls.wrap(stream, tls_names)).await.map_err(tls_error)?,
                 None => stream,
             };
             stream.write_all(&OPTIONS_FRAME).await.map_err(stream_error)?;

@@ -1,11 +1,11 @@
 //! One stream to a CQL port: one request at a time, its response, and events in between. A separate
 //! task owns the stream, so that a caller may cancel at any moment.
 use crate::{
-    ByteStream,
     error::{cql_error, unreadable},
     response_frame::{EVENT_STREAM, Frame, stream_error},
     server_events::ServerEvent,
 };
+use quorate_dial::ByteStream;
 use quorate_ports::{CqlError, CqlErrorKind};
 use scylla_cql::frame::{
     SerializedRequest,

@@ -1,7 +1,11 @@
 //! Response frames (`native_protocol_v4.spec`, sections 2 and 5). `scylla-cql` allocates whatever
 //! length a peer names, so the lengths are checked here first.
-use crate::error::{cql_error, sanitize, unreadable};
+use crate::{
+    connect_errors::tls_error,
+    error::{cql_error, sanitize, unreadable},
+};
 use bytes::Bytes;
+use quorate_dial::TlsError;
 use quorate_ports::{CqlError, CqlErrorKind};
 use scylla_cql::frame::{
     Compression, flag, parse_response_body_extensions, response::ResponseOpcode, types,
@@ -116,13 +120,8 @@ fn unsupported_version() -> CqlError {
 /// Converts an I/O error of the stream. Under TLS 1.3 a node refuses a client's certificate only
 /// after the handshake.
 pub(crate) fn stream_error(cause: io::Error) -> CqlError {
-    match cause.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-        Some(refusal) => cql_error(
-            CqlErrorKind::Refused,
-            format!("the CQL port closed the TLS session: {refusal}"),
-            "if the node sets require_client_auth, add --cql-cert and --cql-key with a \
-             certificate that it trusts",
-        ),
-        None => cql_error(CqlErrorKind::Closed, "the CQL connection ended", ""),
+    match TlsError::from_io(&cause) {
+        refusal @ TlsError::Rejected(_) => tls_error(refusal),
+        _ => cql_error(CqlErrorKind::Closed, "the CQL connection ended", ""),
     }
 }

@@ -1,12 +1,15 @@
 //! Builds the CQL client's options from a spec: route, TLS and credentials.
 mod configparser_ini;
 mod cqlshrc;
-mod ssh_tunnel;
 
-use crate::{Caller, EngineError, SecretRequest, access::passwords};
+use crate::{
+    Caller, EngineError, SecretRequest,
+    access::{passwords, ssh_dialer::tunnel_dialer},
+};
 use cqlshrc::Cqlshrc;
 use quorate_actions::SshTransport;
-use quorate_cql::{ClientTls, CqlCredentials, CqlOptions, Dialer, TcpDialer, TlsFiles};
+use quorate_cql::{CqlCredentials, CqlOptions};
+use quorate_dial::{ClientTls, Dialer, TcpDialer, TlsFiles};
 use quorate_ports::{CQL_PASSWORD_VARIABLE, Secret};
 use quorate_spec::{CqlSettings, ExecutionSite, QueryVia, TlsVerify};
 use std::{sync::Arc, time::Duration};
@@ -62,11 +65,6 @@ pub(crate) fn build_options(
     }))
 }
 
-/// Returns the dialer that reaches each CQL port through its node's SSH connection.
-pub(crate) fn tunnel_dialer(ssh: &Arc<SshTransport>) -> Arc<dyn Dialer> {
-    Arc::new(ssh_tunnel::SshTunnel(ssh.clone()))
-}
-
 fn build_tls(spec: &CqlSettings) -> Result<Option<ClientTls>, EngineError> {
     if spec.cert.is_some() != spec.key.is_some() {
         return Err(EngineError::usage("--cql-cert and --cql-key must be given together"));
@@ -84,7 +82,7 @@ fn build_tls(spec: &CqlSettings) -> Result<Option<ClientTls>, EngineError> {
     let identity = spec.cert.as_deref().zip(spec.key.as_deref());
     let files = TlsFiles { authorities: spec.ca.as_deref(), identity };
     let checks_names = spec.verify.unwrap_or(default_verify) == TlsVerify::Full;
-    ClientTls::new(files, checks_names).map(Some).map_err(EngineError::not_started)
+    ClientTls::new(files, checks_names, "cql").map(Some).map_err(EngineError::not_started)
 }
 
 fn read_credentials(

@@ -5,7 +5,10 @@
 use super::node_route::{NodeRoute, ProbeTarget};
 use crate::{
     Caller, EngineError, HandoverState,
-    access::{cql_options, nodetool_jmx_options, open_adapters::open_ssh, passwords::PasswordNeed},
+    access::{
+        cql_options, jmx_options::JmxSetup, nodetool_jmx_options, open_adapters::open_ssh,
+        passwords::PasswordNeed, ssh_dialer::tunnel_dialer,
+    },
     clusters::named_cluster::NamedCluster,
     hosts::{
         ansible_inventory::connection_variables::LoginFlags,
@@ -48,6 +51,7 @@ pub(super) struct RingSource {
     spec: Spec,
     host_map: HostMap,
     nodetool_call: NodetoolCall,
+    jmx: JmxSetup,
     /// `None` with `via = nodetool`.
     pub(super) cql: Option<CqlOptions>,
 }
@@ -68,10 +72,11 @@ impl RingSource {
         let site = ExecutionSite::Node;
         let nodetool_call = nodetool_jmx_options::build_call(&caller, &spec.nodetool, &site)?;
         let ssh = open_ssh(&caller, &spec.login, PasswordNeed::IfNamed)?;
+        let jmx = JmxSetup::new(&caller, &spec.nodetool, &nodetool_call, spec.cql.via, &ssh)?;
         let cql = cql_options::build_options(&caller, &spec.cql, &ssh, &site)?;
         let ring = spec.cluster.as_ref().and_then(|it| caller.cluster_definition(&it.name)?.ring);
         let caller = with_known_passwords(&caller)?;
-        let source = Self { caller, spec, host_map, nodetool_call, cql };
+        let source = Self { caller, spec, host_map, nodetool_call, jmx, cql };
         let known = ring.into_iter().flat_map(|ring| ring.nodes);
         let nodes = known.map(|node| source.remembered_target(&*ssh, node));
         let nodes = nodes.collect::<Result<_, _>>()?;
@@ -109,15 +114,16 @@ impl RingSource {
         let ssh = self.new_ssh_client()?;
         let timeout = Duration::from_millis(spec.nodetool.timeout_ms);
         let nodetool = Arc::new(Nodetool::new(ssh.clone(), self.nodetool_call.clone(), timeout));
+        let below_cql = self.jmx.open(nodetool, &ssh);
         let cql_first = self.cql.clone().map(|mut options| {
             if !self.is_direct() {
-                options.dialer = cql_options::tunnel_dialer(&ssh);
+                options.dialer = tunnel_dialer(&ssh);
             }
-            CqlFirstCluster::new(nodetool.clone(), options)
+            CqlFirstCluster::new(below_cql.clone(), options)
         });
         let cluster: &dyn Cluster = match &cql_first {
             Some(cql_first) => cql_first,
-            None => &*nodetool,
+            None => &*below_cql,
         };
         let logins: &Arc<dyn LoginTransport> = &(ssh as Arc<dyn LoginTransport>);
         let given = &spec.guarantee.replications();
