@@ -62,6 +62,9 @@ def seeds(target: str, folder: Path) -> None:
             content = path.read_bytes()
             if len(content) <= 1 << 17:
                 (folder / f"sample-{number}").write_bytes(content)
+    if target == "jmx_reply":
+        for path in SAMPLES.glob("jmx/*/*.bin"):
+            shutil.copy(path, folder / f"sample-{path.parent.name}-{path.name}")
     for path in sorted((HERE / "seeds" / target).glob("*")):
         shutil.copy(path, folder / f"seed-{path.name}")
 

@@ -1,19 +1,21 @@
 //! Fuzz targets of the adapters: files on the operator's machine, the output of a node's
-//! attachment, and CQL responses.
+//! attachment, and CQL and JMX responses.
 use quorate_actions::fuzzing::frames as printed;
 use quorate_cql::fuzzing::{frame, rows};
+use quorate_jmx::fuzzing::reply;
 use quorate_ssh::fuzzing;
 
 /// A target and its name, which is that of its corpus' folder.
 pub(crate) type NamedTarget = (&'static str, fn(&[u8]));
 
 /// Every target.
-pub(crate) const ALL: [NamedTarget; 5] = [
+pub(crate) const ALL: [NamedTarget; 6] = [
     ("ssh_config", ssh_config),
     ("known_hosts", known_hosts),
     ("frames", frames),
     ("cql_frame", frame),
     ("cql_rows", rows),
+    ("jmx_reply", reply),
 ];
 
 fn ssh_config(bytes: &[u8]) {
