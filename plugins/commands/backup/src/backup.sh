@@ -103,7 +103,8 @@ link_trees() {
 list_tree() (
     cd "$1/$aside/data"
     find . -type f -printf '%P\0' >../names
-    xargs -0r sha256sum -- <../names >../digests
+    choose_sha256
+    xargs -0r $sha256 <../names >../digests
     xargs -0r stat -c '%s %n' -- <../names >../sizes
     cut -c -64 ../digests | paste -d ' ' - ../sizes
 )

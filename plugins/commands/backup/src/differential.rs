@@ -203,20 +203,19 @@ pub(crate) fn finish_node<H: Host + Script + Files + Backups>(
     if output.lines().last().and_then(|it| it.parse().ok()).is_some_and(|it: usize| it < targets) {
         return Ok("");
     }
-    let backup = store.find(tag)?;
-    let records = store.node_records(&backup)?;
+    let (start, members, records) = store.progress(tag)?;
     if records.len() < targets {
         return Ok("");
     }
-    let finish = FinishRecord::new(job_ms, &store.members(tag)?, &records);
+    let finish = FinishRecord::new(job_ms, &members, &records);
     let input = to_json_line(&finish)? + &to_json_line(&records)?;
     store.step(RECORDS, "finish_backup", &[]).env("TAG", tag).stdin(input).check()?;
-    let complete = finish.coverage == Coverage::Ring && backup.start.keyspaces.is_empty();
+    let complete = finish.coverage == Coverage::Ring && start.keyspaces.is_empty();
     node.host().report_backups(&BackupReport::Made { complete })?;
     if finish.coverage == Coverage::Ring {
         return Ok("; the backup is complete");
     }
-    let (some, all) = (finish.nodes, backup.start.members);
+    let (some, all) = (finish.nodes, start.members);
     node.warn(&format!("the backup {tag} is partial: it has {some} of {all} nodes"));
     Ok("; the backup is partial")
 }

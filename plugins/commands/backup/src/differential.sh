@@ -58,11 +58,10 @@ copy_changing_files() {
         }' "$1"
 }
 
-# Adds `IDENTITY SHA256 BYTES SOURCE` to $work/digests for each file of a description. rclone hashes
-# the large ones, because it is several times faster than sha256sum.
+# Adds `IDENTITY SHA256 BYTES SOURCE` to $work/digests for each file of a description.
 hash_files() {
     copy_changing_files "$1" >"$scratch/sources"
-    awk '$2 < 4194304' "$scratch/sources" >"$scratch/small"
+    awk -v large="$large_bytes" '$2 < large' "$scratch/sources" >"$scratch/small"
     source_column <"$scratch/small" | tr '\n' '\0' >"$scratch/names"
     xargs -0r sha256sum -- <"$scratch/names" >"$scratch/sums"
     xargs -0r stat -c %s -- <"$scratch/names" >"$scratch/sizes"
@@ -70,10 +69,11 @@ hash_files() {
     sed 's/^\\//' "$scratch/sums" | cut -c -64 >"$scratch/digests"
     source_column <"$scratch/small" |
         paste -d ' ' "$scratch/identities" "$scratch/digests" "$scratch/sizes" - >"$scratch/hashed"
-    awk '$2 >= 4194304' "$scratch/sources" >"$scratch/large"
+    awk -v large="$large_bytes" '$2 >= large' "$scratch/sources" >"$scratch/large"
     if [ -s "$scratch/large" ]; then
         source_column <"$scratch/large" | awk '{ print NR, $0 }' | link_sources "$scratch/to-hash"
-        gently run_rclone hashsum sha256 --copy-links --checkers 2 "$scratch/to-hash" >"$scratch/sums"
+        ls "$scratch/to-hash" >"$scratch/names"
+        gently hash_large_files "$scratch/to-hash" "$scratch/names" >"$scratch/sums"
         awk 'FILENAME == ARGV[1] { digest[$2] = $1; next }
             { source = substr($0, length($1 $2 $3) + 4) }
             FNR in digest { print $1, digest[FNR], $2, source }' "$scratch/sums" "$scratch/large" >>"$scratch/hashed"
@@ -86,7 +86,7 @@ hash_files() {
 link_sources() {
     rm -rf "$1"
     mkdir "$1"
-    while read -r name source; do ln -s "$source" "$1/$name"; done
+    sed 's/^/symlink /' | make_files "$1"
 }
 
 # Matches the snapshot's files with the store's objects. Writes the list's entries, the objects

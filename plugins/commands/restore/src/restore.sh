@@ -81,6 +81,13 @@ kibibytes() { awk '{ bytes += $2 } END { printf "%.0f", bytes / 1024 + 1 }'; }
 files_of() { grep -F " $1/" "$work/chosen"; }
 
 verify() {
+    choose_sha256
+    if [ "$sha256" != sha256sum ]; then
+        files_of "$1" | awk '{ print $1 " *" $3 }' >"$work/expected"
+        cut -c 67- "$work/expected" | (cd "$work/data" && xargs $sha256) 2>&1 |
+            cmp -s - "$work/expected" && return
+    fi
+    # This also names the bad file.
     files_of "$1" | awk '{ print $1 "  " $3 }' |
         (cd "$work/data" && sha256sum --check --quiet --strict) >"$work/verdict" 2>&1
 }

@@ -144,12 +144,26 @@ impl<H: Host + Script + Files> Store<'_, H> {
             return self.read_json(&start.tag, &["nodes.json".into(), finish.nodes_sha256.clone()]);
         }
         let text = self.document(self.step("", "read_node_records", &[]).env("TAG", &start.tag))?;
-        // A record that is being written may be cut off.
-        let parse = |line: &str| serde_json::from_str(line.split_once(' ')?.1).ok();
-        let mut records: Vec<NodeRecord> = text.lines().filter_map(parse).collect();
-        records.retain(|it| it.job_ms == start.job_ms);
-        records.sort_by(|a, b| a.key.cmp(&b.key));
-        Ok(records)
+        Ok(parse_node_records(text.lines(), start))
+    }
+
+    /// Reads all that is needed to finish a backup, with one start of rclone: its start record, its
+    /// [members](Self::members) and its [node records](Self::node_records), of which it has some.
+    ///
+    /// # Errors
+    /// The store cannot be read, or the backup was purged or is damaged.
+    pub fn progress(
+        &self,
+        tag: &str,
+    ) -> Result<(StartRecord, Vec<NodeFacts>, Vec<NodeRecord>), Failure> {
+        let text = self.document(self.step("", "read_progress", &[]).env("TAG", tag))?;
+        let damaged =
+            |error| Failure::new("manifest", format!("the backup {tag} is damaged: {error}"));
+        let mut lines = text.lines();
+        let start = serde_json::from_str(lines.next().unwrap_or_default()).map_err(damaged)?;
+        let members = serde_json::from_str(lines.next().unwrap_or_default()).map_err(damaged)?;
+        let records = parse_node_records(lines, &start);
+        Ok((start, members, records))
     }
 
     /// Returns the finished parts, ordered by their nodes' keys. Of a backup that finishes later
@@ -213,6 +227,15 @@ impl<H: Host + Script + Files> Store<'_, H> {
             Failure::new("manifest", format!("cannot read {} of {tag}: {error}", words[0]))
         })
     }
+}
+
+fn parse_node_records(lines: core::str::Lines<'_>, start: &StartRecord) -> Vec<NodeRecord> {
+    // A record that is being written may be cut off.
+    let parse = |line: &str| serde_json::from_str(line.split_once(' ')?.1).ok();
+    let mut records: Vec<NodeRecord> = lines.filter_map(parse).collect();
+    records.retain(|record| record.job_ms == start.job_ms);
+    records.sort_by(|left, right| left.key.cmp(&right.key));
+    records
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
 # Downloads of a node's files. Needs store.sh, and TAG and PART in the environment.
-# shellcheck disable=SC2154 # $root and $scratch are set by open_store.
+# shellcheck disable=SC2154 # $root and $scratch are set by open_store, the rest by its scripts.
+
+# From this size on, an object is worth a start of rclone.
+lane_bytes=33554432
 
 # download_part DIRECTORY: makes manifest.json and objects.txt there. If MANIFEST_SHA256 and
 # LIST_SHA256 are set, the files must have these digests.
@@ -23,9 +26,75 @@ download_part() {
 # Reads a list, and prints it with KEYSPACE/TABLE in place of KEYSPACE/TABLE-ID.
 without_table_ids() { sed -E 's|^([^/]*/[^/-]*)-[0-9a-f]+/|\1/|'; }
 
-# find_bad_files LIST OBJECTS_DIRECTORY: prints `OBJECT missing|damaged PATH` for each bad entry.
+# plan_lanes: reads `BYTES OBJECT`, largest first. Shares those of at least $lane_bytes
+# among eight lists, and prints the number of each with its part of the bandwidth. An object that
+# would keep one lane busy long after the others is left to `rclone copy`, which splits it.
+plan_lanes() {
+    LANES=$scratch/lane. awk -v least="$lane_bytes" '
+        $1 >= least { line[++count] = $0; size[count] = $1; total += $1 }
+        END {
+            for (at = 1; at <= count; at++) {
+                if (size[at] > 2 ^ 32 && size[at] > total / 4) continue
+                best = 1
+                for (lane = 2; lane <= 8; lane++) if (bytes[lane] + 0 < bytes[best] + 0) best = lane
+                bytes[best] += size[at]
+                planned += size[at]
+                print line[at] >(ENVIRON["LANES"] best)
+            }
+            limit = ENVIRON["BANDWIDTH"]
+            kibibytes = limit * (limit ~ /G/ ? 2 ^ 20 : limit ~ /M/ ? 2 ^ 10 : 1)
+            for (lane = 1; bytes[lane] > 0; lane++)
+                print lane, (kibibytes ? sprintf("%.3fK", kibibytes * bytes[lane] / planned + 0.001) : "off")
+        }'
+}
+
+# run_lane NUMBER BANDWIDTH: downloads the lane's objects, and hashes each on its way to the disk.
+# Prints `SHA256 OBJECT` for the good ones. It ends at the first fault of any kind: `rclone copy`
+# then gets the rest, with its retries and its messages.
+run_lane() {
+    while read -r bytes object; do
+        # A failed write spoils the digest.
+        digest=$(try_rclone cat --bwlimit "$2" "$root/data/$PART/$object" |
+            { tee "$objects/$object" || echo failed; } | $sha256) || digest=
+        if [ "${digest%% *} $(stat -c %s "$objects/$object")" != "${object%.*} $bytes" ]; then
+            rm -f "$objects/$object"
+            return
+        fi
+        echo "${object%.*} $object"
+    done <"$scratch/lane.$1"
+}
+
+# unhashed_objects LIST: prints `here|absent BYTES OBJECT` for each one without a good digest.
+unhashed_objects() {
+    ls "$objects" >"$scratch/present"
+    awk 'FILENAME == ARGV[1] { present[$1] = 1; next }
+        FILENAME == ARGV[2] { digest[$2] = $1; next }
+        { object = $1 "." $4 }
+        digest[object] != $1 && !seen[object]++ { print (object in present ? "here" : "absent"), $2, object }' \
+        "$scratch/present" "$scratch/digests" "$1"
+}
+
+# download_large_objects LIST: adds those that it has verified to $scratch/digests.
+download_large_objects() {
+    unhashed_objects "$1" | sed -n 's/^absent //p' | sort -rn | plan_lanes >"$scratch/lanes"
+    lane_pids=
+    while read -r lane limit; do
+        choose_sha256
+        run_lane "$lane" "$limit" >>"$scratch/digests" &
+        lane_pids="$lane_pids $!"
+    done <"$scratch/lanes"
+    for lane_pid in $lane_pids; do wait "$lane_pid" || :; done
+}
+
+# find_bad_files LIST: hashes the remaining objects. Prints `OBJECT missing|damaged PATH` for each
+# bad entry.
 find_bad_files() {
-    run_rclone hashsum sha256 --checkers 2 "$2" >"$scratch/digests"
+    unhashed_objects "$1" >"$scratch/unhashed"
+    awk -v large="$large_bytes" '$1 == "here" && $2 < large { print $3 }' "$scratch/unhashed" >"$scratch/small"
+    awk -v large="$large_bytes" '$1 == "here" && $2 >= large { print $3 }' "$scratch/unhashed" >"$scratch/large"
+    (cd "$objects" && xargs -r sha256sum) <"$scratch/small" >>"$scratch/digests" ||
+        fail "cannot read the downloaded files in $objects"
+    hash_large_files "$objects" "$scratch/large" >>"$scratch/digests"
     awk 'FILENAME == ARGV[1] { digest[$2] = $1; next }
         { object = $1 "." $4 }
         !(object in digest) { print object, "missing", $3; next }
@@ -33,20 +102,23 @@ find_bad_files() {
 }
 
 # download_files LIST DIRECTORY: downloads and verifies the entries of a list, and puts each at its
-# path. Objects that an earlier attempt has left in DIRECTORY.objects are not downloaded again.
+# path. Objects that an earlier attempt has left in DIRECTORY.objects are only hashed again.
 download_files() {
     objects=$2.objects
     mkdir -p "$objects"
-    awk '{ print $1 "." $4 }' "$1" | sort -u >"$scratch/wanted"
     present=$(du -sk "$objects" | cut -f 1)
     need_room "$objects" "$(awk -v present="$present" \
         '{ bytes += $2 } END { left = bytes / 1024 - present; printf "%.0f", (left > 0 ? left : 0) }' "$1")"
+    : >"$scratch/digests"
+    download_large_objects "$1"
+    unhashed_objects "$1" >"$scratch/unhashed"
+    cut -d ' ' -f 3 "$scratch/unhashed" >"$scratch/wanted"
     # A download that was killed can leave a damaged file of the right size, so there are two tries.
     for try in first last; do
         [ ! -s "$scratch/wanted" ] ||
             run_rclone_if_found copy --bwlimit "$BANDWIDTH" --transfers 8 --size-only --ignore-checksum \
                 --files-from-raw "$scratch/wanted" "$root/data/$PART" "$objects"
-        find_bad_files "$1" "$objects" >"$scratch/bad"
+        find_bad_files "$1" >"$scratch/bad"
         [ -s "$scratch/bad" ] || break
         cut -d ' ' -f 1 "$scratch/bad" | sort -u >"$scratch/wanted"
         (cd "$objects" && xargs rm -f) <"$scratch/wanted"
@@ -58,10 +130,9 @@ download_files() {
     mkdir "$2"
     cut -d ' ' -f 3 "$1" | sed 's|/[^/]*$||' | sort -u | (cd "$2" && xargs -r mkdir -p)
     # Cassandra changes some files in place, so files of equal content must not share a link.
-    awk '{ object = $1 "." $4; print (used[object]++ ? "cp" : "ln"), object, $3 }' "$1" >"$scratch/links"
-    while read -r how object path; do
-        "$how" "$objects/$object" "$2/$path"
-    done <"$scratch/links"
+    FROM=../${objects##*/}/ awk '{ object = $1 "." $4 }
+        { print (used[object]++ ? "copy" : "link"), $3, ENVIRON["FROM"] object }' "$1" >"$scratch/links"
+    make_files "$2" <"$scratch/links"
 }
 
 hand_over_manifest() {

@@ -11,6 +11,8 @@ use serde::Serialize;
 
 /// The shell functions that download a node's files. Put them before the script of a step.
 pub const DOWNLOAD_SCRIPT: &str = include_str!("download.sh");
+const FUNCTIONS: &str =
+    concat!(include_str!("store.sh"), include_str!("local_files.sh"), include_str!("damage.sh"));
 /// The host hands over no larger answer.
 const MAX_DOCUMENT_BYTES: u64 = 8 << 20;
 
@@ -110,7 +112,7 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
     /// function must be safe to run twice.
     pub fn step(&self, script: &str, name: &str, arguments: &[String]) -> Call<'a> {
         let StoreOptions { url, bandwidth } = &self.options;
-        let script = [include_str!("store.sh"), include_str!("damage.sh"), script].concat();
+        let script = [FUNCTIONS, script].concat();
         step(self.node, &script, name, arguments)
             .env("STORE", &url.path)
             .env("BACKEND", url.default_backend)

@@ -165,13 +165,32 @@ read_node_records() {
     hand_over "$scratch/records"
 }
 
-# read_document NAME [SHA256]: a file of the backup, checked against the digest or SHA256SUMS.
+# check_document DIRECTORY NAME [SHA256]: checks a file against the digest or SHA256SUMS.
+check_document() {
+    [ -f "$1/$2" ] || fail_document "$2 of the backup $TAG is missing"
+    : >>"$1/SHA256SUMS"
+    expected=${3:-$(awk -v name="$2" '$2 == name { print $1 }' "$1/SHA256SUMS")}
+    [ "$(sha256_of "$1/$2")" = "$expected" ] || fail_document "$2 of the backup $TAG is damaged"
+}
+
+# Hands over a line each for the start record and the ring, and then the nodes' records.
+read_progress() {
+    open_store
+    start=index/$TAG.started.json own=backups/$TAG
+    # With --fast-list from the environment, rclone would list every object of the cluster.
+    get_directory '' "$scratch/all" --fast-list=false --copy-links --include "/$start" \
+        --include "/$own/ring.json" --include "/$own/SHA256SUMS" --include "/$own/nodes/*.json"
+    [ -f "$scratch/all/$start" ] || fail "the store has no backup $TAG: it must not be purged while it runs"
+    check_document "$scratch/all/$own" ring.json
+    awk 1 "$scratch/all/$start" "$scratch/all/$own/ring.json" >"$scratch/records"
+    print_records "$scratch/all/$own/nodes" >>"$scratch/records"
+    hand_over "$scratch/records"
+}
+
+# read_document NAME [SHA256]: a checked file of the backup.
 read_document() {
     open_store
     get_directory "backups/$TAG" "$scratch/backup" --include "/$1" --include /SHA256SUMS
-    [ -f "$scratch/backup/$1" ] || fail_document "$1 of the backup $TAG is missing"
-    : >>"$scratch/backup/SHA256SUMS"
-    expected=${2:-$(awk -v name="$1" '$2 == name { print $1 }' "$scratch/backup/SHA256SUMS")}
-    [ "$(sha256_of "$scratch/backup/$1")" = "$expected" ] || fail_document "$1 of the backup $TAG is damaged"
+    check_document "$scratch/backup" "$@"
     hand_over "$scratch/backup/$1"
 }

@@ -76,6 +76,17 @@ check_list() (
     [ -z "$twice" ] || fail "$1 lists $twice twice"
 )
 
+# Sets $sha256 to the fastest command that prints a line for each file, or for its input, with the
+# digest in front. Many builds of sha256sum use none of the processor's special instructions.
+choose_sha256() {
+    [ -z "${has_chosen_sha256-}" ] || return 0
+    sha256='openssl dgst -sha256 -r' has_chosen_sha256=yes
+    case $($sha256 </dev/null 2>/dev/null) in
+    e3b0c44298fc1c14*) ;;
+    *) sha256=sha256sum ;;
+    esac
+}
+
 # Prints a list's SHA-256, and the count and the bytes of its files.
 sum_up_list() {
     sha256sum <"$1" | cut -d ' ' -f 1

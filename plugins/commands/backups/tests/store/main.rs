@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod commands;
+mod downloads;
 mod interleaving;
 mod last_good;
 mod released;
