@@ -14,7 +14,9 @@ use quorate_lifecycle::{DirectorySettings, Paths, StartLimit, StartLimits};
 use quorate_membership::{counters::find_missing_replica, start_block};
 use quorate_node_data::predecessors;
 use quorate_repair::embedded::forget_segments;
-use quorate_sdk::{Args, Backups, Failure, Node, Outcome, ResultNote, STAYS_OUT, Stages};
+use quorate_sdk::{
+    Args, Backups, Condition, Failure, Host, Node, Outcome, ResultNote, STAYS_OUT, Stages,
+};
 use quorate_service::Service;
 
 /// The stages that the plan can have.
@@ -45,7 +47,21 @@ pub fn run<H: RestoreHost + Backups>(node: &Node<H>, args: &Args) -> Result<Outc
     }
 }
 
+/// Waits for `stopped`, as a run does after its own stop. Until then the host takes every step for
+/// one that may stop Cassandra, and starts nodetool before each to see whether the node is back.
+fn confirm_stopped(node: &Node<impl Host>) -> Result<(), Failure> {
+    // If nodetool is broken, the later checks of the process decide.
+    if node.wait(Condition::Stopped {}, Some(0)).is_err() && node.refresh().is_ok() {
+        return Err(Failure::new("not-ready", "Cassandra is running (stop it)"));
+    }
+    Ok(())
+}
+
 fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    // In a retry, the job itself may have started the node.
+    if node.stage() == Ok(RestoreStage::Install) && node.context().attempt == 1 {
+        confirm_stopped(node)?;
+    }
     let own = Installation::read(node, Paths::find_stopped(node, args.text("conf-dir")?)?)?;
     let files = NodeFiles::new(node, own.data_directories()?);
     let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
@@ -218,5 +234,25 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         };
         let repaired = repaired.map_err(|failure| stays_out(node, failure))?;
         Ok(Outcome::done(format!("started from the backup; {repaired}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::{
+        CallError,
+        testing::{Reply, Scripted, args, facts},
+    };
+
+    #[test]
+    fn install_first_refuses_a_node_that_answers() {
+        let host = Scripted::new([
+            ("wait stopped", Reply::Error(CallError::timed_out(0))),
+            ("refresh n1", Reply::Node(facts("UN"))),
+        ]);
+        let result = run_stage(&host.node_in("install", "DN"), &args([]));
+        assert!(result.is_err_and(|failure| failure.message.contains("is running")));
+        host.assert_finished();
     }
 }

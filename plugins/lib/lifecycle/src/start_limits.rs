@@ -12,8 +12,10 @@ const COMMENT: &str = "\" # quorate until-";
 const UNTIL_REPAIRED: &str = "until-repaired";
 /// Cassandra's answer to `enablebinary` while it waits for gossip to settle.
 const STILL_STARTING: &str = "setup() must be called first";
-const OPEN_TRIES: u32 = 100;
-const OPEN_PAUSE_MS: u64 = 3_000;
+const OPEN_TRIES: u64 = 106;
+/// The pauses between the tries grow in these steps.
+const OPEN_STEP_MS: u64 = 250;
+const MAX_OPEN_PAUSE_MS: u64 = 3_000;
 
 /// A limit on the starts of a node.
 #[derive(Clone, Copy, Debug)]
@@ -230,8 +232,8 @@ impl<H: Host + Files + Nodetool> StartLimits<'_, H> {
                     format!("nodetool {command}: {}", end.describe()),
                 ));
             }
+            self.node.sleep_ms(MAX_OPEN_PAUSE_MS.min(tries * OPEN_STEP_MS));
             tries += 1;
-            self.node.sleep_ms(OPEN_PAUSE_MS);
         }
     }
 }
@@ -278,7 +280,7 @@ mod tests {
         let calls = vec![
             ("read /y", file("start_rpc: true\n")),
             ("nodetool enablebinary", exit(2, STILL_STARTING)),
-            ("sleep 3000", ok()),
+            ("sleep 250", ok()),
             ("nodetool enablebinary", ok()),
             ("nodetool enablethrift", ok()),
         ];
