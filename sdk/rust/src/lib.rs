@@ -54,6 +54,7 @@ pub mod cql;
 mod facts;
 mod failure;
 mod host;
+mod jmx;
 mod manifest;
 mod node;
 mod results;
@@ -81,19 +82,20 @@ pub use host::{
     Backups, Content, Cql, CqlChange, Files, Host, Level, Machines, Nodetool, PeerFiles,
     PeerScript, Repairs, Replicas, Script, Shell, Tunables,
 };
+pub use jmx::{AttributeValue, BeanValue, Jmx, bean_property};
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
     ActionOptions, AfterFailure, Argument, ArgumentKind, ArgumentRole, BackupChange, BackupContext,
     BackupReport, ChangeKind, Claim, Claimed, ClusterChange, CommandHelp, CommandRole, Condition,
-    CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group, HelpGroup,
-    Impact, JobState, Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING,
-    NewMachine, NodeFacts, NodeState, NodeValue, OnLost, Outcome, Permission, PlanContext,
-    PlanDocument, Proposal, RANDOM_PASSWORD, Range, RemainingRanges, Remedy, RepairQuery,
-    RepairedRanges, ReportItem, ResultNote, RingChange, RingRecord, RingRecordMember, RingState,
-    RunContext, RunStatus, STAYS_OUT, Select, Stage, StrategyFact, StrategyManifest, StrategyNode,
-    StrategyView, StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult,
-    WriteOptions, latest,
+    CqlLogin, CqlOptions, CqlRows, DEFAULT_BEANS, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group,
+    HelpGroup, Impact, JMX_UNAVAILABLE, JmxOptions, JobState, Keyspace, LiveFacts, Machine,
+    Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState, NodeValue, OnLost,
+    Outcome, Permission, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD, Range,
+    RemainingRanges, Remedy, RepairQuery, RepairedRanges, ReportItem, ResultNote, RingChange,
+    RingRecord, RingRecordMember, RingState, RunContext, RunStatus, STAYS_OUT, Select, Stage,
+    StrategyFact, StrategyManifest, StrategyNode, StrategyView, StreamKind, Streams, TokenSpan,
+    Topology, Unmet, Upload, UsageHint, WaitResult, WriteOptions, latest,
 };
 pub use quorate_sdk_derive::{Arguments, Stages};
 pub use results::Results;
@@ -128,8 +130,32 @@ pub fn one_stage(_: &PlanContext) -> Result<PlanDocument, Failure> {
 ///   implements [`Arguments`].
 /// - `plan: fn(&PlanContext) -> Result<PlanDocument, Failure>`. It is needed only for several
 ///   stages, or to check the arguments before any node is touched.
+/// - `optional_jmx: [&str; N]`, after `plan` and `run`. It adds these beans to the manifest, and
+///   gives `run` a node [`with_jmx`](Node::with_jmx).
 #[macro_export]
 macro_rules! export_command {
+    (
+        manifest: $manifest:path, plan: $plan:path, run: $run:path, optional_jmx: $beans:expr $(,)?
+    ) => {
+        const _: &[&str] = &$beans;
+        #[cfg(target_family = "wasm")]
+        const _: () = {
+            fn manifest_with_beans() -> $crate::Manifest {
+                let mut manifest = $manifest();
+                manifest.beans.extend($beans.map(String::from));
+                manifest
+            }
+
+            fn run_with_jmx(
+                node: &$crate::Node<$crate::guest::Real>,
+                args: &$crate::Args,
+            ) -> Result<$crate::Outcome, $crate::Failure> {
+                $run(&node.clone().with_jmx(), &$crate::Arguments::read(args)?)
+            }
+
+            $crate::export_command!(manifest: manifest_with_beans, plan: $plan, run: run_with_jmx);
+        };
+    };
     (manifest: $manifest:path, run: $run:path $(,)?) => {
         $crate::export_command!(manifest: $manifest, plan: $crate::one_stage, run: $run);
     };

@@ -1,6 +1,6 @@
 //! The node that a command runs on.
 use crate::{
-    Args, CallError, Condition, Failure, Finished, Host, Level, NodeFacts, Nodetool, OnLost,
+    Args, CallError, Condition, Failure, Finished, Host, Jmx, Level, NodeFacts, Nodetool, OnLost,
     PeerScript, Request, ResultNote, RunContext, Script, Shell, Tunables, WaitResult, latest,
 };
 use core::{cell::RefCell, mem};
@@ -14,6 +14,7 @@ pub struct Node<H> {
     context: RunContext,
     never_run: NeverRun,
     notes: Rc<RefCell<Vec<ResultNote>>>,
+    jmx: Option<fn(&H) -> &dyn Jmx>,
 }
 
 /// The titles of the actions that were dropped without being run.
@@ -22,7 +23,30 @@ type NeverRun = Rc<RefCell<Vec<String>>>;
 impl<H: Host> Node<H> {
     /// Creates a node from the host's data. The SDK does this before it calls a command.
     pub fn new(host: H, facts: NodeFacts, context: RunContext) -> Self {
-        Self { host, facts, context, never_run: NeverRun::default(), notes: Rc::default() }
+        Self {
+            host,
+            facts,
+            context,
+            never_run: NeverRun::default(),
+            notes: Rc::default(),
+            jmx: None,
+        }
+    }
+
+    /// Lets libraries read over JMX through [`Self::optional_jmx`]. Only a component that calls
+    /// this imports `jmx` for them.
+    #[must_use]
+    pub fn with_jmx(self) -> Self
+    where
+        H: Jmx,
+    {
+        Self { jmx: Some(|host| host), ..self }
+    }
+
+    /// Returns `None` unless the command has called [`Self::with_jmx`]. A library that can also use
+    /// nodetool thus asks its users for no further permission.
+    pub fn optional_jmx(&self) -> Option<&dyn Jmx> {
+        self.jmx.map(|jmx| jmx(&self.host))
     }
 
     /// Checks that every prepared action was run. The SDK calls this at the end of a run, so that

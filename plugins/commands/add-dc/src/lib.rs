@@ -2,4 +2,16 @@
 
 pub use quorate_datacenter::add::{full_manifest as manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [
+        beans::AUTO_REPAIR,
+        beans::FAILURE_DETECTOR,
+        beans::KEYSPACE_SIZES,
+        beans::SNITCH,
+    ],
+);

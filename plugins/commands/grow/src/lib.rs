@@ -7,4 +7,11 @@ mod stages;
 
 pub use stages::{manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::FAILURE_DETECTOR, beans::KEYSPACE_SIZES, beans::SNITCH],
+);

@@ -2,4 +2,17 @@
 
 pub use quorate_datacenter::remove::{full_manifest as manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [
+        beans::AUTO_REPAIR,
+        beans::FAILURE_DETECTOR,
+        beans::KEYSPACE_SIZES,
+        beans::STORAGE_SERVICE,
+        beans::SYSTEM_TABLES,
+    ],
+);

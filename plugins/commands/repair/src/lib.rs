@@ -2,4 +2,11 @@
 
 pub use quorate_repair::{full_manifest as manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::AUTO_REPAIR, beans::KEYSPACE_SIZES],
+);

@@ -14,4 +14,11 @@ pub use host::RestoreHost;
 pub use logic::run;
 pub use stages::{manifest, plan};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::KEYSPACE_SIZES, beans::SNITCH],
+);

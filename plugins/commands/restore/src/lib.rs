@@ -16,4 +16,11 @@ mod table_schema;
 pub use logic::run;
 pub use stages::{manifest, plan};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::STORAGE_PROXY, beans::STORAGE_SERVICE],
+);

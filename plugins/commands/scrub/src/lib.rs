@@ -16,4 +16,16 @@ mod tests;
 
 pub use stages::{manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [
+        beans::FAILURE_DETECTOR,
+        beans::KEYSPACE_SIZES,
+        beans::SNITCH,
+        beans::STORAGE_SERVICE,
+    ],
+);

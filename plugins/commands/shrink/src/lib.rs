@@ -10,4 +10,16 @@ mod tests;
 
 pub use stages::{manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [
+        beans::FAILURE_DETECTOR,
+        beans::INDEX_TABLES,
+        beans::STORAGE_SERVICE,
+        beans::SYSTEM_TABLES,
+    ],
+);

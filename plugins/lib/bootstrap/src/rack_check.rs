@@ -3,6 +3,7 @@
 //! A cloud snitch decides that only after the start. Early releases of 5.0 answer no nodetool until
 //! they are members (CASSANDRA-19902), so the place is also read from a peer's gossip.
 use crate::scripts::BootstrapHost;
+use quorate_lifecycle::beans::{self, BeanReader};
 use quorate_membership::{
     gossip::{self, GossipLocation, GossipState},
     nodes::is_normal,
@@ -93,6 +94,12 @@ impl<'a> RackCheck<'a> {
 
 /// Returns the data center and the rack, or `None` if nodetool gets no answer.
 fn own_location(node: &Node<impl BootstrapHost>) -> Result<Option<(String, String)>, Failure> {
+    if let Some([dc, rack]) =
+        BeanReader::own(node).attributes(beans::SNITCH, ["Datacenter", "Rack"])
+        && let Some((dc, rack)) = dc.as_str().zip(rack.as_str())
+    {
+        return Ok(Some((dc.into(), rack.into())));
+    }
     let info = node.nodetool(["info"]).on_lost(OnLost::Again).internal().finish()?.stdout.text()?;
     let field = |name: &str| {
         let mut fields = info.lines().filter_map(|line| line.split_once(':'));

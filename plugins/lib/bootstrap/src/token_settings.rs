@@ -5,7 +5,10 @@ use crate::{
     scripts::{BootstrapHost, probe_peer},
 };
 use quorate_confedit::{Refusal, Yaml};
-use quorate_lifecycle::Paths;
+use quorate_lifecycle::{
+    Paths,
+    beans::{self, BeanReader},
+};
 use quorate_membership::{nodes, start_block};
 use quorate_sdk::{Failure, NODETOOL_CALL, Node, NodeFacts};
 use std::collections::BTreeSet;
@@ -15,6 +18,8 @@ pub(crate) const BY_KEYSPACE_KEY: &str = "allocate_tokens_for_keyspace";
 const KEY: &str = "initial_token";
 /// The most new hosts with which one compares its tokens. Each pair takes two calls.
 const MAX_COMPARED: usize = 30;
+/// The largest token map that is read over JMX. The journal keeps 40 bytes for each token.
+const MAX_JMX_TOKENS: u64 = 4096;
 /// The comment by which a retry or a later job tells a job's tokens from the operator's.
 const JOB_MARK: &str = "# quorate has set the tokens that begin with ";
 
@@ -75,9 +80,24 @@ pub(crate) fn count_in_ring(
     member: &NodeFacts,
 ) -> Result<Option<String>, Failure> {
     let Some(id) = &member.host_id else { return Ok(None) };
+    if let Some(count) = count_over_jmx(BeanReader::peer(node, &peer.key), id) {
+        return Ok(Some(count.to_string()));
+    }
     let report = probe_peer(node, &peer.key, &["tokens", id, NODETOOL_CALL])?;
     let unlisted = || Failure::new("nodetool", format!("nodetool status shows no tokens of {id}"));
     Ok(Some(report.number("count").ok_or_else(unlisted)?.to_string()))
+}
+
+fn count_over_jmx(reader: BeanReader<'_>, host_id: &str) -> Option<usize> {
+    let [own] = reader.attributes(beans::STORAGE_SERVICE, ["Tokens"])?;
+    if reader.endpoint_count()?.saturating_mul(own.as_array()?.len() as u64) > MAX_JMX_TOKENS {
+        return None;
+    }
+    let [ids, owners] =
+        reader.attributes(beans::STORAGE_SERVICE, ["EndpointToHostId", "TokenToEndpointMap"])?;
+    let (address, _) = ids.as_object()?.iter().find(|(_, id)| *id == host_id)?;
+    let count = owners.as_object()?.values().filter(|owner| *owner == address).count();
+    (count > 0).then_some(count)
 }
 
 /// Describes a `num_tokens` with which the node would join, and then refuse every restart.
@@ -184,4 +204,38 @@ pub(crate) fn allocation_problem(
             racks.len()
         )
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::{
+        BeanValue,
+        testing::{Scripted, attribute_values},
+    };
+
+    #[test]
+    fn tokens_are_counted_over_jmx_in_a_small_ring() {
+        let count = |endpoints: u64, host_id| {
+            let (storage, gossip) = (beans::STORAGE_SERVICE, beans::FAILURE_DETECTOR);
+            let ids = BeanValue::from_iter([("a", "id1"), ("b", "id2"), ("c", "id3")]);
+            let owners = BeanValue::from_iter([("1", "b"), ("2", "a"), ("3", "b")]);
+            let read = |words: String, values: &[_]| {
+                (&*format!("jmx read {words}").leak(), attribute_values(values))
+            };
+            let host = Scripted::new([
+                read(format!("{storage} Tokens"), &[Ok(vec!["2"].into())]),
+                read(
+                    format!("{gossip} UpEndpointCount {gossip} DownEndpointCount"),
+                    &[Ok(endpoints.into()), Ok(1.into())],
+                ),
+                read(
+                    format!("{storage} EndpointToHostId {storage} TokenToEndpointMap"),
+                    &[Ok(ids), Ok(owners)],
+                ),
+            ]);
+            count_over_jmx(BeanReader::own(&host.node("UN").with_jmx()), host_id)
+        };
+        assert_eq!([count(2, "id2"), count(2, "id3"), count(4096, "id2")], [Some(2), None, None]);
+    }
 }

@@ -2,12 +2,12 @@
 use crate::{
     leave::{FirstCall, forget_aborted_streams},
     tests::{Call, mode},
-    transfers::TableAccess,
+    transfers::{TableAccess, TransferTable},
 };
 use quorate_membership::testing::ring;
 use quorate_sdk::{
     CallError, LiveFacts, NodeFacts,
-    testing::{Reply, Scripted, facts, ok, printed, rows},
+    testing::{Reply, Scripted, attribute_values, facts, ok, printed, rows},
 };
 
 const SELECT: &str = "cql SELECT keyspace_name, peer FROM system.transferred_ranges_v2";
@@ -92,4 +92,20 @@ fn closed_node_is_cleared_through_a_peer() {
     assert_eq!(end, Ok(FirstCall::Begin));
     assert_eq!(host.cql_options()[1].node.as_deref(), Some("n2"));
     host.assert_finished();
+}
+
+#[test]
+fn jmx_shows_an_empty_table_only_by_both_counts() {
+    let bean =
+        "org.apache.cassandra.metrics:type=Table,keyspace=system,scope=transferred_ranges_v2";
+    let call =
+        format!("jmx read {bean},name=LiveSSTableCount Value {bean},name=WriteLatency Count");
+    for counts in [[Ok(0), Ok(0)], [Ok(1), Ok(0)], [Ok(0), Ok(1)], [Ok(0), Err("no-bean")]] {
+        let is_empty = counts == [Ok(0), Ok(0)];
+        let reply = attribute_values(&counts.map(|count| count.map(Into::into)));
+        let mut calls = vec![(&*call.clone().leak(), reply)];
+        calls.extend(if is_empty { Vec::new() } else { used() });
+        let node = Scripted::new(calls).node("UN").with_jmx();
+        assert_eq!(TransferTable::find_used(&node).unwrap().is_none(), is_empty);
+    }
 }

@@ -3,7 +3,10 @@
 //! Cassandra records each finished stream session of a decommission in a system table, and never
 //! sends those ranges again (CASSANDRA-16290). That is right only while the node stays leaving. A
 //! restart ends that state but keeps the table, and the receivers then miss all further writes.
-use quorate_lifecycle::{Line, Release};
+use quorate_lifecycle::{
+    Line, Release,
+    beans::{self, BeanReader},
+};
 use quorate_sdk::{
     Cql, CqlChange, CqlOptions, Failure, Host, Node, NodeFacts, Nodetool, OnLost, cql::quote_string,
 };
@@ -44,8 +47,20 @@ impl<'a, H: Host + Nodetool> TransferTable<'a, H> {
         }
         let index = usize::from(line >= Line(4, 0));
         let table = Self { node, name: TABLES[index], copies: &TABLES[..=index] };
+        if table.is_unwritten() {
+            return Ok(None);
+        }
         let context = "cannot check for an earlier decommission of this node";
         Ok(table.has_sstables().map_err(|failure| failure.because(context))?.then_some(table))
+    }
+
+    /// Returns `true` if JMX shows no SSTable, and no write since the start. The replay of the
+    /// commit log counts as writes, so no flush is needed.
+    fn is_unwritten(&self) -> bool {
+        let [sstables, writes] = ["LiveSSTableCount", "WriteLatency"]
+            .map(|metric| beans::system_table_metric(self.name, metric));
+        let counts = BeanReader::own(self.node).read(&[(&sstables, "Value"), (&writes, "Count")]);
+        counts.is_some_and(|counts| counts.iter().all(|count| count.as_u64() == Some(0)))
     }
 
     fn has_sstables(&self) -> Result<bool, Failure> {

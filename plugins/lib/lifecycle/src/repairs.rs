@@ -1,5 +1,6 @@
 //! What commands need to know of Cassandra's repairs.
 use crate::Release;
+use crate::beans::{self, BeanReader};
 use quorate_sdk::{Failure, Finished, Host, Node, NodeFacts, Nodetool, OnLost, Range};
 use std::collections::BTreeSet;
 
@@ -137,6 +138,10 @@ pub fn check_repairable(nodes: &[NodeFacts]) -> Result<(), Failure> {
 pub fn repairs_by_itself<H: Host + Nodetool>(node: &Node<H>) -> Result<bool, Failure> {
     let last_without = Release::parse("5.0.4")?;
     if Release::of(node.facts()).is_ok_and(|release| release <= last_without) {
+        return Ok(false);
+    }
+    let services = BeanReader::own(node).names(beans::AUTO_REPAIR);
+    if services.is_some_and(|names| names.is_empty()) {
         return Ok(false);
     }
     let told = node.nodetool(["getautorepairconfig"]).on_lost(OnLost::Again).internal().finish()?;

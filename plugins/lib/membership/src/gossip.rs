@@ -3,10 +3,14 @@ use crate::{
     endpoint::{Endpoint, same},
     probe,
 };
+use quorate_lifecycle::beans::{self, BeanReader};
 use quorate_sdk::{Failure, Host, NODETOOL_CALL, Node, NodeFacts, PeerScript, Script};
 
 /// Long enough for a heartbeat, which rises every second, to reach an observer.
 const HEARTBEAT_WAIT_MS: u64 = 5000;
+/// JMX has gossip only as a whole, with about 600 bytes for each endpoint, and the journal keeps
+/// every answer. In a larger ring, nodetool's output is filtered on the node instead.
+const MAX_JMX_ENDPOINTS: u64 = 64;
 
 /// One endpoint in `nodetool gossipinfo`. After a restart of the whole cluster, most fields of a
 /// dead node are absent.
@@ -72,7 +76,7 @@ fn status(fields: &str) -> &str {
     versioned(fields, "STATUS_WITH_PORT").or(versioned(fields, "STATUS")).unwrap_or_default()
 }
 
-/// Reads several endpoints with one nodetool call on `peer`, which may be the run's node. An
+/// Reads several endpoints with one read of gossip on `peer`, which may be the run's node. An
 /// endpoint that is not in its gossip is `None`.
 ///
 /// # Errors
@@ -91,8 +95,31 @@ fn read_lines<H: Host + Script + PeerScript>(
     peer: &NodeFacts,
     addresses: &[&str],
 ) -> Result<Vec<String>, Failure> {
+    if let Some(lines) = read_over_jmx(BeanReader::peer(node, &peer.key)) {
+        return Ok(lines);
+    }
     let wanted: Vec<_> = addresses.iter().map(|it| Endpoint::parse(it).java_host()).collect();
     probe::on(node, peer, "nodetool gossipinfo", &["gossip", &wanted.join(" "), NODETOOL_CALL])
+}
+
+fn read_over_jmx(reader: BeanReader<'_>) -> Option<Vec<String>> {
+    reader.endpoint_count().filter(|count| *count <= MAX_JMX_ENDPOINTS)?;
+    let lines = endpoint_lines(&reader.text(beans::FAILURE_DETECTOR, "AllEndpointStates")?);
+    // Text that is no gossip must not show every endpoint as gone.
+    lines.iter().any(|line| field(line, "generation").is_some()).then_some(lines)
+}
+
+/// Turns the text of `gossipinfo` into a line for each endpoint, like those of `probe.sh`.
+fn endpoint_lines(text: &str) -> Vec<String> {
+    let mut lines = Vec::<String>::new();
+    for row in text.lines() {
+        if row.contains('/') && !row.contains(' ') {
+            lines.push(Endpoint::parse(row).java_host());
+        } else if let Some(line) = lines.last_mut().filter(|_| row.starts_with(' ')) {
+            line.extend([" ", &row.trim_start().replace(' ', "\t")]);
+        }
+    }
+    lines
 }
 
 /// The place that an endpoint's snitch has announced.
@@ -170,6 +197,26 @@ pub fn has_new_heartbeat<H: Host + Script + PeerScript>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn whole_text_gives_the_states_of_the_script() {
+        let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/cassandra/samples");
+        for (sample, address) in [
+            ("3.11.17/normal", "127.0.0.2"),
+            ("4.1.9/left_and_stopped", "127.0.0.5"),
+            ("5.0.4/replacing", "127.0.0.4"),
+        ] {
+            let path = format!("{sample}/gossipinfo.txt");
+            let output = probe::tests::run(&["gossip", address], &format!("cat {path}")).unwrap();
+            let filtered = Vec::from_iter(output.lines().map(|line| line[2..].to_owned()));
+            let text = std::fs::read_to_string(format!("{samples}/{path}")).unwrap();
+            let expected = GossipState::parse(&filtered, address).unwrap();
+            assert_eq!(GossipState::parse(&endpoint_lines(&text), address), Some(expected));
+        }
+        let lines = endpoint_lines("db/[0:0:0:0:0:0:0:1]:7000\n  DC:1:us east\n");
+        assert_eq!(lines, ["0:0:0:0:0:0:0:1 DC:1:us\teast"]);
+    }
 
     #[test]
     fn parses_status_load_and_replacement() {

@@ -2,6 +2,7 @@
 //!
 //! A cleanup deletes an index entry by a tombstone with the timestamp of the row. If the row is
 //! streamed back, its new entry has that timestamp too, and the tombstone hides it for good.
+use quorate_lifecycle::beans::{self, BeanReader};
 use quorate_sdk::{Failure, Host, NODETOOL_CALL, Node, OnLost, Script};
 
 const SCRIPT: &str = include_str!("indexes.sh");
@@ -11,6 +12,9 @@ const SCRIPT: &str = include_str!("indexes.sh");
 /// # Errors
 /// nodetool fails.
 pub fn purge_tombstones(node: &Node<impl Host + Script>) -> Result<(), Failure> {
+    if BeanReader::own(node).names(beans::INDEX_TABLES).is_some_and(|names| names.is_empty()) {
+        return Ok(());
+    }
     node.progress("compacting secondary indexes");
     let call = node.script(SCRIPT, [NODETOOL_CALL]).titled("compact secondary indexes");
     let names = call.on_lost(OnLost::Again).check()?.stdout.text()?;

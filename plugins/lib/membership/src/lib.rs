@@ -14,6 +14,8 @@ pub mod endpoint;
 pub mod flags;
 pub mod gossip;
 pub mod indexes;
+#[cfg(test)]
+mod jmx_tests;
 pub mod machines;
 pub mod nodes;
 pub mod probe;

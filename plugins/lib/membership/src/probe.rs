@@ -1,4 +1,5 @@
-//! Runs `probe.sh` on the run's node or on a peer.
+//! Reads the state of the run's node or of a peer, over JMX or with `probe.sh`.
+use quorate_lifecycle::beans::{self, BeanReader};
 use quorate_sdk::{
     Call, Failure, Host, NODETOOL_CALL, Node, NodeFacts, OnLost, PeerScript, Script,
 };
@@ -12,6 +13,8 @@ const PROBE: &str = concat!(
 );
 /// A Cassandra that hangs may accept a JMX connection and never answer.
 const TIMEOUT_MS: u64 = 120_000;
+/// The length at which `probe.sh` cuts the status of a removal too.
+const MAX_STATUS_CHARS: usize = 300;
 
 /// Runs a step on the run's node, and returns the lines of its answer.
 pub(crate) fn local<H: Host + Script>(
@@ -51,10 +54,14 @@ pub fn mode<H: Host + Script + PeerScript>(
     node: &Node<H>,
     peer: &NodeFacts,
 ) -> Result<Option<String>, Failure> {
-    Ok(mode_and_process(node, peer)?.0)
+    match BeanReader::peer(node, &peer.key).text(beans::STORAGE_SERVICE, "OperationMode") {
+        Some(mode) => Ok(Some(mode)),
+        None => Ok(mode_and_process(node, peer)?.0),
+    }
 }
 
-/// Like [`mode`], and also returns `true` if a Cassandra process runs although JMX is closed.
+/// Like [`mode`], and also returns `true` if a Cassandra process runs although JMX is closed. It
+/// always runs nodetool, because nothing else can show that a node is stopped.
 pub(crate) fn mode_and_process<H: Host + Script + PeerScript>(
     node: &Node<H>,
     peer: &NodeFacts,
@@ -87,6 +94,11 @@ pub fn locked_directories<H: Host + Script>(
 /// # Errors
 /// nodetool fails.
 pub fn ring_change<H: Host + Script>(node: &Node<H>) -> Result<Option<String>, Failure> {
+    let names = ["JoiningNodes", "LeavingNodes", "MovingNodes"];
+    let lists = BeanReader::own(node).attributes(beans::STORAGE_SERVICE, names);
+    if lists.is_some_and(|all| all.iter().all(|list| list.as_array().is_some_and(Vec::is_empty))) {
+        return Ok(None);
+    }
     Ok(local(node, "nodetool status", &["changing", NODETOOL_CALL])?.pop())
 }
 
@@ -98,7 +110,11 @@ pub fn removal_status<H: Host + Script + PeerScript>(
     node: &Node<H>,
     peer: &NodeFacts,
 ) -> Result<Option<String>, Failure> {
-    let status = on(node, peer, "nodetool removenode status", &["removal", NODETOOL_CALL])?.pop();
+    let reader = BeanReader::peer(node, &peer.key);
+    let status = match reader.text(beans::STORAGE_SERVICE, "RemovalStatus") {
+        Some(status) => Some(status.chars().take(MAX_STATUS_CHARS).collect()),
+        None => on(node, peer, "nodetool removenode status", &["removal", NODETOOL_CALL])?.pop(),
+    };
     Ok(status.filter(|status| !status.starts_with("No ")))
 }
 
@@ -130,12 +146,12 @@ fn sum_free_space(lines: &[String], dirs: &[String]) -> Result<u64, Failure> {
 }
 
 #[cfg(all(test, target_os = "linux"))]
-mod tests {
+pub(crate) mod tests {
     use super::PROBE;
     use std::process::Command;
 
     /// Runs a step with a shell line in the place of nodetool. Returns stdout, or else stderr.
-    fn run(step: &[&str], nodetool: &str) -> Result<String, String> {
+    pub(crate) fn run(step: &[&str], nodetool: &str) -> Result<String, String> {
         let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/cassandra/samples");
         let mut command = Command::new("sh");
         command.current_dir(samples).env("QUORATE_TEST_PROC", samples);

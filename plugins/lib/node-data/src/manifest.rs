@@ -3,6 +3,7 @@ use crate::{
     identity::{Identity, values},
     steps::answer,
 };
+use quorate_lifecycle::beans::{self, BeanReader};
 use quorate_sdk::{Cql, CqlOptions, Failure, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -153,6 +154,9 @@ impl Origin {
     /// nodetool failed, or didn't tell the node's identity or release.
     pub fn ask<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<Self, Failure> {
         let identity = Identity::ask(node)?;
+        if let Some((release, schemas)) = versions_over_jmx(BeanReader::own(node)) {
+            return Ok(Self::new(node, identity, &release, schemas));
+        }
         let version = answer(node.nodetool(["version"]))?;
         let release = values(&version, "ReleaseVersion")
             .next()
@@ -243,10 +247,20 @@ pub fn predecessors(
     Err(Failure::new("ring", "no keyspace has a range that ends at a token of the node"))
 }
 
+/// Returns the node's release and the cluster's schema versions.
+fn versions_over_jmx(reader: BeanReader<'_>) -> Option<(String, Vec<String>)> {
+    let release = reader.text(beans::STORAGE_SERVICE, "ReleaseVersion")?;
+    let [schemas] = reader.attributes(beans::STORAGE_PROXY, ["SchemaVersions"])?;
+    Some((release, schemas.as_object()?.keys().filter(|key| is_uuid(key)).cloned().collect()))
+}
+
+fn is_uuid(text: &str) -> bool {
+    text.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+}
+
 fn schema_versions(described: &str) -> Vec<String> {
     let keys = described.lines().filter_map(|line| Some(line.split_once(": [")?.0.trim()));
-    let is_uuid = |key: &&str| key.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
-    keys.filter(is_uuid).map(str::to_owned).collect()
+    keys.filter(|key| is_uuid(key)).map(str::to_owned).collect()
 }
 
 /// Where a node's backup lies in the store: `TAG/CLUSTER/token_FIRST`. A token names the place, so

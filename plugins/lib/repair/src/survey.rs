@@ -141,7 +141,8 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
     fn divide_by_size(&self, all: &mut [KeyspaceWork], peers: &[&String]) -> Result<(), Failure> {
         let size = self.scope.segment_bytes()? as f64;
         let max = if self.scope.incremental { MAX_INCREMENTAL_SEGMENTS } else { 100_000.0 };
-        let tables = match self.facts.sizes(peers) {
+        let by_keyspace = all.iter().all(|work| work.query.tables.is_empty());
+        let tables = match self.facts.sizes(peers, by_keyspace) {
             Ok(tables) => tables,
             Err(failure) => {
                 let count = DEFAULT_SEGMENTS.min(max as u32);

@@ -1,8 +1,12 @@
-//! Reads the names, settings and sizes of tables: over CQL if possible, which starts no JVM, and
-//! otherwise with `nodetool tablestats`.
-use quorate_lifecycle::Release;
+//! Reads the names, settings and sizes of tables: over CQL or JMX if possible, which start no JVM,
+//! and otherwise with `nodetool tablestats`.
+use quorate_lifecycle::{
+    Release,
+    beans::{self, BeanReader},
+};
 use quorate_sdk::{
     Call, Cql, CqlOptions, CqlRows, Failure, Host, NODETOOL_CALL, Node, OnLost, PeerScript, Script,
+    bean_property,
 };
 use std::{cell::OnceCell, collections::BTreeMap};
 
@@ -52,16 +56,34 @@ fn unreadable(source: &str) -> Failure {
     Failure::new("nodetool", format!("cannot parse the answer of {source}"))
 }
 
+/// Reads one table without a name for each keyspace, with the size of all its tables. Unlike the
+/// beans of 5,000 tables, these are few enough for the journal.
+fn keyspace_totals(reader: BeanReader<'_>) -> Option<Vec<Table>> {
+    let names = reader.names(beans::KEYSPACE_SIZES).filter(|names| !names.is_empty())?;
+    let sizes = reader.read(&Vec::from_iter(names.iter().map(|name| (name.as_str(), "Value"))))?;
+    let totals = names.iter().zip(sizes).map(|(name, size)| {
+        let keyspace = bean_property(name, "keyspace")?;
+        Some(Table { keyspace: keyspace.into(), bytes: size.as_u64()?, ..Table::default() })
+    });
+    totals.collect()
+}
+
+/// Reads the sizes on the run's node, for a caller that adds them up by keyspace.
+pub(crate) fn own_sizes(node: &Node<impl Host + Script>) -> Tables {
+    keyspace_totals(BeanReader::own(node)).map_or_else(|| own_stats(node, false), Ok)
+}
+
 /// Reads the tables of the run's node with nodetool.
-pub(crate) fn own_stats(node: &Node<impl Host + Script>, only_unrepaired: bool) -> Tables {
+fn own_stats(node: &Node<impl Host + Script>, only_unrepaired: bool) -> Tables {
     let call = node.script(TABLESTATS, [NODETOOL_CALL]).on_lost(OnLost::Again).internal();
     let shows_twcs = Release::of(node.facts()).is_ok_and(|it| it.shows_time_windows());
     read_stats(call, shows_twcs, only_unrepaired)
 }
 
-/// Reads the sizes of another target's tables with nodetool.
-pub(crate) fn peer_stats(node: &Node<impl Host + PeerScript>, key: &str) -> Tables {
-    read_stats(node.peer_script(key, TABLESTATS, [NODETOOL_CALL]), false, false)
+/// Like [`own_sizes`], on another target.
+pub(crate) fn peer_sizes(node: &Node<impl Host + PeerScript>, key: &str) -> Tables {
+    let stats = || read_stats(node.peer_script(key, TABLESTATS, [NODETOOL_CALL]), false, false);
+    keyspace_totals(BeanReader::peer(node, key)).map_or_else(stats, Ok)
 }
 
 fn read_stats(call: Call<'_>, shows_twcs: bool, only_unrepaired: bool) -> Tables {
@@ -138,12 +160,14 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
 
     /// Returns the size of each table that has data: the largest on this node and on `peers`. A
     /// node that has lost its data would otherwise repair everything in one segment. Peers are
-    /// asked only over CQL, and may not answer.
-    pub(crate) fn sizes(&self, peers: &[&String]) -> Tables {
+    /// asked only over CQL, and may not answer. With `by_keyspace`, the tables may have no names.
+    pub(crate) fn sizes(&self, peers: &[&String], by_keyspace: bool) -> Tables {
         let read = |node| self.disk_usage(node).ok();
         // No virtual table has the unrepaired size.
         let Some(own) = (!self.is_incremental).then(|| read(None)).flatten() else {
-            return self.stats().map(Vec::from);
+            let totals = (by_keyspace && !self.is_incremental)
+                .then(|| keyspace_totals(BeanReader::own(self.node)));
+            return totals.flatten().map_or_else(|| self.stats().map(Vec::from), Ok);
         };
         let mut largest = BTreeMap::<_, u64>::new();
         for Table { keyspace, name, bytes, .. } in
@@ -159,6 +183,7 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_sdk::testing::{Scripted, attribute_values, bean_names, printed};
     use std::process::Command;
 
     /// Runs the script with a nodetool that prints this text.
@@ -168,6 +193,20 @@ mod tests {
         let output = script.args(["-c", TABLESTATS, "script"]).args(nodetool).env("STATS", text);
         let text = String::from_utf8(output.output().unwrap().stdout).unwrap();
         text.lines().map(|line| parse_stats(line, true, only_unrepaired).unwrap()).collect()
+    }
+
+    #[test]
+    fn keyspace_without_a_size_is_measured_by_nodetool() {
+        for (size, expected) in [(Ok(7.into()), 7), (Err("no-bean"), 9)] {
+            let list = &*format!("jmx names {}", beans::KEYSPACE_SIZES).leak();
+            let host = Scripted::new([
+                (list, bean_names(&["d:keyspace=shop,name=n"])),
+                ("jmx read d:keyspace=shop,name=n Value", attribute_values(&[size])),
+                ("script [] {quorate:nodetool}", printed("shop carts 9 0 0")),
+            ]);
+            let sizes = own_sizes(&host.node("UN").with_jmx()).unwrap();
+            assert_eq!((sizes[0].keyspace.as_str(), sizes[0].bytes), ("shop", expected));
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::{
     rounds,
     segments::KeyspaceWork,
     stages, survey,
-    table_facts::{own_stats, peer_stats},
+    table_facts::{own_sizes, peer_sizes},
 };
 use quorate_sdk::{
     Failure, Host, Keyspace, Node, Nodetool, Outcome, PeerScript, Range, Repairs, Replicas,
@@ -37,7 +37,7 @@ pub fn check_node<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<(), F
 pub fn all_primary_ranges(node: &Node<impl SegmentHost>) -> Result<Outcome, Failure> {
     let (host, scope) = (node.host(), scope(&node.context().arguments)?);
     let repairer = SegmentRepairer::new(node, &scope, host.ring(false)?.id);
-    let sizes = DataSizes::read(node, &scope, &|| vec![own_stats(node, false)]);
+    let sizes = DataSizes::read(node, &scope, &|| vec![own_sizes(node)]);
     let mut work = Vec::new();
     for keyspace in host.keyspaces()?.iter().filter(|it| quorate_membership::repair::covers(it)) {
         work.push(primary_work(host, keyspace, &scope, &sizes)?);
@@ -113,8 +113,8 @@ impl<'a, H: SegmentHost + PeerScript> PrimaryRepair<'a, H> {
     pub fn run(&self, keyspace: &Keyspace, pass: &str, part: RunPart) -> Result<(), Failure> {
         let (node, scope) = (self.node, scope(&self.node.context().arguments)?);
         let measure = || {
-            let mut all = vec![own_stats(node, false)];
-            all.extend(self.old_replica.map(|key| peer_stats(node, key)));
+            let mut all = vec![own_sizes(node)];
+            all.extend(self.old_replica.map(|key| peer_sizes(node, key)));
             all
         };
         let repairer = SegmentRepairer::new(node, &scope, node.host().ring(false)?.id);

@@ -11,7 +11,7 @@ use crate::{
     rounds,
     segments::{KeyspaceWork, Participants},
     survey::plain_work,
-    table_facts::{Table, TableFacts, Tables, own_stats},
+    table_facts::{Table, TableFacts, Tables, own_sizes},
 };
 use quorate_membership::{nodes, repair};
 use quorate_sdk::{Cql, Failure, Node, NodeFacts, NodeFactsExt, Range, RepairQuery};
@@ -54,7 +54,7 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
     /// # Errors
     /// Some segments are not repaired.
     pub fn all_keyspaces(&self) -> Result<String, Failure> {
-        self.run(None, &|| vec![own_stats(self.node, false)])
+        self.run(None, &|| vec![own_sizes(self.node)])
     }
 
     /// Like [`Self::all_keyspaces`], but also asks two live members for their sizes.
@@ -68,7 +68,7 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
         self.run(None, &|| {
             let facts = TableFacts::new(self.node, false);
             let peers = nodes::observers(self.members, self.node.facts());
-            let mut all = vec![own_stats(self.node, false)];
+            let mut all = vec![own_sizes(self.node)];
             all.extend(peers.iter().take(2).map(|peer| facts.disk_usage(Some(&peer.key))));
             all
         })
