@@ -5,7 +5,7 @@ use crate::{
 };
 use alloc::{
     borrow::ToOwned as _,
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     format,
     string::{String, ToString},
     vec::Vec,
@@ -116,14 +116,15 @@ pub fn find_disputes(views: &[(Address, &RingShape)]) -> Vec<RingDispute> {
         let id = member.host_id.as_ref().or_else(|| ids.get(&member.address).copied());
         id.map_or_else(|| Err(member.address), |id| Ok(id.clone()))
     };
-    let keys: BTreeSet<Result<HostId, Address>> = members().map(key).collect();
-    let mut found: Vec<RingDispute> = Vec::new();
-    for known in keys {
-        let observed = views.iter().map(|(observer, shape)| {
-            (*observer, shape.members().find(|member| key(member) == known))
-        });
-        found.extend(member_dispute(&observed.collect::<Vec<_>>()));
+    let unseen = || Vec::from_iter(views.iter().map(|(observer, _)| (*observer, None)));
+    let mut sightings: BTreeMap<_, Vec<(Address, Option<&ShapeMember>)>> = BTreeMap::new();
+    for (index, (_, shape)) in views.iter().enumerate() {
+        for member in shape.members() {
+            sightings.entry(key(member)).or_insert_with(unseen)[index].1.get_or_insert(member);
+        }
     }
+    let mut found: Vec<RingDispute> =
+        sightings.values().filter_map(|observed| member_dispute(observed)).collect();
     found.sort_by_key(|dispute| dispute.member);
     found
 }
@@ -131,15 +132,17 @@ pub fn find_disputes(views: &[(Address, &RingShape)]) -> Vec<RingDispute> {
 /// Compares how the observers show one member. Returns `None` if they agree.
 fn member_dispute(observed: &[(Address, Option<&ShapeMember>)]) -> Option<RingDispute> {
     let first = observed.iter().find_map(|(_, member)| *member)?;
-    if observed.iter().all(|(_, member)| *member == Some(first)) {
+    let members = || observed.iter().filter_map(|(_, member)| *member);
+    // A count agrees with any token, so two different tokens are found only through one of them.
+    let fullest = members().find(|member| member.token.is_some()).unwrap_or(first);
+    if observed.iter().all(|(_, member)| member.is_some_and(|member| member.agrees_with(fullest))) {
         return None;
     }
-    let members = || observed.iter().filter_map(|(_, member)| *member);
     let differs = |of: &dyn Fn(&ShapeMember) -> bool| !members().all(of);
     let facets = DifferingFields {
         address: differs(&|m| m.address == first.address),
         mode: differs(&|m| m.mode == first.mode),
-        tokens: differs(&|m| (m.token_count, &m.token) == (first.token_count, &first.token)),
+        tokens: differs(&|member| member.has_same_tokens(fullest)),
         id: differs(&|m| m.host_id == first.host_id),
         location: differs(&|m| (&m.data_center, &m.rack) == (&first.data_center, &first.rack)),
     };
@@ -276,6 +279,26 @@ mod tests {
             rows[1].address = at(1);
         });
         assert_eq!(both.len(), 2, "two that swapped addresses are two disputes: {both:?}");
+    }
+
+    #[test]
+    fn single_token_agrees_with_count_of_one() {
+        let shape = |token_count, token: Option<&str>| {
+            let token = token.map(String::from);
+            RingShape::from_members(&[RingMember { token_count, token, ..row(1) }])
+        };
+        let (counted, printed) = (shape(Some(1), None), shape(None, Some("7")));
+        let forms = [&counted, &printed, &shape(Some(1), Some("7"))];
+        for (one, other) in forms.into_iter().flat_map(|one| forms.map(|other| (one, other))) {
+            assert_eq!(one.first_difference(other), None);
+            assert_eq!(find_disputes(&[(at(1), one), (at(2), other)]), []);
+        }
+        for changed in [shape(None, Some("8")), shape(Some(2), None), RingShape::default()] {
+            assert_eq!(printed.first_difference(&changed), Some(at(1)));
+            assert_eq!(changed.first_difference(&printed), Some(at(1)));
+            let views = [(at(1), &counted), (at(2), &printed), (at(3), &changed)];
+            assert_eq!(find_disputes(&views).len(), 1);
+        }
     }
 
     #[test]
