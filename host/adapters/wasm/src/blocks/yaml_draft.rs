@@ -70,8 +70,7 @@ impl YamlDraft {
             return Err(Failure::new("refused", format!("cannot change {path} (try --sudo)")));
         }
         if let Some(copy) = self.leftover.as_ref().filter(|_| node.facts().is_up()) {
-            self.ran_with_leftover |=
-                Process::find(node)?.is_some_and(|process| process.is_surely_older_than(copy));
+            self.ran_with_leftover |= process_predates(node, copy)?;
         }
         if !differences.is_empty() {
             node.info(&format!("at the next start: {}", differences.join(", ")));
@@ -84,7 +83,7 @@ impl YamlDraft {
         &self,
         node: &Node<H>,
     ) -> Result<bool, Failure> {
-        Ok(Process::find(node)?.is_some_and(|process| process.is_surely_older_than(&self.file)))
+        process_predates(node, &self.file)
     }
 
     /// Writes the file of a stopped node, starts Cassandra, and rolls back as `configure` does.
@@ -159,6 +158,14 @@ impl YamlDraft {
         let sha256 = self.leftover.as_ref().unwrap_or(&self.file).sha256.as_deref();
         Ok(host.remove(&self.old_copy_path(), sha256.unwrap_or_default())?)
     }
+}
+
+/// Returns `true` if Cassandra runs, and was started before the file was last written.
+fn process_predates<H: Host + Nodetool + Shell>(
+    node: &Node<H>,
+    file: &FileFacts,
+) -> Result<bool, Failure> {
+    Ok(Process::find(node)?.is_some_and(|process| process.is_surely_older_than(file)))
 }
 
 fn refused(file: &FileFacts, refusal: &Refusal) -> Failure {
