@@ -13,8 +13,9 @@ use quorate_contract::{ArgumentKind, ClusterChange, Manifest};
 use quorate_engine::EngineError;
 use quorate_ports::Secret;
 use quorate_spec::{
-    Addressing, ArgumentValue, ExecutionSite, GuaranteeSettings, JmxPassword, LimitSettings,
-    LoginSettings, NodetoolSettings, OrderSettings, PasswordSource, Spec, SudoSettings, Targets,
+    Addressing, ArgumentValue, ExecutionSite, GuaranteeSettings, JmxPassword, JmxSettings,
+    LimitSettings, LoginSettings, NodetoolSettings, OrderSettings, PasswordSource, Spec,
+    SudoSettings, Targets,
 };
 
 /// Builds the spec and passwords for a job of this command.
@@ -62,9 +63,10 @@ pub(crate) fn from_matches(
     spec.limits = LimitSettings {
         timeout_ms: order.timeout,
         stable_ms: order.stable,
-        round_pause_ms: order.round_pause,
         plugin: limits.plugin_limit,
+        ..LimitSettings::default()
     };
+    spec.limits.set_round_pause(order.round_pause);
     spec.force = order.force;
     spec.lease = parse_group::<LeaseArgs>(matches)?.into();
     spec.order = OrderSettings {
@@ -194,6 +196,13 @@ pub(crate) fn nodetool_options(args: &NodetoolCallArgs) -> NodetoolSettings {
         user: args.jmx_username.clone(),
         password: in_file.or_else(on_nodes).or_else(referenced).or_else(given),
         args: args.jmx_args.clone(),
+        jmx: JmxSettings {
+            mode: args.jmx,
+            ca: args.jmx_ca.clone(),
+            cert: args.jmx_cert.clone(),
+            key: args.jmx_key.clone(),
+            verify: args.jmx_verify,
+        },
         ..NodetoolSettings::default()
     }
 }
@@ -312,6 +321,7 @@ mod tests {
             writable_tables: Vec::new(),
             directories: Vec::new(),
             writable_directories: Vec::new(),
+            beans: Vec::new(),
         }
     }
 
@@ -347,7 +357,7 @@ mod tests {
              --cqlshrc /rc --cql-tls --cql-ca /ca --cql-cert /cert --cql-key /key --cql-verify ca \
              --force --steal-lease k3f9 --accept-missing-leases --timeout 1.5s --stable 0 \
              --round-pause 500ms --plugin-limit cpu-ms=5000 --script /x.sh -- one 'two three' --four",
-            "run --seed-host a --cluster-serial --dc-serial -F none --ssh-username ann --ssh-identity-file /k --ssh-identity-file /l \
+            "run --seed-host a --round-pause 2s --cluster-serial --dc-serial -F none --ssh-username ann --ssh-identity-file /k --ssh-identity-file /l \
              -J 'a,ann@b:22' --ssh-password-file /pw --ssh-handshakes 7 --remote-dir .q --lease-dir /run/lock --sudo=cassandra \
              --sudo-args '-g ops' --nodetool 'docker exec c nodetool' --jmx-port 7299 --jmx-username ops \
              --jmx-password-file /jmx --jmx-args '--ssl -Dx=y' --nodetool-timeout 2m --enforced-job-id OPS-1 \
@@ -360,6 +370,8 @@ mod tests {
             "run -c prod --without sudo --jmx-username ops --jmx-password-from env:J --ssh-password-from 'exec:pass db' \
              --cql-password-from file:/c",
             "run --seed-host a --provider /p --provider-setting a=b,c=d --provider-setting e= --provider-tag t",
+            "run --seed-host a --jmx require --jmx-ca /ca --jmx-cert /c --jmx-key /k --jmx-verify full",
+            "run -c prod --jmx auto",
             "par 'ssh {} reboot' --seed-host a --local-nodetool",
             "par --seed-host a -- ssh {} reboot",
         ];

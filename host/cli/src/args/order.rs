@@ -90,9 +90,9 @@ pub(crate) struct OrderArgs {
     /// How long a node must stay healthy to count as done
     #[arg(long, help_heading = "Health checks", value_name = "TIME", default_value = "5s", value_parser = parse_duration)]
     pub(crate) stable: u64,
-    /// Interval between status polls
-    #[arg(long, help_heading = "Health checks", value_name = "TIME", default_value = "2s", value_parser = parse_duration)]
-    pub(crate) round_pause: u64,
+    /// Interval between status polls [default: 2s, or from 250ms with JMX]
+    #[arg(long, help_heading = "Health checks", value_name = "TIME", value_parser = parse_duration)]
+    pub(crate) round_pause: Option<u64>,
     /// Allow --strategy all, or a lower --impact, for a command that takes nodes down
     #[arg(long)]
     pub(crate) force: bool,

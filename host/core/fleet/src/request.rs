@@ -233,8 +233,7 @@ impl TaskRequest {
         limits.timeout_ms = parse_one("timeout", &self.timeout, parse_duration)?;
         limits.stable_ms =
             parse_one("stable", &self.stable, parse_duration)?.unwrap_or(limits.stable_ms);
-        limits.round_pause_ms = parse_one("round_pause", &self.round_pause, parse_duration)?
-            .unwrap_or(limits.round_pause_ms);
+        limits.set_round_pause(parse_one("round_pause", &self.round_pause, parse_duration)?);
         Ok(spec)
     }
 

@@ -46,7 +46,13 @@ impl TaskRequest {
             notify,
         } = spec;
         let Targets { seeds, hosts, host_file, inventory, inventory_group, data_centers } = targets;
-        let LimitSettings { timeout_ms, stable_ms, round_pause_ms, plugin } = limits;
+        let LimitSettings {
+            timeout_ms,
+            stable_ms,
+            round_pause_ms: _,
+            fixed_round_pause: _,
+            plugin,
+        } = limits;
         let local = [
             ("`par`", local_command_line.is_some() || !is_default(site)),
             ("--seed-host", !seeds.is_empty()),
@@ -95,7 +101,7 @@ impl TaskRequest {
             no_gate: disabled_gates.clone(),
             timeout: timeout_ms.map(duration_text),
             stable: given("stable", *stable_ms, usual.stable_ms),
-            round_pause: given("round-pause", *round_pause_ms, usual.round_pause_ms),
+            round_pause: limits.given_round_pause_ms().map(duration_text),
             force: *force,
             steal_lease: steal.clone(),
             accept_missing_leases: *accept_missing,

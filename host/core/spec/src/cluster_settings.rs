@@ -1,6 +1,6 @@
 //! The settings of a named cluster: their keys, their types, and their places in a [`Spec`].
 use crate::{
-    JmxPassword, PasswordSource, QueryVia, Spec, TlsVerify,
+    JmxMode, JmxPassword, PasswordSource, QueryVia, Spec, TlsVerify,
     healing::{
         HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings, parse_heal_command,
     },
@@ -265,6 +265,21 @@ pub const SETTINGS: &[Setting] = {
         }),
         setting("jmx-args", Text, |s, v| some(&mut s.nodetool.args, v))
             .credential(|s| s.nodetool.args = None),
+        setting("jmx", Text, |s, v| {
+            put(&mut s.nodetool.jmx.mode, choice(&JmxMode::ALL, JmxMode::name, v)?)
+        })
+        // A job without a mode stays without one.
+        .credential(|s| s.nodetool.jmx.mode = s.nodetool.jmx.mode.and(Some(JmxMode::Auto))),
+        setting("jmx-ca", Path, |s, v| some(&mut s.nodetool.jmx.ca, v))
+            .credential(|s| s.nodetool.jmx.ca = None),
+        setting("jmx-cert", Path, |s, v| some(&mut s.nodetool.jmx.cert, v))
+            .credential(|s| s.nodetool.jmx.cert = None),
+        setting("jmx-key", Path, |s, v| some(&mut s.nodetool.jmx.key, v))
+            .credential(|s| s.nodetool.jmx.key = None),
+        setting("jmx-verify", Text, |s, v| {
+            put(&mut s.nodetool.jmx.verify, choice(&TlsVerify::ALL, TlsVerify::name, v)?)
+        })
+        .credential(|s| s.nodetool.jmx.verify = None),
         setting("via", Text, |s, v| {
             put(&mut s.cql.via, choice(&QueryVia::ALL, QueryVia::name, v)?)
         }),
@@ -325,7 +340,10 @@ pub const SETTINGS: &[Setting] = {
         setting("max-out", Text, |s, v| put(&mut s.guarantee.max_out, parse_max_out(v)?)),
         setting("strict", Switch, |s, _| put(&mut s.guarantee.strict, true)),
         setting("stable", Text, |s, v| put(&mut s.limits.stable_ms, parse_duration(v)?)),
-        setting("round-pause", Text, |s, v| put(&mut s.limits.round_pause_ms, parse_duration(v)?)),
+        setting("round-pause", Text, |spec, value| {
+            spec.limits.set_round_pause(Some(parse_duration(value)?));
+            Ok(())
+        }),
         setting("between", List, |s, v| push(&mut s.order.windows.between, window(v)?)),
         Setting {
             adds_up: true,

@@ -161,13 +161,37 @@ pub struct LimitSettings {
     pub stable_ms: u64,
     /// Pause between two rounds of observation while a node is waited for.
     pub round_pause_ms: u64,
+    /// The operator has given that pause, although it equals the default.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub fixed_round_pause: bool,
     /// Limits of the command's component, as `NAME=VALUE`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub plugin: Vec<String>,
 }
 
+impl LimitSettings {
+    /// Sets `--round-pause`, or with `None` its default.
+    pub fn set_round_pause(&mut self, pause_ms: Option<u64>) {
+        let default_ms = Self::default().round_pause_ms;
+        self.round_pause_ms = pause_ms.unwrap_or(default_ms);
+        self.fixed_round_pause = pause_ms == Some(default_ms);
+    }
+
+    /// Returns `--round-pause` if the operator has given it. Otherwise cheap polls may come sooner.
+    pub fn given_round_pause_ms(&self) -> Option<u64> {
+        let is_default = self.round_pause_ms == Self::default().round_pause_ms;
+        (self.fixed_round_pause || !is_default).then_some(self.round_pause_ms)
+    }
+}
+
 impl Default for LimitSettings {
     fn default() -> Self {
-        Self { timeout_ms: None, stable_ms: 5_000, round_pause_ms: 2_000, plugin: Vec::new() }
+        Self {
+            timeout_ms: None,
+            stable_ms: 5_000,
+            round_pause_ms: 2_000,
+            fixed_round_pause: false,
+            plugin: Vec::new(),
+        }
     }
 }

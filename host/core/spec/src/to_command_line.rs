@@ -1,7 +1,7 @@
 //! Prints a [`Spec`] as a command line.
 use crate::{
-    ArgumentValue, ExecutionSite, JmxPassword, KeepLevel, NotifySettings, PasswordSource, Spec,
-    WebAddress,
+    ArgumentValue, ExecutionSite, JmxMode, JmxPassword, KeepLevel, NotifySettings, PasswordSource,
+    Spec, WebAddress,
 };
 use quorate_ring::{Keyspace, Replication, parse::is_unprintable};
 use quorate_schedule::{FailureBudget, Impact, MaxOut};
@@ -155,6 +155,7 @@ impl Spec {
         self.add_target_flags(&mut line);
         self.add_scheduling_flags(&mut line);
         self.add_login_flags(&mut line);
+        self.add_jmx_flags(&mut line);
         self.add_cql_flags(&mut line);
         line.value("--provider", self.provider.program.clone());
         let settings = self.provider.merged_settings().into_iter();
@@ -246,13 +247,20 @@ impl Spec {
         line.flag("--accept-missing-leases", self.lease.accept_missing);
         line.value("--timeout", limits.timeout_ms.map(duration_text));
         line.non_default("--stable", limits.stable_ms, default.limits.stable_ms, duration_text);
-        line.non_default(
-            "--round-pause",
-            limits.round_pause_ms,
-            default.limits.round_pause_ms,
-            duration_text,
-        );
+        line.value("--round-pause", limits.given_round_pause_ms().map(duration_text));
         line.values("--plugin-limit", limits.plugin.iter().cloned());
+    }
+
+    fn add_jmx_flags(&self, line: &mut LineBuilder) {
+        let jmx = &self.nodetool.jmx;
+        // Every job stores a mode. The default matters only where it overrides a saved one.
+        let overrides = self.cluster.iter().any(|cluster| cluster.overrides.contains("jmx"));
+        let mode = jmx.mode.filter(|mode| *mode != JmxMode::Auto || overrides);
+        line.value("--jmx", mode.map(|mode| mode.name().into()));
+        line.value("--jmx-ca", jmx.ca.as_ref().map(path_text));
+        line.value("--jmx-cert", jmx.cert.as_ref().map(path_text));
+        line.value("--jmx-key", jmx.key.as_ref().map(path_text));
+        line.value("--jmx-verify", jmx.verify.map(|verify| verify.name().into()));
     }
 
     fn add_cql_flags(&self, line: &mut LineBuilder) {

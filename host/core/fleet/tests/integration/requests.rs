@@ -36,6 +36,7 @@ fn every_field_survives_a_round_trip() {
 fn flag_with_default_value_still_overrides() {
     let mut spec = request("restart").to_spec("a").unwrap();
     spec.cluster.as_mut().unwrap().overrides.extend(["stable".into(), "round-pause".into()]);
+    spec.limits.set_round_pause(Some(2_000));
     assert_eq!(TaskRequest::from_spec(&spec).unwrap().to_spec("a"), Ok(spec));
 }
 
