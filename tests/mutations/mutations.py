@@ -511,8 +511,8 @@ GUARDS = [
         "blind-confirms",
         "a node that sees but its own data center is released: as a coordinator it fails requests",
         GATES,
-        "        if shown && !sees(*other).is_some_and(NodeStatus::is_up_normal) {",
-        "        if false && shown && !sees(*other).is_some_and(NodeStatus::is_up_normal) {",
+        "        if shown {",
+        "        if false && shown {",
         by="schedule/gates",
     ),
     Mutation(

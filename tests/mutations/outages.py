@@ -66,8 +66,8 @@ OUTAGES = [
         "other-actions-are-not-out",
         "a node goes down beside one that a killed job's action is about to stop",
         "host/core/schedule/src/scheduler/observations.rs",
-        ".chain(occupied);",
-        ".chain(occupied.take(0));",
+        ".chain(occupied)",
+        ".chain(occupied.take(0))",
         by="schedule/random/no_start_breaks_the_guarantee",
     ),
     Mutation(

@@ -163,7 +163,7 @@ impl Gate {
                 None => Ok(()),
             },
             // After `enablegossip`, nodetool reports a higher generation than CQL does, so the
-            // baseline always comes from nodetool.
+            // baseline never comes from CQL. JMX reports the same as nodetool.
             Self::NewProcess => {
                 match context.generation >= Some(round.subject_state(node)?.generation) {
                     true => Err(GateFailure::SameProcess),
@@ -253,12 +253,18 @@ pub(crate) fn check_sees_peers(
 ) -> Result<(), GateFailure> {
     let sees = |other: NodeId| own.statuses.get(&other).copied();
     let others = round.views.first().into_iter().flat_map(|view| view.statuses.keys());
-    for other in others.filter(|other| **other != node && !out.contains(other)) {
+    // Both lists are sorted. One walk leaves the few peers for which the observers matter.
+    let mut seen = own.statuses.iter().filter(|(_, status)| status.is_up_normal()).peekable();
+    let unseen = others.filter(|other| {
+        while seen.next_if(|(id, _)| id < other).is_some() {}
+        seen.next_if(|(id, _)| id == other).is_none()
+    });
+    for other in unseen.filter(|other| **other != node && !out.contains(other)) {
         let shown = round.views.iter().all(|view| {
             view.observer == *other
                 || view.statuses.get(other).copied().is_some_and(NodeStatus::is_up_normal)
         });
-        if shown && !sees(*other).is_some_and(NodeStatus::is_up_normal) {
+        if shown {
             return Err(GateFailure::PeerNotSeen { other: *other, status: sees(*other) });
         }
     }
@@ -293,6 +299,9 @@ impl GateContext<'_> {
         let missing =
             || self.round.schema_error.clone().map_or(GateFailure::NoSchema, GateFailure::NoRound);
         let schema = self.round.schema.as_ref().ok_or_else(missing)?;
+        if schema.versions.len() <= 1 {
+            return Ok(());
+        }
         let before = |release: &str| before.get(release).copied().unwrap_or(0).max(1);
         let mut counts = schema.versions_per_release().into_iter();
         match counts.find(|(release, count)| *count > before(release)) {

@@ -28,6 +28,7 @@ mod phase;
 mod policy;
 mod preflight_facts;
 mod preflight_issues;
+mod quick_polls;
 mod ring_change;
 mod round;
 mod round_request;
@@ -73,12 +74,15 @@ pub use phase::{JobEnd, NodePhase};
 pub use policy::{FailureBudget, Guarantee, Impact, MaxOut, Policy, StagePolicy, Strategy};
 pub use preflight_facts::{
     ClockSkew, DetachMethod, DirectoryPeer, LiveAction, NodePreflight, PreflightReport, Probe,
-    ProbeFailure, ProbeFailureKind, ServiceIssue, ServiceIssueKind, VersionFailure,
+    ProbeFailure, ProbeFailureKind, ReadPath, ServiceIssue, ServiceIssueKind, VersionFailure,
 };
 pub use preflight_issues::{PreflightIssue, PreflightIssueKind, preflight_issues};
+pub use quick_polls::quick_pause_ms;
 pub use quorate_contract::{ChangeKind, ClusterChange};
 pub use ring_change::{ChangeViolation, StageChange};
-pub use round::{RingView, Round, SchemaView, SubjectReport, SubjectState, pick_observers};
+pub use round::{
+    RingView, Round, RoundCost, SchemaView, SubjectReport, SubjectState, pick_observers,
+};
 pub use round_request::{RoundRequest, RoundWait};
 pub use scheduler::{Effect, JobEvent, MonitorRequest, Scheduler};
 pub use second_view_rules::{SecondView, second_observer};

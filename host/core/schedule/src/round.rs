@@ -37,9 +37,9 @@ impl SchemaView {
     pub fn versions_per_release(&self) -> BTreeMap<String, usize> {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for nodes in self.versions.values() {
-            let release = |id: &NodeId| self.releases.get(id).cloned().unwrap_or_default();
+            let release = |id: &NodeId| self.releases.get(id).map_or("", String::as_str);
             for release in nodes.iter().map(release).collect::<BTreeSet<_>>() {
-                *counts.entry(release).or_default() += 1;
+                *counts.entry(release.into()).or_default() += 1;
             }
         }
         counts
@@ -91,6 +91,18 @@ pub struct SubjectState {
     pub streams: Vec<String>,
 }
 
+/// The load that a round has put on the nodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum RoundCost {
+    /// An observer was read by nodetool, or did not answer.
+    #[default]
+    Full,
+    /// The observers started no JVM, but another node may have.
+    CheapViews,
+    /// No node started a JVM.
+    Cheap,
+}
+
 /// One round, in which every observer is queried once. Times are milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Round {
@@ -116,6 +128,8 @@ pub struct Round {
     pub generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
     /// The values of the requested gauges. Omits gauges that were late.
     pub measured: Measurements,
+    /// The load on the nodes, which decides how soon the next round may follow.
+    pub cost: RoundCost,
 }
 
 impl Round {

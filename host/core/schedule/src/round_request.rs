@@ -24,6 +24,9 @@ pub struct RoundRequest {
     pub gauges: BTreeSet<(NodeId, Gauge)>,
     /// How long to wait for late nodes.
     pub wait: RoundWait,
+    /// The pause between two polls of a subject that start no JVM. `None` if the operator has set
+    /// the pace.
+    pub quick_pause_ms: Option<u64>,
 }
 
 /// How long a round waits for the remaining nodes once most have answered.

@@ -120,6 +120,16 @@ impl Scheduler {
         self.stops_at_start = true;
     }
 
+    /// Lets a [cheap](crate::RoundCost::Cheap) round be repeated before the policy's pause ends.
+    pub fn allow_quick_polls(&mut self) {
+        self.observed.history.allow_quick_polls();
+    }
+
+    /// Returns `true` after [`Self::allow_quick_polls`].
+    pub fn allows_quick_polls(&self) -> bool {
+        self.observed.history.allows_quick_polls()
+    }
+
     /// Returns the next time at which the job changes without any event.
     pub fn next_deadline(&self) -> Option<u64> {
         let timeouts = self
@@ -184,6 +194,13 @@ impl Scheduler {
     /// Stores the liveness monitor's current state. The job acts on it at the next event.
     pub fn update_liveness(&mut self, liveness: &LivenessState) {
         self.observed.monitor.update(liveness);
+    }
+
+    /// Returns `true` if these signals would change the suspects, which running commands must learn
+    /// at once. Signals of the nodes that the job has out do not.
+    pub fn changes_suspects(&self, liveness: &LivenessState) -> bool {
+        let suspects = self.observed.suspects(&self.job, &self.readmissions, liveness);
+        suspects.is_some_and(|nodes| nodes != self.job.state().suspects)
     }
 
     /// Returns what the liveness monitor should watch from now on, or `None` if the last request

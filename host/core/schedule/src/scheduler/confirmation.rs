@@ -16,6 +16,9 @@ use quorate_ring::NodeId;
 /// How much further apart than their pauses the rounds of one stable time may be.
 const ROUND_GAP_MARGIN_MS: u64 = 5_000;
 
+/// The longest time for which the journal may lack the newest details of a failing gate.
+const MAX_REPORT_PAUSE_MS: u64 = 60_000;
+
 /// Consecutive rounds in which all gates of a node held. Rounds between the first and the newest
 /// may have ended before the node answered.
 #[derive(Clone, Copy, Debug)]
@@ -94,6 +97,8 @@ pub(super) struct Watchlist {
     watched: BTreeMap<NodeId, (u64, Option<HealthyStreak>)>,
     /// Nodes whose command waits for health.
     health_waiters: BTreeSet<NodeId>,
+    /// When the failing gate of each node was last journalled.
+    reported_at: BTreeMap<NodeId, u64>,
 }
 
 impl Watchlist {
@@ -126,6 +131,22 @@ impl Watchlist {
 
     pub(super) fn reset_streaks(&mut self) {
         self.watched.values_mut().for_each(|(_, streak)| *streak = None);
+    }
+
+    pub(super) fn newest_watched_at(&self) -> Option<u64> {
+        self.watched.values().map(|(since, _)| *since).max()
+    }
+
+    pub(super) fn note_report(&mut self, node: NodeId, now: u64) {
+        self.reported_at.insert(node, now);
+    }
+
+    /// Returns `true` if new details of a gate that still fails, such as a gauge's value, are worth
+    /// a record. They can change with every round.
+    pub(super) fn is_report_due(&self, job: &Job, node: NodeId, now: u64) -> bool {
+        let waited_ms = self.watched.get(&node).map_or(0, |(since, _)| now.saturating_sub(*since));
+        let pause_ms = (waited_ms / 10).min(MAX_REPORT_PAUSE_MS).max(job.policy().round_pause_ms);
+        self.reported_at.get(&node).is_none_or(|at| now >= at + pause_ms)
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     CheckedProposal, GateFailure, HoldReason, Instruction, IssuedInstruction, LeaseState,
-    NodeGroup, NodePhase, NodeRun, Outcome, Round, StopCause, Transition,
+    NodeGroup, NodePhase, NodeRun, Outcome, Round, RoundCost, StopCause, Transition,
 };
 use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 use quorate_contract::STAYS_OUT;
@@ -22,6 +22,14 @@ use quorate_ring::{NodeId, Topology};
 impl Scheduler {
     /// Handles an event. `now` is in milliseconds since 1970.
     pub fn handle(&mut self, event: JobEvent, now: u64) {
+        self.accept(event, now);
+        self.advance(now);
+    }
+
+    /// Applies an event, and leaves the decisions that follow from it to the next
+    /// [`Self::handle`]. Those look at every target, so a large job makes them for several events
+    /// at once.
+    pub fn accept(&mut self, event: JobEvent, now: u64) {
         match event {
             JobEvent::RunnerStarted { stop_after, same_run, retry } => {
                 self.record(Transition::RunnerStarted { stop_after, same_run }, now);
@@ -47,7 +55,12 @@ impl Scheduler {
                 self.watchlist.watch_out_nodes(&self.job, now);
             }
             JobEvent::RoundObserved(round) => {
-                let round = round.with_fallback_views();
+                let mut round = round.with_fallback_views();
+                // A second round exempts such a node from the guard. It must be a second opinion:
+                // after the full pause, and from other observers.
+                if self.readmissions.awaiting().iter().any(|node| round.is_down_for_all(*node)) {
+                    round.cost = RoundCost::Full;
+                }
                 match self.observed.rounds.reject_slow_round(&self.job, &round) {
                     Some(reason) => self.on_round_failed(reason, now),
                     None => self.on_round(round, now),
@@ -103,7 +116,6 @@ impl Scheduler {
             }
             JobEvent::Tick => {}
         }
-        self.advance(now);
     }
 
     fn on_round(&mut self, round: Round, now: u64) {
@@ -125,7 +137,7 @@ impl Scheduler {
 
     /// Applies a round's observations of the cluster.
     fn apply_round(&mut self, round: &Round, now: u64) {
-        self.observed.history.note_round(round, now);
+        self.observed.history.note_round(&self.job, round, now);
         self.observed.rounds.note_round(round);
         if round.views.is_empty() {
             return;
@@ -181,7 +193,7 @@ impl Scheduler {
                 }
             }
         }
-        self.round_waits.note_answers(round, healthy);
+        self.round_waits.note_answers(round, healthy, self.observed.history.is_regular());
         if !released.is_empty()
             && knows_releases
             && released.iter().all(|node| sees_all_peers(round, *node))
@@ -221,7 +233,12 @@ impl Scheduler {
     }
 
     pub(super) fn record_unconfirmed(&mut self, node: NodeId, gate: GateFailure, now: u64) {
-        if self.job.nodes()[&node].gate.as_ref() != Some(&gate) {
+        let recorded = self.job.nodes()[&node].gate.as_ref();
+        let can_wait = self.observed.history.is_quick()
+            && recorded.is_some_and(|recorded| recorded.kind() == gate.kind())
+            && !self.watchlist.is_report_due(&self.job, node, now);
+        if recorded != Some(&gate) && !can_wait {
+            self.watchlist.note_report(node, now);
             self.record(Transition::Unconfirmed { node, gate }, now);
         }
     }

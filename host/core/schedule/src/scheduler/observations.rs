@@ -4,7 +4,7 @@ use super::{
     other_actions::OtherActions, readmissions::Readmissions, round_age::RoundFreshness,
     round_history::RoundHistory, topology_updates::TopologyReads,
 };
-use crate::{HoldReason, Job, Suspicion, Transition};
+use crate::{HoldReason, Job, LivenessState, Suspicion, Transition};
 use alloc::collections::BTreeMap;
 use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus};
 
@@ -55,6 +55,18 @@ impl Observations {
         job: &Job,
         readmissions: &Readmissions,
     ) -> Option<Transition> {
+        let nodes = self.suspects(job, readmissions, self.monitor.liveness())?;
+        self.generations.forget_reopened(self.monitor.liveness());
+        (nodes != job.state().suspects).then_some(Transition::Suspected { nodes })
+    }
+
+    /// Returns the nodes that these signals put under suspicion; `None` without a usable round.
+    pub(super) fn suspects(
+        &self,
+        job: &Job,
+        readmissions: &Readmissions,
+        liveness: &LivenessState,
+    ) -> Option<BTreeMap<NodeId, Suspicion>> {
         let queried_at = self.rounds.queried_at()?;
         let is_news = |(node, suspicion): &(NodeId, Suspicion)| {
             let by_job = job.nodes().get(node).is_some_and(|run| run.out);
@@ -68,9 +80,6 @@ impl Observations {
         };
         let occupied =
             self.other_actions.occupied().iter().map(|node| (*node, Suspicion::OtherJob));
-        let liveness = self.monitor.liveness().suspects(queried_at).chain(occupied);
-        let nodes: BTreeMap<_, _> = liveness.filter(is_news).collect();
-        self.generations.forget_reopened(self.monitor.liveness());
-        (nodes != job.state().suspects).then_some(Transition::Suspected { nodes })
+        Some(liveness.suspects(queried_at).chain(occupied).filter(is_news).collect())
     }
 }

@@ -1,15 +1,31 @@
 //! The times of past rounds, and how long the next one waits for late nodes.
-use crate::{Round, RoundWait};
+use crate::{Job, Round, RoundCost, RoundWait};
 
 /// After this many rounds in which some node gave no answer and none was healthy, one round waits
 /// for slow nodes. The interval then doubles each time, because a node may hang for ever.
 const UNANSWERED_ROUNDS_BEFORE_LONG_WAIT: u32 = 3;
 
+/// In a larger ring, JMX reads the racks of an observer only now and then, so a new observer costs
+/// far more than a known one.
+const LARGE_RING: usize = 64;
+
+/// How long the rounds of such a ring keep observers that answer by JMX.
+const LARGE_RING_TURN_MS: u64 = 30_000;
+
 /// The facts about past rounds that are needed to time the next one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RoundHistory {
-    /// The number of rounds so far.
-    count: u64,
+    /// Cheap rounds may follow each other sooner than the policy's pause.
+    allows_quick_polls: bool,
+    /// How often other observers were chosen.
+    turn: u64,
+    turned_at: u64,
+    /// The cost of the newest round.
+    cost: RoundCost,
+    /// When the newest round ended that the policy's pause would have allowed too.
+    regular_ended_at: u64,
+    /// The duration of the round before the newest.
+    previous_duration_ms: u64,
     /// When the newest began.
     started_at: u64,
     /// When the newest ended.
@@ -30,21 +46,59 @@ impl RoundHistory {
         self.started_at = now;
     }
 
-    pub(super) fn note_round(&mut self, round: &Round, now: u64) {
-        self.count += 1;
+    pub(super) fn allow_quick_polls(&mut self) {
+        self.allows_quick_polls = true;
+    }
+
+    pub(super) fn note_round(&mut self, job: &Job, round: &Round, now: u64) {
+        if !self.is_quick() || now >= self.regular_ended_at + job.policy().round_pause_ms {
+            self.regular_ended_at = now;
+        }
+        let keeps_observers = round.cost != RoundCost::Full
+            && match job.topology().nodes.len() > LARGE_RING {
+                true => now < self.turned_at + LARGE_RING_TURN_MS,
+                false => self.regular_ended_at != now,
+            };
+        if !keeps_observers {
+            (self.turn, self.turned_at) = (self.turn + 1, now);
+        }
+        (self.cost, self.previous_duration_ms) = (round.cost, self.duration_ms);
         self.ended_at = now;
         self.duration_ms = round.ended_at.saturating_sub(round.queried_at);
         self.got_no_views = self.wants_views && round.views.is_empty();
     }
 
     pub(super) fn note_failure(&mut self, now: u64) {
-        self.count += 1;
+        (self.turn, self.turned_at, self.cost) = (self.turn + 1, now, RoundCost::Full);
         self.ended_at = now;
         self.ever_failed = true;
     }
 
-    pub(super) fn count(&self) -> u64 {
-        self.count
+    pub(super) fn turn(&self) -> u64 {
+        self.turn
+    }
+
+    pub(super) fn cost(&self) -> RoundCost {
+        self.cost
+    }
+
+    pub(super) fn allows_quick_polls(&self) -> bool {
+        self.allows_quick_polls
+    }
+
+    /// Returns `true` if the next round may begin before the policy's pause has passed.
+    pub(super) fn is_quick(&self) -> bool {
+        self.allows_quick_polls && self.cost == RoundCost::Cheap
+    }
+
+    /// Returns `true` if the newest round counts for limits that are given in rounds.
+    pub(super) fn is_regular(&self) -> bool {
+        self.regular_ended_at == self.ended_at
+    }
+
+    /// Returns the shorter of the last two durations. The first poll of a new JVM is slow.
+    pub(super) fn warm_duration_ms(&self) -> u64 {
+        self.duration_ms.min(self.previous_duration_ms)
     }
 
     pub(super) fn started_at(&self) -> u64 {
@@ -119,8 +173,8 @@ impl RoundWaits {
         self.current
     }
 
-    pub(super) fn note_answers(&mut self, round: &Round, has_healthy_node: bool) {
+    pub(super) fn note_answers(&mut self, round: &Round, has_healthy_node: bool, is_regular: bool) {
         let unanswered = !has_healthy_node && round.subjects.iter().any(|own| own.state.is_err());
-        self.unanswered = if unanswered { self.unanswered + 1 } else { 0 };
+        self.unanswered = if unanswered { self.unanswered + u32::from(is_regular) } else { 0 };
     }
 }

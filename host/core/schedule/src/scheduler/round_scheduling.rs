@@ -3,7 +3,11 @@ use super::{
     change_rules::may_have_left, confirmation::Watchlist, observations::Observations,
     readmissions::Readmissions, unexpected_outages::AffectedRuns,
 };
-use crate::{ClearedBy, Gate, HoldReason, Job, NodePhase, RoundRequest, RoundWait, pick_observers};
+use crate::{
+    ClearedBy, Gate, HoldReason, Job, NodePhase, RoundCost, RoundRequest, RoundWait,
+    pick_observers,
+    quick_polls::{PAUSE_PER_NODE_MS, quick_pause_ms},
+};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -29,6 +33,16 @@ pub(super) struct RoundPlanner<'a> {
 impl RoundPlanner<'_> {
     /// When the next round should begin, if one is wanted: milliseconds since 1970.
     pub(super) fn next_round_at(&self, now: u64) -> Option<u64> {
+        let (at, history) = (self.wanted_round_at(now)?, &self.observed.history);
+        // Each round then causes a read and its record, and each read a round. Without JVMs,
+        // nothing else would slow them down.
+        if self.observed.topology.stays_outdated() && history.cost() != RoundCost::Full {
+            return Some(at.max(history.ended_at() + self.job.policy().round_pause_ms));
+        }
+        Some(at)
+    }
+
+    fn wanted_round_at(&self, now: u64) -> Option<u64> {
         if !self.job.policy().observes() || self.job.end().is_some() {
             return None;
         }
@@ -40,7 +54,7 @@ impl RoundPlanner<'_> {
             return None;
         }
         if self.has_watched_port_reopened() {
-            return Some(now);
+            return Some(self.earliest_extra_round_at().max(now));
         }
         // A stale round is repeated at once, unless it was too old on arrival or got no views. Then
         // the pause applies.
@@ -107,6 +121,11 @@ impl RoundPlanner<'_> {
             queries: self.job.policy().all_gates().flat_map(Gate::queries).copied().collect(),
             gauges: self.observed.gauges.requested().clone(),
             wait,
+            quick_pause_ms: self
+                .observed
+                .history
+                .allows_quick_polls()
+                .then(|| self.quick_pause_ms()),
         }
     }
 
@@ -122,7 +141,7 @@ impl RoundPlanner<'_> {
             return pick_observers(
                 self.job.topology(),
                 &busy,
-                self.observed.history.count(),
+                self.observed.history.turn(),
                 MAX_OBSERVERS,
             );
         }
@@ -168,7 +187,7 @@ impl RoundPlanner<'_> {
         );
         let unfit = [&out | down, out, BTreeSet::new()];
         let pick = |unfit: &BTreeSet<NodeId>| {
-            pick_observers(self.job.topology(), unfit, self.observed.history.count(), max)
+            pick_observers(self.job.topology(), unfit, self.observed.history.turn(), max)
         };
         let started = self.job.active_nodes().next().is_some();
         let waits = self.job.nodes().values().any(|run| run.phase == NodePhase::Waiting);
@@ -217,12 +236,13 @@ impl RoundPlanner<'_> {
     /// stable time is missing, times the round to end soon after it. A round that ended or began
     /// too early would require another.
     fn next_regular_round_at(&self) -> u64 {
-        let regular = self.round_pause_end();
         let last =
             self.watchlist.next_confirming_round_at(self.job, self.observed.history.duration_ms());
         let Some(last) = last else {
-            return regular;
+            return self.round_pause_end();
         };
+        // Quick rounds cannot shorten a stable time.
+        let regular = self.observed.history.ended_at() + self.job.policy().round_pause_ms;
         // Another regular round fits in before it, or it is too late for that.
         let fits = regular + self.observed.history.duration_ms() + self.job.policy().round_pause_ms
             <= last;
@@ -242,6 +262,34 @@ impl RoundPlanner<'_> {
     }
 
     fn round_pause_end(&self) -> u64 {
-        self.observed.history.ended_at() + self.job.policy().round_pause_ms
+        let pause_ms = match self.observed.history.is_quick() {
+            true => self.quick_pause_ms(),
+            false => self.job.policy().round_pause_ms,
+        };
+        self.observed.history.ended_at() + pause_ms
+    }
+
+    /// Returns the pause after a cheap round. It grows with the time since the job last advanced.
+    fn quick_pause_ms(&self) -> u64 {
+        let (history, state) = (&self.observed.history, self.job.state());
+        let liveness = self.observed.monitor.liveness();
+        let reopened = self.watchlist.nodes().filter_map(|node| liveness.reopened_at(*node));
+        let advanced_at = reopened
+            .chain(self.watchlist.newest_watched_at())
+            .chain(self.job.stages().last().map(|stage| stage.started_at))
+            .fold(state.released_at.max(state.runner_started_at), u64::max);
+        let waited_ms = history.ended_at().saturating_sub(advanced_at);
+        quick_pause_ms(waited_ms, history.warm_duration_ms(), self.job.topology().nodes.len())
+            .min(self.job.policy().round_pause_ms)
+    }
+
+    /// Returns when a node's return may begin a round. In a large ring some node returns all the
+    /// time, and rounds that no JVM slows down would follow each other without a break.
+    fn earliest_extra_round_at(&self) -> u64 {
+        if self.observed.history.cost() == RoundCost::Full {
+            return 0;
+        }
+        let pause_ms = PAUSE_PER_NODE_MS * self.job.topology().nodes.len() as u64;
+        self.observed.history.ended_at() + pause_ms.min(self.job.policy().round_pause_ms)
     }
 }

@@ -31,6 +31,8 @@ pub(super) struct TopologyReads {
     is_reading: bool,
     /// This process has read the topology at least once.
     has_read: bool,
+    /// The reads that rounds have asked for since one last agreed with the topology.
+    requested_reads: u32,
     /// The error of the last read. Cleared when a read succeeds or none is needed.
     error: Option<String>,
 }
@@ -38,6 +40,11 @@ pub(super) struct TopologyReads {
 impl TopologyReads {
     pub(super) fn is_reading(&self) -> bool {
         self.is_reading
+    }
+
+    /// Returns `true` if a read has not helped, as while the nodes disagree on the schema.
+    pub(super) fn stays_outdated(&self) -> bool {
+        self.requested_reads > 1
     }
 
     pub(super) fn outdated_hold(&self) -> Option<&HoldReason> {
@@ -54,7 +61,7 @@ impl TopologyReads {
     }
 
     pub(super) fn note_read(&mut self) {
-        *self = Self { has_read: true, ..Self::default() };
+        *self = Self { has_read: true, requested_reads: self.requested_reads, ..Self::default() };
     }
 
     pub(super) fn note_failure(&mut self, reason: String) {
@@ -71,7 +78,7 @@ impl TopologyReads {
         let own_only = round.views.iter().all(is_own);
         let views = || round.views.iter().filter(|view| own_only || !is_own(view));
         let differs = |shape: &_| job.topology().shape.first_difference(shape);
-        let strange = views().find_map(|view| Some((view.observer, differs(&view.shape)?)));
+        let strange = views().find_map(|view| differs(&view.shape));
         let known = |version: &String| job.topology().schema_versions.contains_key(version);
         let schema = round.schema.iter().flat_map(|schema| schema.versions.keys());
         let new_version = schema.filter(|version| !known(version)).min();
@@ -86,9 +93,11 @@ impl TopologyReads {
             || job.topology().metadata_service.iter().copied().collect::<BTreeSet<_>>();
         let has_other_members = members.is_some_and(|members| *members != known_members());
         let (reason, agreed) = match (strange, new_version) {
-            (Some((observer, address)), _) => {
-                let shape = views().find(|view| view.observer == observer).map(|v| &v.shape);
-                let agreed = views().all(|view| Some(&view.shape) == shape);
+            (Some(address), _) => {
+                // A count agrees with any single token, so every pair is compared.
+                let agreed = views().all(|one| {
+                    views().all(|other| one.shape.first_difference(&other.shape).is_none())
+                });
                 let reason = match agreed {
                     true => HoldReason::TopologyOutdated(format!(
                         "{address} changed its position in the ring"
@@ -128,6 +137,7 @@ impl TopologyReads {
             (None, None) => {
                 self.outdated = None;
                 self.error = None;
+                self.requested_reads = 0;
                 return TopologyCheck::Current;
             }
         };
@@ -136,6 +146,7 @@ impl TopologyReads {
         let failed = self.error.as_ref().filter(|_| agreed).map(|reason| unreadable_reason(reason));
         let reason = failed.unwrap_or(reason);
         self.outdated = Some(reason);
+        self.requested_reads += u32::from(agreed && !self.is_reading);
         if agreed { TopologyCheck::Outdated } else { TopologyCheck::Undecided }
     }
 }

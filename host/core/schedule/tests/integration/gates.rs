@@ -225,6 +225,7 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
         streams: Vec::new(),
     };
     Round {
+        cost: Default::default(),
         measured: BTreeMap::new(),
         schema_error: None,
         started_at: 0,
@@ -377,6 +378,7 @@ fn late_answer_keeps_stable_time() {
     world.advance(4_000);
     assert!(world.job().nodes()[&NodeId(0)].healthy_at.is_some());
     let slow = Round {
+        cost: Default::default(),
         schema_error: None,
         measured: BTreeMap::new(),
         started_at: world.now,

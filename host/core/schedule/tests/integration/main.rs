@@ -15,6 +15,7 @@ mod observed_status;
 mod order;
 mod outages;
 mod preflight_issues;
+mod quick_polls;
 mod random;
 mod reservations;
 mod retry;

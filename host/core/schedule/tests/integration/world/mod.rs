@@ -8,8 +8,9 @@ use quorate_fixtures::ClusterFixture;
 use quorate_ring::{ClusterName, Liveness, NodeId, NodeMode, NodeStatus, RingShape, Topology};
 use quorate_schedule::{
     Effect, Gauge, Instruction, IssuedInstruction, Job, JobEnd, JobEvent, LivenessState,
-    MonitorRequest, NodeGroup, NodePhase, Outcome, Policy, RingView, Round, RoundRequest,
-    RoundWait, Scheduler, SchemaView, SubjectReport, SubjectState, Suspicion, Transition,
+    MonitorRequest, NodeGroup, NodePhase, Outcome, Policy, RingView, Round, RoundCost,
+    RoundRequest, RoundWait, Scheduler, SchemaView, SubjectReport, SubjectState, Suspicion,
+    Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -126,6 +127,7 @@ pub struct World {
     pub round: Option<(u64, RoundRequest)>,
     pub rounds_fail: bool,
     pub round_duration_ms: u64,
+    pub round_cost: RoundCost,
     /// When half of the views arrive. `None` means at the round's end.
     pub majority_after_ms: Option<u64>,
     /// The network delays views, so they show the moment of the query.
@@ -225,6 +227,7 @@ impl World {
             held: BTreeSet::new(),
             occupied: BTreeSet::new(),
             take_downs: Vec::new(),
+            round_cost: RoundCost::Full,
             out_when_allowed: BTreeMap::new(),
         }
     }
@@ -488,6 +491,7 @@ impl World {
             SubjectReport { node: *id, state, late: false }
         };
         Round {
+            cost: self.round_cost,
             started_at,
             queried_at: started_at,
             ended_at: self.now,
