@@ -4,6 +4,7 @@
 //! The effects are executed in `effects`. Each start effect begins a node's run in `node_runs`.
 mod dependencies;
 mod effects;
+mod event_batches;
 mod instruction_intake;
 mod job_results;
 mod lease_renewal;
@@ -34,7 +35,9 @@ use crate::{
     recovery_plan::RecoveryPlan,
     stop_request::{StopRequest, wait_for_detach},
 };
-use quorate_journal::{ActionView, JobDefinition, JobView, Nonce, PastAction, RunStart};
+use quorate_journal::{
+    ActionView, JobDefinition, JobView, Nonce, PastAction, RunStart, StoredSpec,
+};
 use quorate_ports::{Outcome, StoreError};
 use quorate_ring::NodeId;
 use quorate_schedule::{
@@ -245,6 +248,10 @@ enum Wakeup {
     Message(DriverMessage),
     Round(Result<Round, String>),
     Stop(StopRequest),
+    /// The task of a run has ended, after its last message.
+    RunJoined,
+    /// The liveness monitor has an urgent signal.
+    Liveness,
     Tick,
 }
 
@@ -261,6 +268,11 @@ impl Driver {
             if config.lease.is_borrowed() {
                 self.scheduler.borrow_lease();
             }
+        }
+        if let Some(StoredSpec::Known(spec)) = &self.definition.spec
+            && spec.limits.given_round_pause_ms().is_none()
+        {
+            self.scheduler.allow_quick_polls();
         }
         self.remove_leftover_fences();
         if *self.stop.borrow() == StopRequest::StopStarting {
@@ -285,11 +297,12 @@ impl Driver {
             }
         }
         self.listen_for_instructions();
+        let (mut is_batching, mut batch_end) = (false, 0);
         loop {
             if self.scheduler.job().has_stopped_cluster() {
                 self.release_lease(lease.take()).await;
             }
-            if let Some(end) = self.execute_effects().await? {
+            if !is_batching && let Some(end) = self.execute_effects().await? {
                 // Runs that wait for a claim are replayed up to that point by `continue`.
                 for node in self.scheduler.job().in_phase(NodePhase::Running).collect::<Vec<_>>() {
                     self.abort_run(node);
@@ -300,7 +313,12 @@ impl Driver {
                 self.wait_for_cleanup().await;
                 return Ok(Some(end));
             }
-            let wakeup = self.next_wakeup().await;
+            let wakeup = if std::mem::take(&mut is_batching) {
+                self.wait_for_wakeup(Some(batch_end)).await
+            } else {
+                batch_end = self.now() + self.batch_ms();
+                self.next_wakeup().await
+            };
             self.read_wall_clock();
             if let Some(suspended_ms) = self.suspend_detector.take_suspended_ms() {
                 // Answers to queries from before the suspension would look fresh.
@@ -311,8 +329,11 @@ impl Driver {
                     continue;
                 }
             }
-            // Apply all pending liveness signals before any start is decided.
-            self.scheduler.update_liveness(&self.liveness_monitor.state.borrow_and_update());
+            is_batching = self.now() < batch_end && self.is_routine(&wakeup);
+            if !is_batching {
+                // Apply all pending liveness signals before any start is decided.
+                self.scheduler.update_liveness(&self.liveness_monitor.state.borrow_and_update());
+            }
             let event = match wakeup {
                 Wakeup::Message(DriverMessage::Event(event)) => {
                     if let JobEvent::Requeued(node) | JobEvent::Fenced(node, _) = event {
@@ -397,11 +418,16 @@ impl Driver {
                 Wakeup::Stop(StopRequest::StopStarting) if !self.is_stop_requested() => {
                     self.signal_stop_event()
                 }
-                Wakeup::Stop(StopRequest::Continue | StopRequest::StopStarting) | Wakeup::Tick => {
-                    JobEvent::Tick
-                }
+                Wakeup::Stop(StopRequest::Continue | StopRequest::StopStarting)
+                | Wakeup::RunJoined
+                | Wakeup::Liveness
+                | Wakeup::Tick => JobEvent::Tick,
                 Wakeup::Stop(StopRequest::Detach) => return Ok(None),
             };
+            if is_batching {
+                self.scheduler.accept(event, self.now());
+                continue;
+            }
             let requeued = self.prepare_requeue(&event).await;
             self.scheduler.handle(event, self.now());
             if let Some(node) = requeued.filter(|node| self.may_still_run(*node)) {
@@ -469,6 +495,10 @@ impl Driver {
                 }
             });
         }
+        self.wait_for_wakeup(deadline).await
+    }
+
+    async fn wait_for_wakeup(&mut self, deadline: Option<u64>) -> Wakeup {
         tokio::select! {
             Some(message) = self.inbox.recv() => Wakeup::Message(message),
             round = round_result(&mut self.round) => {
@@ -479,10 +509,10 @@ impl Driver {
             }
             Some(joined) = self.runs.join_next() => match joined {
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-                _ => Wakeup::Tick,
+                _ => Wakeup::RunJoined,
             },
             Ok(()) = self.stop.changed() => Wakeup::Stop(*self.stop.borrow_and_update()),
-            Ok(()) = self.liveness_monitor.state.changed() => Wakeup::Tick,
+            Ok(()) = self.liveness_monitor.state.changed() => Wakeup::Liveness,
             () = self.suspend_detector.sleep_until_or_resume(deadline) => Wakeup::Tick,
         }
     }

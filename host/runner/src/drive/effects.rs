@@ -150,8 +150,9 @@ impl Driver {
     }
 
     fn publish_holds(&mut self) {
-        let holds: Vec<_> = self.scheduler.holds().iter().map(|(id, r)| (*id, r.clone())).collect();
-        if holds != self.published_holds {
+        let holds = self.scheduler.holds();
+        if !holds.iter().eq(self.published_holds.iter().map(|(node, reason)| (node, reason))) {
+            let holds = Vec::from_iter(holds.iter().map(|(node, reason)| (*node, reason.clone())));
             self.published_holds.clone_from(&holds);
             // Nobody may be watching.
             let _ = self.journal.events.send(RunnerEvent::Holds(holds));

@@ -288,6 +288,7 @@ impl Driver {
                 false => policy.windows.clone(),
             },
             round_pause_ms: policy.round_pause_ms,
+            allows_quick_polls: self.scheduler.allows_quick_polls(),
             limit: policy.timeout_ms,
             service: self.definition.service().map(str::to_owned),
             journal_format: self.definition.format,

@@ -20,6 +20,8 @@ pub(crate) struct NodeRunConfig {
     pub(crate) windows: Windows,
     /// The shortest pause between two queries of a wait, in milliseconds.
     pub(crate) round_pause_ms: u64,
+    /// Queries that start no JVM may follow each other sooner.
+    pub(crate) allows_quick_polls: bool,
     /// The time limit of the node's command, in milliseconds.
     pub(crate) limit: Option<u64>,
     /// The job's argument `service`, if its command has one.

@@ -15,7 +15,7 @@ use crate::{
     clock_wait::sleep_until_ms,
     node_probes::service_check,
     observe::{
-        peer_view::observed_status,
+        peer_view::{observed_status, witnesses},
         process_watch::ProcessWatch,
         rounds::{schema_by_node, statuses_by_node},
     },
@@ -23,7 +23,7 @@ use crate::{
 use quorate_contract::{Condition, LiveFacts, NodeFacts, NodeState, WaitResult};
 use quorate_ports::{CallError, ClusterError, ClusterErrorKind, Gauge, NodeHost};
 use quorate_ring::{NodeId, NodeStatus, canonical_release};
-use quorate_schedule::{GaugeExcess, ServiceIssue};
+use quorate_schedule::{GaugeExcess, ServiceIssue, quick_pause_ms};
 use std::sync::Arc;
 use tokio::sync::{Mutex, oneshot};
 
@@ -56,6 +56,36 @@ fn needs_cassandra(condition: &Condition) -> bool {
         | Condition::ServiceControllable {}
         | Condition::Reachable {}
         | Condition::BootChanged { .. } => false,
+    }
+}
+
+/// The source of the answer to a condition.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PollSource {
+    /// The node's Cassandra, about itself.
+    Node,
+    /// The node's Cassandra, which asks all others.
+    AllNodes,
+    /// Another node's view of the ring.
+    Peer,
+    /// A program on a node.
+    Program,
+}
+
+fn poll_source(condition: &Condition) -> PollSource {
+    match condition {
+        Condition::Stopped {}
+        | Condition::Mode { .. }
+        | Condition::Version { .. }
+        | Condition::NoStreams {}
+        | Condition::NoRepair {}
+        | Condition::PendingCompactions { .. } => PollSource::Node,
+        Condition::SchemaAgreed {} | Condition::Healthy {} => PollSource::AllNodes,
+        Condition::State { is } if is == NOT_REMOVED => PollSource::Program,
+        Condition::State { .. } | Condition::Left {} => PollSource::Peer,
+        Condition::ServiceControllable {}
+        | Condition::Reachable {}
+        | Condition::BootChanged { .. } => PollSource::Program,
     }
 }
 
@@ -182,11 +212,18 @@ impl ConditionWaiter {
         if matches!(condition, Condition::ServiceControllable {}) {
             self.check_service().await?;
         }
+        let mut asked_at = started_at;
         while let Err(why) = self.check_condition(condition).await {
             if clock.now().saturating_sub(started_at) >= limit_ms {
                 return Err(CallError::NotHealthy { limit_ms, gate: condition.to_string(), why });
             }
-            self.settings.pause(clock, started_at, limit_ms).await;
+            let waited_ms = clock.now().saturating_sub(started_at);
+            let duration_ms = clock.now().saturating_sub(asked_at);
+            let due_ms = self.quick_poll_size(condition).map_or(limit_ms, |nodes| {
+                limit_ms.min(waited_ms + quick_pause_ms(waited_ms, duration_ms, nodes))
+            });
+            self.settings.pause(clock, started_at, due_ms).await;
+            asked_at = clock.now();
         }
         let mut node = self.access.locator.facts()[self.access.node.index()].clone();
         match condition {
@@ -195,6 +232,20 @@ impl ConditionWaiter {
             _ => {}
         }
         Ok(WaitResult { waited_ms: clock.now().saturating_sub(started_at), node })
+    }
+
+    /// Returns the number of nodes that a poll of the condition describes, or `None` if it must
+    /// keep the usual pace.
+    fn quick_poll_size(&self, condition: &Condition) -> Option<usize> {
+        let NodeAccess { locator, node, .. } = &*self.access;
+        let topology = self.settings.allows_quick_polls.then(|| locator.topology())?;
+        let (asked, nodes) = match poll_source(condition) {
+            PollSource::Node => (*node, 1),
+            PollSource::AllNodes => (*node, topology.nodes.len()),
+            PollSource::Peer => (*witnesses(&topology, *node).first()?, topology.nodes.len()),
+            PollSource::Program => return None,
+        };
+        locator.is_cheap(asked).then_some(nodes)
     }
 
     /// Checks a condition once.
@@ -211,6 +262,15 @@ impl ConditionWaiter {
                 GaugeExcess::check(gauge, limit, &queries.measure(gauge).await.map_err(error_text));
             excess.map_or(Ok(()), |excess| Err(format!("it {}", excess.text())))
         };
+        // Any other read of a stopped node starts nodetool to learn why JMX fails.
+        if matches!(poll_source(condition), PollSource::Node | PollSource::AllNodes)
+            && !matches!(condition, Condition::Stopped {})
+            && self.access.locator.is_cheap(self.access.node)
+            && let Err(error) = cluster.poll_own_state(&target().await?).await
+            && error.kind == ClusterErrorKind::Stopped
+        {
+            return Err(error_text(error));
+        }
         match condition {
             Condition::Healthy {} => Err("only a status poll can tell if a node is healthy".into()),
             Condition::State { is } if is == NOT_REMOVED => {
@@ -253,7 +313,7 @@ impl ConditionWaiter {
             Condition::PendingCompactions { below: limit } => {
                 below(Gauge::Compactions, *limit).await
             }
-            Condition::Stopped {} => match cluster.own_state(&target().await?).await {
+            Condition::Stopped {} => match cluster.poll_own_state(&target().await?).await {
                 Err(error) if error.kind == ClusterErrorKind::Stopped => Ok(()),
                 Err(error) => Err(error_text(error)),
                 Ok(_) => Err("Cassandra is still responding".into()),
@@ -324,7 +384,7 @@ impl ConditionWaiter {
         let to_call_error = |error| call_error("nodetool", error_text(error));
         let target = &self.access.locator.locate(node).await.map_err(to_call_error)?;
         let (cluster, topology) = (&*self.access.cluster, &*self.access.locator.topology());
-        let answers = tokio::try_join!(cluster.version(target), cluster.ring_members(target));
+        let answers = tokio::try_join!(cluster.version(target), cluster.poll_ring_members(target));
         if answers.as_ref().is_err_and(|error| error.kind == ClusterErrorKind::Starting)
             && let Some(facts) = self.silent_replacement_facts(node).await
         {

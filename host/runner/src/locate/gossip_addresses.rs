@@ -65,7 +65,7 @@ pub async fn read_gossip_addresses(
         for id in batch {
             let (target, cluster) = (hosts[id.index()].clone(), cluster.clone());
             answers.spawn(async move {
-                let members = cluster.ring_members(&target).await;
+                let members = cluster.poll_ring_members(&target).await;
                 (target, members)
             });
         }

@@ -114,6 +114,7 @@ impl NodeLocator {
     /// Creates a locator from the job's roster, in which some nodes may be unverified.
     pub(crate) fn new(cluster: Arc<dyn Cluster>, journal: RunnerJournal, roster: Roster) -> Self {
         let address_check = AddressCheckTimer(AtomicU64::new(journal.clock.now()));
+        cluster.expect_topology(&roster.topology, &roster.hosts);
         let (targets, facts) = targets_and_facts(&roster);
         let state =
             Mutex::new(LocatorState { roster, targets, facts, search_errors: BTreeMap::new() });
@@ -149,14 +150,14 @@ impl NodeLocator {
         let mut now = self.state();
         now.roster.update_topology(topology);
         now.search_errors.clear();
-        now.refresh();
+        now.refresh(&*self.cluster);
     }
 
     /// Applies a topology in which new machines have their addresses.
     pub(crate) fn add_new_addresses(&self, topology: Arc<Topology>) {
         let mut now = self.state();
         now.roster.add_new_addresses(topology);
-        now.refresh();
+        now.refresh(&*self.cluster);
     }
 
     /// Returns the node's verified host, searching for it if necessary.
@@ -182,6 +183,12 @@ impl NodeLocator {
     pub(crate) fn is_verified(&self, node: NodeId) -> bool {
         let roster = &self.state().roster;
         !roster.unverified.contains(&node) || roster.topology.expected_node(node).is_none()
+    }
+
+    /// Returns `true` if a poll of the node will probably start no JVM.
+    pub(crate) fn is_cheap(&self, node: NodeId) -> bool {
+        let jmx = self.cluster.jmx();
+        jmx.is_some_and(|jmx| self.is_verified(node) && jmx.is_cheap(&self.target(node)))
     }
 
     /// Marks the node's host as verified by something other than its host id.
@@ -309,7 +316,7 @@ impl NodeLocator {
         }
         now.roster.set_located(node, host);
         now.search_errors.remove(&node);
-        now.refresh();
+        now.refresh(&*self.cluster);
         Ok(true)
     }
 
@@ -352,8 +359,27 @@ impl NodeLocator {
     ) -> Result<Vec<RingMember>, ClusterError> {
         let host = self.locate(observer).await?;
         let members = self.cluster.ring_members(&host).await?;
+        self.verify_view(observer, &host, members).await
+    }
+
+    /// Like [`Self::ring_members`], for callers that need only addresses, host ids and states.
+    pub(crate) async fn poll_ring_members(
+        self: &Arc<Self>,
+        observer: NodeId,
+    ) -> Result<Vec<RingMember>, ClusterError> {
+        let host = self.locate(observer).await?;
+        let members = self.cluster.poll_ring_members(&host).await?;
+        self.verify_view(observer, &host, members).await
+    }
+
+    async fn verify_view(
+        &self,
+        observer: NodeId,
+        host: &NodeHost,
+        members: Vec<RingMember>,
+    ) -> Result<Vec<RingMember>, ClusterError> {
         if self.topology().may_be_foreign_view(&members) {
-            self.verify_identity(observer, &host, &self.cluster.own_state(&host).await?).await?;
+            self.verify_identity(observer, host, &self.cluster.own_state(host).await?).await?;
         }
         Ok(members)
     }
@@ -385,7 +411,8 @@ impl AddressCheckTimer {
 }
 
 impl LocatorState {
-    fn refresh(&mut self) {
+    fn refresh(&mut self, cluster: &dyn Cluster) {
+        cluster.expect_topology(&self.roster.topology, &self.roster.hosts);
         (self.targets, self.facts) = targets_and_facts(&self.roster);
     }
 }

@@ -126,7 +126,7 @@ impl ClaimReadings {
         {
             return Ok(not_up.clone());
         }
-        let view = self.locator.ring_members(observer);
+        let view = self.locator.poll_ring_members(observer);
         let topology = self.locator.topology();
         let view = view.await.map_err(|error| {
             self.cache().failed_observers.insert(observer);

@@ -78,7 +78,10 @@ impl LivenessMonitor {
     /// Watches exactly the nodes of this request from now on.
     pub(crate) fn reconfigure(&mut self, request: &MonitorRequest) {
         let context = &self.context;
-        context.stable_deadlines.send_replace(request.ping_at.clone());
+        // A change wakes the task of every connection.
+        context.stable_deadlines.send_if_modified(|known| {
+            std::mem::replace(known, request.ping_at.clone()) != request.ping_at
+        });
         for node in sync_tasks(&mut self.ping_tasks, &request.connections, |node| {
             context.clone().watch_port(node)
         }) {
@@ -152,10 +155,10 @@ impl MonitorContext {
                 sleep(lost_at.elapsed().min(MAX_UNREACHED_PAUSE)).await;
             }
             // Each failed attempt is a line in sshd's log. The pause delays the detection of a
-            // node's return by a fortieth of its absence.
+            // node's return by a hundredth of its absence.
             let min_pause =
                 if fault == CqlErrorKind::Closed { POLL_INTERVAL / 5 } else { POLL_INTERVAL };
-            sleep((lost_at.elapsed() / 40).clamp(min_pause, 10 * POLL_INTERVAL)).await;
+            sleep((lost_at.elapsed() / 100).clamp(min_pause, 10 * POLL_INTERVAL)).await;
         }
     }
 

@@ -1,4 +1,4 @@
-//! Queries one node: over CQL if that answers, and otherwise through nodetool.
+//! Queries one node: over CQL if that answers, and otherwise through JMX or nodetool.
 use quorate_ports::{
     Cluster, ClusterError, Cql, CqlConnection, CqlError, CqlErrorKind, CqlNode, Gauge, NodeHost,
     OwnState, SchemaReport,
@@ -28,15 +28,15 @@ impl NodeQueries<'_> {
     }
 
     /// Returns the node's own state. A node that is mute on CQL counts as not serving, whatever its
-    /// nodetool says.
+    /// nodetool says. An error does not prove that Cassandra is stopped.
     pub(crate) async fn own_state(&self) -> Result<OwnState, ClusterError> {
-        let Some(cql) = self.cql() else { return self.cluster.own_state(&self.host).await };
+        let Some(cql) = self.cql() else { return self.cluster.poll_own_state(&self.host).await };
         let over_cql = || async { self.connect(cql).await?.own_state().await };
         let mut error = match over_cql().await {
             Ok(own) => return Ok(own),
             Err(error) => error,
         };
-        let own = self.cluster.own_state(&self.host).await?;
+        let own = self.cluster.poll_own_state(&self.host).await?;
         // The port may have opened while nodetool started.
         if own.serving && matches!(error.kind, CqlErrorKind::Closed | CqlErrorKind::Unreachable) {
             match over_cql().await {

@@ -6,7 +6,7 @@ mod member_matching;
 
 use self::answers::{OwnStateResult, RoundAnswer, RoundAnswers, or_late};
 pub(crate) use self::log::log_round;
-use self::member_matching::{NodesByAddress, nodes_by_address, observed_addresses, schema_view};
+use self::member_matching::{NodesByAddress, ViewMatcher, nodes_by_address, schema_view};
 pub(crate) use self::member_matching::{schema_by_node, statuses_by_node};
 use crate::{
     NodeQueries,
@@ -14,8 +14,10 @@ use crate::{
     observe::schema_reader::SchemaReader,
 };
 use quorate_ports::{Clock, Cluster, ClusterError, ClusterErrorKind, OwnState};
-use quorate_ring::{NodeId, RingMember, RingShape, Topology};
-use quorate_schedule::{LivenessState, RingView, Round, RoundQuery, RoundRequest, RoundWait};
+use quorate_ring::{NodeId, RingMember, Topology};
+use quorate_schedule::{
+    LivenessState, RingView, Round, RoundCost, RoundQuery, RoundRequest, RoundWait,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, PoisonError},
@@ -37,6 +39,7 @@ pub(crate) struct RoundRunner {
     /// current round does not ask.
     pub(crate) hurry: watch::Sender<bool>,
     schema_reader: Arc<SchemaReader>,
+    matcher: ViewMatcher,
     liveness: watch::Receiver<LivenessState>,
     /// The time and result of the last nodetool query of each node whose CQL port is closed.
     closed_port_answers: Mutex<BTreeMap<NodeId, (u64, OwnStateResult)>>,
@@ -52,6 +55,8 @@ const REQUERY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long nodetool is not run again for a node whose CQL port is closed. The node is starting.
 const CLOSED_PORT_CACHE_MS: u64 = 20_000;
+/// The same for JMX. The monitor finds the open port; these polls have a session ready by then.
+const CHEAP_CLOSED_PORT_CACHE_MS: u64 = 2_000;
 
 /// A round in progress: its queries, and the answers so far.
 struct RoundCollector {
@@ -78,6 +83,7 @@ impl RoundRunner {
         let (hurry, closed_port_answers) = (watch::Sender::new(false), Mutex::default());
         Self {
             cluster,
+            matcher: ViewMatcher::new(topology.clone()),
             topology,
             locator,
             clock,
@@ -141,9 +147,11 @@ impl RoundCollector {
         self.pending.insert(id);
         let rounds = self.rounds.clone();
         let must_serve = self.request.queries.contains(&RoundQuery::Serving);
+        let is_quick = self.request.quick_pause_ms.is_some() && rounds.locator.is_cheap(id);
+        let cache_ms = if is_quick { CHEAP_CLOSED_PORT_CACHE_MS } else { CLOSED_PORT_CACHE_MS };
         self.tasks.spawn(async move {
             let own = match must_serve {
-                true => rounds.own_state_throttled(id).await,
+                true => rounds.own_state_throttled(id, cache_ms).await,
                 false => rounds.own_state(id).await.map(|own| OwnState { serving: true, ..own }),
             };
             RoundAnswer::OwnState(id, own)
@@ -154,7 +162,15 @@ impl RoundCollector {
     fn query_view_and_streams(&mut self, id: NodeId) {
         let rounds = self.rounds.clone();
         // The view is needed whatever the gates are, because the node also counts as an observer.
-        self.tasks.spawn(async move { RoundAnswer::OwnView(id, rounds.members(id).await) });
+        // Its racks and tokens count only if there is no other.
+        let is_observer = self.request.observers.is_empty();
+        self.tasks.spawn(async move {
+            let members = match is_observer {
+                true => rounds.locator.ring_members(id).await,
+                false => rounds.locator.poll_ring_members(id).await,
+            };
+            RoundAnswer::OwnView(id, members.map(|members| rounds.matcher.view(id, &members).0))
+        });
         if self.request.queries.contains(&RoundQuery::Streams) {
             let rounds = self.rounds.clone();
             self.tasks.spawn(async move { RoundAnswer::Streams(id, rounds.streams(id).await) });
@@ -197,7 +213,7 @@ impl RoundCollector {
         let mut hurry = self.rounds.hurry.subscribe();
         let mut majority_at: Option<Instant> = None;
         let mut progress_deadline: Option<Instant> = None;
-        let mut again = Instant::now() + REQUERY_INTERVAL;
+        let mut again = Instant::now() + self.requery_interval();
         loop {
             if majority_at.is_none() && self.majority_answered() {
                 majority_at = Some(Instant::now());
@@ -236,13 +252,40 @@ impl RoundCollector {
                 },
                 () = sleep_until(wake), if only_subjects || late.is_some() => {
                     if only_subjects && has_passed(Some(again)) {
-                        again = Instant::now() + REQUERY_INTERVAL;
+                        again = Instant::now() + self.requery_interval();
                         self.requery_subjects();
                     }
                 }
                 // A node waits for the next round.
                 _ = hurry.wait_for(|hurry| *hurry), if only_subjects && !was_hurried => {}
             }
+        }
+    }
+
+    fn requery_interval(&self) -> Duration {
+        let pause_ms = self.request.quick_pause_ms.filter(|_| self.are_subjects_cheap());
+        pause_ms.map_or(REQUERY_INTERVAL, Duration::from_millis)
+    }
+
+    /// Returns `true` if another poll of the subjects needs neither a JVM nor a new SSH login.
+    fn are_subjects_cheap(&self) -> bool {
+        !self.answers.has_lasting_failure
+            && self.request.subjects.iter().all(|node| self.rounds.locator.is_cheap(*node))
+    }
+
+    fn cost(&self) -> RoundCost {
+        let is_cheap = |node: &NodeId| self.rounds.locator.is_cheap(*node);
+        let RoundRequest { observers, starters, gauges, .. } = &self.request;
+        let only_subjects = self.observers_asked_at.is_none();
+        let has_cheap_views = only_subjects
+            || self.answers.views.len() == observers.len() && observers.iter().all(is_cheap);
+        let mut others = starters.iter().chain(gauges.iter().map(|(node, _)| node));
+        if self.rounds.cluster.jmx().is_none() || !has_cheap_views {
+            RoundCost::Full
+        } else if self.are_subjects_cheap() && (only_subjects || others.all(is_cheap)) {
+            RoundCost::Cheap
+        } else {
+            RoundCost::CheapViews
         }
     }
 
@@ -358,7 +401,7 @@ impl RoundCollector {
             let silent = observers - given;
             return Err(format!("{silent} of {observers} polled nodes did not answer{first}"));
         }
-        let ended_at = self.rounds.clock.now();
+        let (ended_at, cost) = (self.rounds.clock.now(), self.cost());
         // A subject whose gauges are late is late, as with any other answer of its own.
         for node in &self.request.subjects {
             if !self.is_measured(*node) {
@@ -367,7 +410,7 @@ impl RoundCollector {
         }
         let own = |node: &NodeId| {
             let lost = self.rounds.locator.search_error(*node);
-            self.answers.own(*node, &self.rounds.topology, lost)
+            self.answers.own(*node, lost)
         };
         let subjects = self.request.subjects.iter().map(own).collect();
         let RoundAnswers {
@@ -384,7 +427,10 @@ impl RoundCollector {
             // Prefer the addresses that the schema's source shows, then those of any observer: the
             // topology may be out of date.
             let observed = addresses.get(&source).or_else(|| addresses.values().next());
-            schema_view(&nodes_by_address(&self.rounds.topology, observed), &report)
+            schema_view(
+                &nodes_by_address(&self.rounds.topology, observed.map(Arc::as_ref)),
+                &report,
+            )
         });
         let starters = self.request.starters.iter();
         let generations = starters.map(|node| (*node, or_late(generations.remove(node)))).collect();
@@ -402,6 +448,7 @@ impl RoundCollector {
             subjects,
             generations,
             measured,
+            cost,
         };
         self.rounds.doubt_stopped(&mut round);
         Ok(round)
@@ -444,18 +491,16 @@ impl RoundRunner {
             request.subjects.iter().any(|id| is_shown_elsewhere(&self.topology, *id, members))
         };
         // An observer that hangs must not hide the recovery of the others.
-        let observed = timeout(STRAGGLER_TIMEOUT, self.members(*observer)).await;
+        let observed = timeout(STRAGGLER_TIMEOUT, self.locator.poll_ring_members(*observer)).await;
         observed.is_ok_and(|observed| observed.is_ok_and(|members| elsewhere(&members)))
     }
 
     async fn ring_view(
         &self,
         observer: NodeId,
-    ) -> Result<(RingView, NodesByAddress), ClusterError> {
-        let members = self.members(observer).await?;
-        let statuses = statuses_by_node(&self.topology, &members);
-        let view = RingView { observer, statuses, shape: RingShape::from_members(&members) };
-        Ok((view, observed_addresses(&self.topology, &members)))
+    ) -> Result<(RingView, Arc<NodesByAddress>), ClusterError> {
+        let members = self.locator.ring_members(observer).await?;
+        Ok(self.matcher.view(observer, &members))
     }
 
     async fn queries_for(&self, node: NodeId) -> Result<NodeQueries<'_>, ClusterError> {
@@ -473,7 +518,7 @@ impl RoundRunner {
 
     /// Like `own_state`, but while the liveness monitor finds the node's port closed, runs nodetool
     /// only now and then to learn why.
-    async fn own_state_throttled(&self, node: NodeId) -> OwnStateResult {
+    async fn own_state_throttled(&self, node: NodeId, cache_ms: u64) -> OwnStateResult {
         let Some(since) = self.liveness.borrow().closed_since(node) else {
             return self.own_state(node).await;
         };
@@ -483,19 +528,12 @@ impl RoundRunner {
         let known = closed().get(&node).filter(|(at, _)| *at >= since).cloned();
         let (at, own) = known.unwrap_or((since, starting));
         // An old answer may hold a node, and never helps to confirm one.
-        if self.clock.now() < at + CLOSED_PORT_CACHE_MS
-            && !own.as_ref().is_ok_and(|own| own.serving)
-        {
+        if self.clock.now() < at + cache_ms && !own.as_ref().is_ok_and(|own| own.serving) {
             return own;
         }
         let own = self.own_state(node).await;
         closed().insert(node, (self.clock.now(), own.clone()));
         own
-    }
-
-    /// Returns a node's view of the ring.
-    async fn members(&self, node: NodeId) -> Result<Vec<RingMember>, ClusterError> {
-        self.locator.ring_members(node).await
     }
 
     /// Returns the streams of a node that change token ownership.
@@ -508,6 +546,7 @@ impl RoundRunner {
     async fn generation(&self, node: NodeId) -> Result<Option<u64>, ClusterError> {
         let host = self.locator.locate(node).await?;
         // Never over CQL, whose generation may be lower than the one that nodetool reports later.
+        // Nor by a poll, whose `Stopped` nodetool has not confirmed.
         match self.cluster.own_state(&host).await {
             Ok(own) => {
                 self.locator.verify_identity(node, &host, &own).await.map(|()| Some(own.generation))

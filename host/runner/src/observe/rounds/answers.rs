@@ -1,9 +1,9 @@
 //! The answers of the nodes during one round, as they arrive.
-use super::member_matching::{NodesByAddress, statuses_by_node};
+use super::member_matching::NodesByAddress;
 use quorate_ports::{ClusterError, OwnState, SchemaReport};
-use quorate_ring::{NodeId, RingMember, RingShape, Topology};
+use quorate_ring::NodeId;
 use quorate_schedule::{Gauge, Measurements, RingView, SubjectReport, SubjectState};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 pub(super) type OwnStateResult = Result<OwnState, ClusterError>;
 
@@ -12,10 +12,10 @@ pub(super) const LATE_MESSAGE: &str = "no answer in time (limit: 10 s after the 
     s if the job is waiting to begin work on a node); check why its nodetool is slow";
 
 pub(super) enum RoundAnswer {
-    View(Result<(RingView, NodesByAddress), ClusterError>),
+    View(Result<(RingView, Arc<NodesByAddress>), ClusterError>),
     Schema(Result<Option<(NodeId, SchemaReport)>, ClusterError>),
     OwnState(NodeId, OwnStateResult),
-    OwnView(NodeId, Result<Vec<RingMember>, ClusterError>),
+    OwnView(NodeId, Result<RingView, ClusterError>),
     Streams(NodeId, Result<Vec<String>, ClusterError>),
     Generation(NodeId, Result<Option<u64>, ClusterError>),
     Measured(NodeId, Gauge, Result<u64, ClusterError>),
@@ -26,7 +26,7 @@ pub(super) enum RoundAnswer {
 pub(super) struct RoundAnswers {
     pub(super) views: Vec<RingView>,
     /// The addresses at which each observer shows the nodes.
-    pub(super) addresses: BTreeMap<NodeId, NodesByAddress>,
+    pub(super) addresses: BTreeMap<NodeId, Arc<NodesByAddress>>,
     pub(super) schema: Option<(NodeId, SchemaReport)>,
     pub(super) schema_error: Option<String>,
     /// The query for the schema versions has succeeded or failed.
@@ -34,7 +34,7 @@ pub(super) struct RoundAnswers {
     /// The subjects' own states.
     pub(super) own: BTreeMap<NodeId, Result<OwnState, String>>,
     /// The subjects' views of the ring.
-    pub(super) own_views: BTreeMap<NodeId, Result<Vec<RingMember>, String>>,
+    pub(super) own_views: BTreeMap<NodeId, Result<RingView, String>>,
     pub(super) streams: BTreeMap<NodeId, Result<Vec<String>, String>>,
     pub(super) generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
     pub(super) measured: Measurements,
@@ -91,27 +91,22 @@ impl RoundAnswers {
 
     /// Removes a subject's answers and combines them. `lost` is the error of a failed search for
     /// the node.
-    pub(super) fn own(
-        &mut self,
-        node: NodeId,
-        topology: &Topology,
-        lost: Option<String>,
-    ) -> SubjectReport {
+    pub(super) fn own(&mut self, node: NodeId, lost: Option<String>) -> SubjectReport {
         let (late, serves) = (self.is_incomplete(node), self.serves(node));
-        let (own, members, streams) =
+        let (own, view, streams) =
             (self.own.remove(&node), self.own_views.remove(&node), self.streams.remove(&node));
         let own = own.or_else(|| lost.map(Err));
         let state = or_late(own).and_then(|own| {
             // A node that does not serve yet was not asked for more, or its other answers are void.
-            let (members, streams) = match serves {
-                true => (or_late(members)?, or_late(streams)?),
+            let ((statuses, shape), streams) = match serves {
+                true => (or_late(view).map(|view| (view.statuses, view.shape))?, or_late(streams)?),
                 false => Default::default(),
             };
             Ok(SubjectState {
-                statuses: statuses_by_node(topology, &members),
+                statuses,
                 serving: serves,
                 generation: own.generation,
-                shape: RingShape::from_members(&members),
+                shape,
                 streams,
             })
         });

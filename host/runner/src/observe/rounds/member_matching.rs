@@ -1,12 +1,61 @@
 //! Matches the ring members that an observer shows to the topology's nodes: by host id, at whatever
 //! address.
 use quorate_ports::SchemaReport;
-use quorate_ring::{Address, NodeId, NodeStatus, RingMember, Topology};
-use quorate_schedule::SchemaView;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use quorate_ring::{Address, NodeId, NodeStatus, RingMember, RingShape, Topology};
+use quorate_schedule::{RingView, SchemaView};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::{Arc, Mutex, PoisonError},
+};
 
 /// The addresses of nodes, as one observer shows them.
 pub(super) type NodesByAddress = BTreeMap<Address, NodeId>;
+
+/// Everything that follows from an observer's rows, except which nodes are up.
+struct MatchedRows {
+    rows: Vec<RingMember>,
+    row_of_node: Vec<(NodeId, usize)>,
+    shape: RingShape,
+    addresses: Arc<NodesByAddress>,
+}
+
+/// Turns rows into views. Every restarted node lists all others, and nearly all lists differ only
+/// in which nodes are up. So the last list is kept with its matches.
+pub(super) struct ViewMatcher {
+    topology: Arc<Topology>,
+    last: Mutex<Option<MatchedRows>>,
+}
+
+impl ViewMatcher {
+    pub(super) fn new(topology: Arc<Topology>) -> Self {
+        Self { topology, last: Mutex::default() }
+    }
+
+    pub(super) fn view(
+        &self,
+        observer: NodeId,
+        rows: &[RingMember],
+    ) -> (RingView, Arc<NodesByAddress>) {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|last| !last.rows.iter().map(placement).eq(rows.iter().map(placement)));
+        let matched = last.get_or_insert_with(|| MatchedRows {
+            rows: rows.to_vec(),
+            row_of_node: match_rows(&self.topology, rows),
+            shape: RingShape::from_members(rows),
+            addresses: Arc::new(observed_addresses(&self.topology, rows)),
+        });
+        let statuses = matched.row_of_node.iter().map(|(id, row)| (*id, rows[*row].status));
+        let view =
+            RingView { observer, statuses: statuses.collect(), shape: matched.shape.clone() };
+        (view, matched.addresses.clone())
+    }
+}
+
+/// Returns all of a row but its liveness.
+fn placement(row: &RingMember) -> impl PartialEq {
+    let RingMember { status, address, host_id, data_center, rack, token_count, token } = row;
+    (status.mode, address, host_id, data_center, rack, token_count, token)
+}
 
 /// Returns the node at each address: as an observer shows it, or else as the topology has it.
 pub(super) fn nodes_by_address(
@@ -22,7 +71,7 @@ pub(super) fn nodes_by_address(
 }
 
 /// Returns the addresses at which `rows` show the nodes with known host ids.
-pub(super) fn observed_addresses(topology: &Topology, rows: &[RingMember]) -> NodesByAddress {
+fn observed_addresses(topology: &Topology, rows: &[RingMember]) -> NodesByAddress {
     let by_host: HashMap<_, NodeId> =
         topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
     let known = |row: &RingMember| Some((row.address, *by_host.get(row.host_id.as_ref()?)?));
@@ -60,31 +109,35 @@ pub(crate) fn statuses_by_node(
     topology: &Topology,
     rows: &[RingMember],
 ) -> BTreeMap<NodeId, NodeStatus> {
+    match_rows(topology, rows).into_iter().map(|(id, row)| (id, rows[row].status)).collect()
+}
+
+/// Returns the index in `rows` of each node that has one.
+fn match_rows(topology: &Topology, rows: &[RingMember]) -> Vec<(NodeId, usize)> {
     let mut by_host = HashMap::with_capacity(rows.len());
-    for row in rows {
+    for (index, row) in rows.iter().enumerate() {
         if let Some(host) = &row.host_id {
-            by_host.insert(host, row.status);
+            by_host.insert(host, index);
         }
     }
     let is_known = |host| topology.ids().any(|id| topology.node(id).host_id.as_ref() == Some(host));
-    let status = |id: NodeId| {
+    let find_row = |id: NodeId| {
         let node = topology.node(id);
         match &node.host_id {
             // The topology may not know its present host id.
             _ if topology.new_hosts.contains(&id) => {
-                rows.iter().find(|row| row.address == node.address).map(|row| row.status)
+                rows.iter().position(|row| row.address == node.address)
             }
             Some(host) => by_host.get(host).copied(),
             // Match by address, unless another node has that address by now.
-            None => rows
-                .iter()
-                .filter(|r| r.address == node.address)
-                .find(|r| r.host_id.as_ref().is_none_or(|host| !is_known(host)))
-                .map(|r| r.status),
+            None => rows.iter().position(|row| {
+                row.address == node.address
+                    && row.host_id.as_ref().is_none_or(|host| !is_known(host))
+            }),
         }
     };
     let nodes = topology.ids().chain(topology.new_hosts.iter().copied());
-    nodes.filter_map(|id| Some((id, status(id)?))).collect()
+    nodes.filter_map(|id| Some((id, find_row(id)?))).collect()
 }
 
 #[cfg(test)]
@@ -103,6 +156,30 @@ mod tests {
             host_id: node.host_id.clone(),
             rack: Rack::new("r1"),
             data_center: DataCenter::new("dc1"),
+        }
+    }
+
+    #[test]
+    fn views_share_matches_only_for_the_same_placement() {
+        let topology = Arc::new(ClusterFixture::new("dc1 r1 3").topology());
+        let matcher = ViewMatcher::new(topology.clone());
+        type Change = fn(&mut Vec<RingMember>);
+        let changes: [(Change, bool); 5] = [
+            (|rows| rows[1].status = NodeStatus::DOWN_NORMAL, true),
+            (|rows| rows.swap(0, 1), false),
+            (|rows| rows[1].rack = Rack::new("r2"), false),
+            (|rows| rows[1].status.mode = quorate_ring::NodeMode::Leaving, false),
+            (|rows| rows.truncate(2), false),
+        ];
+        let own_row = |id: NodeId| row(&topology, id.0, topology.node(id).address);
+        let mut rows = Vec::from_iter(topology.ids().map(own_row));
+        for (change, is_shared) in changes {
+            let (_, before) = matcher.view(NodeId(0), &rows);
+            change(&mut rows);
+            let (view, addresses) = matcher.view(NodeId(2), &rows);
+            assert_eq!(Arc::ptr_eq(&before, &addresses), is_shared);
+            assert_eq!(view.statuses, statuses_by_node(&topology, &rows));
+            assert_eq!(view.shape, RingShape::from_members(&rows));
         }
     }
 
