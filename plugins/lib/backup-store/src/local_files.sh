@@ -1,5 +1,5 @@
 # Hashes and links many files on the node. Needs store.sh.
-# shellcheck disable=SC2154 # $scratch and $priority are set by open_store, $sha256 by choose_sha256.
+# shellcheck disable=SC2154 # open_store sets $scratch and $priority, choose_sha256 $sha256.
 
 # From this size on, a file is worth a process of its own for its digest.
 # shellcheck disable=SC2034 # The other scripts use it.
