@@ -8,13 +8,13 @@ use std::{fs, os::unix::fs::PermissionsExt};
 async fn continue_and_check_counts(env: &TestEnv, job: &str) {
     let row = async || {
         let table = env.run_cli(&["jobs"]).await.code(0).out;
-        split_args(table.lines().nth(1).unwrap())[3..7].join(" ")
+        split_args(table.lines().nth(1).unwrap())[3..8].join(" ")
     };
-    assert_eq!(row().await, "stopped 1 0 2");
+    assert_eq!(row().await, "stopped 1 0 0 2");
     let hint = format!("run `quorate continue {job}`");
     env.run_cli(&["resume", "last"]).await.code(3).assert_stderr(&hint);
     env.run_cli(&["continue", "last"]).await.code(0);
-    assert_eq!(row().await, "done 3 0 0");
+    assert_eq!(row().await, "done 3 0 0 0");
     let shown = env.run_cli(&["show", job]).await.code(0);
     shown.assert_stdout("3 of 3 done").assert_stdout("in an earlier stage");
 }

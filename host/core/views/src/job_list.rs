@@ -48,20 +48,22 @@ impl JobRow<'_> {
 pub fn jobs_table(lines: &[JobLine]) -> String {
     let width = lines.iter().map(|line| line.state.len()).fold("interrupted".len(), usize::max);
     let mut table = format!(
-        "JOB       CREATED (UTC)     {:<width$} DONE FAILED LEFT  CLUSTER: COMMAND\n",
+        "JOB       CREATED (UTC)     {:<width$} DONE SKIPPED FAILED LEFT  CLUSTER: COMMAND\n",
         "STATE"
     );
     for JobLine { job, created_at, state, counts, cluster, command } in lines {
-        let [done, failed, left] = match counts {
-            Some(sum) => [sum.succeeded(), sum.failed, sum.targets.saturating_sub(sum.finished())]
-                .map(|count| count.to_string()),
-            None => ["-"; 3].map(str::to_owned),
+        let [done, skipped, failed, left] = match counts {
+            Some(sum) => {
+                [sum.done, sum.skipped, sum.failed, sum.targets.saturating_sub(sum.finished())]
+                    .map(|count| count.to_string())
+            }
+            None => ["-"; 4].map(str::to_owned),
         };
         let created = date_time(*created_at);
         let _ = writeln!(
             table,
-            "{job:<9} {created}  {state:<width$} {done:>4} {failed:>6} {left:>4}  \
-             {cluster}: {command}"
+            "{job:<9} {created}  {state:<width$} {done:>4} {skipped:>7} {failed:>6} \
+             {left:>4}  {cluster}: {command}"
         );
     }
     table
@@ -71,4 +73,25 @@ pub fn jobs_table(lines: &[JobLine]) -> String {
 pub fn jobs_json(rows: &[JobRow<'_>]) -> Value {
     let jobs: Vec<_> = rows.iter().map(|row| row.summary.to_json(row.running)).collect();
     json!({ "format": 1, "jobs": jobs })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn skipped_nodes_are_not_counted_as_done() {
+        let counts =
+            PhaseCounts { targets: 10, done: 4, skipped: 3, failed: 2, ..PhaseCounts::default() };
+        let table = jobs_table(&[JobLine {
+            job: "k3f9".into(),
+            created_at: 0,
+            state: "failed".into(),
+            counts: Some(counts),
+            cluster: "shop".into(),
+            command: "restart".into(),
+        }]);
+        assert!(table.contains("DONE SKIPPED FAILED LEFT  CLUSTER"), "{table}");
+        assert!(table.contains("   4       3      2    1  shop"), "{table}");
+    }
 }
