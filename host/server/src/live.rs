@@ -100,10 +100,51 @@ impl Live {
         jobs.get(cluster).is_some_and(|it| it.values().any(|job| job.contains_key(address)))
     }
 
+    /// Waits until a job has verified a node after `time`.
+    pub(crate) async fn verified_after(&self, cluster: &str, address: &str, time: u64) {
+        let mut activity = self.activity.subscribe();
+        loop {
+            let verdict =
+                lock(&self.verdicts).get(cluster).and_then(|all| all.get(address).copied());
+            if let Some(NodeVerdict::Verified(at)) = verdict
+                && at > time
+            {
+                return;
+            }
+            // The sender is a field of `self`, so this cannot fail.
+            let _ = activity.changed().await;
+        }
+    }
+
     /// Returns the time for which running jobs explain that a node is down, in milliseconds.
     pub(crate) fn excused_ms(&self, cluster: &str, address: &str) -> u64 {
         let jobs = lock(&self.jobs);
         let of_cluster = jobs.get(cluster).into_iter().flat_map(BTreeMap::values);
         of_cluster.filter_map(|job| job.get(address).copied()).max().unwrap_or(0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::{
+        pin::pin,
+        task::{Context, Poll, Waker},
+    };
+
+    #[test]
+    fn only_a_new_verification_ends_the_wait() {
+        let live = Live::default();
+        let mut wait = pin!(live.verified_after("shop", "n1", 10));
+        for (node, verdict, expected) in [
+            ("n1", NodeVerdict::Verified(10), Poll::Pending),
+            ("n1", NodeVerdict::Failed, Poll::Pending),
+            ("n2", NodeVerdict::Verified(11), Poll::Pending),
+            ("n1", NodeVerdict::Verified(12), Poll::Ready(())),
+        ] {
+            lock(&live.verdicts).entry("shop".into()).or_default().insert(node.into(), verdict);
+            live.activity.send_replace(());
+            assert_eq!(wait.as_mut().poll(&mut Context::from_waker(Waker::noop())), expected);
+        }
     }
 }

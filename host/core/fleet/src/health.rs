@@ -49,6 +49,13 @@ pub struct ProbeHistory {
 }
 
 impl ProbeHistory {
+    /// Forgets the probes from before a job verified the node. One good probe then shows it as up.
+    pub fn note_verified(&mut self) {
+        if self.earlier[0].is_some() {
+            self.earlier = [Some(CqlPortState::Up), None];
+        }
+    }
+
     /// Adds a probe. Returns the node's state from now on; `None` if `current` stays.
     ///
     /// A change needs two of the last three probes. A bad probe also counts if all three differ

@@ -69,8 +69,8 @@ pub(super) struct NodeStatus<'a> {
 }
 
 impl NodeStatus<'_> {
-    /// Returns `true` if a job has verified it since the probes saw it down. The state lags by up
-    /// to two probes, in which the job already stops the next replica.
+    /// Returns `true` if a job has verified it since the probes saw it down. The state lags by a
+    /// probe, during which the job already stops the next replica.
     fn is_just_back(&self) -> bool {
         let (Some(NodeVerdict::Verified(at)), Some(health)) = (self.verdict, self.health) else {
             return false;

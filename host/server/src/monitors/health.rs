@@ -28,7 +28,7 @@ use tokio::{
 const PROBES_PER_LOGIN: u32 = 40;
 
 /// The ring is read again after this many probe intervals, which is an hour, and soon after a
-/// node fails or recovers, or a disruptive job ends. Reading it starts nodetool on a node.
+/// node fails or recovers, or a disruptive job ends. Reading it may start nodetool on a node.
 const INTERVALS_PER_REFRESH: u32 = 240;
 const MIN_INTERVALS_PER_REFRESH: u32 = 4;
 
@@ -134,6 +134,8 @@ struct NodeProbes {
     until_login: u32,
     /// The time since which every probe has failed.
     failing_since: Option<u64>,
+    /// The time of the latest failed probe that a job explains, until the job verifies the node.
+    excused_at: Option<u64>,
 }
 
 /// The monitor of one cluster.
@@ -236,7 +238,10 @@ impl Monitor {
             tokio::time::interval_at(Instant::now() + Duration::from_millis(wait_ms), interval);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         loop {
-            ticks.tick().await;
+            tokio::select! {
+                _ = ticks.tick() => {}
+                () = self.await_return(&node.address) => {}
+            }
             let log_in = lock(&self.nodes).get(&node.address).is_none_or(|it| it.until_login == 0);
             let reading = Box::pin(prober.probe(&node, log_in)).await;
             let (data_center, rack) = (node.data_center.clone(), node.rack.clone());
@@ -249,12 +254,25 @@ impl Monitor {
         }
     }
 
+    /// Completes when a job has verified a node that the probes saw fail during that job. Two more
+    /// regular probes would show it as down for up to two intervals longer.
+    async fn await_return(&self, address: &str) {
+        let excused_at = lock(&self.nodes).get(address).and_then(|probes| probes.excused_at);
+        let Some(excused_at) = excused_at else { return std::future::pending().await };
+        self.state.live.verified_after(&self.cluster, address, excused_at).await;
+        if let Some(probes) = lock(&self.nodes).get_mut(address) {
+            probes.excused_at = None;
+            probes.history.note_verified();
+        }
+    }
+
     fn observe(&self, address: &str, is_changing: bool, tried_login: bool, reading: PortReading) {
         let fleet = self.state.fleet();
         let Some(cluster) = fleet.clusters.get(&self.cluster) else { return };
         let current = cluster.health.get(address).cloned();
         let (has_alarm, now) = (cluster.alarm.contains(address), self.state.now());
         drop(fleet);
+        let is_in_job = self.state.live.is_out_by_job(&self.cluster, address);
         let mut nodes = lock(&self.nodes);
         let probes = nodes.entry(address.into()).or_default();
         probes.until_login = match tried_login && reading.state >= CqlPortState::Unauthorised {
@@ -267,6 +285,9 @@ impl Monitor {
         let recorded = current.as_ref().filter(|health| health.state < CqlPortState::Slow);
         let since = probes.failing_since.or(recorded.map(|health| health.since)).unwrap_or(now);
         probes.failing_since = (reading.state < CqlPortState::Slow).then_some(since);
+        if is_in_job && reading.state < CqlPortState::Slow {
+            probes.excused_at = Some(now);
+        }
         drop(nodes);
         let Some(state) = new.or(old) else { return };
         // No job has stopped a node that had failed before, so only its return ends the alarm.

@@ -37,6 +37,16 @@ fn one_good_probe_does_not_end_an_outage() {
 }
 
 #[test]
+fn verified_node_is_up_after_one_probe() {
+    for (probe, expected) in [(Up, Some(Up)), (Down, None)] {
+        let mut history = ProbeHistory::default();
+        assert_eq!([Down; 2].map(|probe| history.observe(probe, false, Some(Down))), [None; 2]);
+        history.note_verified();
+        assert_eq!(history.observe(probe, false, Some(Down)), expected);
+    }
+}
+
+#[test]
 fn new_node_is_up_at_once_but_not_down() {
     assert_eq!(ProbeHistory::default().observe(Up, false, None), Some(Up));
     let mut history = ProbeHistory::default();
