@@ -23,6 +23,24 @@ fn revoking_ends_streams() {
 }
 
 #[test]
+fn journal_shows_plugin_source_only_to_admins() {
+    let server = TestServer::empty(|options| options.shared = None);
+    server.add_idle_cluster("idle", json!({}));
+    let admin = server.admin();
+    let task = admin.submit("idle", command("status"));
+    let sample =
+        include_str!("../../../../../tests/golden/unreleased/journals/narrow-grants.jsonl");
+    server.write_journal(&task, &sample.replace("narrow-grants", &task));
+    for role in ["viewer", "operator", "admin"] {
+        let caller = admin.create_token(&format!("some-{role}"), role, json!({}));
+        let events = caller.events(&format!("tasks/{task}/journal?follow=false"));
+        let text: String = events.map(|(_, event)| event.to_string()).collect();
+        assert!(text.contains(r#""own-name":"restart""#), "{text}");
+        assert_eq!(text.contains("/home/ann/restart.wasm"), role == "admin", "{role}");
+    }
+}
+
+#[test]
 fn edited_snapshot_makes_no_admin() {
     let mut server = TestServer::empty(|options| options.shared = None);
     let secret = server.admin().create_token("ann", "viewer", json!({})).secret;

@@ -3,6 +3,8 @@ use super::client::{Client, merged, text, wait_for};
 use quorate_engine::{Session, SystemClock, bundled_manifests};
 use quorate_fixtures::shared_cache;
 use quorate_fleet::DEFAULT_POOL;
+use quorate_journal::decode;
+use quorate_ports::JobId;
 use quorate_server::{Server, ServerOptions, SharedOptions};
 use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimSpec, Timings};
 use quorate_sql::{Postgres, sql};
@@ -57,13 +59,7 @@ impl ServerThread {
     fn spawn(home: Home, options: ServerOptions) -> Self {
         let ((stop, stopped), (sender, started)) = (oneshot::channel(), mpsc::channel());
         let serve = async move || {
-            let (clock, client) = (Arc::new(SystemClock::default()), Arc::new(SilentClient));
-            let session = match &options.shared {
-                Some(shared) => {
-                    Session::open_shared(PostgresStore::new(&shared.database, home), clock, client)
-                }
-                None => Session::open(home, clock, client).unwrap(),
-            };
+            let session = open_session(home, &options);
             let server = Server::start(session, options).await.unwrap();
             sender.send((server.url(), Handle::current())).unwrap();
             if stopped.await.is_ok() {
@@ -74,6 +70,16 @@ impl ServerThread {
         let thread = thread::spawn(move || runtime.block_on(serve()));
         let (url, runtime) = started.recv().unwrap();
         Self { address: url.trim_start_matches("http://").parse().unwrap(), runtime, stop, thread }
+    }
+}
+
+fn open_session(home: Home, options: &ServerOptions) -> Session {
+    let (clock, client) = (Arc::new(SystemClock::default()), Arc::new(SilentClient));
+    match &options.shared {
+        Some(shared) => {
+            Session::open_shared(PostgresStore::new(&shared.database, home), clock, client)
+        }
+        None => Session::open(home, clock, client).unwrap(),
     }
 }
 
@@ -160,6 +166,16 @@ impl TestServer {
         let file = tempfile::NamedTempFile::new_in(&directory).unwrap();
         fs::write(&file, content).unwrap();
         file.persist(directory.join(name)).unwrap();
+    }
+
+    /// Gives a task that has not begun a journal with these lines.
+    pub(super) fn write_journal(&self, task: &str, lines: &str) {
+        let records = lines.lines().map(|line| decode(line).unwrap()).collect();
+        Runtime::new().unwrap().block_on(async {
+            let (session, job) =
+                (open_session(self.home.clone(), &self.options), JobId(task.into()));
+            session.store.create(&job).await.unwrap().append(records).await.unwrap();
+        });
     }
 
     pub(super) fn closed_address(&self) -> SocketAddr {
