@@ -98,7 +98,7 @@ def faults_are_named(cluster: Cluster, quorate: Quorate) -> None:
         say(" / ".join(error.splitlines()[1:]))
         assert text in error, f"no {text!r}: {error}"
         note = quorate.look("topology", "--via", "auto", *args, seed=seed).stderr
-        assert "using nodetool instead of CQL" in note and text in note, f"no fallback for {text!r}: {note}"
+        assert "using JMX or nodetool instead of CQL" in note and text in note, f"no fallback for {text!r}: {note}"
 
     good, expired, misnamed = cluster.nodes
     role, tls = login(cluster), encryption(cluster)

@@ -20,12 +20,17 @@ pub(crate) const DESCRIPTION_ID: &str = "cluster description";
 
 /// Flags that quorate got after the plugin contract was released. A new plugin may still have
 /// arguments with these names.
-const LATER_FLAGS: [&str; 10] = [
+const LATER_FLAGS: [&str; 15] = [
     "canary",
     "cluster",
     "cql-password-from",
     "dry-run",
+    "jmx",
+    "jmx-ca",
+    "jmx-cert",
+    "jmx-key",
     "jmx-password-from",
+    "jmx-verify",
     "provider",
     "provider-setting",
     "provider-tag",

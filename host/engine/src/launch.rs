@@ -115,7 +115,7 @@ fn check_parallel_limits(request: &LaunchRequest, clusters: usize) -> Result<(),
 async fn run_preflight(
     request: &LaunchRequest,
     session: &Session,
-    ClusterAccess { logins, cluster, .. }: &ClusterAccess,
+    ClusterAccess { logins, cluster, needs_nodetool, .. }: &ClusterAccess,
     prepared: &mut PreparedJob,
 ) -> Result<(), EngineError> {
     let created = &prepared.created;
@@ -129,6 +129,7 @@ async fn run_preflight(
         lease_dir: request.spec.login.lease_dir.clone(),
         conf_dir: created.conf_dir().map(str::to_owned),
         down: None,
+        needs_nodetool: *needs_nodetool,
     };
     let (terms, targets) = (request.lease_settings(), created.targets.clone());
     // A job that is not created yet has no lease.
@@ -366,6 +367,7 @@ impl ClusterLauncher<'_> {
             command: self.request.command.clone(),
             recovery: RecoveryPlan { stop_after, ..RecoveryPlan::default() },
             cluster: self.access.cluster.clone(),
+            nodetool: self.access.nodetool.clone(),
             lease_settings: self.request.lease_settings(),
             provider: self.provider.clone(),
             statements: self.statements.clone(),

@@ -75,6 +75,8 @@ pub(crate) struct PreflightContext<'a> {
     pub(crate) conf_dir: Option<String>,
     /// The nodes that are down, if that was observed after the topology was read.
     pub(crate) down: Option<BTreeSet<NodeId>>,
+    /// The job's command may run nodetool.
+    pub(crate) needs_nodetool: bool,
 }
 
 impl PreflightContext<'_> {
@@ -91,13 +93,14 @@ impl PreflightContext<'_> {
         self.topology.ids().filter(down).collect()
     }
 
-    /// Probes the shells of these nodes.
+    /// Probes the shells of these nodes. Meanwhile, tries nodetool on `nodetool_nodes`.
     ///
     /// # Errors
     /// This process may not open enough files for the connections.
     pub(crate) async fn probe_nodes(
         &self,
         nodes: &BTreeSet<NodeId>,
+        nodetool_nodes: BTreeSet<NodeId>,
         thorough: bool,
         service: Option<&str>,
     ) -> Result<PreflightReport, EngineError> {
@@ -108,6 +111,7 @@ impl PreflightContext<'_> {
             name: format!("{:016x}", RandomState::new().build_hasher().finish()),
             thorough,
             cluster: self.cluster.clone(),
+            nodetool_nodes,
             shared_dir: shared_directory(self.topology, self.lease_dir.as_deref()),
             service: service.map(str::to_owned),
             timeout: PROBE_TIMEOUT,
@@ -173,7 +177,13 @@ impl PreflightContext<'_> {
         {
             warnings.push(format!("--service is not checked, since --hosts-variables sets {name}"));
         }
-        warnings.extend(self.check_shells(created, &nodes, service).await?);
+        // In any other job, a broken nodetool fails a run that has stopped nothing.
+        let is_disruptive = restarts || created.policy.changes().next().is_some();
+        let nodetool_nodes = match self.needs_nodetool && is_disruptive {
+            true => &nodes - &down,
+            false => BTreeSet::new(),
+        };
+        warnings.extend(self.check_shells(created, &nodes, nodetool_nodes, service).await?);
         if restarts || hides_restarts(created)? {
             nodes.extend(never_skipped);
             warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);
@@ -186,6 +196,7 @@ impl PreflightContext<'_> {
         &self,
         created: &JobDefinition,
         nodes: &BTreeSet<NodeId>,
+        nodetool_nodes: BTreeSet<NodeId>,
         service: Option<&str>,
     ) -> Result<Vec<String>, EngineError> {
         let policy = &created.policy;
@@ -206,7 +217,7 @@ impl PreflightContext<'_> {
             } else {
                 None
             },
-            ..self.probe_nodes(nodes, false, service).await?
+            ..self.probe_nodes(nodes, nodetool_nodes, false, service).await?
         };
         // A half-installed node may lack its unit until the job has put it back. It is down, so
         // nothing is drained there.

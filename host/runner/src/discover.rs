@@ -147,7 +147,7 @@ pub async fn cross_check(
     };
     let map = cluster.read_topology_by_nodetool(&discovery.seed, given).await?;
     (discovery.topology, discovery.from_tables) = (map.topology, false);
-    discovery.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
+    discovery.notes.push(format!("JMX or nodetool read the ring instead of CQL: {why}"));
     discovery.notes.extend(map.notes);
     Ok(())
 }

@@ -1,16 +1,16 @@
 //! The preflight: probes all targets concurrently before anything is done to them, and returns the
 //! facts per node.
 pub(crate) mod lease_holders;
+mod nodetool_check;
 pub(crate) mod process_sample;
 pub(crate) mod service_check;
 
 use quorate_ports::{
-    Cluster, ClusterErrorKind, LoginTransport, NodeHost, ProbeRequest, SharedDir, TransportError,
-    TransportErrorKind,
+    Cluster, LoginTransport, NodeHost, ProbeRequest, SharedDir, TransportError, TransportErrorKind,
 };
 use quorate_ring::NodeId;
-use quorate_schedule::{NodePreflight, ProbeFailure, ProbeFailureKind, VersionFailure};
-use std::{sync::Arc, time::Duration};
+use quorate_schedule::{NodePreflight, ProbeFailure, ProbeFailureKind};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::task::JoinSet;
 
 /// The options of a preflight.
@@ -22,6 +22,8 @@ pub struct PreflightOptions {
     pub thorough: bool,
     /// Asks Cassandra.
     pub cluster: Arc<dyn Cluster>,
+    /// The nodes on which the job will need nodetool. It is tried there beside the probe.
+    pub nodetool_nodes: BTreeSet<NodeId>,
     /// The directory on the nodes through which jobs of all accounts see each other.
     pub shared_dir: SharedDir,
     /// The value of `--service`, if it is to be checked.
@@ -52,28 +54,46 @@ pub async fn run_preflight(
         thorough: options.thorough,
         timeout: options.timeout,
     });
+    let options = Arc::new(options);
     let mut probes = JoinSet::new();
     for (node, target) in targets {
         let (prober, request, options) = (prober.clone(), request.clone(), options.clone());
         probes.spawn(async move {
-            let mut probe = prober.probe(&target, &request).await;
-            if let Ok(probe) = &mut probe
-                && let Some(query) = options.service.as_deref().and_then(service_check::query)
-            {
-                probe.service_issues = match prober.query(&target, query).await {
-                    Ok(answer) => service_check::parse_issues(&answer),
-                    Err(error) => {
-                        vec![service_check::unchecked_issue(&classify_error(&error).message)]
-                    }
-                };
-            }
-            let version = match &probe {
-                Ok(probe) if options.thorough && probe.missing_programs.is_empty() => {
-                    Some(read_version(&*options.cluster, &target).await)
+            let probe = async {
+                let mut probe = prober.probe(&target, &request).await;
+                if let Ok(probe) = &mut probe
+                    && let Some(query) = options.service.as_deref().and_then(service_check::query)
+                {
+                    probe.service_issues = match prober.query(&target, query).await {
+                        Ok(answer) => service_check::parse_issues(&answer),
+                        Err(error) => {
+                            vec![service_check::unchecked_issue(&classify_error(&error).message)]
+                        }
+                    };
                 }
-                _ => None,
+                probe
             };
-            NodePreflight { node, probe: probe.map_err(|error| classify_error(&error)), version }
+            let nodetool = async {
+                match options.nodetool_nodes.contains(&node) {
+                    true => nodetool_check::check_for_job(&*options.cluster, &target).await,
+                    false => Ok(()),
+                }
+            };
+            let (probe, nodetool) = tokio::join!(probe, nodetool);
+            // A thorough probe ends its connection, so Cassandra is asked only afterwards.
+            let (version, read_path) = match &probe {
+                Ok(probe) if options.thorough && probe.missing_programs.is_empty() => {
+                    let (version, path) = nodetool_check::examine(&*options.cluster, &target).await;
+                    (Some(version), path)
+                }
+                _ => (nodetool.err().map(Err), None),
+            };
+            NodePreflight {
+                node,
+                probe: probe.map_err(|error| classify_error(&error)),
+                version,
+                read_path,
+            }
         });
     }
     let mut nodes = Vec::new();
@@ -85,20 +105,6 @@ pub async fn run_preflight(
     }
     nodes.sort_by_key(|checked| checked.node);
     nodes
-}
-
-async fn read_version(cluster: &dyn Cluster, target: &NodeHost) -> Result<String, VersionFailure> {
-    let answer = cluster.version(target).await;
-    answer.map_err(|error| {
-        let prefix = format!("{}: ", target.host);
-        let message = error.to_string();
-        let message = message.strip_prefix(&prefix).unwrap_or(&message).to_owned();
-        // Expected of a node that is down: it is not reached, or its error is transient.
-        let not_reached =
-            matches!(error.kind, ClusterErrorKind::Unreachable | ClusterErrorKind::Refused);
-        let expected = not_reached || error.is_transient();
-        VersionFailure { message, hint: error.hint, expected_if_down: expected }
-    })
 }
 
 /// Classifies a transport error. Strips the node's own address from the message, so that the same

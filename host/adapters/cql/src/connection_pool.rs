@@ -190,7 +190,9 @@ impl Cql for ConnectionPool {
         if self.state().reported_faults.insert(error.kind) {
             let hint =
                 if error.hint.is_empty() { String::new() } else { format!(" ({})", error.hint) };
-            (self.options.on_fallback)(&format!("using nodetool instead of CQL: {error}{hint}"));
+            (self.options.on_fallback)(&format!(
+                "using JMX or nodetool instead of CQL: {error}{hint}"
+            ));
         }
         Ok(())
     }

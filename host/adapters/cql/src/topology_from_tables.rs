@@ -93,9 +93,7 @@ impl ClusterTables {
         let tokens = known
             .and_then(|(_, cell)| sorted_tokens(cell, partitioner))
             .filter(|tokens| only.is_none_or(|only| only == *tokens))
-            .ok_or_else(|| {
-                format!("the system tables and nodetool status disagree about {address}")
-            })?;
+            .ok_or_else(|| format!("the system tables and gossip disagree about {address}"))?;
         Ok(tokens.into_iter().map(|token| OwnedToken { address, mode, token }).collect())
     }
 }

@@ -29,7 +29,7 @@ use quorate_ring::{
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -53,12 +53,19 @@ pub struct Nodetool {
     timeout: Duration,
     /// Set once a node has reported a counter as its host id. `info` then lists the tokens too.
     needs_tokens: Arc<AtomicBool>,
+    /// The number of nodetool calls since [`Nodetool::take_call_count`].
+    calls: Arc<AtomicU64>,
 }
 
 impl Nodetool {
     /// Creates the adapter. `timeout` limits read-only commands.
     pub fn new(transport: Arc<dyn Transport>, call: NodetoolCall, timeout: Duration) -> Self {
-        Self { transport, call, timeout, needs_tokens: Arc::default() }
+        Self { transport, call, timeout, needs_tokens: Arc::default(), calls: Arc::default() }
+    }
+
+    /// Returns the number of nodetool calls, each of which starts a JVM, and resets it.
+    pub fn take_call_count(&self) -> u64 {
+        self.calls.swap(0, Ordering::Relaxed)
     }
 
     /// Runs `nodetool info`, with the tokens if the node's host id does not identify it.
@@ -86,6 +93,7 @@ impl Nodetool {
         let words: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
         let (argv, private) = self.call.command(&target.host, &words);
         let invocation = Invocation::nodetool(&self.call, target, args);
+        self.calls.fetch_add(1, Ordering::Relaxed);
         self.run_and_parse(target, invocation, argv, private, parse).await
     }
 

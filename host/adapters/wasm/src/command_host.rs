@@ -182,6 +182,11 @@ impl WasmCommand {
 }
 
 impl CommandHost for WasmCommand {
+    fn uses_nodetool(&self) -> bool {
+        let capabilities = [Capability::Nodetool, Capability::Service];
+        capabilities.iter().any(|capability| self.capabilities.contains(capability))
+    }
+
     fn uses_cql(&self) -> bool {
         [Capability::Cql, Capability::CqlChange].iter().any(|it| self.capabilities.contains(it))
     }

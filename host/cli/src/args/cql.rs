@@ -13,7 +13,8 @@ use std::path::PathBuf;
 pub(crate) struct CqlArgs {
     /// Query nodes by CQL or nodetool [default: auto]
     ///
-    /// auto uses CQL if it answers. Whether a node is up or down always comes from nodetool.
+    /// auto uses CQL if it answers. Whether a node is up or down comes from JMX or nodetool.
+    /// nodetool also implies --jmx off.
     #[arg(long, value_name = "HOW", value_parser = choice_parser(QueryVia::ALL, QueryVia::name))]
     via: Option<QueryVia>,
     /// Connect to CQL ports directly, not through SSH
@@ -63,7 +64,7 @@ pub(crate) struct CqlArgs {
     cql_verify: Option<TlsVerify>,
 }
 
-fn choice_parser<T: Copy + Send + Sync + 'static, const N: usize>(
+pub(super) fn choice_parser<T: Copy + Send + Sync + 'static, const N: usize>(
     all: [T; N],
     name: fn(T) -> &'static str,
 ) -> impl TypedValueParser<Value = T> {

@@ -1,15 +1,15 @@
-//! Flags that say how nodetool is called on the nodes.
-use super::{parse_duration, secret_reference::SecretReferenceParser};
+//! Flags that say how nodetool is called on the nodes, and how they are read over JMX.
+use super::{cql::choice_parser, parse_duration, secret_reference::SecretReferenceParser};
 use clap::Args;
 use quorate_ports::Secret;
-use quorate_spec::SecretReference;
+use quorate_spec::{JmxMode, SecretReference, TlsVerify};
 use std::{convert::Infallible, path::PathBuf};
 
 /// How nodetool is called on the nodes.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Nodetool")]
 pub(crate) struct NodetoolArgs {
-    /// Timeout of nodetool queries
+    /// Timeout of one read by nodetool or JMX
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     pub(crate) nodetool_timeout: u64,
     #[command(flatten)]
@@ -25,7 +25,12 @@ pub(crate) struct NodetoolCallArgs {
     /// A name, a path, or a command such as 'docker exec cassandra nodetool'.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) nodetool: Option<String>,
-    /// JMX port [default: nodetool's]
+    /// Read nodes over JMX, without nodetool [default: auto]
+    ///
+    /// Where JMX cannot be used, auto runs nodetool, and require fails. Changes use nodetool.
+    #[arg(long, value_name = "HOW", value_parser = choice_parser(JmxMode::ALL, JmxMode::name))]
+    pub(crate) jmx: Option<JmxMode>,
+    /// JMX port [default: 7199; nodetool finds its own]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) jmx_port: Option<u16>,
     /// JMX user
@@ -51,6 +56,22 @@ pub(crate) struct NodetoolCallArgs {
     /// Extra arguments for nodetool, such as '--ssl -Dname=value'
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, aliases = ["jmx-addlargs", "addl-jmx-args"])]
     pub(crate) jmx_args: Option<String>,
+    /// CA certificates for JMX over TLS, in PEM
+    ///
+    /// This flag and the next three turn TLS on. nodetool also needs --jmx-args --ssl.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) jmx_ca: Option<PathBuf>,
+    /// Client certificate for JMX, in PEM
+    #[arg(long, value_name = "FILE")]
+    pub(crate) jmx_cert: Option<PathBuf>,
+    /// Key of that certificate, in PEM
+    #[arg(long, value_name = "FILE")]
+    pub(crate) jmx_key: Option<PathBuf>,
+    /// Check the certificate's signature (ca), or also its host name (full)
+    ///
+    /// The default is ca with --jmx-ca. Otherwise it is full, with the system's CA certificates.
+    #[arg(long, value_name = "HOW", value_parser = choice_parser(TlsVerify::ALL, TlsVerify::name))]
+    pub(crate) jmx_verify: Option<TlsVerify>,
 }
 
 fn parse_secret(text: &str) -> Result<Secret, Infallible> {

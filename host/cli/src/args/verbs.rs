@@ -96,7 +96,7 @@ pub(crate) struct HealthArgs {
     /// Report a node as slow if a CQL query takes this long
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = super::parse_duration)]
     pub(crate) max_latency: u64,
-    /// Skip the checks that run nodetool on every node
+    /// Skip the checks that need JMX or nodetool on every node
     #[arg(long)]
     pub(crate) quick: bool,
     /// Repeat the checks until Ctrl-C; implies --quick

@@ -9,10 +9,11 @@ pub(super) const VARIABLE: &str = "QUORATE_LOG";
 const ALL: &str = "quorate";
 
 /// The crates that emit events.
-const CRATES: [&str; 6] = [
+const CRATES: [&str; 7] = [
     "quorate_actions",
     "quorate_cql",
     "quorate_engine",
+    "quorate_jmx",
     "quorate_nodetool",
     "quorate_runner",
     "quorate_ssh",

@@ -36,7 +36,7 @@ pub(crate) fn check_flags(args: &HealthArgs) -> Result<(), EngineError> {
     reject_job_only_flags(&args.look, "table")?;
     if args.interval < 1000 {
         return Err(EngineError::usage(
-            "--interval must be at least 1s, because each check runs nodetool on some nodes",
+            "--interval must be at least 1s, because each check polls several nodes",
         ));
     }
     Ok(())

@@ -1,11 +1,11 @@
 //! Ports for running a command's component, and for the calls that it makes to the host.
 use crate::{
-    ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, JobCall,
-    JobValues, LogLevel, Outcome, PeerRead, PeerScript, ProgressCount, Secret,
+    ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, JmxAnswer,
+    JmxCall, JobCall, JobValues, LogLevel, Outcome, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use quorate_contract::{
-    Condition, CqlRows, Manifest, NodeFacts, PlanContext, PlanDocument, ResultNote, RunContext,
-    RunResult,
+    Condition, CqlRows, JMX_UNAVAILABLE, Manifest, NodeFacts, PlanContext, PlanDocument,
+    ResultNote, RunContext, RunResult,
 };
 use std::{fmt, sync::Arc};
 
@@ -15,6 +15,10 @@ pub trait CommandHost: Send + Sync {
     fn manifest(&self) -> &Manifest;
     /// Returns `true` if it imports `cql` or `cql-change`.
     fn uses_cql(&self) -> bool {
+        false
+    }
+    /// Returns `true` if it may run nodetool as the job configures it.
+    fn uses_nodetool(&self) -> bool {
         false
     }
     /// SHA-256 of the component's bytes, in lower-case hexadecimal.
@@ -114,6 +118,11 @@ pub trait HostCalls: Send + Sync {
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {
         let reason = format!("{} calls are not available", call.interface());
         Box::pin(std::future::ready(Err(CallError::Denied(reason))))
+    }
+    /// Reads MBeans. A host without JMX answers `jmx-unavailable`.
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        let (code, message) = (JMX_UNAVAILABLE.into(), format!("{call}: JMX is not available"));
+        Box::pin(std::future::ready(Err(CallError::Other { code, message })))
     }
     /// Waits for a condition of the current node.
     fn wait(

@@ -275,7 +275,7 @@ impl HoldReason {
                 format!("a polled node shows it as {status}")
             }
             Self::Unsettled(None) => String::from("a polled node does not list it"),
-            Self::NoBaseline(error) => format!("cannot read its nodetool info: {error}"),
+            Self::NoBaseline(error) => format!("cannot read its state: {error}"),
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
             Self::Alarm(what) => format!("checking the cluster again: {what}"),
             Self::Busy { node, excess } => format!("{} {}", name(*node), excess.text()),

@@ -153,11 +153,37 @@ pub struct NodePreflight {
     pub node: NodeId,
     /// The facts from its shell, or the failure.
     pub probe: Result<Probe, ProbeFailure>,
-    /// The version that its nodetool reported, or the failure. `None` if nodetool was not run.
+    /// Its version, or the failure of that read or of its nodetool. `None` if neither is known.
     pub version: Option<Result<String, VersionFailure>>,
+    /// The way in which it is read; `None` if that was not found out.
+    pub read_path: Option<ReadPath>,
 }
 
-/// A failure of nodetool to report a version.
+/// The way in which a node is read where CQL has no answer.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReadPath {
+    /// quorate's own JMX client.
+    Jmx,
+    /// nodetool, which starts a JVM for each read.
+    Nodetool {
+        /// The reason why JMX is not used.
+        reason: String,
+        /// The remedy. Empty if the operator chose nodetool.
+        hint: String,
+    },
+}
+
+impl ReadPath {
+    /// Returns a stable, machine-readable name.
+    pub fn as_str(&self) -> &'static str {
+        match self {
+            Self::Jmx => "jmx",
+            Self::Nodetool { .. } => "nodetool",
+        }
+    }
+}
+
+/// A failure to read a node's version, or to run its nodetool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VersionFailure {
     /// What happened.

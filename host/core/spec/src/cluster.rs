@@ -234,7 +234,7 @@ impl ClusterSpec {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{JmxPassword, SecretReference};
+    use crate::{JmxMode, JmxPassword, SecretReference};
     use SettingValue::{List, Number, Switch, Text};
 
     fn cluster(settings: &[(&str, SettingValue)]) -> ClusterSpec {
@@ -346,6 +346,24 @@ mod tests {
         assert_eq!(other_user.login, spec.login);
     }
 
+    #[test]
+    fn refresh_renews_jmx_mode_unless_it_was_typed() {
+        use JmxMode::{Auto, Off, Require};
+        let off = cluster(&[("jmx", Text("off".into()))]);
+        for (stored, typed, saved, expected) in [
+            (None, &[][..], &logins(), None),
+            (Some(Require), &[], &logins(), Some(Auto)),
+            (Some(Require), &[], &off, Some(Off)),
+            (Some(Auto), &["jmx"], &off, Some(Auto)),
+        ] {
+            let mut spec = request(typed, &[]);
+            spec.nodetool.jmx.mode = stored;
+            saved.refresh_credentials(&mut spec).unwrap();
+            assert_eq!(spec.nodetool.jmx.mode, expected);
+            assert_eq!(spec.to_command_line().contains("--jmx auto"), !typed.is_empty());
+        }
+    }
+
     fn provided(tag: &str, entries: [&str; 2]) -> ClusterSpec {
         cluster(&[
             ("provider", Text("ec2".into())),
@@ -385,6 +403,7 @@ mod tests {
         for (key, value, why) in [
             ("jmx-port", Number(70_000), "between 1 and 65535"),
             ("jmx-port", List(vec![]), "a number"),
+            ("jmx", Text("on".into()), "auto, require, off"),
             ("cql-tls", Text("yes".into()), "true or false"),
             ("stable", Text("1w".into()), "such as 90s"),
             ("sudo-args", Text("-g db".into()), "needs sudo"),

@@ -46,7 +46,7 @@ impl TlsVerify {
     /// All values.
     pub const ALL: [Self; 2] = [Self::Full, Self::Ca];
 
-    /// Returns the value as `--cql-verify` takes it.
+    /// Returns the value as `--cql-verify` and `--jmx-verify` take it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Full => "full",

@@ -17,6 +17,7 @@ mod duration;
 mod execution_site;
 mod healing;
 mod healing_of_cluster;
+mod jmx;
 mod lease;
 mod login;
 mod notify;
@@ -48,6 +49,7 @@ pub use execution_site::ExecutionSite;
 pub use healing::{
     HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealMode, HealRule, HealSettings,
 };
+pub use jmx::{JmxMode, JmxSettings};
 pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};
@@ -253,6 +255,7 @@ impl Spec {
         };
         let named = targets.into_iter().chain(others).flatten();
         let several = self.login.identity_files.iter_mut().chain(&mut self.notify.url_files);
-        named.chain(password).chain(jmx).chain(several).chain(self.cql.paths_mut())
+        let of_clients = self.nodetool.jmx.paths_mut().chain(self.cql.paths_mut());
+        named.chain(password).chain(jmx).chain(several).chain(of_clients)
     }
 }

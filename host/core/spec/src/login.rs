@@ -1,6 +1,6 @@
 //! Settings for logging in to nodes and for calling nodetool there. They name the sources of
 //! secrets and never hold one.
-use crate::SecretReference;
+use crate::{JmxSettings, SecretReference};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -118,8 +118,11 @@ pub struct NodetoolSettings {
     /// More words for nodetool, before its command, quoted as for a shell.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub args: Option<String>,
-    /// The time limit of a read-only nodetool call.
+    /// The time limit of one read, by nodetool or over JMX.
     pub timeout_ms: u64,
+    /// The client that reads in nodetool's place.
+    #[serde(skip_serializing_if = "JmxSettings::is_unset")]
+    pub jmx: JmxSettings,
 }
 
 impl Default for NodetoolSettings {
@@ -131,6 +134,7 @@ impl Default for NodetoolSettings {
             password: None,
             args: None,
             timeout_ms: 60_000,
+            jmx: JmxSettings::default(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Renders the findings of `doctor`: one table, then a line for each issue with its hint.
 use crate::{cluster_warnings::with_fix, column_layout::table, counted};
 use quorate_ring::{NodeId, Topology};
-use quorate_schedule::{NodeKey, NodePreflight, PreflightIssue, PreflightReport, Probe};
+use quorate_schedule::{NodeKey, NodePreflight, PreflightIssue, PreflightReport, Probe, ReadPath};
 use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -52,6 +52,7 @@ struct RowKey {
     directory: String,
     system: String,
     version: String,
+    read_by: &'static str,
 }
 
 /// The nodes of a row, and the values that differ among them.
@@ -100,8 +101,28 @@ impl DoctorView<'_> {
         for line in self.notes_with_fixes() {
             let _ = writeln!(text, "note: {line}");
         }
+        text.push_str(&self.nodetool_notes());
         if self.is_fine() {
             let _ = writeln!(text, "no problems found on the nodes");
+        }
+        text
+    }
+
+    /// Renders one note for each reason why nodes are read by nodetool.
+    fn nodetool_notes(&self) -> String {
+        let mut groups: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
+        for checked in &self.preflight.nodes {
+            if let Some(ReadPath::Nodetool { reason, hint }) = &checked.read_path {
+                groups.entry((reason, hint)).or_default().push(checked.node);
+            }
+        }
+        let mut text = String::new();
+        for ((reason, hint), nodes) in groups {
+            let _ =
+                writeln!(text, "note: nodetool reads {}: {reason}", node_names(&nodes, self.keys));
+            if !hint.is_empty() {
+                let _ = writeln!(text, " hint: {hint}");
+            }
         }
         text
     }
@@ -148,6 +169,7 @@ impl DoctorView<'_> {
             directory: of(|probe| probe.directory.clone()),
             system: of(|probe| probe.file_system.clone().unwrap_or_else(|| "?".into())),
             version,
+            read_by: checked.read_path.as_ref().map_or("-", ReadPath::as_str),
         }
     }
 
@@ -160,9 +182,10 @@ impl DoctorView<'_> {
             "FREE",
             "CLOCK SKEW",
             "CASSANDRA",
+            "READ BY",
             "RESULT",
         ];
-        let mut lines: Vec<[String; 8]> = vec![head.map(str::to_owned)];
+        let mut lines: Vec<[String; 9]> = vec![head.map(str::to_owned)];
         for (row, members) in self.rows() {
             let nodes = match members.nodes.len() {
                 1..=MAX_NAMED_NODES => node_names(&members.nodes, self.keys),
@@ -180,6 +203,7 @@ impl DoctorView<'_> {
                 free,
                 clock,
                 row.version,
+                row.read_by.into(),
                 row.verdict,
             ]);
         }
@@ -206,6 +230,12 @@ impl DoctorView<'_> {
             node["node"] = json!(name(&checked.node));
             if let Some(Ok(version)) = &checked.version {
                 node["version"] = json!(version);
+            }
+            if let Some(path) = &checked.read_path {
+                node["read_by"] = json!(path.as_str());
+            }
+            if let Some(ReadPath::Nodetool { reason, hint }) = &checked.read_path {
+                node["no_jmx"] = json!({ "text": reason, "cure": hint });
             }
             node
         });

@@ -24,13 +24,8 @@ pub(crate) fn build_call(
     Ok(NodetoolCall { program, extra_args, port: spec.port, user, runs_locally })
 }
 
-/// Checks `--nodetool` and `--jmx-args` without reading a password.
-pub(crate) fn check_arguments(spec: &NodetoolSettings) -> Result<(), EngineError> {
-    parse_program(spec.command.as_deref()).and(parse_jmx_args(spec)).map(drop)
-}
-
 /// Splits `--nodetool` into the words that precede nodetool's own arguments.
-fn parse_program(given: Option<&str>) -> Result<Vec<String>, EngineError> {
+pub(super) fn parse_program(given: Option<&str>) -> Result<Vec<String>, EngineError> {
     let Some(line) = given else { return Ok(vec!["nodetool".into()]) };
     let words = shlex::split(line)
         .ok_or_else(|| EngineError::usage("--nodetool: a closing quote is missing"))?;
@@ -47,11 +42,11 @@ fn parse_program(given: Option<&str>) -> Result<Vec<String>, EngineError> {
 
 /// Returns `true` if the command line may run nodetool as another user or on another file system:
 /// anything but plain nodetool, or `env` with variables.
-fn is_wrapped(program: &[String]) -> bool {
+pub(super) fn is_wrapped(program: &[String]) -> bool {
     match program {
         [_] => false,
         [env, variables @ .., nodetool] => {
-            env != "env"
+            !["env", "/bin/env", "/usr/bin/env"].contains(&env.as_str())
                 || nodetool.contains('=')
                 || !variables.iter().all(|word| word.contains('=') && !word.starts_with('-'))
         }
@@ -59,7 +54,7 @@ fn is_wrapped(program: &[String]) -> bool {
     }
 }
 
-fn parse_jmx_args(spec: &NodetoolSettings) -> Result<Vec<String>, EngineError> {
+pub(super) fn parse_jmx_args(spec: &NodetoolSettings) -> Result<Vec<String>, EngineError> {
     let Some(text) = &spec.args else { return Ok(Vec::new()) };
     let words = shlex::split(text)
         .ok_or_else(|| EngineError::usage("--jmx-args: a closing quote is missing"))?;

@@ -1,14 +1,15 @@
-//! Opens the SSH, nodetool and CQL adapters as a spec says. The rest of the engine uses them
+//! Opens the SSH, nodetool, JMX and CQL adapters as a spec says. The rest of the engine uses them
 //! through their ports.
 use crate::{
     Caller, EngineError, SecretRequest, Session,
-    access::{cql_options, passwords},
+    access::{cql_options, jmx_options::JmxSetup, passwords},
 };
 use quorate_actions::{ActionOptions, LocalTransport, SshTransport, SudoOptions};
 use quorate_cql::CqlFirstCluster;
 use quorate_nodetool::{Nodetool, NodetoolCall};
 use quorate_ports::{Cluster, LoginTransport, Secret, Transport};
-use quorate_spec::{CqlSettings, ExecutionSite, LoginSettings};
+use quorate_schedule::ReadPath;
+use quorate_spec::{CqlSettings, ExecutionSite, LoginSettings, NodetoolSettings};
 use quorate_ssh::SshOptions;
 use std::{sync::Arc, time::Duration};
 use tokio::runtime::{Handle, RuntimeFlavor};
@@ -86,10 +87,10 @@ pub(crate) fn open_transport(
     Ok(Arc::new(LocalTransport::new(session.home.root().to_owned(), directory.into(), logins)?))
 }
 
-/// The options for querying a cluster through nodetool and CQL.
+/// The options for querying a cluster through nodetool, JMX and CQL.
 pub(crate) struct QueryOptions<'a> {
     pub(crate) call: &'a NodetoolCall,
-    pub(crate) nodetool_timeout_ms: u64,
+    pub(crate) nodetool: &'a NodetoolSettings,
     pub(crate) cql: &'a CqlSettings,
     pub(crate) place: &'a ExecutionSite,
 }
@@ -101,33 +102,48 @@ pub(crate) struct ClusterAccess {
     /// The transport of actions and queries: SSH, or this machine.
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) cluster: Arc<dyn Cluster>,
-    /// The same adapter as `cluster`, unless only nodetool is used.
+    /// The same adapter as `cluster`, unless CQL is off.
     pub(crate) cql: Option<Arc<CqlFirstCluster>>,
+    /// The lowest adapter of `cluster`, which counts the JVMs that reads start.
+    pub(crate) nodetool: Arc<Nodetool>,
+    /// The way in which all nodes are read; `None` if JMX is tried.
+    pub(crate) fixed_path: Option<ReadPath>,
+    /// The job's command may run nodetool.
+    pub(crate) needs_nodetool: bool,
 }
 
 impl ClusterAccess {
-    /// Opens the cluster adapter. May ask for a password.
+    /// Opens the cluster adapter: CQL over JMX over nodetool. May ask for a password.
     ///
     /// # Errors
-    /// The CQL options are unusable.
+    /// The JMX or CQL options are unusable.
     pub(crate) fn new(
         caller: &Caller,
         ssh: Arc<SshTransport>,
         transport: Arc<dyn Transport>,
         query_options: QueryOptions<'_>,
     ) -> Result<Self, EngineError> {
-        let timeout = Duration::from_millis(query_options.nodetool_timeout_ms);
-        let nodetool =
-            Arc::new(Nodetool::new(transport.clone(), query_options.call.clone(), timeout));
-        let options = blocking(|| {
-            cql_options::build_options(caller, query_options.cql, &ssh, query_options.place)
-        })?;
-        let cql = options.map(|options| Arc::new(CqlFirstCluster::new(nodetool.clone(), options)));
+        let QueryOptions { call, nodetool: settings, cql, place } = query_options;
+        let timeout = Duration::from_millis(settings.timeout_ms);
+        let nodetool = Arc::new(Nodetool::new(transport.clone(), call.clone(), timeout));
+        let jmx = JmxSetup::new(caller, settings, call, cql.via, &ssh)?;
+        let below_cql = jmx.open(nodetool.clone(), &ssh);
+        let options = blocking(|| cql_options::build_options(caller, cql, &ssh, place))?;
+        let cql = options.map(|options| Arc::new(CqlFirstCluster::new(below_cql.clone(), options)));
         let cluster: Arc<dyn Cluster> = match cql.clone() {
             Some(cql) => cql,
-            None => nodetool,
+            None => below_cql,
         };
-        Ok(Self { logins: ssh, transport, cluster, cql })
+        let fixed_path = jmx.fixed_path();
+        Ok(Self {
+            logins: ssh,
+            transport,
+            cluster,
+            cql,
+            nodetool,
+            fixed_path,
+            needs_nodetool: false,
+        })
     }
 }
 

@@ -87,6 +87,7 @@ pub(crate) fn stored_nodetool(
         user: overrides.user.clone().or(before.user),
         password,
         args: overrides.args.clone().or(before.args),
+        jmx: overrides.jmx.clone().or_stored(before.jmx),
         timeout_ms: created.policy.nodetool_timeout_ms,
     })
 }
@@ -118,7 +119,7 @@ mod tests {
     use super::*;
     use quorate_fixtures::{ClusterFixture, created_record};
     use quorate_schedule::Policy;
-    use quorate_spec::{Spec, Targets};
+    use quorate_spec::{JmxMode, JmxSettings, Spec, Targets};
 
     #[test]
     fn reads_options_of_legacy_job() {
@@ -160,6 +161,21 @@ mod tests {
         let other = NodetoolSettings { user: Some("other".into()), ..NodetoolSettings::default() };
         assert_eq!(stored_nodetool(&created, &other).unwrap().password, None);
     }
+
+    #[test]
+    fn job_without_jmx_mode_stays_with_nodetool() {
+        let topology = ClusterFixture::new("dc1 r1 1").topology();
+        let mut created = created_record(topology, Policy::default());
+        let released = StoredSpec::Known(Box::new(Spec::new("run", Targets::default())));
+        for spec in [None, Some(released)] {
+            created.spec = spec;
+            let mut flags = NodetoolSettings::default();
+            assert_eq!(stored_nodetool(&created, &flags).unwrap().jmx.mode, Some(JmxMode::Off));
+            flags.jmx.mode = Some(JmxMode::Auto);
+            assert_eq!(stored_nodetool(&created, &flags).unwrap().jmx.mode, Some(JmxMode::Auto));
+        }
+    }
+
     #[test]
     fn reads_stored_spec_except_password_source() {
         let topology = ClusterFixture::new("dc1 r1 1").keyspace("shop", "dc1=1").topology();
@@ -173,6 +189,11 @@ mod tests {
             user: Some("ops".into()),
             password: Some(JmxPassword::OnNodes("/etc/pw".into())),
             args: Some("--ssl".into()),
+            jmx: JmxSettings {
+                mode: Some(JmxMode::Require),
+                ca: Some("/ca".into()),
+                ..JmxSettings::default()
+            },
             timeout_ms: created.policy.nodetool_timeout_ms,
         };
         let nodetool = spec.nodetool.clone();

@@ -5,7 +5,7 @@ use super::named_cluster::{
 };
 use crate::{
     Caller, ClusterDefinition, ClusterSurvey, EngineError,
-    access::nodetool_jmx_options,
+    access::jmx_options,
     machines::{prepare_provider, use_pinned_keys},
 };
 use quorate_actions::{check_lease_dir, check_remote_dir};
@@ -293,7 +293,7 @@ fn check_offline(cluster: &NamedCluster, change: &ClusterChange) -> Result<Spec,
     }
     let mut spec = empty();
     cluster.apply_to_survey(&mut spec)?;
-    nodetool_jmx_options::check_arguments(&spec.nodetool)?;
+    jmx_options::check_settings(&spec.nodetool, spec.cql.via, false)?;
     let invalid = |key: &str, why: String| EngineError::usage(format!("{key}: {why}"));
     let LoginSettings { lease_dir, remote_dir, .. } = &spec.login;
     lease_dir.as_deref().map_or(Ok(()), check_lease_dir).map_err(|it| invalid("lease-dir", it))?;
@@ -311,7 +311,7 @@ async fn read_ring(
     cluster: NamedCluster,
     mut spec: Spec,
 ) -> Result<KnownRing, EngineError> {
-    // A saved CQL login must work; a job would only warn, and use nodetool instead.
+    // A saved CQL login must work; a job would only warn, and do without CQL.
     if spec.cql.user.is_some() || spec.cql.cqlshrc.is_some() {
         spec.cql.via.get_or_insert(quorate_spec::QueryVia::CqlOnly);
     }

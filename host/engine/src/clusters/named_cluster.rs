@@ -1,9 +1,9 @@
 //! A named cluster in a request: its saved settings, and the check that a ring is this cluster's.
 use super::command_defaults::apply_arguments;
-use crate::{Caller, ClusterDefinition, EngineError};
+use crate::{Caller, ClusterDefinition, EngineError, hosts::host_map::NodeIdentifiers};
 use quorate_catalog::clusters::{ClusterFile, ClusterStore, KnownNode, KnownRing};
 use quorate_contract::Manifest;
-use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity, Topology};
+use quorate_ring::{ClusterName, ExpectedNode, HostId, MemberIdentity, RingIdentity, Topology};
 use quorate_schedule::pick_observers;
 use quorate_spec::{ClusterSpec, NO_REPAIR_ALARM, Setting, Spec, WINDOW_SETTINGS, find_setting};
 use quorate_store::Home;
@@ -249,6 +249,15 @@ impl NamedCluster {
     /// Returns the remembered nodes to try if no seed answers.
     pub(crate) fn fallback_nodes(&self) -> impl Iterator<Item = &KnownNode> {
         self.ring.iter().flat_map(|ring| &ring.nodes).take(MAX_FALLBACK_NODES)
+    }
+
+    /// Returns the remembered node with these identifiers; `None` unless there is exactly one.
+    pub(crate) fn remembered_node(&self, known: &NodeIdentifiers) -> Option<ExpectedNode> {
+        let ring = self.ring.as_ref()?;
+        let mut nodes = ring.nodes.iter().filter(|node| known.names(&node.host_id, &node.address));
+        let node = nodes.next().filter(|_| nodes.next().is_none())?;
+        let cluster = ClusterName::new(&ring.cluster_name);
+        Some(ExpectedNode::new(HostId::new(&node.host_id), cluster, node.first_token.clone()))
     }
 
     /// Returns `true` if `topology` is the remembered ring, or none is remembered.

@@ -8,6 +8,7 @@ use crate::{
     prepare::host_variables::NodeVariables,
 };
 use quorate_journal::JobView;
+use quorate_nodetool::Nodetool;
 use quorate_ports::{
     Cluster, CommandHost, CqlStatements, JournalWriter, LoginTransport, PreemptedHolder, Provider,
     StoreError, StrategyHost, Transport,
@@ -18,6 +19,7 @@ use quorate_runner::{
 };
 use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
+use quorate_views::counted;
 use std::sync::Arc;
 use tokio::{
     sync::{mpsc, watch},
@@ -43,6 +45,7 @@ pub(crate) struct JobExecutor<'a> {
     /// The transport of actions and queries: the logins, or this machine.
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) cluster: Arc<dyn Cluster>,
+    pub(crate) nodetool: Arc<Nodetool>,
     pub(crate) command: Arc<dyn CommandHost>,
     pub(crate) recovery: RecoveryPlan,
     pub(crate) lease_settings: LeaseSettings,
@@ -123,6 +126,11 @@ impl JobExecutor<'_> {
             ends.push((index, end));
         }
         let views = propagate_panic(display.await)?;
+        let jvms = self.nodetool.take_call_count();
+        // A job that polls nothing has only read the ring, which is not worth a line.
+        if views.iter().any(|view| view.job.policy().observes()) {
+            client.report(&format!("reading the nodes started {}", counted(jvms as usize, "JVM")));
+        }
         ends.sort_by_key(|(index, _)| *index);
         let (mut outcomes, mut failure) = (Vec::new(), None);
         for (((_, end), view), notifier) in ends.into_iter().zip(views).zip(notifiers) {

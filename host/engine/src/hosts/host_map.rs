@@ -56,6 +56,12 @@ impl NodeIdentifiers {
         self.texts.iter().find(|text| HostId::new(*text).is_counter())
     }
 
+    /// Returns `true` if this host id or this address is among the identifiers.
+    pub(crate) fn names(&self, host_id: &str, address: &str) -> bool {
+        self.texts.iter().any(|text| text == host_id || text == address)
+            || self.has_address(address)
+    }
+
     /// Returns `true` if `address` is one of the node's.
     pub(crate) fn has_address(&self, address: &str) -> bool {
         address.parse().is_ok_and(|ip: IpAddr| self.addresses.contains(&ip))

@@ -22,8 +22,8 @@ use quorate_ports::{Cluster, LoginTransport, NodeKey, Provider};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{Discovery, HealthCheck, discover, second_view};
 use quorate_schedule::{
-    ClusterHealth, Guard, Policy, PreflightIssue, PreflightReport, ServiceIssue, ServiceIssueKind,
-    pick_observers, preflight_issues,
+    ClusterHealth, Guard, Policy, PreflightIssue, PreflightReport, ReadPath, ServiceIssue,
+    ServiceIssueKind, pick_observers, preflight_issues,
 };
 use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec};
 use quorate_store::Home;
@@ -42,6 +42,8 @@ pub struct ClusterSurvey {
     pub(crate) logins: Arc<dyn LoginTransport>,
     pub(super) cluster: Arc<dyn Cluster>,
     pub(crate) cql: Option<Arc<CqlFirstCluster>>,
+    /// The way in which all nodes are read; `None` if JMX is tried.
+    fixed_path: Option<ReadPath>,
     pub(crate) host_map: HostMap,
     guarantee: GuaranteeSettings,
     pub(super) lease_dir: Option<String>,
@@ -124,10 +126,10 @@ impl ClusterSurvey {
         // Last, because these may prompt the operator.
         let call = nodetool_jmx_options::build_call(caller, &spec.nodetool, &ExecutionSite::Node)?;
         let ssh = open_ssh(caller, &spec.login, PasswordNeed::IfNamed)?;
-        let (cql, nodetool_timeout_ms) = (&spec.cql, spec.nodetool.timeout_ms);
+        let Spec { cql, nodetool, .. } = spec;
         let query_options =
-            QueryOptions { call: &call, nodetool_timeout_ms, cql, place: &ExecutionSite::Node };
-        let ClusterAccess { logins, cluster, cql, .. } =
+            QueryOptions { call: &call, nodetool, cql, place: &ExecutionSite::Node };
+        let ClusterAccess { logins, cluster, cql, fixed_path, .. } =
             ClusterAccess::new(caller, ssh.clone(), ssh, query_options)?;
         let given = spec.guarantee.replications();
         let (given, map) = (&given, &host_map);
@@ -140,6 +142,7 @@ impl ClusterSurvey {
             logins,
             cluster,
             cql,
+            fixed_path,
             host_map,
             guarantee,
             lease_dir,
@@ -178,6 +181,7 @@ impl ClusterSurvey {
     pub(super) async fn hosts(&self, topology: &Topology) -> Result<Vec<NodeHost>, EngineError> {
         let mut hosts: Vec<NodeHost> = topology.nodes.iter().map(default_host).collect();
         self.host_map.apply(&self.logins, topology, &mut hosts).await?;
+        self.cluster.expect_topology(topology, &hosts);
         Ok(hosts)
     }
 
@@ -196,6 +200,7 @@ impl ClusterSurvey {
                     .await?
             }
         };
+        self.cluster.expect_topology(topology, &hosts);
         Ok((hosts, nodes))
     }
 
@@ -217,8 +222,8 @@ impl ClusterSurvey {
         Ok(())
     }
 
-    /// Queries the health of the nodes of the cluster at `index`. With `quick`, only observers run
-    /// nodetool. `now` is milliseconds since 1970.
+    /// Queries the health of the nodes of the cluster at `index`. With `quick`, only observers use
+    /// JMX or nodetool. `now` is milliseconds since 1970.
     ///
     /// # Errors
     /// As [`doctor`](Self::doctor).
@@ -295,9 +300,14 @@ impl ClusterSurvey {
             lease_dir: self.lease_dir.clone(),
             conf_dir: self.conf_dir.clone(),
             down: None,
+            needs_nodetool: true,
         };
-        let mut preflight =
-            context.probe_nodes(&nodes, true, Some(service.unwrap_or(DEFAULT_SERVICE))).await?;
+        let mut preflight = context
+            .probe_nodes(&nodes, BTreeSet::new(), true, Some(service.unwrap_or(DEFAULT_SERVICE)))
+            .await?;
+        for checked in &mut preflight.nodes {
+            checked.read_path = checked.read_path.take().or_else(|| self.fixed_path.clone());
+        }
         let service_notes = take_service_notes(&mut preflight, &context.keys(), service.is_some());
         let policy = self.policy(topology)?;
         let mut unsettled = transient_findings(topology);

@@ -49,7 +49,7 @@ pub async fn collect_evidence(
     let topology = topology.ok_or_else(|| EngineError::unreadable("no seed host answered"))?;
     let collector = Collector {
         // A CQL port that does not answer must not delay or spoil these queries.
-        nodetool: survey.cql.as_ref().map_or(survey.cluster.clone(), |cql| cql.nodetool()),
+        below_cql: survey.cql.as_ref().map_or(survey.cluster.clone(), |cql| cql.nodetool()),
         facts: FactReader {
             logins: &*survey.logins,
             conf_dir: survey.conf_dir.as_deref().unwrap_or_default(),
@@ -68,7 +68,7 @@ struct Collector<'a> {
     provider_files: Option<ProviderFiles>,
     topology: &'a Topology,
     hosts: Vec<NodeHost>,
-    nodetool: Arc<dyn Cluster>,
+    below_cql: Arc<dyn Cluster>,
     facts: FactReader<'a>,
     spec: Spec,
 }
@@ -110,8 +110,8 @@ impl Collector<'_> {
     /// Adds the members, as some healthy ones see them.
     async fn observe(&self, unfit: &BTreeSet<NodeId>, evidence: &mut ClusterEvidence) {
         let query = |id: NodeId| {
-            let (nodetool, host) = (self.nodetool.clone(), self.hosts[id.index()].clone());
-            async move { (id, nodetool.ring_members(&host).await) }
+            let (cluster, host) = (self.below_cql.clone(), self.hosts[id.index()].clone());
+            async move { (id, cluster.ring_members(&host).await) }
         };
         let observers = pick_observers(self.topology, unfit, 0, OBSERVER_COUNT);
         let mut answers = JoinSet::from_iter(observers.into_iter().map(query)).join_all().await;
@@ -166,10 +166,10 @@ impl Collector<'_> {
     }
 
     async fn activity(&self, host: &NodeHost) -> Result<NodeActivity, ClusterError> {
-        let stats = self.nodetool.net_stats(host).await?;
+        let stats = self.below_cql.net_stats(host).await?;
         Ok(NodeActivity {
-            is_serving: self.nodetool.own_state(host).await?.serving,
-            compactions: self.nodetool.measure(host, Gauge::Compactions).await?,
+            is_serving: self.below_cql.own_state(host).await?.serving,
+            compactions: self.below_cql.measure(host, Gauge::Compactions).await?,
             streams: stats.streams.len() as u64,
             mode: stats.mode,
         })

@@ -41,6 +41,10 @@ impl CommandHost for AliasedComponent<dyn CommandHost, Manifest> {
         self.host.uses_cql()
     }
 
+    fn uses_nodetool(&self) -> bool {
+        self.host.uses_nodetool()
+    }
+
     fn manifest(&self) -> &Manifest {
         &self.manifest
     }

@@ -34,7 +34,7 @@ use quorate_ports::{JobId, PreemptedHolder, StrategyHost};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{new_host_keys, node_facts};
 use quorate_schedule::{Guard, ReplicationGroup};
-use quorate_spec::{ArgumentValue, JmxPassword, Spec};
+use quorate_spec::{ArgumentValue, JmxMode, JmxPassword, Spec};
 use quorate_store::new_nonce;
 use quorate_views::findings;
 use std::{
@@ -298,6 +298,7 @@ async fn resolve_hosts(
     }
     filter_data_centers(topology, &request.spec.targets.data_centers, &mut targets);
     targets.extend(&topology.new_hosts);
+    access.cluster.expect_topology(topology, &hosts);
     warnings.extend(
         request
             .host_map
@@ -352,8 +353,8 @@ fn shared_ranges_warning(
     ))
 }
 
-/// Returns the spec as a job stores it: with absolute paths, and without JMX or CQL password files
-/// that are pipes, since those can be read only once.
+/// Returns the spec as a job stores it: with its JMX mode and absolute paths, and without JMX or
+/// CQL password files that are pipes, since those can be read only once.
 fn spec_to_store(spec: &Spec, manifest: &Manifest) -> Result<Spec, EngineError> {
     let mut stored = spec.clone();
     if let Some(JmxPassword::File(path)) = &stored.nodetool.password
@@ -361,6 +362,7 @@ fn spec_to_store(spec: &Spec, manifest: &Manifest) -> Result<Spec, EngineError> 
     {
         stored.nodetool.password = Some(JmxPassword::Prompt);
     }
+    stored.nodetool.jmx.mode.get_or_insert(JmxMode::Auto);
     stored.cql.password_file.take_if(|path| !path.is_file());
     for path in stored.paths_mut() {
         *path = absolute_path(path)?;

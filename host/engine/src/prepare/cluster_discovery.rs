@@ -118,6 +118,11 @@ impl ClusterReader<'_> {
         node: NodeHost,
         known: &NodeIdentifiers,
     ) -> Result<Result<Discovery, DiscoverError>, EngineError> {
+        if let Some(jmx) = self.cluster.jmx()
+            && let Some(saved) = self.expected.and_then(|cluster| cluster.remembered_node(known))
+        {
+            jmx.expect_nodes(vec![(node.host.clone(), saved)]);
+        }
         match discover(self.cluster, &[node], self.given).await {
             Ok(mut discovered) => {
                 let others = choose_witnesses(self.logins, self.map, &discovered, known).await;

@@ -192,12 +192,7 @@ impl LaunchRequest {
         let Spec { login, nodetool, cql, site, .. } = &self.spec;
         let ssh = open_ssh(&session.caller, login, PasswordNeed::IfNamed)?;
         let transport = open_transport(session, &ssh, site)?;
-        let asking = QueryOptions {
-            call: &self.nodetool_call,
-            nodetool_timeout_ms: nodetool.timeout_ms,
-            cql,
-            place: site,
-        };
+        let asking = QueryOptions { call: &self.nodetool_call, nodetool, cql, place: site };
         fit_to_command(ClusterAccess::new(&session.caller, ssh, transport, asking)?, &*self.command)
     }
 

@@ -87,7 +87,7 @@ pub struct ContinueRequest {
     pub host_map: Option<PathBuf>,
     /// The SSH password, if the job needed one.
     pub password: Option<PasswordSource>,
-    /// New nodetool options; the timeout stays the job's.
+    /// New nodetool and JMX options; the timeout stays the job's.
     pub nodetool: NodetoolSettings,
     /// New CQL options.
     pub cql: CqlSettings,
@@ -201,12 +201,13 @@ impl Session {
         } = ready;
         recovery_summary(&view, &recovery).iter().for_each(|line| self.caller.report(line));
         self.journal_pending(&*writer, &view, &pending).await?;
-        let ClusterAccess { logins, transport, cluster, .. } = access;
+        let ClusterAccess { logins, transport, cluster, nodetool, .. } = access;
         let (lease_settings, preempted, uploads) = (ready.terms, ready.preempted, ready.uploads);
         let run = JobExecutor {
             session: self,
             transport,
             cluster,
+            nodetool,
             logins,
             command,
             recovery,
@@ -513,9 +514,9 @@ impl Session {
         let before =
             stored_spec(created)?.filter(|_| !request.same_run).map(|spec| spec.cql.clone());
         let cql = &request.cql.clone().or_fallback(before.unwrap_or_default());
-        let (place, nodetool_timeout_ms) = (&created.execution_site, nodetool.timeout_ms);
+        let place = &created.execution_site;
         let transport = open_transport(self, &logins, place)?;
-        let query_options = QueryOptions { call: &call, nodetool_timeout_ms, cql, place };
+        let query_options = QueryOptions { call: &call, nodetool: &nodetool, cql, place };
         ClusterAccess::new(&self.caller, logins, transport, query_options)
     }
 }

@@ -80,6 +80,7 @@ impl NodeSearch<'_> {
         for (id, address) in &view.roster.moved_addresses {
             before.nodes[id.index()].address = *address;
         }
+        self.cluster.expect_topology(&before, &hosts);
         let observed = self.observe_addresses(&before, &hosts).await?;
         let addresses_now = observed.as_ref().map(|observed| &observed.addresses);
         let mut now = before.clone();

@@ -200,8 +200,9 @@ mod tests {
 
     #[test]
     fn label_may_have_the_name_of_a_later_setting() {
-        let spec = spec(b"seed-host = \"n1\"\n[labels]\npool = \"a\"\nheal = \"b\"\n").unwrap();
-        assert_eq!((spec.labels.len(), spec.settings.len()), (2, 1));
+        let spec = spec(b"seed-host = \"n1\"\n[labels]\npool = \"a\"\nheal = \"b\"\njmx = \"c\"\n")
+            .unwrap();
+        assert_eq!((spec.labels.len(), spec.settings.len()), (3, 1));
     }
 
     #[test]

@@ -17,10 +17,13 @@ pub(super) const FORMAT: i64 = 1;
 /// is misplaced, its `provider-tag` usually is too, and that is refused.
 const COMMON_NAME: &str = "provider";
 
-/// Returns `true` if a key in a table is a misplaced setting. Released files may use `pool` and
-/// `heal` as names of labels and arguments, so these are allowed.
+/// The settings whose names released files may use for labels and arguments.
+const LATER_SETTINGS: [&str; 7] =
+    ["pool", "heal", "jmx", "jmx-ca", "jmx-cert", "jmx-key", "jmx-verify"];
+
+/// Returns `true` if a key in a table is a misplaced setting.
 fn is_setting(key: &str) -> bool {
-    find_setting(key).is_some() && !["pool", "heal"].contains(&key)
+    find_setting(key).is_some() && !LATER_SETTINGS.contains(&key)
 }
 
 /// Reads values from the tables of one file, and names the line in each error.

@@ -165,7 +165,9 @@ impl Suspect<'_> {
             }
             NodetoolResult::Answered(_) => diagnosis.note("it has no compaction, stream or drain"),
             NodetoolResult::Stopped => return None,
-            NodetoolResult::Failed(why) => diagnosis.doubt(format!("nodetool fails there: {why}")),
+            NodetoolResult::Failed(why) => {
+                diagnosis.doubt(format!("its state cannot be read: {why}"))
+            }
         }
         diagnosis.request = self.restart(command, &mut diagnosis);
         Some(diagnosis)

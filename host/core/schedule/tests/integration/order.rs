@@ -397,7 +397,7 @@ fn unreadable_generation_holds_only_its_node() {
     assert_eq!(world.start_order(), [1, 2]);
     assert!(world.rounds < 400, "{} rounds: it looks with pauses", world.rounds);
     let reason = world.scheduler.holds()[&NodeId(0)].text(world.job().topology());
-    assert_eq!(reason, "cannot read its nodetool info: no answer");
+    assert_eq!(reason, "cannot read its state: no answer");
     world.unreadable.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }

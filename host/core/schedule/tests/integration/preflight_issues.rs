@@ -24,7 +24,12 @@ fn healthy_probe() -> Probe {
 }
 
 fn node_preflight(node: u32, probe: Probe) -> NodePreflight {
-    NodePreflight { node: NodeId(node), probe: Ok(probe), version: Some(Ok("5.0.4".into())) }
+    NodePreflight {
+        node: NodeId(node),
+        probe: Ok(probe),
+        version: Some(Ok("5.0.4".into())),
+        read_path: None,
+    }
 }
 
 fn report_of(probes: Vec<Probe>) -> PreflightReport {

@@ -5,7 +5,7 @@ use quorate_fixtures::ClusterFixture;
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{
     ClockSkew, DetachMethod, LiveAction, NodeKey, NodePreflight, PreflightReport, Probe,
-    ProbeFailure, ProbeFailureKind, VersionFailure, preflight_issues,
+    ProbeFailure, ProbeFailureKind, ReadPath, VersionFailure, preflight_issues,
 };
 use quorate_views::{DoctorView, transient_findings};
 
@@ -31,6 +31,7 @@ fn preflight_of(probes: Vec<Probe>) -> PreflightReport {
         node: NodeId(node),
         probe: Ok(probe),
         version: version.clone(),
+        read_path: None,
     };
     PreflightReport { nodes: (0..).zip(probes).map(of).collect(), ..PreflightReport::default() }
 }
@@ -59,6 +60,25 @@ fn identical_nodes_are_one_row() {
     let view = render(&topology, &preflight_of((0..80).map(healthy_probe).collect()));
     let text = view.split("\n{").next().unwrap();
     assert_snapshot("doctor_fine.txt", &format!("{text}\n"));
+}
+
+#[test]
+fn nodes_without_jmx_share_a_row_and_a_note() {
+    let topology = ClusterFixture::new("dc1 r1 6").keyspace("shop", "dc1=3").topology();
+    let mut report = preflight_of((0..6).map(healthy_probe).collect());
+    let refused = ReadPath::Nodetool { reason: "sshd refuses".into(), hint: "allow it".into() };
+    report.nodes.iter_mut().for_each(|node| node.read_path = Some(refused.clone()));
+    report.nodes[0].read_path = Some(ReadPath::Jmx);
+    let view = render(&topology, &report);
+    for (part, count) in [
+        ("jmx       ok\n", 1),
+        ("nodetool  ok\n", 1),
+        ("and 2 more: sshd refuses\n hint: allow it\nno problems found", 1),
+        (r#""read_by": "jmx""#, 1),
+        (r#""text": "sshd refuses""#, 5),
+    ] {
+        assert_eq!(view.matches(part).count(), count, "{part}: {view}");
+    }
 }
 
 #[test]

@@ -81,7 +81,7 @@ pub(super) struct CurrentFacts {
 pub(super) async fn run_preflight(
     session: &Session,
     request: &ContinueRequest,
-    ClusterAccess { logins, cluster, .. }: &ClusterAccess,
+    ClusterAccess { logins, cluster, needs_nodetool, .. }: &ClusterAccess,
     recovery: &mut RecoveryPlan,
     CurrentFacts { down, conf_dir }: CurrentFacts,
     view: &mut JobView,
@@ -91,8 +91,17 @@ pub(super) async fn run_preflight(
     let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
     let caller = &session.caller;
     let lease_dir = stored_login(&view.definition)?.lease_dir;
-    let context =
-        PreflightContext { caller, logins, cluster, topology, hosts, lease_dir, conf_dir, down };
+    let context = PreflightContext {
+        caller,
+        logins,
+        cluster,
+        topology,
+        hosts,
+        lease_dir,
+        conf_dir,
+        down,
+        needs_nodetool: *needs_nodetool,
+    };
     let (nodes, unproved) = nodes_to_check(view, recovery);
     if !unproved.is_empty()
         && policy.observes()

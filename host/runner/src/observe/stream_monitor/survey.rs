@@ -308,7 +308,7 @@ impl StreamSurvey {
         );
         let silent = self.silent.iter().filter(|(_, kind)| **kind != ClusterErrorKind::Starting);
         let silent = silent.map(|(node, _)| self.address(*node).to_string());
-        let silent = clause("nodetool gets no answer on", silent);
+        let silent = clause("Cassandra does not answer on", silent);
         format!(
             "{stall}{waiting}{silent}. Check Cassandra's log on both ends, and the network between \
              them. The job keeps waiting"

@@ -111,7 +111,7 @@ fn silent_join_is_read_from_few_of_3000_peers() {
     assert_eq!(run.progress, "streamed 500 B of 1000 B, about 2h05m left");
     assert_eq!((run.asked, &run.states[..]), (2, &[StreamState::Active][..]));
     run.poll(LONG, |node, _| if node == 2000 { Err(Unreachable) } else { joining(node, 500) });
-    run.assert_one_stall("from 10.0.7.208 to 10.0.0.0; nodetool gets no answer on 10.0.7.208.");
+    run.assert_one_stall("from 10.0.7.208 to 10.0.0.0; Cassandra does not answer on 10.0.7.208.");
     run.poll(1, |_, _| idle());
     assert_eq!((run.asked, run.states.last()), (0, Some(&StreamState::Idle)));
 }

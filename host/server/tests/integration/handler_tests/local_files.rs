@@ -13,7 +13,7 @@ use std::{
 
 const PRIVATE: &str = "text-of-a-private-file";
 
-const PATH_SETTINGS: [&str; 13] = [
+const PATH_SETTINGS: [&str; 16] = [
     "inventory",
     "host-map",
     "hosts-variables",
@@ -21,6 +21,9 @@ const PATH_SETTINGS: [&str; 13] = [
     "ssh-identity-file",
     "ssh-password-file",
     "jmx-password-file",
+    "jmx-ca",
+    "jmx-cert",
+    "jmx-key",
     "cql-password-file",
     "cqlshrc",
     "cql-ca",
