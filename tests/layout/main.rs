@@ -15,6 +15,7 @@ mod import_cycles;
 mod links;
 mod prose;
 mod pure;
+mod script_impacts;
 mod sources;
 mod statics;
 mod syntax_rules;

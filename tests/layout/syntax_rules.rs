@@ -1,5 +1,8 @@
 //! Checks the rules that need syntax trees. Each workspace has one test, since parsing is slow.
-use crate::{command_names, exhaustive_matches, import_cycles, sources::CrateSources, statics};
+use crate::{
+    command_names, exhaustive_matches, import_cycles, script_impacts, sources::CrateSources,
+    statics,
+};
 
 #[test]
 fn no_import_cycle_catch_all_static_or_bundled_name() {
@@ -11,6 +14,8 @@ fn no_import_cycle_catch_all_static_or_bundled_name() {
 }
 
 #[test]
-fn plugins_and_sdk_have_no_import_cycle() {
-    import_cycles::assert_none(&CrateSources::plugins());
+fn plugins_have_no_import_cycle_or_undeclared_script() {
+    let crates = CrateSources::plugins();
+    import_cycles::assert_none(&crates);
+    script_impacts::assert_declared_or_listed(&crates);
 }

@@ -1,4 +1,5 @@
 # A node's list of its complete backups: `add ID SECONDS TAG CONTENT` or `print ID`.
+# C* impact: none
 set -eu
 directory=$HOME/.quorate-backups
 list=$directory/$2

@@ -11,6 +11,7 @@ const USE_SNAPSHOT: &str = "--use-existing-snapshot";
 /// nodetool prints a row for each table of each snapshot, which is more than the host hands over.
 const LIST_TAGS: &str = r#"rows=$("$@" listsnapshots) || exit
 printf '%s\n' "$rows" | awk 'sub(/^medusa-/, "", $1) && !seen[$1]++ { print $1 }'
+# C* impact: none
 "#;
 
 fn can_use_snapshot<H: Host + Shell>(node: &Node<H>) -> Result<bool, Failure> {

@@ -9,7 +9,7 @@ const HEADING: &str = "TAG|STATE|STARTED|NODES|SIZE|UPLOADED|CONTENT";
 
 /// Prints text on the run's standard output.
 pub(crate) fn print<H: Host + Script>(node: &Node<H>, text: String) -> Result<(), Failure> {
-    let call = node.script("cat\n", [""; 0]).titled("printing the answer");
+    let call = node.script("cat\n# C* impact: none\n", [""; 0]).titled("printing the answer");
     call.stdin(text).on_lost(OnLost::Again).check().map(drop)
 }
 

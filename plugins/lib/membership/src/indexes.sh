@@ -1,6 +1,7 @@
 #!/bin/sh
 # Compacts each secondary index that has a table of its own, and prints its name. SAI has none.
 # The arguments call nodetool.
+# C* impact: load
 run() {
     output=$("$@" </dev/null) || {
         printf '%s\n' "$output" | tail -n 5 >&2

@@ -5,6 +5,7 @@
 #   compare NAME LIMIT NODETOOL...    prints "busy ADDRESS" for the first clients that have a new
 #                                     connection, or one with more than LIMIT new requests; then
 #                                     "count N"
+# C* impact: none
 set -eu
 step=$1 file=$HOME/.quorate-dc/$2.clients
 shift 2
