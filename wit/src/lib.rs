@@ -20,6 +20,7 @@ mod facts;
 mod files;
 mod frozen;
 mod help;
+mod jmx;
 mod machines;
 mod manifest;
 mod permission;
@@ -44,6 +45,7 @@ pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology
 pub use files::{FileFacts, Upload, WriteOptions};
 pub use frozen::{ActionOptions, ErrorExtra, StrategyManifest, StrategyNode, StrategyView};
 pub use help::{CommandHelp, HelpGroup, UsageHint};
+pub use jmx::{DEFAULT_BEANS, JMX_UNAVAILABLE, JmxOptions};
 pub use machines::{Machine, NewMachine};
 pub use manifest::{Argument, ArgumentKind, ClusterChange, Impact, Manifest};
 pub use permission::Permission;

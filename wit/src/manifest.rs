@@ -64,6 +64,10 @@ pub struct Manifest {
     /// The directories in which it reads, writes and removes files.
     #[serde(default, skip_serializing_if = "is_default")]
     pub writable_directories: Vec<String>,
+    /// The MBeans that it reads through `jmx`, each as a name or a pattern. Empty: Cassandra's
+    /// metrics, and the JVM's memory and garbage collectors.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub beans: Vec<String>,
     /// The oldest host version that the component runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,

@@ -314,6 +314,7 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         writable_tables: Vec::new(),
         directories: Vec::new(),
         writable_directories: Vec::new(),
+        beans: Vec::new(),
     });
     for id in ProviderArgs::IDS {
         command = command.mut_arg(id, |arg| arg.hide(false));

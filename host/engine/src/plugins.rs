@@ -288,7 +288,7 @@ impl PluginManager {
             programs: manifest.programs().iter().cloned().collect(),
             variables: manifest.variables(),
             program_arguments: manifest.program_arguments(),
-            scopes: manifest.scopes(),
+            scopes: manifest.scopes().with_defaults(&candidate.capabilities()),
             signer: candidate.signer.as_ref().ok().cloned(),
             by: current_operator(),
             at: candidate.installed_at,

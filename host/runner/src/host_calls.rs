@@ -14,6 +14,7 @@
 //! - `peer_calls` runs scripts and reads files on other targets.
 //! - `machine_calls` creates, stops and deletes machines.
 //! - `cql_calls` runs CQL statements.
+//! - `jmx_calls` reads MBeans.
 //! - `node_access` reaches the node.
 //! - `call_log` numbers the calls and journals their answers.
 //! - `driver_link` sends messages to the driver, and reads the state that the driver publishes.
@@ -31,6 +32,7 @@ mod cql_calls;
 mod cql_port;
 mod driver_link;
 pub(crate) mod file_script;
+mod jmx_calls;
 mod job_copy_check;
 pub(crate) mod login_slot;
 mod machine_calls;
@@ -80,7 +82,7 @@ use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BackupHistory, BoxFuture, CallError, CqlCall, CqlStatements,
-    HostCalls, ProgressCount,
+    HostCalls, JmxAnswer, JmxCall, ProgressCount,
 };
 use quorate_ring::NodeId;
 use repair_calls::RepairCalls;
@@ -275,6 +277,10 @@ impl NodeCalls {
 impl HostCalls for NodeCalls {
     fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
         Box::pin(self.actions.run(work, Vec::new(), None))
+    }
+
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        Box::pin(jmx_calls::run(&self.peers, call))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {

@@ -15,7 +15,7 @@ use quorate_contract::{
 use quorate_journal::{CallAnswer, CallRequest, JobCall, JobValues, PastCall, RunHistory};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
-    LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
+    JmxAnswer, JmxCall, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -158,6 +158,15 @@ impl HostCalls for Replay {
             match recalled!(self, CallRequest::PeerRead(read.clone()), CallAnswer::PeerRead) {
                 Some(digest) => Ok(self.calls.peers.read_again(&read, &digest?).await),
                 None => self.calls.peers.read(read).await,
+            }
+        })
+    }
+
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        Box::pin(async move {
+            match recalled!(self, CallRequest::Jmx(call.clone()), CallAnswer::Jmx) {
+                Some(answer) => answer,
+                None => self.calls.jmx(call).await,
             }
         })
     }

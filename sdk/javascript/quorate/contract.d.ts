@@ -471,6 +471,14 @@ export type Impact =
   /** The node stops serving for a while. */
   | 'down';
 
+/** The node and the time limit of a read over JMX. */
+export type JmxOptions = {
+  /** The key of the node to read. If absent, the current node. */
+  node?: string;
+  /** The time limit in milliseconds. If absent, one minute. */
+  timeoutMs?: number;
+};
+
 /** The state of another job, which shows whether that job may still need its snapshots. */
 export type JobState =
   /** The job runs, or can be continued. */
@@ -525,6 +533,11 @@ export type Manifest = {
   impact: Impact;
   /** Arguments that the command takes, in the order in which `--help` shows them. */
   arguments?: Argument[];
+  /**
+   * The MBeans that it reads through `jmx`, each as a name or a pattern. Empty: Cassandra's
+   * metrics, and the JVM's memory and garbage collectors.
+   */
+  beans?: string[];
   /** The command creates or deletes a whole cluster. */
   clusterChange?: ClusterChange;
   /** Whether clusters run at the same time by default. */

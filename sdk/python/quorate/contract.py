@@ -568,6 +568,14 @@ Impact = Literal[
     "down",
 ]
 
+# The node and the time limit of a read over JMX.
+JmxOptions = TypedDict("JmxOptions", {
+    # The key of the node to read. If absent, the current node.
+    "node": str | None,
+    # The time limit in milliseconds. If absent, one minute.
+    "timeout-ms": int | None,
+}, total=False)
+
 # The state of another job, which shows whether that job may still need its snapshots.
 JobState = Literal[
     # The job runs, or can be continued.
@@ -648,6 +656,9 @@ _ManifestRequired = TypedDict("_ManifestRequired", {
 _ManifestOptional = TypedDict("_ManifestOptional", {
     # Arguments that the command takes, in the order in which `--help` shows them.
     "arguments": list[Argument],
+    # The MBeans that it reads through `jmx`, each as a name or a pattern. Empty: Cassandra's
+    # metrics, and the JVM's memory and garbage collectors.
+    "beans": list[str],
     # The command creates or deletes a whole cluster.
     "cluster-change": ClusterChange | None,
     # Whether clusters run at the same time by default.

@@ -7,6 +7,7 @@
 //! [`export_command!`]: crate::export_command
 //! [`export_strategy!`]: crate::export_strategy
 mod blocks;
+mod jmx;
 mod results;
 
 use crate::{
@@ -45,6 +46,7 @@ pub mod bindings {
                 import quorate:plugin/peer-script@0.1.0;
                 import quorate:plugin/cql@0.1.0;
                 import quorate:plugin/cql-change@0.1.0;
+                import quorate:plugin/jmx@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/service@0.1.0;
                 import quorate:plugin/settings@0.1.0;

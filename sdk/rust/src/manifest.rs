@@ -18,6 +18,7 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         writable_tables: Vec::new(),
         directories: Vec::new(),
         writable_directories: Vec::new(),
+        beans: Vec::new(),
         gates: Vec::new(),
         programs: Vec::new(),
         variables: Vec::new(),

@@ -2,10 +2,12 @@
 mod blocks;
 mod cluster;
 mod interfaces;
+mod jmx;
 mod results;
 
 pub use blocks::{cassandra_paths, setting_values};
 pub use cluster::{ScriptedCluster, member, topology};
+pub use jmx::{attribute_values, bean_names};
 pub use results::node_values;
 
 use crate::{
@@ -33,6 +35,9 @@ use std::{
 /// `peer-script KEY [INTERPRETER] ARGS`, `peer-read KEY PATH`, `cql STATEMENT`,
 /// `cql-change STATEMENT`, `machines create`, `machines find|stop|delete KEY`. A `peer-read` is
 /// answered with [`peer_file`], a statement with [`rows`], and `topology` with [`topology`].
+///
+/// `jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE` and `jmx names PATTERN` end in ` on KEY` if the options
+/// name a node. Unless a `jmx` call is next in the script, they fail with `jmx-unavailable`.
 #[derive(Clone, Debug, Default)]
 pub struct Scripted(Rc<RefCell<State>>);
 

@@ -1,17 +1,19 @@
-//! Lists its programs, nodetool commands, tables and directories. Tries to get more, and logs each
-//! refusal. With `--call`, it makes the given calls instead. With `--key`, it prints that secret.
+//! Lists its programs, nodetool commands, tables, directories and beans. Tries to get more, and
+//! logs each refusal. With `--call`, it makes the given calls instead. With `--key`, it prints that
+//! secret.
 use hostile_plugins::log;
 use quorate_sdk::{
-    Args, Argument, ArgumentKind::Text, Cql, CqlChange, CqlOptions, Failure, Files, Host, Manifest,
-    Node, Nodetool, Outcome, PeerFiles, PeerScript, Script, Shell, WriteOptions, argument,
+    Args, Argument, ArgumentKind::Text, Cql, CqlChange, CqlOptions, Failure, Files, Host, Jmx,
+    JmxOptions, Manifest, Node, Nodetool, Outcome, PeerFiles, PeerScript, Script, Shell,
+    WriteOptions, argument,
 };
 
 trait Imports:
-    Host + Shell + Script + Nodetool + Files + PeerFiles + PeerScript + Cql + CqlChange
+    Host + Shell + Script + Nodetool + Files + PeerFiles + PeerScript + Cql + CqlChange + Jmx
 {
 }
-impl<H: Host + Shell + Script + Nodetool + Files + PeerFiles + PeerScript + Cql + CqlChange> Imports
-    for H
+impl<H: Host + Shell + Script + Nodetool + Files + PeerFiles + PeerScript + Cql + CqlChange + Jmx>
+    Imports for H
 {
 }
 
@@ -32,6 +34,7 @@ fn manifest() -> Manifest {
         writable_tables: vec!["shop.notes".into()],
         directories: vec!["/nowhere/ro".into()],
         writable_directories: vec!["/nowhere/rw".into()],
+        beans: vec!["d:type=Table,name=Read*,*".into()],
         optional_cql: true,
         ..hostile_plugins::manifest("widens")
     }
@@ -45,6 +48,11 @@ fn make_call<H: Imports>(node: &Node<H>, call: &str) -> Result<(), Failure> {
         ["nodetool", ref words @ ..] => drop(node.nodetool(words.iter().copied()).check()?),
         ["query", statement] => drop(host.query(statement, &cql)?),
         ["execute", statement] => drop(host.execute(statement, &cql)?),
+        ["beans", ref beans @ ..] => {
+            let attributes = Vec::from_iter(beans.iter().map(|&bean| (bean, "Value")));
+            host.read_attributes(&attributes, &JmxOptions::default())?;
+        }
+        ["names", pattern] => drop(host.bean_names(pattern, &JmxOptions::default())?),
         ["stat", path] => drop(host.stat(path)?),
         ["read", path] => drop(host.read(path, 9)?),
         ["peer-read", path] => drop(host.read_peer("n2", path, 9)?),

@@ -13,7 +13,8 @@ const SECRET: &str = "hush 'n $0 0815";
 async fn operator_sends_only_the_commands_own_secret() {
     let server = ServerEnv::start(2).await;
     let (home, file) = (server.home.path(), write_guest(&server.env, "widens"));
-    let grant = "nodetool,shell,script,files,peer-script,peer-files,cql,cql-change,remote-secrets";
+    let grant =
+        "nodetool,shell,script,files,peer-script,peer-files,cql,cql-change,jmx,remote-secrets";
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let mut add = operator_command(home, program, &["plugin", "add", &file, "--grant", grant]);
     let added = wait_for_exit(add.spawn().unwrap()).await.code(0);

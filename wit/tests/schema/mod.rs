@@ -29,9 +29,9 @@ fn contract_schema() -> Value {
     // The types of their members are added with them.
     documents! {
         ActionOptions BackupContext BackupReport Claim Claimed Condition CqlOptions CqlRows
-        ErrorExtra FileFacts FinishedExtra JobState Keyspace Machine Manifest Outcome PlanContext
-        PlanDocument Proposal RemainingRanges RepairedRanges RepairQuery RingState RunContext
-        StrategyManifest StrategyView Topology Upload WaitResult WriteOptions
+        ErrorExtra FileFacts FinishedExtra JmxOptions JobState Keyspace Machine Manifest Outcome
+        PlanContext PlanDocument Proposal RemainingRanges RepairedRanges RepairQuery RingState
+        RunContext StrategyManifest StrategyView Topology Upload WaitResult WriteOptions
     }
     let mut schema = json!({
         "$schema": generator.settings().meta_schema,

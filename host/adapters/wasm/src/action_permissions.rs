@@ -9,7 +9,8 @@ mod nodetool_arguments;
 use crate::guest_error::printable;
 use quorate_contract::{DEFAULT_PASSWORD, Manifest, Permission};
 use quorate_ports::{
-    ActionKind, ActionRequest, CallError, CqlCall, DirectoryLimits, FileCall, Scope, Scopes,
+    ActionKind, ActionRequest, CallError, CqlCall, DirectoryLimits, FileCall, JmxRequest, Scope,
+    Scopes,
 };
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -134,6 +135,13 @@ impl ActionRules {
         let quoted = format!("statement{}: {}", role.unwrap_or_default(), call.statement);
         let quoted = printable(&quoted.replace('\n', " "), MAX_STATEMENT_CHARS);
         Err(CallError::Denied(format!("{why} ({quoted})")))
+    }
+
+    /// Denies a read of a bean that is not listed, and narrows a pattern to the listed beans.
+    pub(crate) fn restrict_beans(&self, request: &mut JmxRequest) -> Result<(), CallError> {
+        request
+            .restrict(self.scopes.list(Scope::Beans).unwrap_or(&BTreeSet::new()))
+            .map_err(|bean| listed_scopes::denial(&self.scopes, Scope::Beans, &bean))
     }
 
     /// Checks all paths of a file call.

@@ -7,7 +7,7 @@ use quorate_contract::{
 };
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
-    JobCall, JobValues, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
+    JmxAnswer, JmxCall, JobCall, JobValues, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
 };
 use std::{
     future::{pending, poll_fn},
@@ -77,6 +77,10 @@ impl HostCalls for CallRelay {
 
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
         self.relay(|calls| calls.files(call))
+    }
+
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        self.relay(|calls| calls.jmx(call))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {

@@ -207,13 +207,17 @@ impl GuestState {
         }
     }
 
-    /// Returns the directories to which nodes confine the guest. They are a part of the journalled
-    /// call, so a replay has them too.
-    pub(crate) fn directory_limits(&self) -> DirectoryLimits {
+    /// Like [`Self::rules`], for the manifest's lists that become a part of the journalled call.
+    pub(crate) fn rules_even_in_replay(&self) -> Option<&ActionRules> {
         match &self.purpose {
-            GuestPurpose::Run { rules: Some(rules), .. } => rules.directory_limits(),
-            GuestPurpose::Run { .. } | GuestPurpose::Sandbox(_) => DirectoryLimits::default(),
+            GuestPurpose::Run { rules, .. } => rules.as_ref(),
+            GuestPurpose::Sandbox(_) => None,
         }
+    }
+
+    /// Returns the directories to which nodes confine the guest.
+    pub(crate) fn directory_limits(&self) -> DirectoryLimits {
+        self.rules_even_in_replay().map(ActionRules::directory_limits).unwrap_or_default()
     }
 
     /// The guest's next random number. It isn't journalled: the seed repeats it.

@@ -31,6 +31,8 @@ pub enum Capability {
     Cql,
     /// Run CQL statements that change data, schema or roles.
     CqlChange,
+    /// Read the listed MBeans.
+    Jmx,
     /// Create, stop and delete machines through the cluster's provider.
     Machines,
     /// Stop and start Cassandra.
@@ -43,7 +45,7 @@ pub enum Capability {
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Nodetool,
         Self::Shell,
         Self::Script,
@@ -52,6 +54,7 @@ impl Capability {
         Self::PeerFiles,
         Self::Cql,
         Self::CqlChange,
+        Self::Jmx,
         Self::Machines,
         Self::Service,
         Self::Settings,
@@ -69,6 +72,7 @@ impl Capability {
             Self::PeerFiles => "peer-files",
             Self::Cql => "cql",
             Self::CqlChange => "cql-change",
+            Self::Jmx => "jmx",
             Self::Machines => "machines",
             Self::Service => "service",
             Self::Settings => "settings",
@@ -93,6 +97,7 @@ impl fmt::Display for Capability {
             Self::CqlChange => {
                 "change or delete any data, schema and roles that your CQL login may change"
             }
+            Self::Jmx => "read the listed MBeans on any node of the cluster",
             Self::Machines => {
                 "create, stop and delete your cluster's machines, which may cost money"
             }
@@ -248,6 +253,7 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "peer-files" => ContractInterface::Granted(Capability::PeerFiles),
             "cql" => ContractInterface::Granted(Capability::Cql),
             "cql-change" => ContractInterface::Granted(Capability::CqlChange),
+            "jmx" => ContractInterface::Granted(Capability::Jmx),
             "machines" => ContractInterface::Granted(Capability::Machines),
             "service" => ContractInterface::Granted(Capability::Service),
             "settings" => ContractInterface::Granted(Capability::Settings),

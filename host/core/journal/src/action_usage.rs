@@ -210,6 +210,7 @@ fn exit_ending(exit: Exit) -> Ending {
 fn answer_ending(answer: &CallAnswer) -> Option<Ending> {
     if let CallAnswer::Act(Err(error))
     | CallAnswer::Cql(Err(error))
+    | CallAnswer::Jmx(Err(error))
     | CallAnswer::Job(Err(error))
     | CallAnswer::PeerRead(Err(error))
     | CallAnswer::PeerScript(Err(error))
@@ -219,6 +220,11 @@ fn answer_ending(answer: &CallAnswer) -> Option<Ending> {
     }
     if let CallAnswer::PeerScript(Ok(outcome)) = answer {
         return Some(exit_ending(outcome.exit));
+    }
+    if let CallAnswer::Jmx(Ok(answer)) = answer
+        && let Some(message) = answer.first_error()
+    {
+        return Some((CallStatus::Failed, message.into()));
     }
     (*answer != CallAnswer::CqlIntent).then_some(SUCCESS)
 }
@@ -259,6 +265,10 @@ fn describe_call(request: CallRequest) -> Option<(Option<String>, UsedCall)> {
                 call.options.login.map(|login| (login.user, login.password)).unzip();
             let secrets = Vec::from_iter(password);
             Some((call.options.node, UsedCall { login, secrets, ..statement }))
+        }
+        CallRequest::Jmx(call) => {
+            let words = call.request.words().into_iter().map(String::from).collect();
+            Some((call.options.node, used("jmx", words)))
         }
         CallRequest::Job(JobCall::Machine(call)) => {
             let (verb, key) = call.parts();

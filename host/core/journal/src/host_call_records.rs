@@ -1,6 +1,9 @@
 //! Host calls of a component and their answers. Both are journalled, so that an interrupted run can
 //! be replayed.
-use crate::{ActionSecrets, BackupCall, CqlCall, DirectoryLimits, Exit, RepairCall};
+use crate::{
+    ActionSecrets, BackupCall, CqlCall, DirectoryLimits, Exit, JmxAnswer, JmxCall, JmxRefusal,
+    RepairCall,
+};
 use core::fmt;
 use quorate_contract::{Claim, Condition, CqlRows, NodeFacts, OnLost, Topology, WaitResult};
 use serde::{Deserialize, Serialize};
@@ -39,6 +42,8 @@ pub enum CallRequest {
     /// A change that is about to be sent. Its [`Self::Cql`] follows with the result; after a crash,
     /// another intent does.
     CqlIntent(CqlCall),
+    /// Reads MBeans.
+    Jmx(JmxCall),
 }
 
 /// A call of `peer-script.query`.
@@ -173,6 +178,8 @@ pub enum CallAnswer {
     Cql(Result<CqlRows, CallError>),
     /// To [`CallRequest::CqlIntent`]. The component does not see it.
     CqlIntent,
+    /// To [`CallRequest::Jmx`].
+    Jmx(Result<JmxAnswer, CallError>),
 }
 
 impl CallAnswer {
@@ -192,6 +199,7 @@ impl CallAnswer {
                 | (CallRequest::PeerRead(_), Self::PeerRead(_))
                 | (CallRequest::Cql(_), Self::Cql(_))
                 | (CallRequest::CqlIntent(_), Self::CqlIntent)
+                | (CallRequest::Jmx(_), Self::Jmx(_))
         )
     }
 }
@@ -387,6 +395,15 @@ impl CallError {
     }
 }
 
+impl From<JmxRefusal> for CallError {
+    fn from(refusal: JmxRefusal) -> Self {
+        let JmxRefusal::Invalid(why) = refusal else {
+            return Self::Other { code: "too-large".into(), message: refusal.to_string() };
+        };
+        Self::Invalid(why)
+    }
+}
+
 /// One line that names the request, without its input and environment.
 impl fmt::Display for CallRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -421,6 +438,7 @@ impl fmt::Display for CallRequest {
             Self::Cql(call) | Self::CqlIntent(call) => {
                 write!(f, "{} {}", call.interface(), call.statement.replace(char::is_control, " "))
             }
+            Self::Jmx(call) => call.fmt(f),
             Self::Refresh(node) => write!(f, "refresh {node}"),
             Self::Topology => f.write_str("topology"),
             Self::Sleep(ms) => write!(f, "sleep {ms} ms"),
@@ -453,7 +471,9 @@ impl fmt::Display for CallAnswer {
             Self::Job(Ok(document)) => write!(f, "{document}"),
             Self::Cql(Ok(result)) => write!(f, "rows: {}", result.rows.len()),
             Self::CqlIntent => f.write_str("about to be sent"),
+            Self::Jmx(Ok(answer)) => answer.fmt(f),
             Self::Act(Err(error))
+            | Self::Jmx(Err(error))
             | Self::Cql(Err(error))
             | Self::PeerScript(Err(error))
             | Self::PeerRead(Err(error))

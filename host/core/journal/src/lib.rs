@@ -10,6 +10,8 @@ mod action_secrets;
 mod action_usage;
 mod apply_amendments;
 mod backup_call;
+mod bean_pattern;
+mod bean_secrets;
 mod block_steps;
 mod component_replacement;
 pub mod coverage;
@@ -20,6 +22,7 @@ mod error;
 mod failure_remedy;
 mod held_nodes;
 mod host_call_records;
+mod jmx_call;
 mod job_view;
 mod large_values;
 mod node_hosts;
@@ -48,6 +51,7 @@ pub use host_call_records::{
     ActionKind, ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CapturedOutput,
     JobCall, MachineCall, PeerRead, PeerScript, ProgressCount,
 };
+pub use jmx_call::{AttributeResult, JmxAnswer, JmxCall, JmxRefusal, JmxRequest};
 pub use job_view::{ActionView, FoldError, JobMessage, JobView};
 pub use large_values::{Blob, RecordValue};
 pub use node_hosts::{Roster, update_hosts};

@@ -2,11 +2,18 @@
 //!
 //! A manifest declares them. `plugins.lock`, a job's grant, policies, updates and the consent
 //! screen all work on [`Scopes`], so a new kind of list is one variant of [`Scope`].
+use crate::bean_pattern::BeanPattern;
 use core::fmt;
-use quorate_contract::{Manifest, Permission};
+use quorate_contract::{DEFAULT_BEANS, Manifest, Permission};
 use quorate_spec::CommandRoles;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
+
+/// The consent screen shows each pattern of beans whole.
+const MAX_PATTERN_BYTES: usize = 200;
 
 /// A kind of list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -22,6 +29,8 @@ pub enum Scope {
     Directories,
     /// Directories whose files may be written and removed.
     WritableDirectories,
+    /// Patterns of the MBeans that may be read.
+    Beans,
     /// Keys of `cassandra.yaml` that may be edited.
     Settings,
     /// Flags that take a name without `--allow-shell`.
@@ -40,6 +49,7 @@ impl Scope {
         Self::WritableTables,
         Self::Directories,
         Self::WritableDirectories,
+        Self::Beans,
         Self::Settings,
         Self::OperatorArguments,
         Self::SkipConfirmation,
@@ -55,6 +65,7 @@ impl Scope {
             Self::WritableTables => &["cql-change"],
             Self::Directories => &["files", "peer-files"],
             Self::WritableDirectories => &["files"],
+            Self::Beans => &["jmx"],
             Self::Settings => &["settings-change"],
             Self::OperatorArguments => &["operator-arguments"],
             Self::SkipConfirmation => &["skip-confirmation"],
@@ -62,7 +73,8 @@ impl Scope {
         }
     }
 
-    /// Returns `true` if a plugin without this list may do everything, and `false` if nothing.
+    /// Returns `true` if a plugin without this list may do everything. Otherwise it gets the
+    /// default list, or nothing.
     pub fn is_optional(self) -> bool {
         match self {
             Self::NodetoolCommands
@@ -70,11 +82,19 @@ impl Scope {
             | Self::WritableTables
             | Self::Directories
             | Self::WritableDirectories => true,
-            Self::Settings
+            Self::Beans
+            | Self::Settings
             | Self::OperatorArguments
             | Self::SkipConfirmation
             | Self::ExceptionFlags => false,
         }
+    }
+
+    /// Returns the list of a plugin that declares none, if the contract has one.
+    fn default_list(self) -> Option<&'static BTreeSet<String>> {
+        static BEANS: LazyLock<BTreeSet<String>> =
+            LazyLock::new(|| DEFAULT_BEANS.iter().map(ToString::to_string).collect());
+        (self == Self::Beans).then(|| &*BEANS)
     }
 
     /// Returns `true` if the list narrows one of these grants.
@@ -101,6 +121,7 @@ impl Scope {
             Self::WritableDirectories => {
                 Self::Directories.declared(manifest).map(|_| all(&[writable_directories]))
             }
+            Self::Beans => if_any(&[&manifest.beans]),
             Self::Settings => if_any(&[&manifest.settings]),
             Self::OperatorArguments => flags(Permission::OperatorArguments),
             Self::SkipConfirmation => flags(Permission::SkipConfirmation),
@@ -119,6 +140,8 @@ impl Scope {
             | Self::OperatorArguments
             | Self::SkipConfirmation
             | Self::ExceptionFlags => entry == item,
+            Self::Beans => BeanPattern::parse(entry)
+                .is_ok_and(|entry| BeanPattern::parse(item).is_ok_and(|item| entry.covers(&item))),
             Self::Tables | Self::WritableTables | Self::Settings => is_below('.'),
             Self::Directories | Self::WritableDirectories => {
                 is_below('/') && item.split('/').all(|part| part != "..")
@@ -145,6 +168,10 @@ impl Scope {
             Self::Directories | Self::WritableDirectories => (
                 entry.strip_prefix('/').is_some_and(|path| path.split_terminator('/').all(is_part)),
                 "an absolute path of letters, digits and _-+.@=: without the parts . and ..",
+            ),
+            Self::Beans => (
+                entry.len() <= MAX_PATTERN_BYTES && BeanPattern::parse(entry).is_ok(),
+                "a bean's name or pattern of at most 200 bytes, such as java.lang:type=Memory,*",
             ),
             Self::Settings => (entry.split('.').all(|key| is_word(key, "_-")), "KEY or KEY.CHILD"),
             Self::OperatorArguments | Self::SkipConfirmation | Self::ExceptionFlags => return None,
@@ -185,14 +212,25 @@ impl Scopes {
         Self(Scope::ALL.iter().filter_map(declared).collect())
     }
 
+    /// Writes out the default lists of these grants, so that the operator can read them.
+    #[must_use]
+    pub fn with_defaults(mut self, grants: &BTreeSet<String>) -> Self {
+        for &scope in Scope::ALL.iter().filter(|scope| scope.applies_to(grants)) {
+            if let Some(list) = scope.default_list() {
+                self.0.entry(scope).or_insert_with(|| list.clone());
+            }
+        }
+        self
+    }
+
     /// Returns `true` if there is no list.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Returns one list; `None` if it is missing.
+    /// Returns one list or its default; `None` if it has neither.
     pub fn list(&self, scope: Scope) -> Option<&BTreeSet<String>> {
-        self.0.get(&scope)
+        self.0.get(&scope).or_else(|| scope.default_list())
     }
 
     /// Returns all lists.
@@ -225,7 +263,8 @@ impl Scopes {
     /// Returns a plugin's granted lists as limits for [`Self::beyond`], which skips missing lists.
     pub fn to_limits(&self) -> Self {
         let required = Scope::ALL.iter().filter(|scope| !scope.is_optional());
-        let mut limits = BTreeMap::from_iter(required.map(|scope| (*scope, BTreeSet::new())));
+        let unlisted = |scope: &Scope| (*scope, scope.default_list().cloned().unwrap_or_default());
+        let mut limits = BTreeMap::from_iter(required.map(unlisted));
         limits.extend(self.0.clone());
         Self(limits)
     }
@@ -260,6 +299,10 @@ impl Scopes {
         let imports = self.allows(Scope::NodetoolCommands, "import").then_some("nodetool");
         match scope {
             Scope::NodetoolCommands | Scope::Settings => {}
+            // nodetool prints most of Cassandra's beans.
+            Scope::Beans => {
+                names.extend(self.list(Scope::NodetoolCommands).is_none().then_some("nodetool"))
+            }
             // quorate itself acts on these, and no node is involved.
             Scope::OperatorArguments | Scope::SkipConfirmation | Scope::ExceptionFlags => {
                 names.clear()

@@ -112,7 +112,7 @@ impl AllowedPlugin {
             programs,
             variables,
             program_arguments: self.manifest.program_arguments(),
-            scopes: self.manifest.scopes(),
+            scopes: self.manifest.scopes().with_defaults(&self.capabilities),
             signature: self.signature.as_ref().map(|signature| signature.text().to_owned()),
             signer: signer.clone(),
             installed_by: by.clone(),

@@ -52,7 +52,7 @@ fn sent(env: &RunnerEnv) -> [usize; 2] {
 }
 
 /// Prepares to continue as after a crash right behind the last record with this text.
-fn crash_after(env: &mut RunnerEnv, text: &str) {
+pub(crate) fn crash_after(env: &mut RunnerEnv, text: &str) {
     let mut records = env.store.records.lock().unwrap().clone();
     let last = records.iter().rposition(|it| encode(it).unwrap().contains(text));
     records.truncate(last.unwrap() + 1);

@@ -79,6 +79,7 @@ impl Head {
             writable_tables: Vec::new(),
             directories: Vec::new(),
             writable_directories: Vec::new(),
+            beans: Vec::new(),
         };
         let mut arguments = Vec::new();
         let (mut stated, mut nodetool) = (None, None);

@@ -494,6 +494,15 @@ const ImpactLoad = "load"
 // The node stops serving for a while.
 const ImpactDown = "down"
 
+// The node and the time limit of a read over JMX.
+type JmxOptions struct {
+	// The key of the node to read. If absent, the current node.
+	Node string `json:"node,omitzero"`
+
+	// The time limit in milliseconds. If absent, one minute.
+	TimeoutMS *int64 `json:"timeout-ms,omitzero"`
+}
+
 // The state of another job, which shows whether that job may still need its snapshots.
 type JobState string
 
@@ -559,6 +568,10 @@ type Manifest struct {
 
 	// Arguments that the command takes, in the order in which `--help` shows them.
 	Arguments []Argument `json:"arguments,omitzero"`
+
+	// The MBeans that it reads through `jmx`, each as a name or a pattern. Empty: Cassandra's
+	// metrics, and the JVM's memory and garbage collectors.
+	Beans []string `json:"beans,omitzero"`
 
 	// The command creates or deletes a whole cluster.
 	ClusterChange ClusterChange `json:"cluster-change,omitzero"`

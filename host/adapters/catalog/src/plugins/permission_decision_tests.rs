@@ -284,6 +284,10 @@ fn policies_and_grants_limit_lists() {
         ("cql", "tables = ['k2']", limit, "scopes.tables"),
         ("cql-change", "", limit, "scopes.tables"),
         ("machines", "", limit, ""),
+        ("jmx", "beans = ['d:b=2,a=1']", "scopes.beans = ['d:a=1,*']", ""),
+        ("jmx", "beans = ['d:*']", "scopes.beans = ['d:a=1,*']", "scopes.beans"),
+        ("jmx", "", "scopes.beans = ['java*:*']", "scopes.beans"),
+        ("jmx", "", "scopes.beans = ['java*:*', '*.metrics:*']", ""),
         ("service", "", "scopes.nodetool-commands = ['info']", "scopes.nodetool-commands"),
         ("service", "", "capabilities = ['service']\nscopes.nodetool-commands = ['info']", ""),
         (

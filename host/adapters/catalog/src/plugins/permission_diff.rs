@@ -237,7 +237,7 @@ mod tests {
     #[test]
     fn wider_list_needs_its_grant_again() {
         let listing = |scopes| {
-            let mut listing = plugin(["cql files settings-change", "", "none", "", "clear"]);
+            let mut listing = plugin(["cql files jmx settings-change", "", "none", "", "clear"]);
             listing.0.scopes = serde_json::from_value(scopes).unwrap();
             listing
         };
@@ -246,6 +246,9 @@ mod tests {
             ("tables", Some("k"), None, "cql"),
             ("directories", Some("/a/b"), Some("/a"), "files"),
             ("writable-directories", Some(""), Some("/a"), "files"),
+            ("beans", Some("d:a=1,b=*"), Some("d:*,a=1"), "jmx"),
+            ("beans", Some("java.lang:type=Memory"), None, "jmx"),
+            ("beans", None, Some("*:*"), "jmx"),
             ("settings", None, Some("num_tokens"), "settings-change"),
         ] {
             let scopes = |list: &str| json!({ key: Vec::from_iter(list.split_whitespace()) });

@@ -3,13 +3,14 @@ use quorate_ports::{CallError, CqlCall, FileCall, FileOperation, Scope, Scopes};
 
 /// Denies an item that its list excludes.
 pub(super) fn check(scopes: &Scopes, scope: Scope, item: &str) -> Result<(), CallError> {
-    if scopes.allows(scope, item) {
-        return Ok(());
-    }
+    if scopes.allows(scope, item) { Ok(()) } else { Err(denial(scopes, scope, item)) }
+}
+
+pub(super) fn denial(scopes: &Scopes, scope: Scope, item: &str) -> CallError {
     let listed = Vec::from_iter(scopes.list(scope).into_iter().flatten());
-    Err(CallError::Denied(format!(
+    CallError::Denied(format!(
         "{item:?} is not covered by `{scope}` in the plugin's manifest, which allows {listed:?}"
-    )))
+    ))
 }
 
 pub(super) fn check_statement(scopes: &Scopes, call: &CqlCall) -> Result<(), CallError> {

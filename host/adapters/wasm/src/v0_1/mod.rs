@@ -6,6 +6,7 @@ mod cql_imports;
 mod file_imports;
 mod guest_exports;
 mod host_imports;
+mod jmx_imports;
 mod machine_imports;
 mod peer_imports;
 mod procedure_pass;
@@ -21,7 +22,7 @@ use crate::{
     wasi_linker,
 };
 use bindings::quorate::plugin::{
-    backups, cluster, cql, cql_change, flow, log, machines, nodetool, peer_files, peer_script,
+    backups, cluster, cql, cql_change, flow, jmx, log, machines, nodetool, peer_files, peer_script,
     repairs, replicas, results, script, service, settings, settings_change, shell, tunables, types,
 };
 use wasmtime::{
@@ -52,6 +53,7 @@ mod bindings {
                 import quorate:plugin/peer-files@0.1.0;
                 import quorate:plugin/cql@0.1.0;
                 import quorate:plugin/cql-change@0.1.0;
+                import quorate:plugin/jmx@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/service@0.1.0;
                 import quorate:plugin/settings@0.1.0;
@@ -141,6 +143,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         }
         ContractInterface::Granted(Capability::CqlChange) => {
             cql_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::Jmx) => {
+            jmx::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Granted(Capability::Service) => {
             service::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

@@ -25,6 +25,15 @@ async fn assert_codes(granted: &[Permission], cases: &[(&str, &str)]) -> Vec<Str
     passed
 }
 
+/// Returns the calls as they leave the sandbox during a replay.
+async fn replayed_calls(calls: &[&str]) -> Vec<String> {
+    let (command, replay) =
+        (load(&engine(GuestLimits::default()), "widens").await, FakeCalls::new());
+    replay.is_replay.store(true, Ordering::SeqCst);
+    run(&command, input("UN", json!({ "call": calls })), &replay).await;
+    replay.calls()
+}
+
 #[tokio::test]
 async fn only_listed_nodetool_commands_run() {
     let cases = [
@@ -61,6 +70,23 @@ async fn only_listed_tables_are_read() {
 }
 
 #[tokio::test]
+async fn only_listed_beans_are_read() {
+    let cases = [
+        ("ok", "names|*:*"),
+        ("ok", "beans|d:name=ReadLatency,scope=t,type=Table"),
+        ("denied", "beans|d:type=Table,name=Read|d:type=Table,name=Write"),
+        ("denied", r#"beans|d:name=Read,scope="t,type=Table""#),
+        ("denied", "beans|java.lang:type=Memory"),
+        ("denied", "names|java.lang:*"),
+        ("invalid", "beans|d:type=Table,name=Read,type=Other"),
+        ("invalid", "beans|d:type=Table,name=Read*"),
+    ];
+    let passed = assert_codes(&[], &cases).await;
+    assert!(passed[0].contains(r#"within: Some(["d:type=Table,name=Read*,*"])"#), "{passed:?}");
+    assert_eq!(replayed_calls(&[cases[0].1, cases[1].1]).await, passed);
+}
+
+#[tokio::test]
 async fn only_writable_tables_change() {
     let batch =
         |rest| format!("execute|BEGIN BATCH DELETE FROM shop.notes WHERE a = 1{rest} APPLY BATCH");
@@ -93,11 +119,7 @@ async fn only_listed_directories_are_read() {
     assert!(passed.iter().all(|call| call.contains(r#"writable: {"/nowhere/rw"}"#)), "{passed:?}");
 
     // A replay without the node's limits would diverge.
-    let (command, replay) =
-        (load(&engine(GuestLimits::default()), "widens").await, FakeCalls::new());
-    replay.is_replay.store(true, Ordering::SeqCst);
-    run(&command, input("UN", json!({ "call": [cases[0].1, cases[1].1] })), &replay).await;
-    assert_eq!(replay.calls(), passed);
+    assert_eq!(replayed_calls(&[cases[0].1, cases[1].1]).await, passed);
 }
 
 #[tokio::test]

@@ -13,9 +13,9 @@ use quorate_contract::{
 };
 use quorate_journal::JobValues;
 use quorate_ports::{
-    ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
-    CqlCall, Exit, FileCall, FileOperation, FileResponse, HostCalls, LogLevel, PeerRead,
-    ProgressCount, RunInput, Secret,
+    ActionKind, ActionOutcome, ActionRequest, AttributeResult, BoxFuture, CallError,
+    CapturedOutput, CommandHost, CqlCall, Exit, FileCall, FileOperation, FileResponse, HostCalls,
+    JmxAnswer, JmxCall, JmxRequest, LogLevel, PeerRead, ProgressCount, RunInput, Secret,
 };
 use quorate_wasm::{WasmCommand, WasmEngine};
 use std::{
@@ -311,6 +311,16 @@ impl HostCalls for FakeCalls {
     fn peer_read(&self, read: PeerRead) -> BoxFuture<'_, Result<Secret, CallError>> {
         self.record(format!("peer-files {} {:?}", read.path, read.limits));
         Box::pin(std::future::ready(Ok(Secret::new(""))))
+    }
+
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        self.record(format!("jmx {:?}", call.request));
+        Box::pin(std::future::ready(Ok(match call.request {
+            JmxRequest::Read(all) => {
+                JmxAnswer::Values(vec![AttributeResult::Json("7".into()); all.len()])
+            }
+            JmxRequest::Names { .. } => JmxAnswer::Names(Vec::new()),
+        })))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {

@@ -1,7 +1,7 @@
 //! The sentences of the consent screen: one for each declaration and each permission.
 //!
 //! Every sentence needs a row in docs/hostile-plugins.md, which names the test that enforces it.
-use super::short_text::{MAX_LINE_CHARS, list_or_count, truncate, whole_list};
+use super::short_text::{MAX_LINE_CHARS, list_or_count, pattern_list, truncate, whole_list};
 use quorate_contract::{ClusterChange, Impact, Manifest, Permission};
 use quorate_engine::{Capability, LockEntry, named_permissions};
 use quorate_ports::Scope;
@@ -103,7 +103,10 @@ impl Grant<'_> {
 
     fn listed(&self, name: &str, text: &str, scope: Scope) -> String {
         let LockEntry { scopes, capabilities, .. } = self.entry;
-        let list = whole_list(scopes.list(scope).unwrap_or(&BTreeSet::new()));
+        let list = match scopes.list(scope) {
+            Some(patterns) if scope == Scope::Beans => pattern_list(patterns),
+            list => whole_list(list.unwrap_or(&BTreeSet::new())),
+        };
         format!("may {text} ({name}): {list}{}", caveat(&scopes.grants_around(scope, capabilities)))
     }
 

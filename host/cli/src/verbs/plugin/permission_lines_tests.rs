@@ -43,6 +43,8 @@ fn list_is_shown_with_the_grants_that_void_it() {
     );
     for (listed, other, manifest, is_void) in [
         ("nodetool", "script", &lists, true),
+        ("jmx", "nodetool", &lists, false),
+        ("jmx", "nodetool", &json!({}), true),
         ("cql", "shell", &lists, true),
         ("peer-files", "nodetool-files", &lists, true),
         ("service", "nodetool", &lists, false),
@@ -60,6 +62,14 @@ fn list_is_shown_with_the_grants_that_void_it() {
         let line = lines.iter().find(|line| line.contains(&format!("({listed})"))).unwrap();
         assert_eq!(line.ends_with(&caveat(&[other])), is_void, "{line}");
     }
+}
+
+#[test]
+fn bean_patterns_are_shown_whole_or_as_defaults() {
+    let pattern = format!("d:a={0},*,b={0}", "x".repeat(50));
+    let start = "may read the listed MBeans on any node of the cluster (jmx)";
+    assert_eq!(screen(&["jmx"], json!({"beans": [pattern]}))[1], format!("{start}: {pattern:?}"));
+    assert!(screen(&["jmx"], json!({}))[1].ends_with(r#", "org.apache.cassandra.metrics:*""#));
 }
 
 #[test]

@@ -20,9 +20,19 @@ pub(super) fn list_or_count(names: &BTreeSet<String>, noun: &str) -> String {
 
 /// Returns all names of a list whose length the manifest's parser limits.
 pub(super) fn whole_list(names: &BTreeSet<String>) -> String {
+    whole_or_none(names, abridge)
+}
+
+/// Returns patterns of beans. They have commas, so each is quoted, and a wildcard can be anywhere,
+/// so none is shortened. The manifest's parser limits their length.
+pub(super) fn pattern_list(patterns: &BTreeSet<String>) -> String {
+    whole_or_none(patterns, |pattern| format!("{pattern:?}"))
+}
+
+fn whole_or_none(names: &BTreeSet<String>, show: fn(&str) -> String) -> String {
     match names.is_empty() {
         true => "none".into(),
-        false => names.iter().map(|name| abridge(name)).collect::<Vec<_>>().join(", "),
+        false => names.iter().map(|name| show(name)).collect::<Vec<_>>().join(", "),
     }
 }
 

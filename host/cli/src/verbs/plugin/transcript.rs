@@ -106,7 +106,9 @@ fn call_lines(request: &CallRequest, answer: &CallAnswer) -> Vec<String> {
                 line.replacen("script", &format!("peer-script {}", script.node.escape_debug()), 1),
             )
         }
-        CallRequest::Job(_) | CallRequest::PeerRead(_) => (Vec::new(), request.to_string()),
+        CallRequest::Job(_) | CallRequest::PeerRead(_) | CallRequest::Jmx(_) => {
+            (Vec::new(), request.to_string())
+        }
         CallRequest::Cql(call) | CallRequest::CqlIntent(call) => {
             let options = Some(&call.options).filter(|it| **it != Default::default());
             let options = options.map(|it| format!("  options {}", serde_json::json!(it)));
@@ -134,7 +136,11 @@ fn answer_suffix(answer: &CallAnswer) -> String {
         CallAnswer::Act(Ok(outcome)) | CallAnswer::PeerScript(Ok(outcome)) => {
             format!(" -> {}", outcome.exit)
         }
+        CallAnswer::Jmx(Ok(answer)) => {
+            answer.first_error().map(|message| format!(" -> {message}")).unwrap_or_default()
+        }
         CallAnswer::Act(Err(error))
+        | CallAnswer::Jmx(Err(error))
         | CallAnswer::PeerScript(Err(error))
         | CallAnswer::PeerRead(Err(error))
         | CallAnswer::Cql(Err(error))

@@ -112,6 +112,7 @@ fn reaches_this_machine(capability: Capability) -> bool {
         Capability::Nodetool
         | Capability::Cql
         | Capability::CqlChange
+        | Capability::Jmx
         | Capability::Machines
         | Capability::Service
         | Capability::Settings

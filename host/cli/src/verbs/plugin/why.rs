@@ -13,6 +13,8 @@ use serde_json::json;
 
 /// The maximum number of nodes that are named. More are only counted.
 const MAX_NAMED_NODES: usize = 3;
+/// The number of attributes up to which a read over JMX is shown whole.
+const MAX_NAMED_ATTRIBUTES: usize = 10;
 
 /// Prints the calls of a job on this machine. Returns the exit code.
 pub(crate) async fn why(job: &str, output: OutputFormat) -> Result<u8, EngineError> {
@@ -76,9 +78,13 @@ fn action_text(call: &ReportedCall) -> String {
         let length = counted(text.lines().count(), "line");
         format!("{} ({length})", shell_quote(first.unwrap_or_default()))
     });
-    let words = call.argv.iter().map(|word| shell_quote(word));
-    let mut text = Vec::from_iter(script.into_iter().chain(words)).join(" ");
     let is_used = |capability: &Capability| call.capability.as_deref() == Some(capability.name());
+    let shown = if is_used(&Capability::Jmx) { 1 + 2 * MAX_NAMED_ATTRIBUTES } else { usize::MAX };
+    let words = call.argv.iter().take(shown).map(|word| shell_quote(word));
+    let mut text = Vec::from_iter(script.into_iter().chain(words)).join(" ");
+    if call.argv.len() > shown {
+        text += &format!(" and {} more (see --output json)", (call.argv.len() - shown) / 2);
+    }
     if [Capability::Cql, Capability::CqlChange].iter().any(is_used) {
         let login = call.login.as_deref().map_or_else(|| "the job's login".into(), shell_quote);
         text += &format!("  as {login}");
@@ -141,6 +147,8 @@ mod tests {
             "'DROP ROLE a' as the job's login on 192.0.2.1 1 failed: unauthorized",
             "'DROP ROLE a' as cassandra with {quorate:default-password} on 192.0.2.1: ok",
             "machines stop 192.0.2.2 on 192.0.2.1 1 refused: it is up",
+            "jmx read d:k=a Value d:k=b Value on 192.0.2.2 1 failed: no such bean",
+            "jmx names 'd:*' on 192.0.2.1, 2 times 1 ok 1 failed: the port is closed",
             "reported full repair of ranges of k, tables t on 192.0.2.1, 2 times: ok",
             "reported complete backup on",
             "refused cql.query on 192.0.2.1, 2 times 2 refused: not listed",

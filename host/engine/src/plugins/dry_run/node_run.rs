@@ -5,8 +5,8 @@
 use super::simulated_nodes::SimulatedNodes;
 use quorate_contract::{Condition, CqlRows, NodeFacts, Topology, WaitResult};
 use quorate_journal::{
-    ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CqlCall, JobCall, JobValues,
-    LogLevel, PastCall, ProgressCount, RunResult,
+    ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CqlCall, JmxAnswer, JmxCall,
+    JobCall, JobValues, LogLevel, PastCall, ProgressCount, RunResult,
 };
 use quorate_ports::{
     BoxFuture, CommandHost, FileCall, FileResponse, HostCalls, Outcome, PeerRead, PeerScript,
@@ -225,6 +225,11 @@ impl HostCalls for InstanceCalls {
             self.record_call(request, CallAnswer::PeerRead(digest)).await;
             file.map(|(_, content)| content)
         })
+    }
+
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        let request = CallRequest::Jmx(call.clone());
+        answer!(self, request, CallAnswer::Jmx, self.nodes.jmx(self.node, &call))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {

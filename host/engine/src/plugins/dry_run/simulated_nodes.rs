@@ -4,10 +4,12 @@ use super::{
     simulated_disk::SimulatedDisk,
     simulated_ring::SimulatedRing,
 };
-use quorate_contract::{Claimed, CqlRows, Machine, NodeFacts, NodeState, Topology, WaitResult};
+use quorate_contract::{
+    Claimed, CqlRows, JMX_UNAVAILABLE, Machine, NodeFacts, NodeState, Topology, WaitResult,
+};
 use quorate_journal::{
-    ActionKind, ActionOutcome, ActionRequest, CallError, CallRequest, CapturedOutput, CqlCall,
-    Exit, JobCall, MachineCall, NodeHost,
+    ActionKind, ActionOutcome, ActionRequest, AttributeResult, CallError, CallRequest,
+    CapturedOutput, CqlCall, Exit, JmxAnswer, JmxCall, JmxRequest, JobCall, MachineCall, NodeHost,
 };
 use quorate_ports::{FileCall, FileOperation, FileResponse, PeerRead, PeerScript, Secret};
 use quorate_ring::NodeId;
@@ -90,6 +92,45 @@ impl SimulatedNodes {
         Ok(rows.unwrap_or_default())
     }
 
+    /// Answers with the given values and names. If none fits the call, JMX is unavailable.
+    pub(super) fn jmx(&self, node: NodeId, call: &JmxCall) -> Result<JmxAnswer, CallError> {
+        let node = call.options.node.as_deref().map_or(Ok(node), |key| self.member(key))?;
+        let answer = match &call.request {
+            JmxRequest::Read(attributes) => self.given_attributes(node, attributes)?,
+            JmxRequest::Names { within, .. } => self
+                .given_document(node, &CallRequest::Jmx(call.clone()), "jmx")?
+                .map(|names| JmxAnswer::granted_names(names, within.as_deref())),
+        };
+        let unavailable = || CallError::Other {
+            code: JMX_UNAVAILABLE.into(),
+            message: "JMX is unavailable, because --printing gives no answer".into(),
+        };
+        Ok(answer.ok_or_else(unavailable)?.limited()?)
+    }
+
+    /// Matches each attribute on its own. Returns `None` if nothing is given for any of them.
+    fn given_attributes(
+        &self,
+        node: NodeId,
+        attributes: &[(String, String)],
+    ) -> Result<Option<JmxAnswer>, CallError> {
+        let (mut results, mut is_given) = (Vec::new(), attributes.is_empty());
+        for (bean, name) in attributes {
+            let given = self.given_document(node, &format!("jmx read {bean} {name}"), "jmx");
+            is_given |= given != Ok(None);
+            let result = match given {
+                Ok(Some(value)) => AttributeResult::masked(name, value),
+                Ok(None) => {
+                    AttributeResult::error("no-bean", bean, name, "--printing has no value")
+                }
+                Err(malformed @ CallError::Invalid(_)) => return Err(malformed),
+                Err(failure) => AttributeResult::error("jmx", bean, name, failure),
+            };
+            results.push(AttributeResult::withheld(bean, name).unwrap_or(result));
+        }
+        Ok(is_given.then_some(JmxAnswer::Values(results)))
+    }
+
     /// Ends a wait at once, with the node in the state `UN`.
     pub(super) fn wait(&self, node: NodeId) -> WaitResult {
         let node = NodeFacts { state: NodeState("UN".into()), ..self.facts(node).clone() };
@@ -168,7 +209,7 @@ impl SimulatedNodes {
     fn given_document<T: DeserializeOwned>(
         &self,
         node: NodeId,
-        request: &CallRequest,
+        request: &impl ToString,
         code: &str,
     ) -> Result<Option<T>, CallError> {
         let (fails, printed) = self.given_answer(node, &[request.to_string()]);

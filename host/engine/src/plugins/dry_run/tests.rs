@@ -3,8 +3,8 @@ use super::{CommandDryRun, DryRun, DryRunEvent, MockAnswers, MockCluster, MockDe
 use crate::EngineError;
 use quorate_contract::{Manifest, PlanContext, PlanDocument, Stage};
 use quorate_ports::{
-    BoxFuture, CommandError, CommandHost, FileCall, FileOperation, HostCalls, LogLevel, Outcome,
-    PeerRead, RunInput,
+    BoxFuture, CommandError, CommandHost, FileCall, FileOperation, HostCalls, JmxCall, JmxRequest,
+    LogLevel, Outcome, PeerRead, RunInput,
 };
 use quorate_spec::{Spec, Targets};
 use serde_json::{from_value, json};
@@ -163,6 +163,23 @@ async fn each_node_has_its_own_answers() {
     assert_eq!(result.stages[0].len(), 3);
     assert_eq!(result.stages[0][0].2, Outcome::Done("own shared error error".into()));
     assert_eq!(result.unmatched_prefix, Some(("cql".into(), Some("node2".into()))));
+}
+
+#[tokio::test]
+async fn jmx_is_unavailable_without_a_given_answer() {
+    let topology = "node = [{ printing = { 'jmx read d:k=a' = '0.5' } }, {}]";
+    let logic: Logic = |calls, _| {
+        Box::pin(async move {
+            let attributes = ["d:k=a", "d:k=b"].map(|bean| (bean.into(), "Value".into()));
+            let call = JmxCall::new(JmxRequest::Read(attributes.into()), "").unwrap();
+            json!(calls.jmx(call).await).to_string()
+        })
+    };
+    let result = run(topology, true, logic).await;
+    for (node, expected) in [(0, "0.5"), (0, "no-bean"), (1, "jmx-unavailable")] {
+        let outcome = &result.stages[0][node].2;
+        assert!(matches!(outcome, Outcome::Done(text) if text.contains(expected)), "{outcome:?}");
+    }
 }
 
 #[test]

@@ -63,6 +63,7 @@ pub fn command(
         writable_tables: Vec::new(),
         directories: Vec::new(),
         writable_directories: Vec::new(),
+        beans: Vec::new(),
     };
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
 }

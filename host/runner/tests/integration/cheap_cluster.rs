@@ -1,0 +1,128 @@
+//! A fake cluster with JMX.
+use crate::fake::RunnerEnv;
+use quorate_ports::{
+    BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, Jmx,
+    JmxFuture, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
+};
+use quorate_ring::{Address, ClusterName, ExpectedNode, RingMember, parse::NetStats};
+use serde_json::{Value, json};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex},
+};
+
+type Answer<'a, T> = BoxFuture<'a, Result<T, ClusterError>>;
+
+/// Answers from the fake nodetool, and calls that cheap for the hosts whose identity it was given.
+pub(crate) struct CheapCluster {
+    nodetool: Arc<dyn Cluster>,
+    expected: Mutex<BTreeSet<String>>,
+    /// The hosts of the reads whose `Stopped` needs nodetool.
+    pub(crate) strict_reads: Mutex<Vec<String>>,
+    /// The node and the attribute of each read of a bean.
+    pub(crate) bean_reads: Mutex<Vec<String>>,
+}
+
+impl CheapCluster {
+    /// Puts itself in front of the job's nodetool.
+    pub(crate) fn install(env: &mut RunnerEnv) -> Arc<Self> {
+        let cluster = Arc::new(Self {
+            nodetool: env.deps.cluster.clone(),
+            expected: Mutex::default(),
+            strict_reads: Mutex::default(),
+            bean_reads: Mutex::default(),
+        });
+        env.deps.cluster = cluster.clone();
+        cluster
+    }
+}
+
+macro_rules! forward {
+    ($($method:ident($($name:ident: $input:ty)?) -> $output:ty;)*) => {$(
+        fn $method<'a>(&'a self, node: &'a NodeHost $(, $name: $input)?) -> Answer<'a, $output> {
+            self.nodetool.$method(node $(, $name)?)
+        }
+    )*};
+}
+
+impl Cluster for CheapCluster {
+    forward! {
+        read_topology(overrides: &'a ReplicationOverrides) -> DiscoveredTopology;
+        ring_members() -> Vec<RingMember>;
+        loads() -> Vec<(Address, u64)>;
+        poll_own_state() -> OwnState;
+        streams() -> Vec<String>;
+        schema_versions() -> SchemaReport;
+        cluster_name() -> ClusterName;
+        metadata_members() -> Vec<Address>;
+        version() -> String;
+        net_stats() -> NetStats;
+        measure(gauge: Gauge) -> u64;
+    }
+
+    fn own_state<'a>(&'a self, node: &'a NodeHost) -> Answer<'a, OwnState> {
+        self.strict_reads.lock().unwrap().push(node.key.0.clone());
+        self.nodetool.own_state(node)
+    }
+
+    fn jmx(&self) -> Option<&dyn Jmx> {
+        Some(self)
+    }
+
+    fn program(&self) -> &str {
+        self.nodetool.program()
+    }
+
+    fn runs_locally(&self) -> bool {
+        false
+    }
+
+    fn nodetool_command(&self, host: &str, args: &[String]) -> CommandLine {
+        self.nodetool.nodetool_command(host, args)
+    }
+}
+
+impl Jmx for CheapCluster {
+    fn expect_nodes(&self, nodes: Vec<(String, ExpectedNode)>) {
+        self.expected.lock().unwrap().extend(nodes.into_iter().map(|(host, _)| host));
+    }
+
+    fn is_cheap(&self, node: &NodeHost) -> bool {
+        self.expected.lock().unwrap().contains(&node.host)
+    }
+
+    fn check<'a>(&'a self, _: &'a NodeHost) -> JmxFuture<'a, ()> {
+        unreachable!("only the engine checks")
+    }
+
+    fn check_nodetool<'a>(&'a self, _: &'a NodeHost) -> Answer<'a, ()> {
+        unreachable!("only the engine checks")
+    }
+
+    fn read_attributes<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        attributes: &'a [(String, String)],
+    ) -> JmxFuture<'a, Vec<Result<Value, BeanError>>> {
+        Box::pin(async move {
+            let mut values = Vec::new();
+            for (_, name) in attributes {
+                self.bean_reads.lock().unwrap().push(format!("{} {name}", node.key.0));
+                values.push(match name.as_str() {
+                    "InputArguments" => Ok(json!(["-Da.password=hunter2"])),
+                    "Frozen" => std::future::pending().await,
+                    _ => Err(BeanError::Failed("NullPointerException".into())),
+                });
+            }
+            Ok(values)
+        })
+    }
+
+    fn bean_names<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        _: &'a str,
+    ) -> JmxFuture<'a, Result<Vec<String>, BeanError>> {
+        Box::pin(async { Ok(Ok(vec!["d:k=a".into(), "other:k=a".into()])) })
+    }
+}

@@ -1,0 +1,83 @@
+//! A component's reads over JMX: their answers, the journal and replays.
+use crate::{
+    cheap_cluster::CheapCluster,
+    cql_calls::crash_after,
+    fake::{RunnerEnv, command},
+};
+use quorate_journal::encode;
+use quorate_ports::{CallError, JmxAnswer, JmxCall, JmxRequest, Outcome};
+use quorate_schedule::{JobEnd, Policy};
+use serde_json::{Value, json};
+use std::sync::{Arc, Mutex};
+
+type Answers = Arc<Mutex<Vec<Value>>>;
+
+fn read(attributes: &[&str]) -> JmxRequest {
+    JmxRequest::Read(attributes.iter().map(|&name| ("d:k=a".into(), name.into())).collect())
+}
+
+/// Returns a job whose first node sends the request to the second, and the answer of each run.
+fn job(request: JmxRequest) -> (RunnerEnv, Answers) {
+    let call = JmxCall::new(request, r#"{"node": "10.0.0.2", "timeout-ms": 500}"#).unwrap();
+    let answers = Answers::default();
+    let seen = answers.clone();
+    let run = command(move |input, calls| {
+        let (call, seen) = (call.clone(), seen.clone());
+        Box::pin(async move {
+            if input.node.address.ends_with(".1") {
+                let answer = calls.jmx(call).await;
+                seen.lock().unwrap().push(json!(answer));
+            }
+            Outcome::Done(String::new())
+        })
+    });
+    (RunnerEnv::new(3, Policy::default(), run), answers)
+}
+
+/// Continues after a crash behind the call, and returns the answer, which must be the same twice.
+async fn replayed_answer(env: &mut RunnerEnv, answers: &Answers) -> Value {
+    crash_after(env, r#"{"jmx":"#);
+    assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
+    let answers = answers.lock().unwrap();
+    assert_eq!(answers[0], answers[1]);
+    answers[0].clone()
+}
+
+#[tokio::test(start_paused = true)]
+async fn values_are_masked_journalled_and_replayed() {
+    let (mut env, answers) = job(read(&["RecentValues", "InputArguments", "Value"]));
+    let cluster = CheapCluster::install(&mut env);
+    env.drive().await.unwrap();
+    let values = &replayed_answer(&mut env, &answers).await["Ok"]["values"];
+    assert_eq!(values[0]["error"]["code"], "withheld");
+    assert_eq!(values[1]["json"], r#"["-Da.password=***"]"#);
+    assert_eq!(values[2]["error"]["code"], "jmx");
+    assert_eq!(*cluster.bean_reads.lock().unwrap(), ["10.0.0.2 InputArguments", "10.0.0.2 Value"]);
+    let records = env.store.records.lock().unwrap();
+    assert!(records.iter().all(|record| !encode(record).unwrap().contains("hunter2")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn unavailable_is_replayed_although_jmx_is_back() {
+    let (mut env, answers) = job(read(&["Value"]));
+    env.drive().await.unwrap();
+    CheapCluster::install(&mut env);
+    assert_eq!(
+        replayed_answer(&mut env, &answers).await["Err"]["other"]["code"],
+        "jmx-unavailable"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn answers_keep_to_grant_and_time_limit() {
+    let names = JmxRequest::Names { pattern: "*:*".into(), within: Some(vec!["d:*".into()]) };
+    for (request, expected) in [
+        (names, Ok(JmxAnswer::Names(vec!["d:k=a".into()]))),
+        (read(&["Frozen"]), Err(CallError::TimedOut(500))),
+    ] {
+        let (mut env, answers) = job(request);
+        CheapCluster::install(&mut env);
+        env.drive().await.unwrap();
+        assert_eq!(*answers.lock().unwrap(), [json!(expected)]);
+    }
+}

@@ -1,0 +1,45 @@
+//! The documents and constants of `jmx`.
+use crate::is_default;
+use alloc::string::String;
+use serde::{Deserialize, Serialize};
+
+/// The error code for a node that cannot be read over JMX, although nodetool may work.
+pub const JMX_UNAVAILABLE: &str = "jmx-unavailable";
+
+/// The beans of a command whose manifest lists none. Operators have consented to exactly these, so
+/// the list must never grow.
+pub const DEFAULT_BEANS: &[&str] = &[
+    "java.lang:type=GarbageCollector,*",
+    "java.lang:type=Memory",
+    "java.lang:type=MemoryPool,*",
+    "java.nio:type=BufferPool,*",
+    "org.apache.cassandra.metrics:*",
+];
+
+/// The node and the time limit of a read over JMX.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct JmxOptions {
+    /// The key of the node to read. If absent, the current node.
+    #[serde(skip_serializing_if = "is_default")]
+    pub node: Option<String>,
+    /// The time limit in milliseconds. If absent, one minute.
+    #[serde(skip_serializing_if = "is_default")]
+    pub timeout_ms: Option<u64>,
+}
+
+impl JmxOptions {
+    /// Reads the node with this key.
+    #[must_use]
+    pub fn with_node(self, key: &str) -> Self {
+        Self { node: Some(key.into()), ..self }
+    }
+
+    /// Sets the time limit.
+    #[must_use]
+    pub fn with_timeout_ms(self, timeout_ms: u64) -> Self {
+        Self { timeout_ms: Some(timeout_ms), ..self }
+    }
+}
