@@ -78,6 +78,8 @@ type Manifest struct {
 	// The only directories in which it reads, and writes, files. Both empty: any.
 	Directories         []string `json:"directories,omitempty"`
 	WritableDirectories []string `json:"writable-directories,omitempty"`
+	// The names and patterns of the MBeans that it reads. Empty: metrics, memory and collectors.
+	Beans []string `json:"beans,omitempty"`
 	// The keys of cassandra.yaml that EditSettings may change.
 	Settings []string `json:"settings,omitempty"`
 	// The command's roles. Give an empty list for none: with nil, the host infers roles from names.

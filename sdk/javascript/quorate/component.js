@@ -64,7 +64,7 @@ function place(error) {
 /** The host's functions with JavaScript's types. */
 function hostOf({
   log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables,
-  cql, cqlChange, machines, repairs, backups, service, settings, settingsChange, results,
+  cql, cqlChange, jmx, machines, repairs, backups, service, settings, settingsChange, results,
 }) {
   const granted = (one, name) => {
     if (one) return one;
@@ -95,6 +95,9 @@ function hostOf({
       finished(() => granted(peerScript, 'peer-script').query(key, text, args, options)),
     queryCql: (statement, options) => asked(() => granted(cql, 'cql').query(statement, options)),
     executeCql: (statement, options) => asked(() => granted(cqlChange, 'cql-change').execute(statement, options)),
+    readAttributes: (attributes, options) =>
+      asked(() => granted(jmx, 'jmx').read(attributes, options)).map(attributeValue),
+    beanNames: (pattern, options) => asked(() => granted(jmx, 'jmx').names(pattern, options)),
     createMachine: () => asked(() => granted(machines, 'machines').create()),
     findMachine: (key) => asked(() => granted(machines, 'machines').find(key)),
     stopMachine: (key) => asked(() => granted(machines, 'machines').stop(key)),
@@ -126,6 +129,8 @@ function hostOf({
     addFinding: (text) => asked(() => granted(results, 'results').addFinding(text)),
   };
 }
+
+const attributeValue = ({ tag, val }) => (tag === 'ok' ? val : new Failure(val.code, val.message));
 
 const settingValue = ({ tag, val }) => (val === undefined ? { kind: tag } : { kind: tag, [tag]: val });
 

@@ -1,4 +1,5 @@
 // CQL statements: `node.cql`. cql.d.ts describes the functions.
+import { parseExact } from './exact-json.js';
 import { limitMs, toContract, words } from './sent.js';
 
 export const RANDOM_PASSWORD = '{quorate:random-password}';
@@ -23,21 +24,5 @@ function encodeOptions(options) {
   return JSON.stringify({ ...document, 'timeout-ms': limitMs(document['timeout-ms']) });
 }
 
-/**
- * Parses without `fromContract`, which would rename the keys of maps, such as data centers.
- * `JSON.parse` rounds large integers, such as tokens, so it gets each number's index instead.
- * @param {string} json
- */
-function parseRows(json) {
-  /** @type {string[]} */
-  const numbers = [];
-  const indexed = json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
-    token.startsWith('"') ? token : String(numbers.push(token) - 1),
-  );
-  const result = JSON.parse(indexed, (_, value) => (typeof value === 'number' ? parseNumber(numbers[value]) : value));
-  return { columns: [], rows: [], warnings: [], ...result };
-}
-
-/** @param {string} text */
-const parseNumber = (text) =>
-  /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text);
+/** @param {string} json */
+const parseRows = (json) => ({ columns: [], rows: [], warnings: [], ...parseExact(json) });

@@ -18,17 +18,20 @@ import type { Settings } from './blocks.js';
 import type * as contract from './contract.js';
 import type { Cql } from './cql.js';
 import type { Files, Upload } from './files.js';
+import type { Jmx } from './jmx.js';
 import type { Machines, NewMachine } from './machines.js';
 import type { Repairs } from './repairs.js';
 import type { Replicas } from './replicas.js';
 import type { Results } from './results.js';
 
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
+export { JMX_UNAVAILABLE, beanProperty } from './jmx.js';
 export { ServiceCommand } from './service.js';
 export type { BackupContext, Backups, RingRecord } from './backups.js';
 export type { CassandraPaths, SettingValue, Settings } from './blocks.js';
 export type { Cql, CqlLogin, CqlOptions, CqlRows, CqlValue } from './cql.js';
 export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
+export type { AttributeValue, Jmx, JmxOptions, JmxValue } from './jmx.js';
 export type { Machine, Machines, NewMachine } from './machines.js';
 export type { RemainingRanges, RepairKind, Repairs, RingState } from './repairs.js';
 export type { Claimed, Keyspace, Range, Replicas, Unmet } from './replicas.js';
@@ -229,6 +232,8 @@ export class Node {
   get backups(): Backups;
   /** CQL statements. wit/world.wit must import `cql`, `cql-change` or both. */
   get cql(): Cql;
+  /** Metrics and other MBeans. wit/world.wit must import `jmx`. */
+  get jmx(): Jmx;
   /** The machines of the cluster's provider. wit/world.wit must import `machines`. */
   get machines(): Machines;
   /** Cassandra's paths and settings. wit/world.wit must import `settings`, or `settings-change` to edit. */

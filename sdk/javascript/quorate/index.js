@@ -4,6 +4,7 @@ import { backupsOf } from './backups.js';
 import { settingsOf } from './blocks.js';
 import { cqlOf } from './cql.js';
 import { filesOf } from './files.js';
+import { jmxOf } from './jmx.js';
 import { machinesOf } from './machines.js';
 import { repairsOf } from './repairs.js';
 import { replicasOf } from './replicas.js';
@@ -14,6 +15,7 @@ import {
 
 export { Failure, fromContract, toContract };
 export { DEFAULT_PASSWORD, RANDOM_PASSWORD, quoteName, quoteString } from './cql.js';
+export { JMX_UNAVAILABLE, beanProperty } from './jmx.js';
 export { ServiceCommand } from './service.js';
 export { VERSION } from './version.js';
 
@@ -210,6 +212,10 @@ export class Node {
 
   get cql() {
     return cqlOf(this.#host);
+  }
+
+  get jmx() {
+    return jmxOf(this.#host);
   }
 
   get machines() {

@@ -1,22 +1,11 @@
 // The part of `Scripted` that answers calls to the optional interfaces. testing.d.ts lists
 // the calls and their replies.
+import { exactJson } from './exact-json.js';
 import { ScriptedResults } from './scripted-results.js';
 import { Failure, bytes, fromContract, toContract } from './sent.js';
 
 /** @param {unknown} reply */
 const json = (reply) => JSON.stringify(toContract(reply) ?? null);
-
-/**
- * Encodes rows, whose keys keep their spelling. `JSON.stringify` refuses a `bigint`.
- * @param {unknown} value
- * @returns {string}
- */
-function rowsJson(value) {
-  if (typeof value === 'bigint') return String(value);
-  if (Array.isArray(value)) return `[${value.map(rowsJson)}]`;
-  if (value === null || typeof value !== 'object') return JSON.stringify(value ?? null);
-  return `{${Object.entries(value).map(([key, one]) => `${JSON.stringify(key)}:${rowsJson(one)}`)}}`;
-}
 
 export class ScriptedInterfaces extends ScriptedResults {
   #next;
@@ -111,7 +100,7 @@ export class ScriptedInterfaces extends ScriptedResults {
   /** @type {(call: string, options: string) => string} */
   #statement = (call, options) => {
     this.cqlOptions.push(fromContract(JSON.parse(options)));
-    return rowsJson(this.#next(call) ?? {});
+    return exactJson(this.#next(call) ?? {});
   };
 
   /** @type {import('./cql.js').CqlHost['queryCql']} */

@@ -1,5 +1,6 @@
 // For native tests of logic: a host that plays a script to a command.
-import { Failure, Finished, Node, Output, fromContract, toContract } from './index.js';
+import { exactJson } from './exact-json.js';
+import { Failure, Finished, JMX_UNAVAILABLE, Node, Output, fromContract, toContract } from './index.js';
 import { ScriptedInterfaces } from './scripted-interfaces.js';
 import { bytes } from './sent.js';
 
@@ -80,6 +81,23 @@ export class Scripted extends ScriptedInterfaces {
   #act(call, options) {
     this.options.push(fromContract(JSON.parse(options)));
     return this.#next(call);
+  }
+
+  #jmx(call, options) {
+    if (!this.#script[0]?.[0].startsWith('jmx ')) throw new Failure(JMX_UNAVAILABLE, `\`${call}\` is not scripted`);
+    const { node } = JSON.parse(options);
+    return this.#next(node ? `${call} on ${node}` : call);
+  }
+
+  readAttributes(attributes, options) {
+    const call = ['jmx read', ...attributes.map(({ bean, attribute }) => `${bean} ${attribute}`)].join(' ');
+    const values = this.#jmx(call, options);
+    if (values?.length !== attributes.length) throw new Error(`\`${call}\` needs a value for each attribute`);
+    return values.map((value) => (value instanceof Failure ? value : exactJson(value)));
+  }
+
+  beanNames(pattern, options) {
+    return this.#jmx(`jmx names ${pattern}`, options);
   }
 
   line(level, text) {

@@ -43,6 +43,11 @@ from .files import FileFacts as FileFacts
 from .files import Files as Files
 from .files import FilesHost
 from .files import Upload as Upload
+from .jmx import JMX_UNAVAILABLE as JMX_UNAVAILABLE
+from .jmx import AttributeValue as AttributeValue
+from .jmx import Jmx as Jmx
+from .jmx import JmxHost
+from .jmx import bean_property as bean_property
 from .machines import Machine as Machine
 from .machines import Machines as Machines
 from .machines import MachinesHost
@@ -317,6 +322,11 @@ class Node:
     def cql(self) -> Cql:
         """CQL statements. wit/world.wit must import `cql`, `cql-change` or both."""
         return Cql(cast(CqlHost, self._host))
+
+    @property
+    def jmx(self) -> Jmx:
+        """Metrics and other MBeans. wit/world.wit must import `jmx`."""
+        return Jmx(cast(JmxHost, self._host))
 
     @property
     def machines(self) -> Machines:

@@ -81,6 +81,10 @@ try:
 except ImportError:
     cql_change = None
 try:
+    from wit_world.imports import jmx
+except ImportError:
+    jmx = None
+try:
     from wit_world.imports import machines
 except ImportError:
     machines = None
@@ -187,6 +191,13 @@ class _Host:
 
     def execute_cql(self, statement: str, options: str) -> str:
         return _asked(_granted(cql_change, "cql-change").execute, statement, options)
+
+    def read_attributes(self, attributes: list[tuple[str, str]], options: str) -> list[str | Failure]:
+        values = _asked(_granted(jmx, "jmx").read, [jmx.BeanAttribute(*pair) for pair in attributes], options)
+        return [Failure(one.value.code, one.value.message) if isinstance(one, Err) else one.value for one in values]
+
+    def bean_names(self, pattern: str, options: str) -> list[str]:
+        return _asked(_granted(jmx, "jmx").names, pattern, options)
 
     def create_machine(self) -> str:
         return _asked(_granted(machines, "machines").create)

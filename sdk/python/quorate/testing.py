@@ -7,7 +7,7 @@ from dataclasses import asdict, replace
 from typing import Any, Callable, Union
 
 from quorate import Claimed, Content, CqlRows, Failure, FileFacts, Finished, Machine, Node, NodeFacts, Output
-from quorate import CassandraPaths, Done, NodeValue, Outcome
+from quorate import JMX_UNAVAILABLE, CassandraPaths, Done, NodeValue, Outcome
 from quorate.scripted_interfaces import ScriptedInterfaces
 
 Reply = Union[
@@ -41,6 +41,9 @@ class Scripted(ScriptedInterfaces):
     `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`,
     `peer-script KEY [INTERPRETER] ARGS`, and `peer-read KEY PATH`, whose reply is bytes.
     The reply to `topology` is one node's facts, or a list of them.
+    `jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE` takes a list with a value or a `Failure` for each
+    attribute, and `jmx names PATTERN` a list of names. Both end in ` on KEY` if they name a node.
+    Unless a `jmx` call is next in the script, they fail with `jmx-unavailable`.
     `ScriptedInterfaces` and `ScriptedResults` list the other calls.
     """
 
@@ -129,6 +132,21 @@ class Scripted(ScriptedInterfaces):
     def script(self, text: bytes, args: list[str], stdin: bytes, options: str) -> Finished:
         interpreter = json.loads(options).get("interpreter", "")
         return self._act(" ".join(["script", f"[{interpreter}]", *args]), options)
+
+    def _jmx(self, call: str, options: str) -> list[Any]:
+        if not (self._script and self._script[0][0].startswith("jmx ")):
+            raise Failure(JMX_UNAVAILABLE, f"`{call}` is not scripted")
+        key = json.loads(options).get("node")
+        return list(self._next(f"{call} on {key}" if key else call))
+
+    def read_attributes(self, attributes: list[tuple[str, str]], options: str) -> list[str | Failure]:
+        call = " ".join(["jmx read", *map(" ".join, attributes)])
+        values = self._jmx(call, options)
+        assert len(values) == len(attributes), f"`{call}` needs a value for each attribute"
+        return [value if isinstance(value, Failure) else json.dumps(value) for value in values]
+
+    def bean_names(self, pattern: str, options: str) -> list[str]:
+        return self._jmx(f"jmx names {pattern}", options)
 
     def query_peer(self, key: str, text: bytes, args: list[str], options: str) -> Finished:
         interpreter = json.loads(options).get("interpreter", "")

@@ -16,6 +16,7 @@ var manifest = quorate.Manifest{
 	Impact:  "none",
 
 	Permissions: []string{"report-repairs", "report-backups", contract.PermissionRemoteSecrets},
+	Beans:       []string{"d:*"},
 	Settings:    []string{"concurrent_reads", "concurrent_writes"},
 	Help:        contract.CommandHelp{Group: contract.HelpGroupData, SuggestFor: []string{"any"}},
 	Arguments: []quorate.Argument{
@@ -64,6 +65,8 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 	switch node.Context.Stage {
 	case "cql":
 		return lockRole(node, args)
+	case "jmx":
+		return readBeans(node)
 	case "machines":
 		return swapMachine(node)
 	case "backups":
@@ -110,6 +113,18 @@ func lockRole(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 	options := quorate.CQLOptions{Node: "n2", Consistency: "ALL", Login: login, Loopback: true, TimeoutMS: quorate.Limit(5)}
 	must(quorate.ExecuteCQL(node, "ALTER ROLE "+role+" WITH PASSWORD = "+quorate.RandomPassword, options))
 	return quorate.Done(fmt.Sprintf("%s %s %s %s", result.Columns[0], factors["eu-west"], row[2], result.Warnings[0]))
+}
+
+func readBeans(node *quorate.Node) (quorate.Outcome, error) {
+	beans := must(quorate.BeanNames(node, "d:*", quorate.JMXOptions{}))
+	attributes := []quorate.BeanAttribute{{Bean: beans[0], Attribute: "Value"}, {Bean: beans[1], Attribute: "Value"}}
+	values, err := quorate.ReadAttributes(node, attributes, quorate.JMXOptions{Node: "n2", TimeoutMS: quorate.Limit(5)})
+	if err != nil {
+		return quorate.Outcome{}, err
+	}
+	failed, found := values[0].Err.(*quorate.Failure), *must(quorate.DecodeAttribute[map[string]int64](values[1]))
+	key := quorate.BeanProperty(beans[0], "k")
+	return quorate.Done(fmt.Sprintf("%s %s %s %d", key, failed.Code, failed.Message, found["eu-west"]))
 }
 
 func swapMachine(node *quorate.Node) (quorate.Outcome, error) {

@@ -1,5 +1,7 @@
 // Uses the optional interfaces. `sdk/templates/interface-cases.json` has the expected calls.
-import { Failure, NODETOOL_CALL, RANDOM_PASSWORD, command, done, quoteName, quoteString, skipped } from './quorate/index.js';
+import {
+  Failure, NODETOOL_CALL, RANDOM_PASSWORD, beanProperty, command, done, quoteName, quoteString, skipped,
+} from './quorate/index.js';
 
 const manifest = {
   name: 'interfaces',
@@ -7,6 +9,7 @@ const manifest = {
   summary: 'Any',
   impact: 'none',
   permissions: ['report-repairs', 'report-backups', 'remote-secrets'],
+  beans: ['d:*'],
   settings: ['concurrent_reads', 'concurrent_writes'],
   help: { group: 'data', suggestFor: ['any'] },
   clusterChange: 'delete',
@@ -21,6 +24,7 @@ const manifest = {
 
 function run(node, args) {
   if (node.context.stage === 'cql') return lockRole(node, args);
+  if (node.context.stage === 'jmx') return readBeans(node);
   if (node.context.stage === 'machines') return swapMachine(node);
   if (node.context.stage === 'repairs') return addRemaining(node);
   if (node.context.stage === 'backups') return reportBackups(node);
@@ -53,6 +57,12 @@ function lockRole({ cql }, args) {
   const options = { node: 'n2', consistency: 'ALL', login, loopback: true, timeoutMs: 5 };
   cql.execute(`ALTER ROLE ${quoteString(role)} WITH PASSWORD = ${RANDOM_PASSWORD}`, options);
   return done(`${columns[0]} ${factors['eu-west']} ${token} ${warnings[0]}`);
+}
+
+function readBeans({ jmx }) {
+  const beans = jmx.names('d:*');
+  const [{ error }, { value }] = jmx.read(beans.map((bean) => [bean, 'Value']), { node: 'n2', timeoutMs: 5 });
+  return done(`${beanProperty(beans[0], 'k')} ${error.code} ${error.message} ${value['eu-west']}`);
 }
 
 function swapMachine({ machines }) {

@@ -12,6 +12,7 @@ from quorate import (
     Outcome,
     Skipped,
     argument,
+    bean_property,
     command,
     quote_name,
     quote_string,
@@ -41,6 +42,7 @@ def plan(_args: Args, context: PlanContext) -> list[Stage]:
     summary="Any",
     impact="none",
     permissions=["report-repairs", "report-backups", "remote-secrets"],
+    beans=["d:*"],
     settings=["concurrent_reads", "concurrent_writes"],
     help={"group": "data", "suggest-for": ["any"]},
     arguments=[
@@ -56,6 +58,8 @@ def plan(_args: Args, context: PlanContext) -> list[Stage]:
 def run(node: Node, args: Args) -> Outcome:
     if node.context["stage"] == "cql":
         return lock_role(node, args)
+    if node.context["stage"] == "jmx":
+        return read_beans(node)
     if node.context["stage"] == "machines":
         return swap_machine(node)
     if node.context["stage"] == "repairs":
@@ -95,6 +99,13 @@ def lock_role(node: Node, args: Args) -> Outcome:
     options = CqlOptions(node="n2", consistency="ALL", login=login, loopback=True, timeout_ms=5)
     node.cql.execute(f"ALTER ROLE {quote_string(role)} WITH PASSWORD = {RANDOM_PASSWORD}", options)
     return Done(f"{result.columns[0]} {factors['eu-west']} {token} {result.warnings[0]}")
+
+
+def read_beans(node: Node) -> Outcome:
+    beans = node.jmx.names("d:*")
+    failed, found = node.jmx.read([(bean, "Value") for bean in beans], node="n2", timeout_ms=5)
+    assert failed.error
+    return Done(f"{bean_property(beans[0], 'k')} {failed.error.code} {failed.error} {found.check()['eu-west']}")
 
 
 def swap_machine(node: Node) -> Outcome:

@@ -16,7 +16,7 @@ import (
 // Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
 // `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`,
 // `peer-script KEY [INTERPRETER] ARGS`.
-// interfaces.go, blocks.go and results.go list the other calls.
+// interfaces.go, blocks.go, jmx.go and results.go list the other calls.
 type Scripted struct {
 	Shown   []string          // progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order
 	Options []quorate.Options // what belonged to each action, in order

@@ -2,11 +2,11 @@
 use quorate_sdk::{
     Args, Argument, ArgumentKind, BackupChange, BackupReport, Backups, ChangeKind, Claim,
     ClusterChange, CommandHelp, Cql, CqlChange, CqlLogin, CqlOptions, Failure, Files, HelpGroup,
-    Host, Impact, JobState, Machines, Manifest, NODETOOL_CALL, NewMachine, Node, Outcome,
-    PeerFiles, PeerScript, Permission, PlanContext, PlanDocument, RANDOM_PASSWORD, Remedy,
+    Host, Impact, Jmx, JmxOptions, JobState, Machines, Manifest, NODETOOL_CALL, NewMachine, Node,
+    Outcome, PeerFiles, PeerScript, Permission, PlanContext, PlanDocument, RANDOM_PASSWORD, Remedy,
     RepairQuery, RepairedRanges, Repairs, Replicas, Results, RingChange, Select, ServiceControl,
     ServiceStep, Settings, SettingsChange, Shell, Stage, TokenSpan, Tunables, WriteOptions,
-    argument,
+    argument, bean_property,
     cql::{quote_name, quote_string},
 };
 use std::collections::BTreeMap;
@@ -31,6 +31,7 @@ pub fn manifest() -> Manifest {
             Permission::ReportBackups,
             Permission::RemoteSecrets,
         ],
+        beans: vec!["d:*".into()],
         settings: vec!["concurrent_reads".into(), "concurrent_writes".into()],
         help: CommandHelp {
             group: Some(HelpGroup::Data),
@@ -75,6 +76,7 @@ pub fn run<
         + PeerScript
         + Cql
         + CqlChange
+        + Jmx
         + Machines
         + Repairs
         + Replicas
@@ -90,6 +92,7 @@ pub fn run<
 ) -> Result<Outcome, Failure> {
     match node.context().stage.as_str() {
         "cql" => return lock_role(node.host(), args),
+        "jmx" => return read_beans(node.host()),
         "machines" => return swap_machine(node.host()),
         "backups" => return report_backups(node.host()),
         "repairs" => return add_remaining(node.host()),
@@ -138,6 +141,16 @@ fn lock_role(cql: &(impl Cql + CqlChange), args: &Args) -> Result<Outcome, Failu
     cql.execute(&format!("ALTER ROLE {role} WITH PASSWORD = {RANDOM_PASSWORD}"), &options)?;
     let factor = row[1]["eu-west"].as_str().unwrap_or_default();
     Ok(Outcome::done(format!("{} {factor} {} {}", result.columns[0], row[2], result.warnings[0])))
+}
+
+fn read_beans(jmx: &impl Jmx) -> Result<Outcome, Failure> {
+    let beans = jmx.bean_names("d:*", &JmxOptions::default())?;
+    let attributes = Vec::from_iter(beans.iter().map(|bean| (bean.as_str(), "Value")));
+    let options = JmxOptions::default().with_node("n2").with_timeout_ms(5);
+    let values = jmx.read_attributes(&attributes, &options)?;
+    let [Err(failed), Ok(found)] = &values[..] else { return Ok(Outcome::skipped("other values")) };
+    let key = bean_property(&beans[0], "k").unwrap_or_default();
+    Ok(Outcome::done(format!("{key} {} {} {}", failed.code, failed.message, found["eu-west"])))
 }
 
 fn swap_machine(machines: &impl Machines) -> Result<Outcome, Failure> {

@@ -251,7 +251,7 @@ async fn check_interfaces(language: &str) {
     let project = home.path();
     create_project(project, language, "command", "interfaces");
     copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
-    let imports = "shell files peer-files peer-script cql cql-change machines backups \
+    let imports = "shell files peer-files peer-script cql cql-change jmx machines backups \
         settings settings-change";
     set_imports(project, language, imports);
     let command = build_command(project, language).await;
@@ -266,6 +266,7 @@ async fn check_interfaces(language: &str) {
             Capability::PeerFiles,
             Capability::Cql,
             Capability::CqlChange,
+            Capability::Jmx,
             Capability::Machines,
             Capability::Service,
             Capability::Settings,

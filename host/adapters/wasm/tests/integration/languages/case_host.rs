@@ -4,8 +4,8 @@ use quorate_contract::{Condition, CqlRows, NodeFacts, RunResult, Topology, WaitR
 use quorate_journal::{JobValues, RunResults};
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CqlCall,
-    FileCall, FileOperation, FileResponse, HostCalls, JobCall, LogLevel, PeerRead, PeerScript,
-    ProgressCount, Secret,
+    FileCall, FileOperation, FileResponse, HostCalls, JmxAnswer, JmxCall, JobCall, LogLevel,
+    PeerRead, PeerScript, ProgressCount, Secret,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, StageRun, Transition};
@@ -171,6 +171,12 @@ impl HostCalls for CaseHost {
         let call = format!("{} {} {options}", call.interface(), call.statement);
         let rows = |mut answer: Value| serde_json::from_value(answer["result"].take()).unwrap();
         Box::pin(std::future::ready(self.try_answer(call).map(rows)))
+    }
+
+    fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
+        let call = format!("jmx {} {}", call.request.words().join(" "), json!(call.options));
+        let parse = |mut answer: Value| serde_json::from_value(answer["result"].take()).unwrap();
+        Box::pin(std::future::ready(self.try_answer(call).map(parse)))
     }
 
     fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {

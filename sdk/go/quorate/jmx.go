@@ -1,0 +1,98 @@
+package quorate
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// JMXUnavailable is the code of a Failure after which nodetool may still be able to read the node.
+const JMXUnavailable = "jmx-unavailable"
+
+// JMXOptions are the node and the time limit of a read over JMX.
+type JMXOptions struct {
+	Node      string `json:"node,omitempty"`       // any member or target; empty: this node
+	TimeoutMS *int64 `json:"timeout-ms,omitempty"` // made by Limit; nil: one minute
+}
+
+// BeanAttribute is one attribute of one bean.
+type BeanAttribute struct{ Bean, Attribute string }
+
+// AttributeValue is the result for one attribute.
+type AttributeValue struct {
+	JSON string // NaN and the infinities are `null`
+	Err  error  // a Failure: `no-bean`, `no-attribute`, `jmx-denied`, `withheld` or `jmx`
+}
+
+// DecodeAttribute returns the value, or the attribute's error. A null becomes nil, so that NaN
+// cannot pass for 0.
+func DecodeAttribute[T any](value AttributeValue) (*T, error) {
+	return decoded[*T](value.JSON, value.Err)
+}
+
+// JMXHost is the contract's interface `jmx`. Options are JSON.
+type JMXHost interface {
+	ReadAttributes(attributes []BeanAttribute, options string) ([]AttributeValue, error)
+	BeanNames(pattern, options string) ([]string, error)
+}
+
+// ReadAttributes returns one result for each attribute, in order. The journal keeps them. The
+// manifest must list the beans, and wit/world.wit must import `jmx`.
+func ReadAttributes(node *Node, attributes []BeanAttribute, options JMXOptions) ([]AttributeValue, error) {
+	var names []string
+	for _, asked := range attributes {
+		names = append(names, asked.Bean, asked.Attribute)
+	}
+	encoded, err := options.encodeChecked(names...)
+	if err != nil {
+		return nil, err
+	}
+	return jmxHost(node.host).ReadAttributes(attributes, encoded)
+}
+
+// ReadAttribute reads one attribute on the current node, and decodes it like DecodeAttribute.
+func ReadAttribute[T any](node *Node, bean, attribute string) (*T, error) {
+	values, err := ReadAttributes(node, []BeanAttribute{{bean, attribute}}, JMXOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return DecodeAttribute[T](values[0])
+}
+
+// BeanNames returns the sorted names of the listed beans that match a pattern.
+func BeanNames(node *Node, pattern string, options JMXOptions) ([]string, error) {
+	encoded, err := options.encodeChecked(pattern)
+	if err != nil {
+		return nil, err
+	}
+	return jmxHost(node.host).BeanNames(pattern, encoded)
+}
+
+// BeanProperty returns the value of a key in a bean's name, or an empty text. As in Java, a quoted
+// value keeps its quotes.
+func BeanProperty(name, key string) string {
+	_, properties, _ := strings.Cut(name, ":")
+	start, isQuoted, isEscaped := 0, false, false
+	for index, sign := range properties + "," {
+		isQuoted = isQuoted != (sign == '"' && !isEscaped)
+		isEscaped = isQuoted && sign == '\\' && !isEscaped
+		if sign == ',' && !isQuoted {
+			if value, found := strings.CutPrefix(properties[start:index], key+"="); found {
+				return value
+			}
+			start = index + 1
+		}
+	}
+	return ""
+}
+
+// encodeChecked returns the options as JSON, if they and the call's names can be sent.
+func (o JMXOptions) encodeChecked(names ...string) (string, error) {
+	if err := checkWords(append(names, o.Node)); err != nil {
+		return "", err
+	}
+	if err := checkMS(o.TimeoutMS); err != nil {
+		return "", err
+	}
+	encoded, err := json.Marshal(o)
+	return string(encoded), err
+}

@@ -1,0 +1,35 @@
+// Reads of MBeans: `node.jmx`. wit/world.wit must import `jmx`, which is a permission.
+import type { JmxOptions } from './contract.js';
+import type { Failure } from './index.js';
+
+export type { JmxOptions };
+
+/** The code of a `Failure` after which nodetool may still be able to read the node. */
+export const JMX_UNAVAILABLE: 'jmx-unavailable';
+
+/** A JSON value. An integer beyond 2^53 is a `bigint`. NaN and the infinities are null. */
+export type JmxValue = null | boolean | number | bigint | string | JmxValue[] | { [key: string]: JmxValue };
+
+/** An error has the code `no-bean`, `no-attribute`, `jmx-denied`, `withheld`, or `jmx` if the getter failed. */
+export type AttributeValue = { value: JmxValue; error?: undefined } | { value?: undefined; error: Failure };
+
+/** Reads the beans that the manifest lists. The journal keeps the answers. */
+export interface Jmx {
+  /** Returns one result for each attribute, in order. */
+  read(attributes: [bean: string, attribute: string][], options?: JmxOptions): AttributeValue[];
+  /** Returns the value of one attribute on the current node, or throws its error. */
+  readAttribute(bean: string, attribute: string): JmxValue;
+  /** Returns the sorted names of the listed beans that match a pattern. */
+  names(pattern: string, options?: JmxOptions): string[];
+}
+
+/** The contract's interface `jmx`. Options and values are JSON. */
+export interface JmxHost {
+  readAttributes(attributes: { bean: string; attribute: string }[], options: string): (string | Failure)[];
+  beanNames(pattern: string, options: string): string[];
+}
+
+/** Returns the value of a key in a bean's name. As in Java, a quoted value keeps its quotes. */
+export function beanProperty(name: string, key: string): string | undefined;
+
+export function jmxOf(host: JmxHost): Jmx;
