@@ -121,8 +121,8 @@ fn schema(lines: &mut LineReader<'_>) -> Result<SchemaSection, ParseError> {
     let end = "Stats for all nodes:";
     let (mut schema_versions, found) = versions(lines, end, "\t\t", SCHEMA_VERSION)?;
     let unreachable = schema_versions.remove("UNREACHABLE").unwrap_or_default();
-    if !found && schema_versions.is_empty() {
-        // The node that was asked has one.
+    if !found && schema_versions.is_empty() && unreachable.is_empty() {
+        // The node that was asked lists itself, as unreachable if it is drained.
         return Err(lines.at_end(SCHEMA_VERSION));
     }
     let description = SchemaDescription {
@@ -374,6 +374,16 @@ Keyspaces:
         let error = describecluster(old).unwrap_err();
         assert!(error.expected.contains("older than 4.0"), "{error}");
         assert!(error.to_string().ends_with("found the end of the output"), "{error}");
+    }
+
+    #[test]
+    fn drained_node_before_4_0_has_no_schema_version() {
+        let head = &TEXT[..TEXT.find("\t\t4631").unwrap()];
+        let drained = format!("{head}\t\tUNREACHABLE: [10.0.0.2, 10.0.0.3]\n\n");
+        let output = describecluster_of_any_version(&drained).unwrap();
+        let DescribeClusterOutput::SchemaOnly(schema) = output else { panic!("{output:?}") };
+        assert_eq!((schema.schema_versions.len(), schema.unreachable.len()), (0, 2));
+        assert!(describecluster_of_any_version(&format!("{head}\n")).is_err());
     }
 
     #[test]
