@@ -137,6 +137,8 @@ class Sshd:
             "StrictModes no\n"
             "UsePAM no\n"
             "UseDNS no\n"
+            # A tunnel for CQL or JMX would reach whatever listens on this machine.
+            "AllowTcpForwarding no\n"
             "PermitRootLogin prohibit-password\n"
             "PasswordAuthentication no\n"
             "KbdInteractiveAuthentication no\n"

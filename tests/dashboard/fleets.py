@@ -86,7 +86,8 @@ def large_cluster(setup: Setup) -> Server:
     server = setup.server()
     shutil.copy(sshd.client_config, server.secrets / "ssh_config")
     settings = {"seed-host": addresses[:2], "ssh-config": "ssh_config", "cql-direct": True, "stable": "200ms"}
-    server.admin.request("PUT", "clusters/large", {"settings": settings | {"round-pause": "200ms"}}).expect(201)
+    settings |= {"round-pause": "200ms", "jmx": "off"}
+    server.admin.request("PUT", "clusters/large", {"settings": settings}).expect(201)
     return server
 
 

@@ -42,6 +42,6 @@ class MockClusters(Sshd):
         super().__init__(directory / "sshd", tools, addresses, MAX_STARTUPS["raised"])
 
     def settings(self, cluster: MockCluster, home: Path) -> dict[str, object]:
-        """Returns the settings with which the server in `home` reaches a cluster."""
+        """Returns the settings with which the server in `home` reaches a cluster. The mocks have no JMX."""
         shutil.copy(self.client_config, home / "secrets" / "ssh_config")
-        return {"seed-host": [host.address for host in cluster.hosts[:2]], "ssh-config": "ssh_config"}
+        return {"seed-host": [host.address for host in cluster.hosts[:2]], "ssh-config": "ssh_config", "jmx": "off"}
