@@ -1,8 +1,9 @@
 //! The rows of `status`, their cache, and the topology.
 use super::fixture::{Fixture, counter_id, host, host_id, map, pass_seconds, texts};
-use crate::value::JavaValue;
+use crate::{rmi::test_server::Answer, value::JavaValue};
 use quorate_ports::{Cluster, Jmx, ReplicationOverrides};
 use quorate_ring::{RingMember, parse};
+use std::sync::{Arc, OnceLock};
 
 const TOKENS: &str = "TokenToEndpointWithPortMap";
 const HOST_IDS: &str = "EndpointWithPortToHostId";
@@ -90,7 +91,7 @@ async fn large_ring_is_cached_and_changes_are_noticed() {
     assert_eq!(rows(&test, "db2").await[0].rack.as_str(), "moved");
     pass_seconds(30).await;
     assert_eq!(rows(&test, "db1").await[0].rack.as_str(), "moved");
-    assert_eq!(reads(), (0, 130));
+    assert_eq!(reads(), (2, 130));
 
     set_tokens(&test, 65, 0..195);
     pass_seconds(300).await;
@@ -98,6 +99,16 @@ async fn large_ring_is_cached_and_changes_are_noticed() {
     set_tokens(&test, 66, 0..132);
     test.node.set("JoiningNodesWithPort", JavaValue::List(vec![endpoint(66)]));
     assert_eq!(rows(&test, "db1").await.len(), 66);
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_observer_counts_tokens_itself() {
+    let test = ring(20, 2, host_id);
+    assert_eq!(rows(&test, "db1").await[0].token_count, Some(2));
+    set_tokens(&test, 20, 0..60);
+    test.cluster.poll_ring_members(&host("db2")).await.unwrap();
+    assert_eq!(rows(&test, "db2").await[0].token_count, Some(3));
+    assert_eq!(test.node.take_calls(TOKENS), 2);
 }
 
 #[tokio::test(start_paused = true)]
@@ -149,6 +160,22 @@ async fn topology_shows_a_replaced_node_and_identifies_hosts() {
     assert!(found.topology.mismatches.is_empty());
     test.version("10.0.0.1").await;
     assert_eq!(test.nodetool.starts(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn schema_version_is_not_newer_than_the_keyspaces() {
+    let (test, version) = (described_ring("10.0.0.2"), Arc::new(OnceLock::new()));
+    let changed = version.clone();
+    test.node.answer("Keyspaces", move || {
+        changed.get_or_init(|| "new");
+        Answer::Value(texts(&["app", "system", "system_schema"]))
+    });
+    test.node.answer("SchemaVersions", move || {
+        let version = version.get().copied().unwrap_or("old");
+        Answer::Value(map([(version, texts(&["10.0.0.1", "10.0.0.2"]))]))
+    });
+    let found = test.cluster.read_topology(&test.host, &ReplicationOverrides::new()).await.unwrap();
+    assert_eq!(Vec::from_iter(found.topology.schema_versions.keys()), ["old"]);
 }
 
 #[tokio::test(start_paused = true)]

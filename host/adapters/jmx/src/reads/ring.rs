@@ -118,9 +118,9 @@ pub(crate) async fn members(
     usage: RingUse,
 ) -> ReadResult<Vec<RingMember>> {
     let mut states = RingStates::read(node).await?;
-    let owners = match cache.owners(&node.session.endpoint().host, &states.key) {
+    let owners = match cache.owners(&node.session.endpoint().host, &states.key, usage) {
         Some(owners) => owners,
-        None => token_owners(&states.read_token_map(node).await?)?,
+        None => token_owners(node, &states.read_token_map(node).await?)?,
     };
     rows(node, cache, usage, states, owners).await
 }
@@ -143,10 +143,10 @@ pub(crate) async fn members_and_tokens(
     let tokens = map.as_map().and_then(|entries| entries.iter().map(owned).collect());
     let tokens = tokens.ok_or(ReadFailure::Unexpected(TOKEN_MAP))?;
     cache.clear();
-    Ok((rows(node, cache, RingUse::Placement, states, token_owners(&map)?).await?, tokens))
+    Ok((rows(node, cache, RingUse::Placement, states, token_owners(node, &map)?).await?, tokens))
 }
 
-fn token_owners(map: &JavaValue) -> ReadResult<Arc<TokenOwners>> {
+fn token_owners(node: &NodeBeans, map: &JavaValue) -> ReadResult<Arc<TokenOwners>> {
     let unexpected = || ReadFailure::Unexpected(TOKEN_MAP);
     let mut nodes: BTreeMap<String, (u32, String)> = BTreeMap::new();
     for (token, owner) in map.as_map().ok_or_else(unexpected)? {
@@ -160,7 +160,8 @@ fn token_owners(map: &JavaValue) -> ReadResult<Arc<TokenOwners>> {
     if nodes.is_empty() {
         return Err(ReadFailure::Starting);
     }
-    Ok(Arc::new(TokenOwners { nodes, read_at: Instant::now() }))
+    let observer = node.session.endpoint().host.clone();
+    Ok(Arc::new(TokenOwners { observer, nodes, read_at: Instant::now() }))
 }
 
 async fn rows(

@@ -12,6 +12,9 @@ use tokio::time::Instant;
 pub(crate) const MAX_NODES_FOR_FRESH_TOKENS: usize = 16;
 /// The size of the largest ring whose racks are read at every poll.
 const MAX_NODES_FOR_FRESH_RACKS: usize = 64;
+/// The size of the largest token map that each observer sends itself. It has about 3.5 MB, and a
+/// round has nine observers.
+const MAX_TOKENS_FOR_OWN_MAP: u32 = 100_000;
 const MAX_OBSERVERS: usize = 16;
 /// The time for which an observer's own answer is reused.
 const MAX_OWN_AGE: Duration = Duration::from_secs(30);
@@ -32,6 +35,8 @@ pub(crate) struct Membership {
 
 /// The owners in a token map.
 pub(crate) struct TokenOwners {
+    /// The host that sent the map.
+    pub(crate) observer: String,
     /// Each node's number of tokens, and the first of them.
     pub(crate) nodes: BTreeMap<String, (u32, String)>,
     pub(crate) read_at: Instant,
@@ -68,13 +73,20 @@ pub(crate) struct LayoutKey {
 }
 
 impl RingLayout {
-    /// Returns `true` if all observers with this key must show the same owners.
+    /// Returns `true` if other observers with this key need not send their token maps. Without an
+    /// epoch, they can agree on all members and still count different tokens.
+    fn may_share_owners(&self, usage: RingUse) -> bool {
+        let tokens = || self.owners.nodes.values().map(|(count, _)| count).sum::<u32>();
+        self.key.epoch.is_some()
+            || (usage == RingUse::States || tokens() > MAX_TOKENS_FOR_OWN_MAP) && self.is_settled()
+    }
+
+    /// Returns `true` if the owners are exactly the nodes with host ids, and all are normal.
     fn is_settled(&self) -> bool {
         let Membership { host_ids, joining, leaving, moving } = &self.key.membership;
-        self.key.epoch.is_some()
-            || [joining, leaving, moving].iter().all(|nodes| nodes.is_empty())
-                && host_ids.len() == self.owners.nodes.len()
-                && self.owners.nodes.keys().all(|owner| host_ids.contains_key(owner.as_str()))
+        [joining, leaving, moving].iter().all(|nodes| nodes.is_empty())
+            && host_ids.len() == self.owners.nodes.len()
+            && self.owners.nodes.keys().all(|owner| host_ids.contains_key(owner.as_str()))
     }
 }
 
@@ -86,7 +98,7 @@ fn is_usable(read_at: Instant, is_own: bool, may_share: bool) -> bool {
 /// The use that a caller makes of the ring.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RingUse {
-    /// The racks decide something, so they must be recent and the observer's own.
+    /// Tokens and racks decide something, so they must be recent and the observer's own.
     Placement,
     /// Only addresses, host ids and states count.
     States,
@@ -99,14 +111,19 @@ pub(crate) struct RingCache(Mutex<VecDeque<Arc<RingLayout>>>);
 impl RingCache {
     /// Returns owners that need not be read again. A node with several tokens cannot move. Single
     /// tokens can, between two polls, but their map is small.
-    pub(crate) fn owners(&self, observer: &str, key: &LayoutKey) -> Option<Arc<TokenOwners>> {
+    pub(crate) fn owners(
+        &self,
+        observer: &str,
+        key: &LayoutKey,
+        usage: RingUse,
+    ) -> Option<Arc<TokenOwners>> {
         let layout = self.find(key, |layout| {
             layout.owners.nodes.len() > MAX_NODES_FOR_FRESH_TOKENS
                 && !layout.owners.has_single_tokens()
                 && is_usable(
                     layout.owners.read_at,
-                    layout.observer == observer,
-                    layout.is_settled(),
+                    layout.owners.observer == observer,
+                    layout.may_share_owners(usage),
                 )
         });
         Some(layout?.owners.clone())
@@ -145,8 +162,10 @@ impl RingCache {
             return;
         }
         layouts.retain(|known| known.observer != layout.observer);
+        // In a small ring, all nodes take turns as observers.
+        let is_small = layout.owners.nodes.len() <= MAX_NODES_FOR_FRESH_RACKS;
         layouts.push_front(Arc::new(layout));
-        layouts.truncate(MAX_OBSERVERS);
+        layouts.truncate(if is_small { MAX_NODES_FOR_FRESH_RACKS } else { MAX_OBSERVERS });
     }
 
     pub(crate) fn clear(&self) {

@@ -49,6 +49,9 @@ async fn read_once(
     cache: &RingCache,
     given: &ReplicationOverrides,
 ) -> ReadResult<Result<Topology, TopologyGap>> {
+    // The versions come first. With old keyspaces under a new version, no later poll would find the
+    // topology outdated.
+    let (report, unreachable) = schema::read(node).await?;
     let [class, names] = node.storage(["PartitionerName", "Keyspaces"]).await?;
     let partitioner =
         class.convert(|class| Partitioner::from_class(class.as_text()?.rsplit('.').next()?))?;
@@ -60,7 +63,6 @@ async fn read_once(
     if let Err(error) = Topology::check_given_replications(&keyspaces, given) {
         return Ok(Err(TopologyGap::Inconsistent(error)));
     }
-    let (report, unreachable) = schema::read(node).await?;
     let (rows, tokens) = ring::members_and_tokens(node, cache, partitioner).await?;
     let mut data_centers = BTreeMap::new();
     for row in &rows {
