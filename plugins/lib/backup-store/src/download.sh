@@ -101,11 +101,21 @@ find_bad_files() {
         digest[object] != $1 { print object, "damaged", $3 }' "$scratch/digests" "$1"
 }
 
+# remove_unfinished LIST: removes what a killed download has left half written. It would count as
+# downloaded, and keep its room while rclone writes the object again under another name.
+remove_unfinished() {
+    find "$objects" -type f -printf '%f %s\n' >"$scratch/present"
+    awk 'FILENAME == ARGV[1] { bytes[$1 "." $4] = $2; next }
+        $1 ~ /\.partial$/ || ($1 in bytes) && bytes[$1] != $2 { print $1 }' "$1" "$scratch/present" |
+        (cd "$objects" && xargs -r rm -f)
+}
+
 # download_files LIST DIRECTORY: downloads and verifies the entries of a list, and puts each at its
 # path. Objects that an earlier attempt has left in DIRECTORY.objects are only hashed again.
 download_files() {
     objects=$2.objects
     mkdir -p "$objects"
+    remove_unfinished "$1"
     present=$(du -sk "$objects" | cut -f 1)
     need_room "$objects" "$(awk -v present="$present" \
         '{ bytes += $2 } END { left = bytes / 1024 - present; printf "%.0f", (left > 0 ? left : 0) }' "$1")"

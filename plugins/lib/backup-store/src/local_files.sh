@@ -17,15 +17,18 @@ hash_large_files() {
         # shellcheck disable=SC2086 # Commands with their options.
         (cd "$1" && $priority xargs -n 1 -P 2 $sha256) <"$2" >>"$scratch/large-digests" ||
             fail "cannot read a file to compute its SHA-256"
+        # openssl reports no failed write, and an object without a digest would count as missing.
+        [ "$(wc -l <"$scratch/large-digests")" = "$(wc -l <"$2")" ] ||
+            fail "cannot write the digests to $scratch: is its disk full?"
         tr -d '*' <"$scratch/large-digests"
     fi
 }
 
 # make_files DIRECTORY: reads lines `link|symlink|copy NAME SOURCE`, and makes each file there.
-# Without perl, that takes a process for each.
+# Without a perl that runs, that takes a process for each.
 make_files() (
     cd "$1" || exit
-    if command -v perl >/dev/null; then
+    if perl -e 1 </dev/null 2>/dev/null; then
         exec perl -ne '
             sub copy {
                 open(my $from, "<:raw", $_[0]) or return;

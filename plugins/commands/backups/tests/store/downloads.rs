@@ -45,10 +45,14 @@ fn large_object_is_read_once_and_kept_for_a_retry() {
     let no_second_read = r#"hash_large_files() { [ ! -s "$2" ]; }"#;
     assert_eq!(download(&site, no_second_read).unwrap(), "cat");
     assert_eq!(download(&site, "echo A LARGE SSTABLE | tee out.objects/*").unwrap(), "copy copy");
+    let killed = "truncate -s 7 out.objects/*; echo half >out.objects/a.partial";
+    assert_eq!(download(&site, killed).unwrap(), "cat");
+    assert_eq!(site.sh("ls out.objects | wc -l"), "1");
     // The store's copy is not read again, also on a node without openssl and perl.
     site.sh(&format!("echo A LARGE SSTABLE >{}", site.object(LARGE)));
     wrap(&site, "openssl", "exit 127");
-    assert_eq!(download(&site, "command() { false; }").unwrap(), "copy");
+    wrap(&site, "perl", "exit 126");
+    assert_eq!(download(&site, ":").unwrap(), "copy");
     let message = download(&site, "rm out.objects/*").unwrap_err().message;
     assert!(message.contains("nb-3-big-Data.db is damaged in the store"), "{message}");
 }
@@ -67,6 +71,8 @@ fn failed_or_short_transfer_is_not_verified() {
     // Neither a fault of the node nor an outage says anything about the backup.
     let message = download(&site, "sha256=false has_chosen_sha256=yes").unwrap_err().message;
     assert!(message.contains("cannot read a file"), "{message}");
+    let message = download(&site, "sha256=true has_chosen_sha256=yes").unwrap_err().message;
+    assert!(message.contains("cannot write the digests"), "{message}");
     wrap(&site, "rclone", "printf 'a large'; echo 'connection reset' >&2; exit 5");
     let message = download(&site, "rm out.objects/*").unwrap_err().message;
     assert!(message.contains("rclone copy failed: connection reset"), "{message}");
