@@ -4,7 +4,7 @@ use quorate_backup_store::{
     Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
     StartRecord, Store, to_json_line,
 };
-use quorate_lifecycle::{DirectorySettings, Line, Release};
+use quorate_lifecycle::{DirectorySettings, Line, Release, beans::BeanReader};
 use quorate_membership::{nodes::is_member, text::bytes};
 use quorate_node_data::{
     BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
@@ -76,6 +76,9 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
 
 /// The job knows the ring of its creation, and may have waited for a window since.
 fn check_ring<H: Host + Script + Files>(store: &Store<'_, H>, known: usize) -> Result<(), Failure> {
+    if BeanReader::own(store.node()).stable_ring().is_some_and(|ring| ring.members == known) {
+        return Ok(());
+    }
     let output = answer(store.step(RECORDS, "count_members", &[NODETOOL_CALL.into()]))?;
     let count = output.lines().last().unwrap_or_default();
     if count == known.to_string() {

@@ -17,5 +17,5 @@ quorate_sdk::export_command!(
     manifest: manifest,
     plan: plan,
     run: run,
-    optional_jmx: [beans::STORAGE_PROXY, beans::STORAGE_SERVICE],
+    optional_jmx: [beans::FAILURE_DETECTOR, beans::STORAGE_PROXY, beans::STORAGE_SERVICE],
 );

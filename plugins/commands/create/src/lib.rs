@@ -12,4 +12,11 @@ mod system_keyspaces;
 pub use plan::{manifest, plan};
 pub use run::run;
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::FAILURE_DETECTOR, beans::SNITCH],
+);

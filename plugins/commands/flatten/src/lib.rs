@@ -7,4 +7,11 @@ mod stages;
 pub use logic::run;
 pub use stages::{manifest, plan};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::STORAGE_SERVICE],
+);

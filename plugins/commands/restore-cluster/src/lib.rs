@@ -11,4 +11,11 @@ mod stages;
 pub use run::run;
 pub use stages::{manifest, plan};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+use quorate_lifecycle::beans;
+
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [beans::FAILURE_DETECTOR, beans::SNITCH, beans::STORAGE_SERVICE],
+);

@@ -20,5 +20,10 @@ quorate_sdk::export_command!(
     manifest: manifest,
     plan: plan,
     run: run,
-    optional_jmx: [beans::KEYSPACE_SIZES, beans::SNITCH],
+    optional_jmx: [
+        beans::FAILURE_DETECTOR,
+        beans::KEYSPACE_SIZES,
+        beans::SNITCH,
+        beans::STORAGE_SERVICE,
+    ],
 );

@@ -4,7 +4,7 @@
 //! gets no writes in that time, which a second repair makes up for. Clients come last.
 use crate::{counters, host::RestoreHost};
 use quorate_bootstrap::{Installation, restored};
-use quorate_lifecycle::{StartLimit, StartLimits};
+use quorate_lifecycle::{StartLimit, StartLimits, beans::BeanReader};
 use quorate_membership::{counters::find_missing_replica, nodes, repair};
 use quorate_repair::embedded::NodeRepair;
 use quorate_sdk::{
@@ -18,8 +18,8 @@ const COUNT_UP_NODES: &str = r#"#!/bin/sh
 "#;
 /// Each pause is a second longer than the last, so these polls take half an hour.
 const GOSSIP_POLLS: u64 = 60;
-/// The polls in which a node that gossips already may miss some members.
-const INCOMPLETE_POLLS: u64 = 15;
+/// The polls in which a node that gossips already may miss some members: three minutes or more.
+const INCOMPLETE_POLLS: u64 = 19;
 
 /// Returns the members. Those that the job knows as down are asked, because a retry may come after
 /// their return.
@@ -126,8 +126,12 @@ fn await_gossip(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<
     let expected = members.iter().filter(|member| member.is_up() || member.key == *key).count();
     let mut incomplete_polls = 0;
     for poll in 1..=GOSSIP_POLLS {
-        let output = node.peer_script(key, COUNT_UP_NODES, [NODETOOL_CALL]).finish()?.stdout;
-        let up: usize = output.last_line().and_then(|line| line.parse().ok()).unwrap_or(0);
+        let up = if let Some(ring) = BeanReader::own(node).stable_ring() {
+            ring.up
+        } else {
+            let output = node.peer_script(key, COUNT_UP_NODES, [NODETOOL_CALL]).finish()?.stdout;
+            output.last_line().and_then(|line| line.parse().ok()).unwrap_or(0)
+        };
         incomplete_polls += u64::from(up > 0);
         if up >= expected || incomplete_polls > INCOMPLETE_POLLS {
             return Ok(up >= expected);

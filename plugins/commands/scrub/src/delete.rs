@@ -4,7 +4,7 @@ use crate::{
     options::ScrubOptions,
     table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
-use quorate_lifecycle::{StartLimit, check_repairable};
+use quorate_lifecycle::{StartLimit, beans::BeanReader, check_repairable};
 use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
     Args, Condition, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas,
@@ -42,6 +42,9 @@ pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
 /// Describes a node that has become unavailable since the job's topology was read, which may be
 /// hours ago.
 fn find_unavailable_node<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<String>, Failure> {
+    if BeanReader::own(node).stable_ring().is_some_and(|ring| ring.up == ring.members) {
+        return Ok(None);
+    }
     let status = node.nodetool(["status"]).on_lost(OnLost::Again).internal().check()?.stdout;
     if status.is_truncated() {
         node.warn(

@@ -5,10 +5,7 @@ use crate::{
     scripts::{BootstrapHost, probe_peer},
 };
 use quorate_confedit::{Refusal, Yaml};
-use quorate_lifecycle::{
-    Paths,
-    beans::{self, BeanReader},
-};
+use quorate_lifecycle::{Paths, beans::BeanReader};
 use quorate_membership::{nodes, start_block};
 use quorate_sdk::{Failure, NODETOOL_CALL, Node, NodeFacts};
 use std::collections::BTreeSet;
@@ -18,8 +15,6 @@ pub(crate) const BY_KEYSPACE_KEY: &str = "allocate_tokens_for_keyspace";
 const KEY: &str = "initial_token";
 /// The most new hosts with which one compares its tokens. Each pair takes two calls.
 const MAX_COMPARED: usize = 30;
-/// The largest token map that is read over JMX. The journal keeps 40 bytes for each token.
-const MAX_JMX_TOKENS: u64 = 4096;
 /// The comment by which a retry or a later job tells a job's tokens from the operator's.
 const JOB_MARK: &str = "# quorate has set the tokens that begin with ";
 
@@ -89,12 +84,7 @@ pub(crate) fn count_in_ring(
 }
 
 fn count_over_jmx(reader: BeanReader<'_>, host_id: &str) -> Option<usize> {
-    let [own] = reader.attributes(beans::STORAGE_SERVICE, ["Tokens"])?;
-    if reader.endpoint_count()?.saturating_mul(own.as_array()?.len() as u64) > MAX_JMX_TOKENS {
-        return None;
-    }
-    let [ids, owners] =
-        reader.attributes(beans::STORAGE_SERVICE, ["EndpointToHostId", "TokenToEndpointMap"])?;
+    let [ids, owners] = reader.in_small_ring(["EndpointToHostId", "TokenToEndpointMap"])?;
     let (address, _) = ids.as_object()?.iter().find(|(_, id)| *id == host_id)?;
     let count = owners.as_object()?.values().filter(|owner| *owner == address).count();
     (count > 0).then_some(count)
@@ -209,6 +199,7 @@ pub(crate) fn allocation_problem(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_lifecycle::beans;
     use quorate_sdk::{
         BeanValue,
         testing::{Scripted, attribute_values},

@@ -4,6 +4,7 @@
 //! Each read gives a whole answer or `None`. `None` says nothing about the node, least of all that
 //! it is stopped: the caller then runs nodetool, whose answer or error counts.
 use quorate_sdk::{BeanValue, Host, Jmx, JmxOptions, Node};
+use std::collections::BTreeSet;
 
 /// The node's mode, identity and release, and its view of the ring.
 pub const STORAGE_SERVICE: &str = "org.apache.cassandra.db:type=StorageService";
@@ -25,6 +26,8 @@ pub const SYSTEM_TABLES: &str = "org.apache.cassandra.metrics:type=Table,keyspac
 
 /// A node that hangs has nodetool's time limit too. `SchemaVersions` can take ten seconds.
 const TIMEOUT_MS: u64 = 20_000;
+/// The largest token map that is read. The journal keeps 40 bytes for each token.
+const MAX_TOKENS: u64 = 4096;
 
 /// Returns the bean with a metric of a table in the keyspace `system`.
 pub fn system_table_metric(table: &str, metric: &str) -> String {
@@ -88,5 +91,73 @@ impl<'a> BeanReader<'a> {
         let [up, down] =
             self.attributes(FAILURE_DETECTOR, ["UpEndpointCount", "DownEndpointCount"])?;
         up.as_u64()?.checked_add(down.as_u64()?)
+    }
+
+    /// Reads attributes of [`STORAGE_SERVICE`] that grow with the tokens, if the ring has few.
+    pub fn in_small_ring<const N: usize>(self, names: [&str; N]) -> Option<[BeanValue; N]> {
+        let [own] = self.attributes(STORAGE_SERVICE, ["Tokens"])?;
+        if self.endpoint_count()?.saturating_mul(own.as_array()?.len() as u64) > MAX_TOKENS {
+            return None;
+        }
+        self.attributes(STORAGE_SERVICE, names)
+    }
+
+    /// Counts the rows of `nodetool status`, if the ring is small and no node joins, leaves or
+    /// moves. Needs [`STORAGE_SERVICE`] and [`FAILURE_DETECTOR`].
+    pub fn stable_ring(self) -> Option<RingCounts> {
+        let [owners, live, changing @ ..] = self.in_small_ring(RING_ATTRIBUTES)?;
+        // Gossip also has live nodes that own no tokens.
+        let owners: BTreeSet<&str> =
+            owners.as_object()?.values().map(BeanValue::as_str).collect::<Option<_>>()?;
+        let live = BTreeSet::from_iter(live.as_array()?.iter().filter_map(BeanValue::as_str));
+        let counts = RingCounts { members: owners.len(), up: owners.intersection(&live).count() };
+        let is_stable = changing.iter().all(|list| list.as_array().is_some_and(Vec::is_empty));
+        (is_stable && counts.up > 0).then_some(counts)
+    }
+}
+
+const RING_ATTRIBUTES: [&str; 5] =
+    ["TokenToEndpointMap", "LiveNodes", "JoiningNodes", "LeavingNodes", "MovingNodes"];
+
+/// A node's view of a ring that does not change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RingCounts {
+    /// The nodes that own tokens.
+    pub members: usize,
+    /// Those of them that it sees as up.
+    pub up: usize,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::{Scripted, attribute_values};
+
+    #[test]
+    fn stable_ring_counts_only_owners_of_tokens() {
+        let read = |bean: &str, names: &[&str], values: &[BeanValue]| {
+            let words = String::from_iter(names.iter().map(|name| format!(" {bean} {name}")));
+            let values = Vec::from_iter(values.iter().cloned().map(Ok));
+            (&*format!("jmx read{words}").leak(), attribute_values(&values))
+        };
+        let list = |text: &str| BeanValue::from_iter(text.split_whitespace());
+        for (live, moving, expected) in [
+            ("a outsider", list(""), Some(RingCounts { members: 2, up: 1 })),
+            ("outsider", list(""), None),
+            ("a b", list("b"), None),
+            ("a b", BeanValue::Null, None),
+        ] {
+            let owners = BeanValue::from_iter([("1", "b"), ("2", "a"), ("3", "b")]);
+            let ring = [owners, list(live), list(""), list(""), moving];
+            let counts = ["UpEndpointCount", "DownEndpointCount"];
+            let host = Scripted::new([
+                read(STORAGE_SERVICE, &["Tokens"], &[list("2")]),
+                read(FAILURE_DETECTOR, &counts, &[2.into(), 1.into()]),
+                read(STORAGE_SERVICE, &RING_ATTRIBUTES, &ring),
+            ]);
+            assert_eq!(BeanReader::own(&host.node("UN").with_jmx()).stable_ring(), expected);
+            host.assert_finished();
+        }
     }
 }
