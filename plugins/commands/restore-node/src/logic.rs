@@ -208,6 +208,8 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
             is_checked = true;
             forget_segments(node)?;
             restored::block_start(node, own)?;
+            // Somebody may have started it during the checks, and not every process is recognized.
+            confirm_stopped(node)?;
             let places = own.move_data_aside(node)?;
             if !places.is_empty() {
                 node.warn(&format!("the old data is in {}; remove it later", places.join(", ")));
