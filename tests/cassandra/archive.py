@@ -7,7 +7,9 @@ from node import NodeFault
 
 
 def make_archives(installation: Installation) -> None:
-    """Makes the archives that aren't there yet, from a node of its own."""
+    """Makes the archives that aren't there yet, from a node of its own. Java 8 has none."""
+    if installation.on_java_8:
+        return
     with locked(installation.cache):
         if installation.server_archive.is_file() and installation.nodetool_archive.is_file():
             return

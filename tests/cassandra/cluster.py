@@ -18,8 +18,8 @@ import time
 from pathlib import Path
 from typing import IO
 
-from install import DEFAULT_CACHE, DEFAULT_VERSION, HERE, PREVIEW_VERSIONS, VERSIONS, Installation, install
-from jvm import JMX_PORT
+from install import ALL_VERSIONS, DEFAULT_CACHE, DEFAULT_VERSION, HERE, Installation, install
+from jmx_server import JMX_PORT, LOOPBACK, JmxServer
 from node import CQL_LOGIN, CQL_PORT, CQL_SUPERUSER, STORAGE_PORT, Node, NodeFault
 from shape import Shape
 from sshd import SSH_PORT, Sshd, make_key, write_client_config
@@ -49,6 +49,18 @@ def free_addresses(count: int) -> list[str]:
         if all(map(is_free, addresses)):
             return addresses
     raise NodeFault(f"no loopback network has the ports {PORTS} free (Linux is needed)")
+
+
+def hold_stock_jmx_port() -> socket.socket:
+    """Keeps the port closed that quorate tries first, so that it reaches no other Cassandra of this machine."""
+    holder = socket.socket()
+    # Several clusters may hold it, but no server can listen there.
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+    try:
+        holder.bind((LOOPBACK, JMX_PORT))
+    except OSError as error:
+        raise NodeFault(f"{LOOPBACK}:{JMX_PORT} is in use, and quorate would connect to it: stop its server") from error
+    return holder
 
 
 def sweep(runs: Path) -> None:
@@ -95,6 +107,7 @@ class Cluster:
         sweep(runs)
         self.installation = installation
         self.shape = shape
+        self.held_port = None if shape.stock_jmx else hold_stock_jmx_port()
         # Two clusters of one process may begin within a second.
         self.directory = runs / f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}-{next(NUMBERS)}"
         self.directory.mkdir(parents=True)
@@ -122,18 +135,26 @@ class Cluster:
         self.write_cql_access()
 
     def write_node(self, node: Node, bootstrap: bool) -> None:
-        node.jmx_login = self.shape.jmx_login
+        is_stock = self.shape.stock_jmx and node is self.all_nodes[0]
+        node.jmx = JmxServer("local" if is_stock else "agent", login=self.shape.jmx_login)
         node.write(self.releases, self.node_settings(node, bootstrap), self.flags)
 
     def node_settings(self, node: Node, bootstrap: bool) -> dict[str, object]:
         shape = self.shape
         settings = node.settings([self.nodes[0].address], shape.tokens) | {"auto_bootstrap": bootstrap}
+        if shape.version.startswith("3."):
+            del settings["cdc_raw_directory"]
+            settings |= {"start_native_transport": True, "start_rpc": False}
         if shape.even_tokens and not bootstrap:
             settings["initial_token"] = str(self.nodes.index(node) * 2**64 // len(self.nodes) - 2**63 + 1)
         if shape.own_reads:
             settings["dynamic_snitch"] = False
-        if not shape.waits_for_peers:
+        if not shape.waits_for_peers and not shape.version.startswith("3."):
             settings["block_for_peers_timeout_in_secs"] = -1
+        if shape.slow_streams:
+            settings["stream_throughput_outbound_megabits_per_sec"] = 1
+            if not shape.version.startswith("3."):
+                settings["stream_entire_sstables"] = False
         if shape.views:
             settings["materialized_views_enabled"] = True
         if shape.second_disk:
@@ -222,6 +243,8 @@ class Cluster:
             shutil.rmtree(node.directory / "tmp", ignore_errors=True)
         (self.directory / "owner").unlink()
         self.owner.close()
+        if self.held_port:
+            self.held_port.close()
 
     def remove(self) -> None:
         """Deletes the directory of a cluster that is down."""
@@ -269,7 +292,7 @@ def main() -> int:
     parser.add_argument("--racks", type=int, default=3, help="of each data center, with one node each")
     parser.add_argument("--data-centers", type=int, default=1)
     parser.add_argument("--tokens", type=int, default=4, help="of each node")
-    parser.add_argument("--version", choices=VERSIONS + PREVIEW_VERSIONS, default=DEFAULT_VERSION, help="of Cassandra")
+    parser.add_argument("--version", choices=ALL_VERSIONS, default=DEFAULT_VERSION, help="of Cassandra")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)

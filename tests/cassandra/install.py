@@ -22,8 +22,9 @@ DEFAULT_CACHE = HERE.parent.parent / "target" / "cassandra"
 
 VERSIONS = ("4.0.17", "4.1.9", "5.0.4")
 DEFAULT_VERSION = VERSIONS[-1]
-# Releases that `cluster.py` can start and the suite does not run.
-PREVIEW_VERSIONS = ("6.0-alpha2",)
+# One release of each line. Only `cluster.py` and `test_jmx.py` start the additional ones.
+ALL_VERSIONS = ("3.0.31", "3.11.17", *VERSIONS, "6.0-alpha2")
+THRIFT_VERSION = "3.11.5"
 JMXTERM_VERSION = "1.0.4"
 
 
@@ -42,6 +43,10 @@ class Installation:
     python: Path
     server_archive: Path
     nodetool_archive: Path
+
+    @property
+    def on_java_8(self) -> bool:
+        return self.version.startswith("3.")
 
 
 def find_java() -> tuple[Path, str]:
@@ -103,6 +108,26 @@ def fetch_jars(cache: Path, version: str) -> Path:
     return lib
 
 
+def fetch_thrift(cache: Path) -> Path:
+    """The classes of Thrift, which 3.x needs and its POM does not bring."""
+    jar = cache / f"cassandra-thrift-{THRIFT_VERSION}.jar"
+    if not jar.is_file():
+        artifact = f"-Dartifact=org.apache.cassandra:cassandra-thrift:{THRIFT_VERSION}"
+        maven(cache, DEFAULT_VERSION, ["dependency:copy", artifact, f"-DoutputDirectory={cache}"])
+    return jar
+
+
+def fetch_from_conda(prefix: Path, *packages: str) -> Path:
+    """Installs packages of conda-forge, unless they are there. Returns the directory of their programs."""
+    if not (prefix / "complete").is_file():
+        print(f"installing {' and '.join(packages)} with micromamba", flush=True)
+        shutil.rmtree(prefix, ignore_errors=True)
+        create = ["create", "--yes", "--no-deps", "--prefix", prefix, "--channel", "conda-forge", *packages]
+        run([program("micromamba", "micromamba"), *create], prefix.parent / "micromamba.log")
+        (prefix / "complete").touch()
+    return prefix / "bin"
+
+
 def fetch_jmxterm(cache: Path) -> Path:
     """The jar that `change-compaction` needs on the nodes."""
     jar = cache / f"jmxterm-{JMXTERM_VERSION}-uber.jar"
@@ -136,7 +161,10 @@ def install(cache: Path, version: str = DEFAULT_VERSION) -> Installation:
     cache = cache.absolute()
     with locked(cache):
         lib, python = fetch_jars(cache, version), make_venv(cache)
-    jars = tuple(sorted(lib.glob("*.jar")))
+        jars = tuple(sorted(lib.glob("*.jar")))
+        if version.startswith("3."):
+            java = fetch_from_conda(cache / "openjdk-8", "openjdk=8") / "java"
+            jars += (fetch_thrift(cache),)
     suffix = digest(java_version, str(java), *map(str, jars), (HERE / "jvm.py").read_text())
     return Installation(
         cache=cache,

@@ -12,8 +12,6 @@ NODETOOL = "org.apache.cassandra.tools.NodeTool"
 SCRUBBER = "org.apache.cassandra.tools.StandaloneScrubber"
 LOADER = "org.apache.cassandra.tools.BulkLoader"
 
-JMX_PORT = 7199
-
 # The two files in a node's `conf` that `bin/server` reads at each start.
 OPTIONS = "# The heap\n-Xms256M\n-Xmx256M\n\n-Xss512k\n-Dcassandra.ring_delay_ms=5000\n"
 ENVIRONMENT = 'JVM_OPTS="$JVM_OPTS -XX:MaxDirectMemorySize=128M"\n'
@@ -22,7 +20,7 @@ ENVIRONMENT = 'JVM_OPTS="$JVM_OPTS -XX:MaxDirectMemorySize=128M"\n'
 EXPORTS = """
     java.base/java.lang.ref java.base/java.lang.reflect java.base/jdk.internal.misc java.base/jdk.internal.ref
     java.base/sun.nio.ch java.management.rmi/com.sun.jmx.remote.internal.rmi java.rmi/sun.rmi.registry
-    java.rmi/sun.rmi.server java.sql/java.sql
+    java.rmi/sun.rmi.server java.sql/java.sql java.management/com.sun.jmx.remote.security
 """.split()
 OPENS = """
     java.base/java.io java.base/java.lang java.base/java.lang.module java.base/java.lang.reflect java.base/java.math
@@ -49,12 +47,12 @@ def shared(installation: Installation, archive: Path) -> list[str]:
     return words
 
 
-def common(node: Node) -> list[str]:
+def common(node: Node, installation: Installation) -> list[str]:
     words = [f"--add-exports={package}=ALL-UNNAMED" for package in EXPORTS]
     words += [f"--add-opens={package}=ALL-UNNAMED" for package in OPENS]
     conf = node.directory / "conf"
-    return words + [
-        "-Djava.security.manager=allow",
+    return [
+        *([] if installation.on_java_8 else [*words, "-Djava.security.manager=allow"]),
         "-Djava.net.preferIPv4Stack=true",
         "-XX:+UseSerialGC",
         "-XX:TieredStopAtLevel=1",
@@ -67,19 +65,20 @@ def common(node: Node) -> list[str]:
 
 def agent(installation: Installation) -> list[str]:
     """Before 5.0 the server measures its objects with an agent."""
-    if not installation.version.startswith("4."):
+    if not installation.version.startswith(("3.", "4.")):
         return []
     (jamm,) = (jar for jar in installation.jars if jar.name.startswith("jamm-"))
+    if installation.on_java_8:
+        return [f"-javaagent:{jamm}"]
     return [f"-javaagent:{jamm}", "-XX:+UnlockDiagnosticVMOptions", "-XX:+AllowArchivingWithJavaAgent"]
 
 
 def server(node: Node, installation: Installation, extra: list[str]) -> list[str]:
     """A small node that starts fast; `bin/server` adds the node's own options and the class."""
     conf = node.directory / "conf"
-    jmx = "-Dcom.sun.management.jmxremote"
     return [
         *shared(installation, installation.server_archive),
-        *common(node),
+        *common(node, installation),
         *agent(installation),
         "-XX:ReservedCodeCacheSize=64m",
         "-XX:+ExitOnOutOfMemoryError",
@@ -87,15 +86,7 @@ def server(node: Node, installation: Installation, extra: list[str]) -> list[str
         f"-Dcassandra.logdir={node.directory}/log",
         f"-Dcassandra-rackdc.properties=file://{conf}/cassandra-rackdc.properties",
         f"-Dlogback.configurationFile={conf}/server-log.xml",
-        # The JVM's own agent: Cassandra's binds 127.0.0.1 or every address, not one.
-        f"{jmx}.port={JMX_PORT}",
-        f"{jmx}.rmi.port={JMX_PORT}",
-        f"{jmx}.host={node.address}",
-        f"-Djava.rmi.server.hostname={node.address}",
-        f"{jmx}.authenticate={'true' if node.jmx_login else 'false'}",
-        f"{jmx}.password.file={node.jmx_password_file}",
-        f"{jmx}.access.file={node.jmx_access_file}",
-        f"{jmx}.ssl=false",
+        *node.jmx.server_options(node.address, node.jmx_password_file, node.jmx_access_file),
         # Waits that protect large clusters and cost a small one seconds each.
         "-Dcassandra.broadcast_interval_ms=5000",
         "-Dcassandra.skip_wait_for_gossip_to_settle=0",
@@ -115,7 +106,7 @@ def sstable_tool(node: Node, installation: Installation, main_class: str) -> lis
     conf = node.directory / "conf"
     return [
         *shared(installation, installation.server_archive),
-        *common(node),
+        *common(node, installation),
         *agent(installation),
         "-Xmx256M",
         f"-Dcassandra-rackdc.properties=file://{conf}/cassandra-rackdc.properties",
@@ -128,18 +119,18 @@ def nodetool(node: Node, installation: Installation) -> list[str]:
     """nodetool for this node; the caller's arguments follow."""
     return [
         *shared(installation, installation.nodetool_archive),
-        *common(node),
+        *common(node, installation),
         "-Xmx128M",
         # Nothing of the JVM's own on the output that programs read.
-        "-Xlog:disable",
-        "-Xlog:all=error:stderr",
+        *([] if installation.on_java_8 else ["-Xlog:disable", "-Xlog:all=error:stderr"]),
         f"-Dlogback.configurationFile={node.directory}/conf/nodetool-log.xml",
         # Its history file goes there.
         f"-Duser.home={node.directory}/home",
         "-Dcom.sun.jndi.rmiURLParsing=legacy",
+        *node.jmx.client_options(),
         NODETOOL,
         "-h",
-        node.address,
+        node.jmx.host(node.address),
         "-p",
-        str(JMX_PORT),
+        str(node.jmx.port),
     ]

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import jvm
 from install import HERE, Installation
+from jmx_server import JmxServer
 
 STORAGE_PORT = 7000
 CQL_PORT = 9042
@@ -119,7 +120,7 @@ class Node:
         self.address = address
         self.data_center = data_center
         self.rack = rack
-        self.jmx_login = False
+        self.jmx = JmxServer()
 
     def __str__(self) -> str:
         return self.address
@@ -129,7 +130,11 @@ class Node:
         for name in ("conf", "home", "log", "tmp"):
             (self.directory / name).mkdir(parents=True)
         shutil.copytree(HERE / "bin", self.directory / "bin")
-        (self.directory / "bin" / "java").symlink_to(releases[0].java)
+        java = self.directory / "bin" / "java"
+        if releases[0].on_java_8:
+            java.symlink_to("java-with-argument-files")
+            java = java.with_name("java8")
+        java.symlink_to(releases[0].java)
         conf = self.directory / "conf"
         self.yaml.write_text("\n".join([f"# The settings of {self}", *yaml_lines(settings), ""]))
         (conf / "jvm-server.options").write_text(jvm.OPTIONS)
@@ -137,18 +142,23 @@ class Node:
         (conf / "cassandra-rackdc.properties").write_text(f"dc={self.data_center}\nrack={self.rack}\n")
         (conf / "server-log.xml").write_text(SERVER_LOG.format(file=self.log))
         (conf / "nodetool-log.xml").write_text(NODETOOL_LOG)
-        self.write_jmx_files()
+        self.write_jmx_files(releases[0].on_java_8)
         for release in releases:
             place = self.directory / "releases" / release.version
             (place / "lib").mkdir(parents=True)
             (jar,) = (jar for jar in release.jars if jar.name.startswith("cassandra-all-"))
             (place / "lib" / f"apache-cassandra-{release.version}.jar").symlink_to(jar)
+        self.write_command_lines(releases, flags)
+        (self.directory / "lib").symlink_to("release/lib")
+        self.install(releases[0].version)
+
+    def write_command_lines(self, releases: list[Installation], flags: list[str]) -> None:
+        for release in releases:
+            place = self.directory / "releases" / release.version
             jvm.write_args(place / "server.args", jvm.server(self, release, flags))
             jvm.write_args(place / "nodetool.args", jvm.nodetool(self, release))
             jvm.write_args(place / "sstablescrub.args", jvm.sstable_tool(self, release, jvm.SCRUBBER))
             jvm.write_args(place / "sstableloader.args", jvm.sstable_tool(self, release, jvm.LOADER))
-        (self.directory / "lib").symlink_to("release/lib")
-        self.install(releases[0].version)
 
     def wipe(self) -> None:
         """Deletes all data of a stopped node."""
@@ -206,10 +216,11 @@ class Node:
     def jmx_access_file(self) -> Path:
         return self.directory / "conf" / "jmxremote.access"
 
-    def write_jmx_files(self) -> None:
+    def write_jmx_files(self, on_java_8: bool) -> None:
         """Users, passwords and rights of JMX; the JVM insists on files that nobody else can read."""
-        # The JVM puts a hash in the password's place.
-        self.jmx_password_file.write_text(" ".join(JMX_LOGIN) + "\n")
+        # The JVM puts a hash in the password's place. Java 8 does not, and reads escapes.
+        line = " ".join(JMX_LOGIN) + "\n"
+        self.jmx_password_file.write_text(line.replace("\\", "\\\\") if on_java_8 else line)
         self.jmx_access_file.write_text(f"{JMX_LOGIN[0]} readwrite\n")
         for path in (self.jmx_password_file, self.jmx_access_file):
             path.chmod(0o600)
@@ -308,7 +319,7 @@ class Node:
 
     def jmx_words(self) -> list[str]:
         """What the harness's own calls log in with."""
-        if not self.jmx_login:
+        if not self.jmx.login:
             return []
         own = self.directory / "conf" / "nodetool.password"
         own.write_text(" ".join(JMX_LOGIN) + "\n")

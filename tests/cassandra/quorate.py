@@ -22,6 +22,7 @@ JOB_TIMEOUT = 1200
 
 # Part of what is said wherever nodetool stands in.
 INSTEAD_OF_CQL = "instead of CQL"
+INSTEAD_OF_JMX = "instead of JMX"
 
 
 class Quorate:
@@ -187,8 +188,9 @@ class Running:
         assert code == 0, f"quorate ended with {code}: {self.tail()}"
         return time.monotonic() - self.began
 
-    def check_no_fallback(self) -> None:
-        said = self.matching(INSTEAD_OF_CQL)
+    def check_no_fallback(self, *notes: str) -> None:
+        """Neither CQL nor JMX was given up. `notes` limits the check to one of them."""
+        said = self.matching("|".join(notes or (INSTEAD_OF_CQL, INSTEAD_OF_JMX)))
         assert not said, f"{said[0]} ({self.log})"
 
     def tail(self) -> str:

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cluster import Cluster
-from install import digest, locked, program, run
+from install import digest, fetch_from_conda, locked, program
 from node import Node, NodeFault, listeners
 
 from tests.support.network import reserve_port
@@ -49,15 +49,8 @@ class StoredObject(NamedTuple):
 
 def install_programs(cache: Path) -> Path:
     """Returns the directory with `weed` and `rclone`, which come from conda-forge at the first call."""
-    prefix = cache / f"s3-{digest(*PACKAGES)}"
     with locked(cache):
-        if not (prefix / "complete").is_file():
-            print("installing SeaweedFS and rclone with micromamba", flush=True)
-            shutil.rmtree(prefix, ignore_errors=True)
-            create = ["create", "--yes", "--no-deps", "--prefix", prefix, "--channel", "conda-forge", *PACKAGES]
-            run([program("micromamba", "micromamba"), *create], cache / "micromamba.log")
-            (prefix / "complete").touch()
-    return prefix / "bin"
+        return fetch_from_conda(cache / f"s3-{digest(*PACKAGES)}", *PACKAGES)
 
 
 class Store:

@@ -15,6 +15,8 @@ class Shape(NamedTuple):
     tokens: int = 4
     jmx_login: bool = False
     """Whether JMX wants a user and a password: those of `node.JMX_LOGIN`."""
+    stock_jmx: bool = False
+    """Whether the first node serves JMX as a stock node does, on 127.0.0.1. Needs a network namespace."""
     version: str = DEFAULT_VERSION
     cql_login: bool = False
     """Whether CQL wants a role and a password: `node.CQL_LOGIN` or `node.CQL_SUPERUSER`."""
@@ -38,6 +40,8 @@ class Shape(NamedTuple):
     """Whether `cpu.spent` counts processes that detached themselves from a login, as quorate's actions do."""
     even_tokens: bool = False
     """Whether the first nodes, with `tokens=1`, own equal parts of the ring."""
+    slow_streams: bool = False
+    """Whether a node streams 1 Mbit/s."""
     views: bool = False
     """Whether materialized views are enabled; needs 4.1 or later."""
 

@@ -38,6 +38,7 @@ class Sshd:
         self.node = node
         self.login_key = login_key
         self.forwarding = forwarding
+        self.permitted = "any"
         self.counts_detached = counts_detached
         self.directory = node.directory / "ssh"
         self.config = self.directory / "sshd_config"
@@ -61,9 +62,9 @@ class Sshd:
                 raise NodeFault(f"{self.node}: no sshd: {self.directory / 'log'}")
             time.sleep(0.02)
 
-    def allow_forwarding(self, allowed: bool) -> None:
+    def allow_forwarding(self, allowed: bool, permitted: str = "any") -> None:
         """Holds for logins from now on; those that are open keep what they had."""
-        self.forwarding = allowed
+        self.forwarding, self.permitted = allowed, permitted
         self.config.write_text(self.settings())
         log = self.directory / "log"
         known = log.stat().st_size
@@ -87,6 +88,7 @@ class Sshd:
             "UsePAM no\n"
             "UseDNS no\n"
             f"AllowTcpForwarding {'yes' if self.forwarding else 'no'}\n"
+            f"PermitOpen {self.permitted}\n"
             "PermitRootLogin prohibit-password\n"
             "PasswordAuthentication no\n"
             "KbdInteractiveAuthentication no\n"

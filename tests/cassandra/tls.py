@@ -70,6 +70,18 @@ class Authority:
         dates = f"-startdate {in_days(-30)} -enddate {in_days(days)}"
         self.openssl(f"ca -batch -notext -config ca.conf {dates} -in {name}.csr -out {name}.pem")
 
+    def jmx_stores(self, node: Node) -> tuple[str, ...]:
+        """Makes one keystore for a node's JMX server and its nodetool; gives the options of their JVMs."""
+        name = f"{node.directory.name}-jmx"
+        self.issue(name, f"IP:{node}", "serverAuth,clientAuth", days=30)
+        self.openssl(f"pkcs12 -export -in {name}.pem -inkey {name}.key -out {name}.p12 -passout pass:{STORE_PASSWORD}")
+        return (
+            f"-Djavax.net.ssl.keyStore={self.directory}/{name}.p12",
+            f"-Djavax.net.ssl.keyStorePassword={STORE_PASSWORD}",
+            f"-Djavax.net.ssl.trustStore={self.directory}/trust.p12",
+            f"-Djavax.net.ssl.trustStorePassword={STORE_PASSWORD}",
+        )
+
     def equip(self, node: Node, kind: Certificate, client_certificate: bool) -> dict[str, object]:
         """Makes a node's keystore; gives the settings with which it accepts nothing but TLS."""
         name = node.directory.name

@@ -8,12 +8,13 @@ import shutil
 import subprocess
 from collections.abc import Iterator
 
+import warm_nodetool
 from cluster import Cluster
 from install import Installation
 from node import CQL_SUPERUSER, STORAGE_PORT, Node
 from shape import Shape
 
-from tests.ledger import tables, warm_nodetool
+from tests.ledger import tables
 from tests.support import native
 from tests.support.processes import run
 from tests.support.waits import wait_for

@@ -154,7 +154,7 @@ class Machine(Node):
         self.container.shell(f"systemctl {verb} cassandra")
 
     def jmx_words(self) -> list[str]:
-        return ["-u", JMX_LOGIN[0], "-pwf", JMX_PASSWORD_FILE] if self.jmx_login else []
+        return ["-u", JMX_LOGIN[0], "-pwf", JMX_PASSWORD_FILE] if self.jmx.login else []
 
     def nodetool(self, *args: str, timeout: float = 120) -> subprocess.CompletedProcess[str]:
         return self.container.run("nodetool", *self.jmx_words(), *args, timeout=timeout)

@@ -8,6 +8,7 @@ import shutil
 import ssl
 
 from install import program
+from jmx_server import JmxServer
 from node import CQL_LOGIN, CQL_SUPERUSER, JMX_LOGIN
 from tls import STORE_PASSWORD, Authority
 
@@ -95,7 +96,7 @@ class ProductionMachines(Machines):
 
     def create_machine(self, rack: str, setup: Setup) -> Machine:
         machine = super().create_machine(rack, setup)
-        machine.jmx_login = True
+        machine.jmx = JmxServer("local", login=True)
         machine.container.mounts[STORE] = self.directory / "store"
         return machine
 

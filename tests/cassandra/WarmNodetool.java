@@ -8,6 +8,8 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.security.Permission;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Function;
 import org.apache.cassandra.tools.NodeTool;
 
@@ -15,7 +17,7 @@ import org.apache.cassandra.tools.NodeTool;
  * Runs Cassandra's nodetool for many callers in one JVM. It prints its port on loopback.
  *
  * <p>A request has one argument on each line, and ends with an empty line. The answer has the exit
- * status, the standard error and the standard output, separated by NUL.
+ * status, the standard error and the standard output, separated by NUL. It must compile on Java 8.
  */
 @SuppressWarnings("removal")
 public class WarmNodetool {
@@ -41,11 +43,13 @@ public class WarmNodetool {
         });
     }
 
-    static void serve(Socket caller) {
-        try (caller) {
-            var request = new BufferedReader(new InputStreamReader(caller.getInputStream()));
+    static void serve(Socket accepted) {
+        try (Socket caller = accepted) {
+            BufferedReader request = new BufferedReader(new InputStreamReader(caller.getInputStream()));
+            List<String> words = new ArrayList<>();
+            for (String line; (line = request.readLine()) != null && !line.isEmpty(); ) words.add(line);
             try {
-                NodeTool.main(request.lines().takeWhile(line -> !line.isEmpty()).toArray(String[]::new));
+                NodeTool.main(words.toArray(new String[0]));
             } catch (Throwable error) {
                 System.err.print("Exception in thread \"main\" ");
                 error.printStackTrace();
@@ -58,7 +62,7 @@ public class WarmNodetool {
     }
 
     public static void main(String[] arguments) throws IOException {
-        var listener = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
+        ServerSocket listener = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
         System.setSecurityManager(new SecurityManager() {
             @Override
             public void checkPermission(Permission permission) {}
