@@ -3,8 +3,11 @@
 use crate::{files::tracked_files, workspace::root};
 use std::fs;
 
-/// The test that a suite's script starts, and that script.
-const RUN_BY_SCRIPT: (&str, &str) = ("a_directory_of_real_files", "tests/confedit/main.py");
+/// Each test that a suite's script starts, and that script.
+const RUN_BY_SCRIPT: [(&str, &str); 2] = [
+    ("a_directory_of_real_files", "tests/confedit/main.py"),
+    ("serves_reads_of_real_nodes", "tests/cassandra/test_jmx.py"),
+];
 
 /// The modules of `tests/scenarios` that CI leaves out.
 const SCENARIOS_BEYOND_CI: [&str; 2] = ["demo_ring", "measured"];
@@ -61,7 +64,9 @@ fn every_ignored_test_belongs_to_a_suite() {
             let mut lines = suites.flat_map(|suite| suite["run"].as_str().unwrap().lines());
             let is_run = lines.any(|line| {
                 runs(line, binary, &format!("{module}::{name}"))
-                    || (name == RUN_BY_SCRIPT.0 && line.contains(RUN_BY_SCRIPT.1))
+                    || RUN_BY_SCRIPT
+                        .iter()
+                        .any(|(test, script)| name == *test && line.contains(script))
             });
             let place = if needs_ci { " in CI" } else { "" };
             assert!(is_run, "{file}: no suite of tests/suites.toml runs `{name}`{place}");

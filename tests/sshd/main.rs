@@ -12,6 +12,7 @@ mod connections;
 mod disconnects;
 mod errors;
 mod host_keys;
+mod jmx_driver;
 mod jumps;
 mod logins;
 mod passwords;
