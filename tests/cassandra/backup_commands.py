@@ -5,7 +5,7 @@ import subprocess
 
 from cluster import Cluster
 from node import CQL_SUPERUSER, Node
-from quorate import JOB_TIMEOUT, Quorate
+from quorate import INSTEAD_OF_JMX, JOB_TIMEOUT, Quorate
 from s3 import BUCKET, Store
 
 PREFIX = "quorate"
@@ -36,6 +36,7 @@ class BackupCommands:
         words = [str(self.quorate.binary), command, "--plain", "-v", "--stable", "0s", *STORE, *args]
         with self.quorate.spawn(command, words) as run:
             run.succeeds(JOB_TIMEOUT)
+        run.check_no_fallback(INSTEAD_OF_JMX)
 
     def warm_up(self) -> None:
         """Has the commands of the benchmark compiled."""

@@ -32,5 +32,10 @@ def beyond_stable(run: Running) -> list[float]:
     return [when(start) - when(healthy) - healthy["stable_ms"] / 1000 for healthy, start in steps]
 
 
+def seconds_out(run: Running) -> list[float]:
+    """For a job of one node at a time: seconds from each start to `healthy`."""
+    return [when(healthy) - when(start) for start, healthy in zip(events(run, "started"), events(run, "healthy"))]
+
+
 def spread(seconds: list[float]) -> str:
     return f"median {statistics.median(seconds) * 1000:.0f} ms, worst {max(seconds) * 1000:.0f} ms of {len(seconds)}"

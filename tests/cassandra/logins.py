@@ -55,6 +55,7 @@ def restart_logs_in(cluster: Cluster, quorate: Quorate) -> None:
     words = ["--seed-host", node.address, "--jmx-username", USER, "--jmx-password-file", own]
     with quorate.start("restart", *words) as run:
         seconds = run.succeeds(RESTART_TIMEOUT)
+        run.check_no_fallback()
         said = "\n".join(run.lines)
     say(f"quorate restart took {seconds:.1f} s")
     assert node.pid() not in (None, before), f"{node} has no new process"

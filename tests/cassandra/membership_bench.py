@@ -14,6 +14,7 @@ from by_hand import Operator
 from cluster import Cluster
 from install import DEFAULT_CACHE, DEFAULT_VERSION, Missing, install
 from main import DEFAULT_BINARY, present
+from nodetool_calls import Calls, counted
 from oracle import RATE, Oracle
 from quorate import Quorate
 from ring_commands import SHAPES, Commands, destroy, fourth_node, fresh_host
@@ -21,13 +22,14 @@ from traffic import Traffic
 
 # In this order, most changes find the ring that they need.
 CHANGES = ("grow", "replace-same-address", "replace-other-address", "shrink", "remove-node", "assassinate")
-AIM = 1.2
+AIM = 1.15
 
 
 class Result(NamedTuple):
     seconds: float
     failed_requests: int
     """Of the client that retries once."""
+    calls: Calls
 
 
 def measure(change: str, cluster: Cluster, actor: Operator | Commands, label: str) -> Result:
@@ -43,7 +45,7 @@ def measure(change: str, cluster: Cluster, actor: Operator | Commands, label: st
     new = fresh_host(cluster, node) if change == "replace-other-address" else node
     if change not in ("grow", "shrink"):
         destroy(cluster, node)
-    with Traffic(cluster, label, rate=RATE) as traffic:
+    with Traffic(cluster, label, rate=RATE) as traffic, counted(cluster) as calls:
         began = time.monotonic()
         match change:
             case "grow":
@@ -60,12 +62,12 @@ def measure(change: str, cluster: Cluster, actor: Operator | Commands, label: st
             case "assassinate":
                 actor.assassinate(node, host_id)
         seconds = time.monotonic() - began
-    return Result(seconds, traffic.report["retrying"]["failed"])
+    return Result(seconds, traffic.report["retrying"]["failed"], calls)
 
 
-def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -> None:
+def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int, no_cleanup: bool) -> None:
     # Neither side waits for the cluster to stay healthy.
-    commands = Commands(quorate, stable="0s")
+    commands = Commands(quorate, stable="0s", removal_flags=("--no-cleanup",) if no_cleanup else ())
     for command in {"replace" if change.startswith("replace") else change for change in changes}:
         quorate.warm_up(command, "--new-host" if command == "grow" else "--node", cluster.nodes[0].address)
     # With a seed in each rack, `grow` has no reason to change the lists.
@@ -78,17 +80,18 @@ def compare(cluster: Cluster, quorate: Quorate, changes: list[str], runs: int) -
         for name in reversed(actors) if run % 2 else actors:
             for change in changes:
                 label = f"run {run + 1}, {change}, {name}"
-                seconds, failed = result = measure(change, cluster, actors[name], label)
+                seconds, failed, calls = result = measure(change, cluster, actors[name], label)
                 results[change, name].append(result)
-                print(f"{label}: {seconds:.1f} s, {failed} failed requests", flush=True)
-    title = f"Cassandra {cluster.shape.version}, median of {runs}"
-    print(f"\n| {title} | quorate | by hand | ratio (aim: {AIM}) | failed requests of each, in all runs |")
-    print("| --- | ---: | ---: | ---: | ---: |")
+                print(f"{label}: {seconds:.1f} s, {failed} failed requests, {calls}", flush=True)
+    title = f"Cassandra {cluster.shape.version}, median of {runs}{', removals without cleanup' if no_cleanup else ''}"
+    print(f"\n| {title} | quorate | by hand | ratio (aim: {AIM}) | JVMs of each | all failed requests of each |")
+    print("| --- | ---: | ---: | ---: | ---: | ---: |")
     for change in changes:
         sides = [results[change, name] for name in actors]
         ours, by_hand = (statistics.median(result.seconds for result in side) for side in sides)
         failures = ", ".join(str(sum(result.failed_requests for result in side)) for side in sides)
-        print(f"| {change} | {ours:.1f} s | {by_hand:.1f} s | {ours / by_hand:.2f} | {failures} |")
+        jvms = ", ".join(f"{statistics.median(result.calls.total() for result in side):g}" for side in sides)
+        print(f"| {change} | {ours:.1f} s | {by_hand:.1f} s | {ours / by_hand:.2f} | {jvms} | {failures} |")
 
 
 def main() -> int:
@@ -96,6 +99,7 @@ def main() -> int:
     parser.add_argument("--quorate", type=Path, default=DEFAULT_BINARY, help="the binary to measure")
     parser.add_argument("--runs", type=int, default=3, help="how often each side makes each change")
     parser.add_argument("--only", nargs="+", choices=CHANGES, default=CHANGES, help="the changes to measure")
+    parser.add_argument("--no-cleanup", action="store_true", help="remove nodes without a cleanup first, as by hand")
     parser.add_argument("--version", choices=SHAPES, default=DEFAULT_VERSION, help="of Cassandra")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
     parser.add_argument("--keep", action="store_true", help="keep the logs after a success too")
@@ -112,7 +116,8 @@ def main() -> int:
     shape = SHAPES[args.version]._replace(waits_for_peers=False)
     with Cluster(installation, shape) as cluster:
         print(f"logs, kept after a failure: {cluster.directory}", flush=True)
-        compare(cluster, Quorate(binary, cluster), [change for change in CHANGES if change in args.only], args.runs)
+        changes = [change for change in CHANGES if change in args.only]
+        compare(cluster, Quorate(binary, cluster), changes, args.runs, args.no_cleanup)
     if not args.keep:
         cluster.remove()
     return 0

@@ -17,6 +17,7 @@ from cluster import Cluster, Shape
 from cpu_limits import equal_shares
 from install import DEFAULT_CACHE, Missing, install
 from main import DEFAULT_BINARY, present
+from nodetool_calls import counted
 from oracle import Oracle
 from quorate import JOB_TIMEOUT, Quorate
 
@@ -74,9 +75,10 @@ def measure(cluster: Cluster, quorate: Quorate, keyspace: str, name: str, runs: 
         # The side that goes first meets colder JVMs, so the sides take turns.
         for side in reversed(sides) if run % 2 else sides:
             began = time.monotonic()
-            sides[side]()
+            with counted(cluster, only_ssh=False) as calls:
+                sides[side]()
             seconds[side].append(time.monotonic() - began)
-            print(f"{name}, run {run + 1}, {side}: {seconds[side][-1]:.1f} s", flush=True)
+            print(f"{name}, run {run + 1}, {side}: {seconds[side][-1]:.1f} s, {calls}", flush=True)
     return statistics.median(seconds["quorate"]), statistics.median(seconds["nodetool"])
 
 

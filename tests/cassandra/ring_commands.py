@@ -7,7 +7,7 @@ import time
 from cluster import Cluster, Shape
 from install import VERSIONS
 from node import Node
-from quorate import JOB_TIMEOUT, Quorate
+from quorate import INSTEAD_OF_JMX, JOB_TIMEOUT, Quorate
 from scenarios import kill_until_seen
 
 SHAPES = {version: Shape(version=version, own_reads=True, leaving_seconds=5) for version in VERSIONS[1:]}
@@ -21,6 +21,8 @@ class Commands:
     stable: str = "2s"
     kill_at: tuple[Node, str] | None = None
     """When this node logs this text, quorate is killed and the job is continued."""
+    removal_flags: tuple[str, ...] = ()
+    """Further flags for `shrink`, `remove-node` and `assassinate`."""
 
     def run(self, command: str, *args: str) -> None:
         quorate, jobs = self.quorate, self.quorate.jobs()
@@ -28,6 +30,7 @@ class Commands:
         with quorate.start(command, "--seed-host", seed_host, "--stable", self.stable, *args) as run:
             if self.kill_at is None:
                 run.succeeds(JOB_TIMEOUT)
+                run.check_no_fallback(INSTEAD_OF_JMX)
                 return
             node, text = self.kill_at
             while not node.count_logged(text):
@@ -35,7 +38,7 @@ class Commands:
                 time.sleep(0.1)
             run.kill()
         (job,) = quorate.jobs() - jobs
-        quorate.go_on(job)
+        quorate.go_on(job).check_no_fallback(INSTEAD_OF_JMX)
 
     def new_hosts(self, line: str) -> tuple[str, str]:
         path = self.quorate.cluster.directory / "new-hosts"
@@ -46,17 +49,18 @@ class Commands:
         self.run("grow", *self.new_hosts(f"{new} rack={new.rack}"), "--settle", "0s")
 
     def shrink(self, leaver: Node) -> None:
-        self.run("shrink", "--node", leaver.address, "--yes-through", "leave")
+        self.run("shrink", "--node", leaver.address, "--yes-through", "leave", *self.removal_flags)
 
     def replace(self, dead: Node, new: Node) -> None:
         hosts = () if new is dead else self.new_hosts(new.address)
         self.run("replace", "--node", dead.address, *hosts, "--yes-through", "join")
 
     def remove_node(self, dead: Node) -> None:
-        self.run("remove-node", "--node", dead.address, "--yes-through", "remove")
+        self.run("remove-node", "--node", dead.address, "--yes-through", "remove", *self.removal_flags)
 
     def assassinate(self, dead: Node, host_id: str) -> None:
-        self.run("assassinate", "--node", dead.address, "--accept-data-loss", host_id, "--yes-through", "assassinate")
+        consent = ("--accept-data-loss", host_id, "--yes-through", "assassinate")
+        self.run("assassinate", "--node", dead.address, *consent, *self.removal_flags)
 
 
 def fresh_host(cluster: Cluster, neighbour: Node) -> Node:

@@ -11,8 +11,9 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from cluster import Cluster, Shape
-from events import JSON, beyond_stable, events, spread
+from events import JSON, seconds_out
 from node import Node, NodeFault
+from nodetool_calls import Calls, counted
 from quorate import Quorate, Running
 from stress import stress_without_failure
 from traffic import RATE, Traffic
@@ -27,6 +28,8 @@ RESTART_TIMEOUT = 1200
 
 # Processes that make a machine busy. A round of quorate's brings four to each of two cores.
 BUSY_PER_CORE = 25
+
+JMX_RECHECK_SECONDS = 20
 
 LEDGER_SHAPE = Shape(own_reads=True, views=True)
 
@@ -95,31 +98,17 @@ def run_reaches_all(cluster: Cluster, quorate: Quorate) -> None:
     watch.check_nothing_happened()
 
 
-def restart_by_hand(cluster: Cluster, *, same_steps: bool = False) -> list[float]:
-    """A careful person's rolling restart; gives the seconds of each node, from drain to UN everywhere.
-
-    `same_steps` adds quorate's other calls of nodetool. It reads the ring and then polls all nodes, which counts for
-    the first node. For each node it closes the clients' connections, and verifies the stop.
-    """
+def restart_by_hand(cluster: Cluster) -> list[float]:
+    """A careful person's rolling restart; gives the seconds of each node, from drain to UN everywhere."""
     times = []
     wanted = {node.address: "UN" for node in cluster.nodes}
     for node in cluster.nodes:
         began = time.monotonic()
-        if same_steps and node is cluster.nodes[0]:
-            node.tell("status")
-            with concurrent.futures.ThreadPoolExecutor() as pool:
-                polls = [pool.submit(node.tell, "info"), *(pool.submit(it.tell, "status") for it in cluster.nodes)]
-            for poll in polls:
-                poll.result()
-        if same_steps:
-            node.tell("disablebinary", "--force")
         drained = node.nodetool("drain")
         if drained.returncode != 0:
             raise NodeFault(f"{node}: drain: {drained.stderr}")
         at_drained = time.monotonic()
         node.service("stop")
-        if same_steps:
-            assert node.nodetool("info").returncode != 0, f"{node} still answers after its stop"
         at_stopped = time.monotonic()
         node.service("start")
         cluster.wait_serving([node])
@@ -132,42 +121,43 @@ def restart_by_hand(cluster: Cluster, *, same_steps: bool = False) -> list[float
     return times
 
 
-def restart_under_load(via: str, cluster: Cluster, quorate: Quorate, rate: int) -> tuple[Running, float, Traffic]:
-    """Restarts every node and checks what that cost. Returns the run, its seconds and its load."""
-    with Traffic(cluster, f"restart-{via}", rate=rate) as traffic, Watch(cluster.nodes) as watch:
-        with quorate.start("restart", "--seed-host", cluster.nodes[0].address, "--via", via, *JSON) as run:
+class Restart(NamedTuple):
+    run: Running
+    seconds: float
+    traffic: Traffic
+    calls: Calls
+
+    @property
+    def reading_jvms(self) -> int:
+        return self.calls.other_than("disablebinary", "drain")
+
+
+def restart_under_load(name: str, cluster: Cluster, quorate: Quorate, rate: int, *flags: str) -> Restart:
+    """Restarts every node and checks what that cost the clients."""
+    with Traffic(cluster, name, rate=rate) as traffic, Watch(cluster.nodes) as watch, counted(cluster) as calls:
+        with quorate.start("restart", "--seed-host", cluster.nodes[0].address, *flags, *JSON) as run:
             seconds = run.succeeds(RESTART_TIMEOUT)
-    say(f"quorate restart: {watch}")
+    say(f"quorate restart took {seconds:.1f} s and {calls}: {watch}")
     run.check_no_fallback()
+    assert calls["drain"] == len(cluster.nodes), f"not one drain for each node: {calls}"
     watch.check_one_restart_each()
     traffic.check_goodbyes_alone(seconds)
     cluster.wait_up()
-    return run, seconds, traffic
+    return Restart(run, seconds, traffic, calls)
 
 
 def restart_costs_nothing(cluster: Cluster, quorate: Quorate) -> None:
     with no_write_lost(cluster), stress_without_failure(cluster, quorate):
         # Beside `stress`, the full rate would leave nodetool almost no processor time.
-        restart_under_load("auto", cluster, quorate, RATE // 3)
+        restart = restart_under_load("restart", cluster, quorate, RATE // 3)
+    # A wait for a slow start asks nodetool too, in case the port has changed.
+    allowed = len(cluster.nodes) + sum(seconds // JMX_RECHECK_SECONDS for seconds in seconds_out(restart.run))
+    assert restart.reading_jvms <= allowed, f"more than {allowed:.0f} JVMs for reads: {restart.calls}"
 
 
-def restart_beside_one_by_hand(via: str, cluster: Cluster, quorate: Quorate) -> None:
-    # Under the same load, or the comparison would flatter the hand.
-    with Traffic(cluster, f"restart-by-hand-{via}") as by_hand:
-        floor = sum(restart_by_hand(cluster))
-    run, seconds, traffic = restart_under_load(via, cluster, quorate, RATE)
-    say(f"quorate restart took {seconds:.1f} s, by hand {floor:.1f} s: ratio {seconds / floor:.2f}")
-    say(f"FIGURES quorate {seconds:.0f} s, ratio {seconds / floor:.2f}, {traffic.figures()}")
-    say(f"FIGURES by hand {floor:.0f} s, {by_hand.figures()}")
-    stable = events(run, "created")[0]["policy"]["stable_ms"] / 1000
-    net = seconds - stable * len(cluster.nodes)
-    say(f"FIGURES --via {via} {net:.1f} s without the stable time: {net / floor:.2f} times by hand")
-    if via == "auto":
-        with Traffic(cluster, "restart-by-hand-same-steps") as same_traffic:
-            same = sum(restart_by_hand(cluster, same_steps=True))
-        say(f"FIGURES by hand with the same steps {same:.1f} s: quorate takes {net / same:.2f} times that")
-        say(f"FIGURES by hand with the same steps, {same_traffic.figures()}")
-    say(f"FIGURES healthy to the next start, beyond --stable: {spread(beyond_stable(run))}")
+def restart_without_jmx(via: str, cluster: Cluster, quorate: Quorate) -> None:
+    restart = restart_under_load(f"restart-{via}", cluster, quorate, RATE, "--via", via, "--jmx", "off")
+    assert restart.calls["status"] >= len(cluster.nodes), f"nodetool did not poll the ring: {restart.calls}"
 
 
 def killed_restart_goes_on(cluster: Cluster, quorate: Quorate) -> None:
@@ -244,8 +234,8 @@ SCENARIOS = [
     Scenario("a_busy_machine_costs_no_request", busy_machine_costs_nothing),
     Scenario("run_reaches_every_node_and_costs_no_request", run_reaches_all),
     Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", restart_costs_nothing, LEDGER_SHAPE),
-    Scenario("restart_by_cql_costs_no_request", functools.partial(restart_beside_one_by_hand, "auto")),
-    Scenario("restart_by_nodetool_costs_no_request", functools.partial(restart_beside_one_by_hand, "nodetool")),
+    Scenario("restart_by_cql_costs_no_request", functools.partial(restart_without_jmx, "auto")),
+    Scenario("restart_by_nodetool_costs_no_request", functools.partial(restart_without_jmx, "nodetool")),
     Scenario("a_restart_that_was_killed_goes_on", killed_restart_goes_on),
     Scenario("a_dead_node_holds_the_others", dead_node_holds_others, LEDGER_SHAPE),
     Scenario("restart_brings_a_dead_node_back", restart_revives),

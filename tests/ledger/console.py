@@ -7,6 +7,7 @@ import shlex
 import time
 from collections.abc import Callable, Sequence
 
+from nodetool_calls import counted
 from quorate import Quorate, Running
 from scenarios import say
 
@@ -47,6 +48,10 @@ class Console(Quorate):
     def save_cluster(self, *flags: str) -> None:
         self.call("cluster", "add", NAME, "--seed-host", self.cluster.nodes[0].address, *flags)
         self.cluster_name = NAME
+        # Without a warning, which fails a trial, jobs keep to this way.
+        with counted(self.cluster) as calls:
+            self.succeed("run", "--command", "true", "--stable", "0s", "--host", self.cluster.nodes[0].address)
+        assert not calls["status"], f"the ring is not polled over JMX: {calls}"
 
     def run(self, words: Sequence[str], watch: Callable[[Running], None] = lambda run: None) -> Running:
         """Runs a command to its end. `watch` is called meanwhile, and may take long."""

@@ -7,7 +7,8 @@ import re
 import time
 
 from node import Node
-from quorate import Running
+from nodetool_calls import counted
+from quorate import INSTEAD_OF_JMX, Running
 from scenarios import say
 
 from tests.ledger import checker
@@ -58,7 +59,9 @@ class Trial:
             plan = bed.console.plan(words) if operation.loses_data else ""
             began = time.time()
             self.logs = LogWatch([operation.mover] if operation.mover else bed.cluster.all_nodes)
-            next_steps = self.finish_job(words)
+            with counted(bed.cluster) as calls:
+                next_steps = self.finish_job(words)
+            say(f"the job took {calls}")
             assert self.has_struck or not self.fault, f"the job has ended without reaching {self.moment}"
             promise = operation.promise(before, plan, began)
             bed.nodes[:] = [node for node in (*bed.nodes, *operation.joining) if node not in operation.leaving]
@@ -79,6 +82,7 @@ class Trial:
         """Runs the job, and follows quorate's advice until it succeeds. Returns the commands that are to follow."""
         console, words, failures, pauses = self.bed.console, first_words, 0, 0
         while code := (run := console.run(words, self.watch)).process.returncode:
+            run.check_no_fallback(INSTEAD_OF_JMX)
             say(f"exit {code}: {' / '.join(closing_lines(run.lines))}")
             failures, pauses = failures + (code != IS_PAUSED), pauses + (code == IS_PAUSED)
             assert failures <= MAX_FAILURES and pauses <= MAX_PAUSES, f"the advice leads nowhere: {run.tail()}"
@@ -90,6 +94,7 @@ class Trial:
                 self.operation.on_pause(run)
             else:
                 words = self.operation.on_failure(run, first_words) or console.next_command(run)
+        run.check_no_fallback(INSTEAD_OF_JMX)
         say(f"exit 0: {' / '.join(closing_lines(run.lines))}")
         return advised_commands(closing_lines(run.lines))
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from install import Installation
-from quorate import Running
+from quorate import INSTEAD_OF_JMX, Running
 
 from tests.lifecycle import tarball
 from tests.lifecycle.provider import Provider
@@ -96,6 +96,7 @@ class Lab:
         """Runs quorate, which must end with this exit code."""
         with self.start(verb, *args) as run:
             assert run.ended(JOB_TIMEOUT) == code, f"{verb} ended with {run.process.returncode}: {run.tail()}"
+        run.check_no_fallback(INSTEAD_OF_JMX)
         return run
 
     def last_job(self) -> str:

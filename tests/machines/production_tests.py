@@ -72,7 +72,7 @@ def leave_writes_on_two_replicas(bed: Testbed, one: Machine, other: Machine) -> 
 
 
 def manuals_setup_passes_its_checks(bed: Testbed) -> None:
-    bed.look("doctor")
+    bed.look("doctor", "--jmx", "require")
     bed.look("health", "--via", "cql", "--max-latency", "4s")
 
 

@@ -27,6 +27,8 @@ def health_and_doctor_find_nothing(bed: Testbed) -> None:
     for verb in ("health", "doctor"):
         shown = bed.look(verb).stdout
         assert all(node.address in shown for node in bed.nodes), shown
+    nodes = json.loads(bed.look("doctor", *JSON).stdout)["nodes"]
+    assert {node["read_by"] for node in nodes} == {"jmx"}, nodes
 
 
 def cql_counts_the_rows(bed: Testbed) -> None:
