@@ -1,7 +1,7 @@
 //! Reads over JMX: the JVMs that they save, and the fallback to nodetool.
 use crate::procedure_helpers::per_node;
 use crate::test_env::{TestEnv, files_containing, wait_for_exit, wait_for_file, write_script};
-use quorate_sim::{JmxFault, NodetoolFault, SimRelease, SimSpec, Timings};
+use quorate_sim::{CqlSpec, JmxFault, NodetoolFault, SimRelease, SimSpec, Timings};
 use std::path::PathBuf;
 
 const FALLBACK: &str = "using nodetool instead of JMX";
@@ -21,7 +21,7 @@ async fn restart_starts_one_jvm_a_node_for_reads() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn broken_nodetool_refuses_only_jobs_that_need_it() {
-    let env = TestEnv::new(1, 3, 1).await;
+    let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
     env.expect_cli(&format!("cluster add prod --seed-host @0 {}", env.access_flags()), 0, "").await;
     let fault = NodetoolFault::Fails { code: 1, stderr: "disk on fire\n".into() };
     (0..3).for_each(|node| env.sim.break_nodetool(node, Some(fault.clone())).unwrap());
@@ -29,8 +29,13 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
     let before = calls();
     env.expect_cli("topology -c prod", 0, "@2").await;
     env.expect_cli("run -c prod --host @1 -- true", 0, "1 node done").await;
+    env.inspect("topology", &[]).await.code(0);
     assert_eq!(calls(), before);
     env.expect_cli("restart -c prod", 3, "disk on fire").await;
+    // CQL names the seed, but its nodetool must agree, even if it is no target.
+    env.sim.break_nodetool(1, None).unwrap();
+    let line = format!("restart --seed-host @0 --host @1 {}", env.access_flags());
+    env.expect_cli(&line, 3, "disk on fire").await;
     assert_eq!(env.sim.max_down("dc1"), 0);
     env.shutdown().await;
 }

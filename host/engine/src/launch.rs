@@ -7,6 +7,7 @@
 //! - `execute` runs it.
 use crate::{
     EngineError, EngineErrorKind, JobOutcome, NotStartedReason, Session,
+    access::jmx_options::may_cql_vouch,
     access::open_adapters::ClusterAccess,
     clusters::{lifecycle::begin_creation, named_cluster::explain_saved_flags},
     execute::{
@@ -23,7 +24,7 @@ use crate::{
 };
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record};
 use quorate_ports::{BoxFuture, CqlStatements, Nonce, Provider, StoreError};
-use quorate_runner::RecoveryPlan;
+use quorate_runner::{DiscoverError, RecoveryPlan};
 use quorate_schedule::{ClusterChange, JobEnd};
 use quorate_spec::Spec;
 use quorate_store::{JobLock, ensure_no_outputs, redirect_outputs};
@@ -63,19 +64,33 @@ impl Session {
         let access = request.open_access(self)?;
         let secrets = JobSecrets::read(&self.caller, request.command.manifest(), &request.spec)?;
         let statements = job_cql::open_statements(&access, &*request.command, &secrets);
+        // The seed's nodetool can then run beside that of the preflight. Of several seeds, one with
+        // a broken nodetool must be skipped, so there it runs first.
+        if let Some(cql) = &access.cql
+            && access.needs_nodetool
+            && request.seeds.len() == 1
+            && may_cql_vouch(&request.spec)
+        {
+            cql.start_vouching();
+        }
         let mut prepared = prepare_jobs(&request, self, &access).await?;
         let in_parallel = request.clusters_in_parallel() && prepared.len() > 1;
         if in_parallel {
             check_parallel_limits(&request, prepared.len())?;
         }
-        for job in &mut prepared {
-            job_cql::expect_closed_ports(&access, &job.created.policy);
-            let JobDefinition { policy, command, topology, .. } = &job.created;
-            if policy.cluster_change() == Some(ClusterChange::Delete) {
-                check_confirmation(&request.spec, command, topology)?;
+        let preflights = async {
+            for job in &mut prepared {
+                job_cql::expect_closed_ports(&access, &job.created.policy);
+                let JobDefinition { policy, command, topology, .. } = &job.created;
+                if policy.cluster_change() == Some(ClusterChange::Delete) {
+                    check_confirmation(&request.spec, command, topology)?;
+                }
+                run_preflight(&request, self, &access, job).await?;
             }
-            run_preflight(&request, self, &access, job).await?;
-        }
+            Ok::<(), EngineError>(())
+        };
+        let (confirmed, checked) = tokio::join!(confirm_seeds(&access), preflights);
+        confirmed.and(checked)?;
         confirm_outages(&request, self, &prepared).await?;
         self.caller.on_launch(prepared.len());
         let launcher = ClusterLauncher {
@@ -91,6 +106,19 @@ impl Session {
             false => launcher.execute_serially(prepared).await,
         }
     }
+}
+
+/// Refuses the request unless nodetool reaches the node that CQL has named at each seed. Actions go
+/// where nodetool goes, so the job would otherwise guard another cluster than it changes.
+async fn confirm_seeds(access: &ClusterAccess) -> Result<(), EngineError> {
+    let (Some(cql), Some(jmx)) = (&access.cql, access.cluster.jmx()) else { return Ok(()) };
+    for seed in cql.stop_vouching() {
+        if let Err(error) = jmx.check_nodetool(&seed).await {
+            let error = DiscoverError::NoSeed(vec![error]);
+            return Err(EngineError::not_started(&error).hint(error.hint()));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses limits that cannot be divided among parallel clusters: `--stop-after`, and a `-j` below

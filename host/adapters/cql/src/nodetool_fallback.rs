@@ -12,9 +12,10 @@ use quorate_ports::{
     SchemaReport,
 };
 use quorate_ring::{
-    Address, ClusterName, Keyspace, Node, RingMember, Topology, is_release_before, parse::NetStats,
+    Address, ClusterName, ExpectedNode, Keyspace, Node, RingMember, Topology, is_release_before,
+    parse::NetStats,
 };
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
 /// Queries to a bare host use JMX or nodetool: only a host id proves that a port belongs to the
@@ -22,12 +23,14 @@ use std::sync::Arc;
 pub struct CqlFirstCluster {
     nodetool: Arc<dyn Cluster>,
     pool: ConnectionPool,
+    /// The seeds that CQL has vouched for; `None` while it may not do so.
+    vouched_seeds: Mutex<Option<Vec<NodeHost>>>,
 }
 
 impl CqlFirstCluster {
     /// Creates the adapter without connecting.
     pub fn new(nodetool: Arc<dyn Cluster>, options: CqlOptions) -> Self {
-        Self { nodetool, pool: ConnectionPool::new(options) }
+        Self { nodetool, pool: ConnectionPool::new(options), vouched_seeds: Mutex::default() }
     }
 
     /// Returns where `node` accepts clients; `None` if no read of the system tables has shown it.
@@ -49,6 +52,35 @@ impl CqlFirstCluster {
     /// `--via cql`. That suits a job that closes ports itself.
     pub fn expect_closed_ports(&self) {
         self.pool.expect_closed_ports();
+    }
+
+    /// Accepts a seed's JMX session from now on if it shows the node at the seed's CQL port.
+    pub fn start_vouching(&self) {
+        self.vouched_seeds().get_or_insert_default();
+    }
+
+    /// Returns the seeds that CQL has vouched for. nodetool may reach another Cassandra there, so
+    /// nothing may be changed or saved until each has passed [`Jmx::check_nodetool`].
+    pub fn stop_vouching(&self) -> Vec<NodeHost> {
+        self.vouched_seeds().take().unwrap_or_default()
+    }
+
+    fn vouched_seeds(&self) -> MutexGuard<'_, Option<Vec<NodeHost>>> {
+        self.vouched_seeds.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Tells JMX which node is at the seed's CQL port. If that fails, nodetool names the node.
+    async fn vouch_for(&self, seed: &NodeHost, cluster: &ClusterName) {
+        let Some(jmx) = self.jmx().filter(|_| self.vouched_seeds().is_some()) else { return };
+        let Ok(connection) = self.pool.connection(&seed_node(seed)).await else { return };
+        let read = connection
+            .with_session(|session| async move { system_table_queries::own_state(&session).await });
+        let Ok(own) = read.await else { return };
+        if let Some(seeds) = self.vouched_seeds().as_mut() {
+            let node = ExpectedNode::new(own.host_id, cluster.clone(), own.tokens.first().cloned());
+            jmx.expect_nodes(vec![(seed.host.clone(), node)]);
+            seeds.push(seed.clone());
+        }
     }
 
     async fn read_tables(&self, node: &CqlNode) -> Result<Result<ClusterTables, String>, CqlError> {
@@ -77,6 +109,7 @@ impl CqlFirstCluster {
         let read = match tables {
             Err(reason) => Err(reason),
             Ok(tables) => {
+                self.vouch_for(seed, &tables.name).await;
                 tables.to_topology(self.nodetool.ring_members(seed).await?).and_then(|topology| {
                     let found = differences(&seed.host, &tables.owners, &topology);
                     notes.extend(found.ghosts);

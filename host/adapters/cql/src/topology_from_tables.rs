@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The cluster as one node's system tables describe it.
 pub(crate) struct ClusterTables {
-    name: ClusterName,
+    pub(crate) name: ClusterName,
     partitioner: String,
     schema: SchemaReport,
     keyspaces: Vec<Keyspace>,

@@ -11,7 +11,8 @@ use quorate_nodetool::{JmxPassword, Nodetool, NodetoolCall};
 use quorate_ports::Cluster;
 use quorate_schedule::ReadPath;
 use quorate_spec::{
-    JmxMode, JmxPassword as PasswordSource, JmxSettings, NodetoolSettings, QueryVia, TlsVerify,
+    JmxMode, JmxPassword as PasswordSource, JmxSettings, NodetoolSettings, QueryVia, Spec,
+    TlsVerify,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -97,6 +98,12 @@ pub(crate) fn check_settings(
         return Err(EngineError::usage(what).hint(obstacle.hint().unwrap_or("use --jmx off")));
     }
     Ok(Some(obstacle))
+}
+
+/// Returns `true` if CQL may say which node a seed is. A saved cluster knows that itself, and a
+/// `--nodetool` without a port may be there to select one of several Cassandras.
+pub(crate) fn may_cql_vouch(spec: &Spec) -> bool {
+    spec.cluster.is_none() && (spec.nodetool.command.is_none() || spec.nodetool.port.is_some())
 }
 
 /// The use of JMX in one request, with its files read.

@@ -40,6 +40,8 @@ pub(crate) struct HostState {
     record: Mutex<HostRecord>,
     /// Held while a session is opened. Has the last slow failure, for the reads that waited for it.
     opening: tokio::sync::Mutex<Option<(Instant, Failure)>>,
+    /// Held while nodetool is checked, so that checks at the same time share one JVM.
+    pub(super) checking: tokio::sync::Mutex<()>,
 }
 
 impl HostState {

@@ -37,6 +37,14 @@ impl KnownIdentity {
         (self.reported, self.accepted) = (Some(reported), None);
     }
 
+    /// Returns `true` if the last accepted session showed another node than nodetool's answer.
+    pub(super) fn contradicts(&self, reported: &OwnState) -> bool {
+        self.accepted.as_ref().is_some_and(|accepted| {
+            accepted.host_id != reported.host_id
+                || accepted.host_id.is_counter() && accepted.generation != reported.generation
+        })
+    }
+
     pub(super) fn has_report(&self) -> bool {
         self.reported.is_some()
     }

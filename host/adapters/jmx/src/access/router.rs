@@ -108,6 +108,7 @@ impl Router {
 
     pub(crate) async fn check_nodetool(&self, node: &NodeHost) -> Result<(), ClusterError> {
         let (host, read) = (self.connector.host(&node.host), |beans| self.own_state(beans));
+        let _turn = host.checking.lock().await;
         let before = self.connector.run(node, &read, false).await;
         if let Err(Failure::Node(error)) = before {
             return Err(error);
@@ -122,7 +123,9 @@ impl Router {
             // The node may have been drained or restarted meanwhile.
             shown = self.connector.run(node, &read, true).await.ok();
         }
-        if shown.as_ref().is_some_and(differs) {
+        // A session that has just ended may have supplied the ring.
+        let was_other = host.record().identity.contradicts(&reported);
+        if shown.as_ref().map_or(was_other, differs) {
             let what =
                 format!("nodetool reaches another Cassandra, with host id {}", reported.host_id);
             let hint = "select the node's Cassandra with --jmx-port or --nodetool";

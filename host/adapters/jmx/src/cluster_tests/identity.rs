@@ -90,3 +90,22 @@ async fn counter_host_id_alone_identifies_nothing() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn checks_at_the_same_time_share_one_nodetool() {
+    let test = Fixture::new();
+    let check = || test.cluster.check_nodetool(&test.host);
+    assert_eq!(tokio::join!(check(), check()), (Ok(()), Ok(())));
+    assert_eq!(test.nodetool.starts(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn check_remembers_a_node_that_no_longer_answers() {
+    let test = Fixture::new();
+    test.version("db1").await;
+    test.node.throw("OperationMode", NO_BEAN);
+    test.node.server.restart();
+    test.nodetool.set(Ok(own_state(&host_id(2))));
+    let error = test.cluster.check_nodetool(&test.host).await.unwrap_err();
+    assert!(error.message.starts_with("db1: nodetool reaches another Cassandra"));
+}
