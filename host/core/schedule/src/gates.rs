@@ -298,7 +298,8 @@ impl GateContext<'_> {
     fn check_schema_settled(&self, before: &BTreeMap<String, usize>) -> Result<(), GateFailure> {
         let missing =
             || self.round.schema_error.clone().map_or(GateFailure::NoSchema, GateFailure::NoRound);
-        let schema = self.round.schema.as_ref().ok_or_else(missing)?;
+        let reported = self.round.schema.as_ref().filter(|schema| !schema.versions.is_empty());
+        let schema = reported.ok_or_else(missing)?;
         if schema.versions.len() <= 1 {
             return Ok(());
         }

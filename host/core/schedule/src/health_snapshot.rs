@@ -85,7 +85,8 @@ impl ClusterHealth {
 
     /// Whether each release has one schema version.
     pub fn schema_is_agreed(&self) -> bool {
-        self.schema.versions_per_release().values().all(|count| *count <= 1)
+        !self.schema.versions.is_empty()
+            && self.schema.versions_per_release().values().all(|count| *count <= 1)
     }
 
     /// Returns `true` if all nodes are healthy and agree on the schema.

@@ -90,7 +90,11 @@ impl HealthView<'_> {
     pub fn text(&self) -> String {
         let ClusterHealth { nodes, observer_errors, .. } = self.health;
         let well = nodes.keys().filter(|node| self.health.is_node_healthy(**node)).count();
-        let schema = if self.health.schema_is_agreed() { "" } else { "; schemas disagree" };
+        let schema = match self.health.schema_is_agreed() {
+            true => "",
+            false if self.health.schema.versions.is_empty() => "; the schema is unknown",
+            false => "; schemas disagree",
+        };
         let (cluster, all) = (&self.topology.cluster, counted(nodes.len(), "node"));
         let title = format!("{cluster}: {well} of {all} healthy{schema} ({})", timestamp(self.at));
         let head =

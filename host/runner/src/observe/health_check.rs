@@ -1,5 +1,8 @@
 //! Checks the health of a cluster's nodes without a job.
-use crate::{NodeQueries, observe::rounds::statuses_by_node};
+use crate::{
+    NodeQueries,
+    observe::rounds::{schema_by_node, statuses_by_node},
+};
 use quorate_ports::{Cluster, ClusterError, Cql, CqlError, CqlErrorKind, Gauge, NodeHost};
 use quorate_ring::{NodeId, RingShape, Topology};
 use quorate_schedule::{
@@ -52,6 +55,16 @@ impl HealthCheck {
             }
         }
         health.views.sort_by_key(|view| view.observer);
+        // The topology of a drained seed has no schema version.
+        for view in &health.views {
+            if !health.schema.versions.is_empty() {
+                break;
+            }
+            match self.cluster.schema_versions(&self.hosts[view.observer.index()]).await {
+                Ok(report) => health.schema = schema_by_node(&self.topology, &report),
+                Err(error) => health.observer_errors.push(error.waiting_text()),
+            }
+        }
         health
     }
 

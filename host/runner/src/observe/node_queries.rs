@@ -1,7 +1,7 @@
 //! Queries one node: over CQL if that answers, and otherwise through JMX or nodetool.
 use quorate_ports::{
-    Cluster, ClusterError, Cql, CqlConnection, CqlError, CqlErrorKind, CqlNode, Gauge, NodeHost,
-    OwnState, SchemaReport,
+    Cluster, ClusterError, ClusterErrorKind, Cql, CqlConnection, CqlError, CqlErrorKind, CqlNode,
+    Gauge, NodeHost, OwnState, SchemaReport,
 };
 use quorate_ring::{NodeId, Topology};
 use std::{collections::BTreeSet, sync::Arc};
@@ -85,7 +85,9 @@ impl NodeQueries<'_> {
     /// nodes that are down, so they are trusted only if they show a single version that the
     /// topology also has.
     pub(crate) async fn schema(&self) -> Result<SchemaReport, ClusterError> {
-        let by_nodetool = async { self.cluster.schema_versions(&self.host).await };
+        let by_nodetool = async {
+            require_version(self.cluster.schema_versions(&self.host).await?, &self.host.host)
+        };
         let Some(cql) = self.cql() else { return by_nodetool.await };
         let mut report = match async { self.connect(cql).await?.schema_versions().await }.await {
             Ok(report) => report,
@@ -101,6 +103,16 @@ impl NodeQueries<'_> {
     }
 }
 
+/// Fails for a report without any version, so that another node is asked. A drained node gives one,
+/// because it can ask no node, not even itself.
+fn require_version(report: SchemaReport, host: &str) -> Result<SchemaReport, ClusterError> {
+    if !report.versions.is_empty() {
+        return Ok(report);
+    }
+    let message = format!("{host}: it reports no schema version, so it may be drained");
+    Err(ClusterError { kind: ClusterErrorKind::Failed, message, hint: String::new() })
+}
+
 /// Returns nodetool's answer, if a fallback is allowed. For a node that is down, returns nodetool's
 /// error and reports no fallback.
 async fn fall_back_to_nodetool<T>(
@@ -111,4 +123,18 @@ async fn fall_back_to_nodetool<T>(
     let answer = by_nodetool.await?;
     cql.fall_back(error)?;
     Ok(answer)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn report_without_a_version_is_no_answer() {
+        let mut report = SchemaReport::default();
+        let error = require_version(report.clone(), "db1").unwrap_err();
+        assert_eq!(error.kind, ClusterErrorKind::Failed);
+        report.versions.insert("v1".into(), Vec::new());
+        assert_eq!(require_version(report.clone(), "db1"), Ok(report));
+    }
 }

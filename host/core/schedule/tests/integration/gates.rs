@@ -242,7 +242,10 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
             .collect(),
         subjects: vec![SubjectReport { node: NodeId(0), state: Ok(answer), late: false }],
         generations: BTreeMap::new(),
-        schema: Some(SchemaView::default()),
+        schema: Some(SchemaView {
+            versions: [("v1".into(), [NodeId(0)].into())].into(),
+            ..SchemaView::default()
+        }),
     }
 }
 
@@ -263,6 +266,14 @@ fn check_all_gates_in_ring_of(ring_size: usize, round: &Round) -> Result<(), Gat
 }
 
 const ALL: &[(u32, &str)] = &[(0, "UN"), (1, "UN"), (2, "UN")];
+
+#[test]
+fn no_schema_version_is_no_agreement() {
+    let empty =
+        Round { schema: Some(SchemaView::default()), ..round(&[(1, ALL), (2, ALL)], ALL, true) };
+    assert_eq!(check_all_gates(&empty), Err(GateFailure::NoSchema));
+    assert!(!quorate_schedule::ClusterHealth::default().schema_is_agreed());
+}
 
 #[test]
 fn one_dissenting_observer_is_enough() {
