@@ -54,7 +54,7 @@ pub(crate) struct GuestState {
     /// Ticks since the last journalled call.
     cpu_ticks: u64,
     actions: u64,
-    /// Sleeps, and readings of the clock.
+    /// Sleeps, readings of the clock, and reads for which JMX was unavailable.
     pauses: u64,
     /// Bytes of all requests, of the output of peer scripts, and of CQL rows.
     requested_bytes: u64,
@@ -148,12 +148,18 @@ impl GuestState {
         call: &'static str,
     ) -> wasmtime::Result<Arc<dyn HostCalls>> {
         let calls = self.begin_journalled_call(call)?;
+        self.count_as_light()?;
+        Ok(calls)
+    }
+
+    /// Counts the call that began last like a sleep, and no longer as an action.
+    pub(crate) fn count_as_light(&mut self) -> wasmtime::Result<()> {
         self.actions -= 1;
         self.pauses += 1;
         if self.pauses / PAUSES_PER_ACTION > self.limits.actions {
             return Err(GuestAbort::Limit(ExceededLimit::Actions).into());
         }
-        Ok(calls)
+        Ok(())
     }
 
     /// Returns how long the guest may compute until its next call. A replay gets more, because what

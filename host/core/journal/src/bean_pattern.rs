@@ -64,6 +64,15 @@ impl<'a> BeanPattern<'a> {
             || self.properties.values().any(|value| value.is_wild)
     }
 
+    /// Returns `false` if a `?` stands between two `*`. A grant must not have that, because its
+    /// matching does not count as the plugin's CPU time.
+    pub(crate) fn matches_in_linear_time(&self) -> bool {
+        self.properties.values().chain([&self.domain]).all(|glob| {
+            let inner = glob.text.split_once('*').and_then(|(_, rest)| rest.rsplit_once('*'));
+            inner.is_none_or(|(inner, _)| !inner.contains('?'))
+        })
+    }
+
     /// Returns a key's value as it is written.
     pub(crate) fn property(&self, key: &str) -> Option<&'a str> {
         self.properties.get(key).map(|value| value.text)
@@ -132,26 +141,37 @@ impl<'a> Glob<'a> {
         if !self.is_wild {
             return self.text == other.text;
         }
-        let (mut pattern, mut text) = (self.text.chars(), other.text.chars());
-        // The rest of both after the last `*`. After a mismatch, that takes one more character.
-        let mut retry = None;
-        loop {
-            let wanted = pattern.next();
-            if wanted == Some('*') {
-                retry = Some((pattern.clone(), text.clone()));
-                continue;
-            }
-            let is_match = match (wanted, text.next()) {
-                (_, None) => return wanted.is_none(),
-                (Some('?'), Some(sign)) => !(other.is_wild && sign == '*'),
-                (_, found) => wanted == found,
-            };
-            if !is_match {
-                let Some((after_star, rest)) = &mut retry else { return false };
-                rest.next();
-                (pattern, text) = (after_star.clone(), rest.clone());
-            }
+        let (mut parts, mut rest) = (self.text.split('*'), other.text.chars());
+        if !other.consume(parts.next().unwrap_or_default().chars(), rest.by_ref()) {
+            return false;
         }
+        let Some(last) = parts.next_back() else { return rest.as_str().is_empty() };
+        other.consume(last.chars().rev(), rest.by_ref().rev())
+            && parts.try_fold(rest.as_str(), |text, part| other.skip_past(part, text)).is_some()
+    }
+
+    /// Takes one of this glob's characters for each wanted one. Returns `true` if all match.
+    fn consume(
+        self,
+        mut wanted: impl Iterator<Item = char>,
+        mut own: impl Iterator<Item = char>,
+    ) -> bool {
+        wanted.all(|wanted| match (wanted, own.next()) {
+            ('?', Some(sign)) => !(self.is_wild && sign == '*'),
+            (_, found) => found == Some(wanted),
+        })
+    }
+
+    /// Returns what follows the first match of `part` in `text`, which is a piece of this glob.
+    fn skip_past<'t>(self, part: &str, text: &'t str) -> Option<&'t str> {
+        if !part.contains('?') {
+            return text.split_once(part).map(|(_, rest)| rest);
+        }
+        text.char_indices().find_map(|(start, _)| {
+            let mut rest = text[start..].chars();
+            let is_match = self.consume(part.chars(), rest.by_ref());
+            is_match.then_some(rest.as_str())
+        })
     }
 
     fn may_overlap(self, other: Glob<'_>) -> bool {
@@ -188,6 +208,11 @@ mod tests {
             (r#"d:a="x*""#, r#"d:a="x:\",y""#, true, true),
             ("d:*", "d.e:a=1", false, false),
             ("d*:a=?*ab", "d.e:a=éaab", true, true),
+            ("d:a=ab*ba", "d:a=aba", false, false),
+            ("d:a=*ab**c*c", "d:a=aabcc", true, true),
+            ("d:a=*ab*c*c", "d:a=cabc", false, false),
+            ("d:a=*a?c*", "d:a=aaéc", true, true),
+            ("d:a=?", "d:a=ab", false, false),
             ("d:a=1", "d:a=1,*", false, true),
             ("d:a=?", "d:a=*", false, true),
             ("d:a=x*", "d:a=x?y*", true, true),
@@ -198,6 +223,14 @@ mod tests {
             let [own, other] = [grant, asked].map(|text| BeanPattern::parse(text).unwrap());
             let found = (own.covers(&other), own.may_overlap(&other));
             assert_eq!(found, (covers, overlaps), "{grant} and {asked}");
+        }
+    }
+
+    #[test]
+    fn only_a_question_mark_between_stars_is_slow() {
+        for (text, is_linear) in [("*:a=?*x*?,*", true), ("d:a=*x?*", false), ("*?*:a=1", false)] {
+            let pattern = BeanPattern::parse(text).unwrap();
+            assert_eq!(pattern.matches_in_linear_time(), is_linear, "{text}");
         }
     }
 

@@ -169,6 +169,11 @@ impl Scope {
                 entry.strip_prefix('/').is_some_and(|path| path.split_terminator('/').all(is_part)),
                 "an absolute path of letters, digits and _-+.@=: without the parts . and ..",
             ),
+            Self::Beans
+                if BeanPattern::parse(entry).is_ok_and(|own| !own.matches_in_linear_time()) =>
+            {
+                (false, "a pattern that has no ? between two * of one domain or value")
+            }
             Self::Beans => (
                 entry.len() <= MAX_PATTERN_BYTES && BeanPattern::parse(entry).is_ok(),
                 "a bean's name or pattern of at most 200 bytes, such as java.lang:type=Memory,*",

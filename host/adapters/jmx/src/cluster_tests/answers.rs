@@ -106,7 +106,8 @@ async fn plugins_get_json_or_an_error_for_each_attribute() {
     test.node.set("Rates", JavaValue::Map(vec![(Int(1), List(vec![Float(0.5), Float(f64::NAN)]))]));
     test.node.throw("Old", "javax.management.AttributeNotFoundException");
     test.node.set("Odd", JavaValue::Map(vec![(map([("a", "b")]), Int(1))]));
-    let asked = ["Rates", "Old", "None", "Odd"].map(|name| ("a:type=B".into(), name.into()));
+    test.node.throw("Url", "java.io.IOException: ann:hunter2@db1");
+    let asked = ["Rates", "Old", "None", "Odd", "Url"].map(|name| ("a:type=B".into(), name.into()));
     let values = test.cluster.read_attributes(&test.host, &asked).await.unwrap();
     assert_eq!(
         values[..3],
@@ -117,4 +118,5 @@ async fn plugins_get_json_or_an_error_for_each_attribute() {
         ]
     );
     assert!(matches!(values[3], Err(BeanError::Failed(_))));
+    assert_eq!(values[4], Err(BeanError::Failed("java.io.IOException".into())), "no message");
 }

@@ -35,10 +35,16 @@ fn bean_error(error: ReadError) -> BeanError {
     } else if error.is_missing_member() {
         BeanError::MissingAttribute
     } else if error.is_denied() {
-        BeanError::Denied(error.to_string())
+        BeanError::Denied(public_text(&error))
     } else {
-        BeanError::Failed(error.to_string())
+        BeanError::Failed(public_text(&error))
     }
+}
+
+/// Leaves out an exception's message, which may quote a secret in any form.
+fn public_text(error: &ReadError) -> String {
+    let ReadError::Thrown(exception) = error else { return error.to_string() };
+    exception.chain.last().map(|cause| cause.class.clone()).unwrap_or_default()
 }
 
 /// Converts a value. NaN and the infinities become null.

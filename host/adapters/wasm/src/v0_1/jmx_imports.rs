@@ -5,6 +5,7 @@ use super::{
     type_conversion::call_error,
 };
 use crate::guest_state::GuestState;
+use quorate_contract::JMX_UNAVAILABLE;
 use quorate_ports::{AttributeResult, CallError, JmxAnswer, JmxCall, JmxRequest};
 
 impl jmx::Host for GuestState {
@@ -49,6 +50,10 @@ impl GuestState {
             Ok(call) => calls.jmx(call).await,
             Err(refused) => return Ok(Err(refused)),
         };
+        // The guest now asks nodetool, and that counts. A replay gets the same answer.
+        if matches!(&answer, Err(CallError::Other { code, .. }) if code == JMX_UNAVAILABLE) {
+            self.count_as_light()?;
+        }
         self.count_journalled(answer.as_ref().map_or(0, JmxAnswer::size_bytes))?;
         Ok(answer.map_err(call_error))
     }

@@ -87,6 +87,17 @@ async fn only_listed_beans_are_read() {
 }
 
 #[tokio::test]
+async fn unavailable_read_is_no_action() {
+    let engine = engine(GuestLimits { actions: 2, ..GuestLimits::default() });
+    let command = load(&engine, "widens").await;
+    for (name, expected) in [("Read", 2), ("ReadUnavailable", 5)] {
+        let (reads, calls) = (vec![format!("beans|d:type=Table,name={name}"); 5], FakeCalls::new());
+        run(&command, input("UN", json!({ "call": reads })), &calls).await;
+        assert_eq!(calls.calls().len(), expected, "{name}");
+    }
+}
+
+#[tokio::test]
 async fn only_writable_tables_change() {
     let batch =
         |rest| format!("execute|BEGIN BATCH DELETE FROM shop.notes WHERE a = 1{rest} APPLY BATCH");

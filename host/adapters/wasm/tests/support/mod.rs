@@ -315,6 +315,10 @@ impl HostCalls for FakeCalls {
 
     fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
         self.record(format!("jmx {:?}", call.request));
+        if call.request.words().iter().any(|word| word.ends_with("Unavailable")) {
+            let error = CallError::Other { code: "jmx-unavailable".into(), message: "off".into() };
+            return Box::pin(std::future::ready(Err(error)));
+        }
         Box::pin(std::future::ready(Ok(match call.request {
             JmxRequest::Read(all) => {
                 JmxAnswer::Values(vec![AttributeResult::Json("7".into()); all.len()])
