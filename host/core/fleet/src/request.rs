@@ -6,8 +6,8 @@ use crate::refusal::Refusal;
 use quorate_ring::parse::replication_from_flag;
 use quorate_schedule::{Impact, Windows};
 use quorate_spec::{
-    ArgumentValue, ClusterSelection, Spec, Targets, check_job_id, find_setting, parse_duration,
-    parse_failure_budget, parse_max_out,
+    ArgumentValue, ClusterSelection, ClusterSpec, JMX_SETTINGS, Spec, Targets, check_job_id,
+    find_setting, parse_duration, parse_failure_budget, parse_max_out,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -237,7 +237,24 @@ impl TaskRequest {
         Ok(spec)
     }
 
+    /// Like [`Self::to_spec`], for a spec that will run. Only the cluster shows whether
+    /// `--without jmx` means a saved argument or a part of the login.
+    ///
+    /// # Errors
+    /// A value is invalid.
+    pub fn to_job_spec(&self, cluster: &str, saved: &ClusterSpec) -> Result<Spec, Refusal> {
+        self.check_without(|key| saved.argument_hides_setting(&self.command, key))?;
+        self.to_spec(cluster)
+    }
+
+    fn check_without(&self, is_argument: impl Fn(&str) -> bool) -> Result<(), Refusal> {
+        let mut keys = self.without.clone();
+        keys.retain(|key| !is_argument(key));
+        parse_all("without", &keys, check_optional).map(drop)
+    }
+
     fn selection(&self, cluster: &str) -> Result<ClusterSelection, Refusal> {
+        self.check_without(|key| JMX_SETTINGS.contains(&key))?;
         let given = [
             ("between", !self.between.is_empty()),
             ("accept-outage", !self.accept_outage.is_empty()),
@@ -249,7 +266,7 @@ impl TaskRequest {
         Ok(ClusterSelection {
             name: cluster.into(),
             overrides: given.iter().filter(|it| it.1).map(|it| it.0.to_owned()).collect(),
-            without: parse_all("without", &self.without, check_optional)?.into_iter().collect(),
+            without: self.without.iter().cloned().collect(),
             conf_dir: None,
         })
     }

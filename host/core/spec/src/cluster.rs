@@ -2,8 +2,8 @@
 use crate::{
     Spec, Targets, check_job_id,
     cluster_settings::{
-        NO_REPAIR_ALARM, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue,
-        find_setting,
+        JMX_SETTINGS, NO_REPAIR_ALARM, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind,
+        SettingValue, find_setting,
     },
     roles::CommandRoles,
 };
@@ -128,6 +128,19 @@ impl ClusterSpec {
         own.or_else(|| self.settings.get(shared?.0))
     }
 
+    /// Returns `true` if `--without KEY` means a saved argument of this command, and not the
+    /// setting with the same name.
+    pub fn argument_hides_setting(&self, command: &str, key: &str) -> bool {
+        JMX_SETTINGS.contains(&key)
+            && self.arguments.get(command).is_some_and(|saved| saved.contains_key(key))
+    }
+
+    fn selection_of_settings(&self, spec: &Spec) -> ClusterSelection {
+        let mut selection = spec.cluster.clone().unwrap_or_default();
+        selection.without.retain(|key| !self.argument_hides_setting(&spec.command, key));
+        selection
+    }
+
     /// Returns the values of a setting; none if it is not saved.
     pub fn texts(&self, key: &str) -> Vec<String> {
         self.settings.get(key).map(SettingValue::texts).unwrap_or_default()
@@ -182,7 +195,7 @@ impl ClusterSpec {
         spec: &mut Spec,
         is_wanted: impl Fn(&Setting) -> bool,
     ) -> Result<(), String> {
-        let selection = spec.cluster.clone().unwrap_or_default();
+        let selection = self.selection_of_settings(spec);
         for setting in SETTINGS.iter().filter(|it| is_wanted(it) && !selection.replaces(it)) {
             let Some(value) = self.settings.get(setting.key) else { continue };
             // Never try one account's password on another.
@@ -215,7 +228,7 @@ impl ClusterSpec {
     /// # Errors
     /// A value is invalid; see [`validate`](Self::validate).
     pub fn refresh_credentials(&self, spec: &mut Spec) -> Result<(), String> {
-        let selection = spec.cluster.clone().unwrap_or_default();
+        let selection = self.selection_of_settings(spec);
         let saved_user = self.settings.get("ssh-username").map(SettingValue::texts);
         let is_same_user =
             saved_user.as_ref().and_then(|it| it.first()) == spec.login.user.as_ref();

@@ -86,6 +86,9 @@ pub struct Setting {
     set: Setter,
 }
 
+/// The settings of the JMX client. Released plugins may have arguments with these names.
+pub const JMX_SETTINGS: [&str; 5] = ["jmx", "jmx-ca", "jmx-cert", "jmx-key", "jmx-verify"];
+
 /// The settings that are arguments of commands, each with the role of the argument that gets it.
 pub const SHARED_ARGUMENTS: [(&str, ArgumentRole); 3] = [
     ("service", ArgumentRole::Service),

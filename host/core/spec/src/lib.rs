@@ -32,8 +32,8 @@ mod validation;
 
 pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name, is_production};
 pub use cluster_settings::{
-    NO_REPAIR_ALARM, POOL_SETTING, SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind,
-    SettingValue, WINDOW_SETTINGS, find_setting,
+    JMX_SETTINGS, NO_REPAIR_ALARM, POOL_SETTING, SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting,
+    SettingKind, SettingValue, WINDOW_SETTINGS, find_setting,
 };
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use cql_plugin_rules::{check_plugin_cql, split_at_secret_handle};

@@ -124,7 +124,7 @@ pub(crate) async fn build(
     request: &TaskRequest,
 ) -> Result<Spec, Problem> {
     caller.map_or(Ok(()), |caller| caller.check_command(&request.command))?;
-    let mut spec = request.to_spec(&cluster.name)?;
+    let mut spec = request.to_job_spec(&cluster.name, &cluster.spec)?;
     let loaded = state.session.components.load_command(&spec.command, &[]).await;
     let command = loaded.map_err(Problem::rejected)?;
     let manifest = command.manifest();

@@ -1,7 +1,7 @@
 //! Conversions between requests and specs, and the flags that need an approval.
 use crate::fixtures::*;
 use quorate_fleet::{ContinueOptions, TaskRequest};
-use quorate_spec::Spec;
+use quorate_spec::{ClusterSpec, JmxMode, Spec};
 use serde_json::{Value, json};
 
 /// Returns a request for a restart with these further fields.
@@ -86,6 +86,20 @@ fn invalid_value_is_refused_by_its_key() {
         let refusal = restart(json!({ key: value })).to_spec("a").unwrap_err();
         assert!(refusal.message.starts_with(&format!("{key}: ")), "{value}: {refusal}");
     }
+}
+
+#[test]
+fn without_jmx_can_only_mean_a_saved_argument() {
+    let saved: ClusterSpec =
+        from_json(json!({"settings": {"jmx": "off"}, "arguments": {"probe": {"jmx": "x"}}}));
+    let to_spec = |command: &str| {
+        restart(json!({"command": command, "without": ["jmx"]})).to_job_spec("a", &saved)
+    };
+    assert!(to_spec("restart").is_err());
+    let mut spec = to_spec("probe").unwrap();
+    saved.apply(&mut spec, |_| true).unwrap();
+    assert_eq!(spec.nodetool.jmx.mode, Some(JmxMode::Off));
+    assert!(spec.cluster.unwrap().without.contains("jmx"));
 }
 
 #[test]
