@@ -7,13 +7,19 @@ use std::{
 };
 use tokio::time::{Instant, sleep_until};
 
-const MAX_SESSIONS: usize = 256;
+/// The size from which a new host displaces another. One pass over a large ring needs no more.
+const USUAL_SESSIONS: usize = 256;
+/// The same for a host that comes back. Nodes that are polled in turn would otherwise displace each
+/// other, and log in at every poll.
+const MAX_SESSIONS: usize = 4_096;
 /// Half of the time after which a node ends an idle session itself.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct PoolState<T> {
     /// Each host's session, with the time of its last use.
     sessions: BTreeMap<String, (Arc<T>, Instant)>,
+    /// The hosts whose sessions were displaced or failed recently, with the time.
+    dropped: BTreeMap<String, Instant>,
     has_sweeper: bool,
 }
 
@@ -22,7 +28,11 @@ pub(super) struct SessionPool<T>(Arc<Mutex<PoolState<T>>>);
 
 impl<T: Send + Sync + 'static> SessionPool<T> {
     pub(super) fn new() -> Self {
-        Self(Arc::new(Mutex::new(PoolState { sessions: BTreeMap::new(), has_sweeper: false })))
+        Self(Arc::new(Mutex::new(PoolState {
+            sessions: BTreeMap::new(),
+            dropped: BTreeMap::new(),
+            has_sweeper: false,
+        })))
     }
 
     fn state(&self) -> MutexGuard<'_, PoolState<T>> {
@@ -38,10 +48,13 @@ impl<T: Send + Sync + 'static> SessionPool<T> {
 
     pub(super) fn insert(&self, host: &str, session: Arc<T>) {
         let mut state = self.state();
-        if state.sessions.len() >= MAX_SESSIONS {
+        let is_back = state.dropped.remove(host).is_some_and(|time| time.elapsed() < IDLE_TIMEOUT);
+        let limit = if is_back { MAX_SESSIONS } else { USUAL_SESSIONS };
+        if state.sessions.len() >= limit {
             let oldest = state.sessions.iter().min_by_key(|(_, (_, last_use))| *last_use);
             if let Some(oldest) = oldest.map(|(host, _)| host.clone()) {
                 state.sessions.remove(&oldest);
+                state.dropped.insert(oldest, Instant::now());
             }
         }
         state.sessions.insert(host.into(), (session, Instant::now()));
@@ -52,9 +65,10 @@ impl<T: Send + Sync + 'static> SessionPool<T> {
 
     /// Removes a session, unless a newer one has replaced it.
     pub(super) fn remove(&self, host: &str, failed: &Arc<T>) {
-        let sessions = &mut self.state().sessions;
-        if sessions.get(host).is_some_and(|(session, _)| Arc::ptr_eq(session, failed)) {
-            sessions.remove(host);
+        let mut state = self.state();
+        if state.sessions.get(host).is_some_and(|(session, _)| Arc::ptr_eq(session, failed)) {
+            state.sessions.remove(host);
+            state.dropped.insert(host.into(), Instant::now());
         }
     }
 
@@ -68,6 +82,7 @@ impl<T: Send + Sync + 'static> SessionPool<T> {
     fn close_idle(&self) -> Option<Instant> {
         let mut state = self.state();
         state.sessions.retain(|_, (_, last_use)| last_use.elapsed() < IDLE_TIMEOUT);
+        state.dropped.retain(|_, time| time.elapsed() < IDLE_TIMEOUT);
         state.has_sweeper = !state.sessions.is_empty();
         state.sessions.values().map(|(_, last_use)| *last_use + IDLE_TIMEOUT).min()
     }
@@ -79,15 +94,30 @@ mod tests {
     use tokio::time::sleep;
 
     #[tokio::test(start_paused = true)]
+    async fn nodes_that_are_polled_in_turn_keep_their_sessions() {
+        let (pool, mut logins) = (SessionPool::new(), [0; 3]);
+        for count in &mut logins {
+            for host in (0..1_000).map(|host| host.to_string()) {
+                if pool.get(&host).is_none() {
+                    pool.insert(&host, Arc::new(()));
+                    *count += 1;
+                }
+                sleep(Duration::from_millis(1)).await;
+            }
+        }
+        assert_eq!(logins, [1_000, 1_000 - USUAL_SESSIONS, 0]);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn pool_is_bounded_and_closes_idle_sessions() {
         let (pool, session) = (SessionPool::new(), Arc::new(()));
         let open = || Arc::strong_count(&session) - 1;
-        for host in 0..2 * MAX_SESSIONS {
+        for host in 0..2 * USUAL_SESSIONS {
             pool.insert(&host.to_string(), session.clone());
             sleep(Duration::from_millis(1)).await;
             assert!(pool.get("0").is_some());
         }
-        assert_eq!(open(), MAX_SESSIONS);
+        assert_eq!(open(), USUAL_SESSIONS);
         sleep(IDLE_TIMEOUT / 2).await;
         pool.get("0");
         sleep(IDLE_TIMEOUT * 3 / 4).await;

@@ -90,9 +90,9 @@ impl RingLayout {
     }
 }
 
-fn is_usable(read_at: Instant, is_own: bool, may_share: bool) -> bool {
+fn is_usable(read_at: Instant, is_own: bool, may_share: impl FnOnce() -> bool) -> bool {
     let age = read_at.elapsed();
-    is_own && age < MAX_OWN_AGE || may_share && age < MAX_SHARED_AGE
+    is_own && age < MAX_OWN_AGE || age < MAX_SHARED_AGE && may_share()
 }
 
 /// The use that a caller makes of the ring.
@@ -120,11 +120,9 @@ impl RingCache {
         let layout = self.find(key, |layout| {
             layout.owners.nodes.len() > MAX_NODES_FOR_FRESH_TOKENS
                 && !layout.owners.has_single_tokens()
-                && is_usable(
-                    layout.owners.read_at,
-                    layout.owners.observer == observer,
-                    layout.may_share_owners(usage),
-                )
+                && is_usable(layout.owners.read_at, layout.owners.observer == observer, || {
+                    layout.may_share_owners(usage)
+                })
         });
         Some(layout?.owners.clone())
     }
@@ -140,8 +138,9 @@ impl RingCache {
         let layout = self.find(key, |layout| {
             let is_own = layout.locations.observer == observer;
             owners.nodes.len() > MAX_NODES_FOR_FRESH_RACKS
-                && is_usable(layout.locations.read_at, is_own, usage == RingUse::States)
-                && layout.owners.nodes.keys().eq(owners.nodes.keys())
+                && is_usable(layout.locations.read_at, is_own, || usage == RingUse::States)
+                && (std::ptr::eq(&*layout.owners, owners)
+                    || layout.owners.nodes.keys().eq(owners.nodes.keys()))
         });
         Some(layout?.locations.clone())
     }
