@@ -32,6 +32,7 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
     env.inspect("topology", &[]).await.code(0);
     assert_eq!(calls(), before);
     env.expect_cli("restart -c prod", 3, "disk on fire").await;
+    env.expect_cli("repair -c prod", 3, "disk on fire").await;
     // CQL names the seed, but its nodetool must agree, even if it is no target.
     env.sim.break_nodetool(1, None).unwrap();
     let line = format!("restart --seed-host @0 --host @1 {}", env.access_flags());
