@@ -78,7 +78,7 @@ class Reader:
         for tries_left in reversed(range(MAX_TRIES)):
             before, ours = self.ask("nodetool", node, read), self.ask("jmx", node, read)
             if ours.error is None:
-                # nodetool says once which Cassandra belongs to a host. From 6.0, that takes two calls.
+                # nodetool identifies a host's Cassandra once. From 6.0, that takes two calls.
                 if ours.jvms > (0 if node in self.identified else 2):
                     self.differences.append(f"{node} {read}: nodetool stood in for JMX")
                 self.identified.add(node)

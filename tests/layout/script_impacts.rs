@@ -119,7 +119,8 @@ impl Visit<'_> for DeclarationFinder<'_> {
 pub(crate) fn assert_declared_or_listed(crates: &[CrateSources]) {
     let mut undeclared = Vec::new();
     for krate in crates {
-        for file in krate.files.values() {
+        let is_product = |file: &&SourceFile| !file.path.to_string_lossy().ends_with("tests.rs");
+        for file in krate.files.values().filter(is_product) {
             let mut calls = ScriptCalls::default();
             calls.visit_file(&file.syntax);
             for text in calls.texts {

@@ -4,6 +4,7 @@
 mod backup_history;
 mod clock;
 mod cluster;
+mod cluster_error;
 mod command;
 mod control;
 mod cql;
@@ -25,9 +26,8 @@ mod transport;
 
 pub use backup_history::BackupHistory;
 pub use clock::{Clock, UnixMs};
-pub use cluster::{
-    Cluster, ClusterError, ClusterErrorKind, CommandLine, DiscoveredTopology, ReplicationOverrides,
-};
+pub use cluster::{Cluster, CommandLine, DiscoveredTopology, ReplicationOverrides};
+pub use cluster_error::{ClusterError, ClusterErrorKind};
 pub use command::{
     ArgumentFault, CommandError, CommandHost, ComponentKind, HostCalls, RunInput, STUBS_VERSION,
 };

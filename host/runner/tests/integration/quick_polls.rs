@@ -51,11 +51,12 @@ async fn cheap_polls_are_quick_unless_the_pause_is_given() {
 async fn large_job_batches_successes_but_no_failures() {
     let failure = Outcome::failed("exit", "broken");
     for (outcome, expected) in [(Outcome::Done(String::new()), 25..=35), (failure, 150..=150)] {
+        let begin = tokio::time::Instant::now();
         let staggered = command(move |input, _| {
             let outcome = outcome.clone();
             Box::pin(async move {
                 let ends_after_ms = 1_000 + u64::from(input.context.target_index);
-                tokio::time::sleep(Duration::from_millis(ends_after_ms)).await;
+                tokio::time::sleep_until(begin + Duration::from_millis(ends_after_ms)).await;
                 outcome
             })
         });

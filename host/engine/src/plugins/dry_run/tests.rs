@@ -171,7 +171,7 @@ async fn jmx_is_unavailable_without_a_given_answer() {
     let logic: Logic = |calls, _| {
         Box::pin(async move {
             let attributes = ["d:k=a", "d:k=b"].map(|bean| (bean.into(), "Value".into()));
-            let call = JmxCall::new(JmxRequest::Read(attributes.into()), "").unwrap();
+            let call = JmxCall::new(JmxRequest::Read(attributes.into()), "{}").unwrap();
             json!(calls.jmx(call).await).to_string()
         })
     };

@@ -123,7 +123,7 @@ fn frozen_node_stalls_before_its_first_byte() {
         run.poll(LONG, |node, _| if node == 0 { Err(Stopped) } else { idle() });
         assert_eq!(run.states, []);
         run.poll(LONG, |node, _| if node == 0 { Err(Unreachable) } else { idle() });
-        run.assert_one_stall("no answer on 10.0.0.0");
+        run.assert_one_stall("does not answer on 10.0.0.0");
         run.poll(1, |_, _| idle());
         assert_eq!(run.progress, "the streams have ended");
     }
