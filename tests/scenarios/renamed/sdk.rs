@@ -25,7 +25,7 @@ pub fn with_old_names<T: Clone>(arguments: &BTreeMap<String, T>) -> BTreeMap<Str
 
 #[macro_export]
 macro_rules! export_command {
-    (manifest: $manifest:path, plan: $plan:path, run: $run:path) => {
+    (manifest: $manifest:path, plan: $plan:path, run: $run:path $(, optional_jmx: $beans:expr,)?) => {
         fn new_manifest() -> $crate::Manifest {
             $crate::renamed($manifest())
         }
@@ -43,11 +43,17 @@ macro_rules! export_command {
             let args = $crate::Args::new(arguments.clone());
             let context = $crate::RunContext { arguments, ..given.context().clone() };
             let node = $crate::Node::new(*given.host(), given.facts().clone(), context);
+            $(
+                let _ = $beans;
+                let node = node.with_jmx();
+            )?
             let outcome = $run(&node, &args);
             node.notes().into_iter().for_each(|note| given.note(note));
             outcome
         }
 
-        $crate::export_unchanged!(manifest: new_manifest, plan: new_plan, run: new_run);
+        $crate::export_unchanged!(
+            manifest: new_manifest, plan: new_plan, run: new_run $(, optional_jmx: $beans)?
+        );
     };
 }
