@@ -36,7 +36,7 @@ pub(crate) struct LaunchRequest {
     pub(crate) spec: Spec,
     pub(super) cluster: Option<NamedCluster>,
     /// The hosts to query for the topology.
-    pub(super) seeds: Vec<String>,
+    pub(crate) seeds: Vec<String>,
     /// The hosts to run on; empty means all.
     pub(super) named_hosts: Vec<String>,
     pub(crate) command: Arc<dyn CommandHost>,
