@@ -288,9 +288,10 @@ mod tests {
     fn requests_and_answers_have_limits() {
         let longest = read(MAX_ATTRIBUTES, "V", r#"{"node": "n2"}"#).unwrap().to_string();
         assert!(longest.ends_with("d:k=a V and 4996 more on n2"), "{longest}");
-        assert_eq!(read(MAX_ATTRIBUTES + 1, "V", ""), Err(JmxRefusal::LargeRequest));
-        assert_eq!(read(3_000, &"V".repeat(400), ""), Err(JmxRefusal::LargeRequest));
-        for (name, options) in [("", ""), ("V", r#"{"timeout-ms": 0}"#), ("V", r#"{"port": 1}"#)] {
+        assert_eq!(read(MAX_ATTRIBUTES + 1, "V", "{}"), Err(JmxRefusal::LargeRequest));
+        assert_eq!(read(3_000, &"V".repeat(400), "{}"), Err(JmxRefusal::LargeRequest));
+        for (name, options) in [("", "{}"), ("V", r#"{"timeout-ms": 0}"#), ("V", r#"{"port": 1}"#)]
+        {
             assert!(matches!(read(1, name, options), Err(JmxRefusal::Invalid(_))), "{options}");
         }
         let answer = |bytes| JmxAnswer::Names(vec!["a".repeat(bytes)]).limited().map(drop);
