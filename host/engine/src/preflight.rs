@@ -4,7 +4,7 @@ mod gc_grace_refusal;
 pub(crate) mod lease_check;
 mod measure_downtime;
 pub(crate) mod open_file_limit;
-mod sample_nodetool;
+pub(crate) mod sample_nodetool;
 pub(crate) mod unchecked_joins;
 
 use crate::{

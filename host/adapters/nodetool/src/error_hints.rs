@@ -92,7 +92,7 @@ fn jmx_hint(cause: FailureCause) -> &'static str {
         }
         FailureCause::ConnectionRefused => {
             "check that Cassandra is running on the node; if JMX listens elsewhere, set \
-             --jmx-port PORT or --jmx-args '-h ADDRESS'"
+             --jmx-port PORT or --jmx-args '-h ADDRESS' (not with --jmx require)"
         }
         FailureCause::Starting => "Cassandra is still starting on the node: try again in a moment",
         FailureCause::RmiUrl => {
@@ -110,7 +110,7 @@ fn jmx_hint(cause: FailureCause) -> &'static str {
         }
         FailureCause::UnknownHost => {
             "nodetool cannot resolve a host name: add it to /etc/hosts where nodetool runs, or \
-             pass an address with --jmx-args '-h ADDRESS'"
+             pass an address with --jmx-args '-h ADDRESS' (not with --jmx require)"
         }
         FailureCause::UnreadableFile => {
             "make sure that nodetool can read the password file: --jmx-passwordfile is a path \

@@ -456,6 +456,12 @@ impl Session {
         };
         let NodeSearchResult { down, blocks_starts } =
             again.locate_nodes(&mut view, &mut pending).await?;
+        if access.needs_nodetool
+            && !request.same_run
+            && let Some(down) = &down
+        {
+            remaining_node_preflight::check_nodetool(&access, &view, &recovery, down).await?;
+        }
         if blocks_starts {
             recovery.finish_interrupted_only();
         }

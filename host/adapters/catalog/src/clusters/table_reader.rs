@@ -1,8 +1,8 @@
 //! Reads the settings of a cluster file or a cluster's description. No error quotes a value.
 use crate::{CatalogError, toml_file};
 use quorate_spec::{
-    BUNDLED_PROVIDERS, SECRET_FLAGS, SETTINGS, SecretReference, SettingKind, SettingValue,
-    find_setting,
+    BUNDLED_PROVIDERS, JMX_SETTINGS, SECRET_FLAGS, SETTINGS, SecretReference, SettingKind,
+    SettingValue, find_setting,
 };
 use std::{
     collections::BTreeMap,
@@ -17,13 +17,12 @@ pub(super) const FORMAT: i64 = 1;
 /// is misplaced, its `provider-tag` usually is too, and that is refused.
 const COMMON_NAME: &str = "provider";
 
-/// The settings whose names released files may use for labels and arguments.
-const LATER_SETTINGS: [&str; 7] =
-    ["pool", "heal", "jmx", "jmx-ca", "jmx-cert", "jmx-key", "jmx-verify"];
+/// The settings whose names released files may use for labels and arguments, besides JMX's.
+const LATER_SETTINGS: [&str; 2] = ["pool", "heal"];
 
 /// Returns `true` if a key in a table is a misplaced setting.
 fn is_setting(key: &str) -> bool {
-    find_setting(key).is_some() && !LATER_SETTINGS.contains(&key)
+    find_setting(key).is_some() && !LATER_SETTINGS.contains(&key) && !JMX_SETTINGS.contains(&key)
 }
 
 /// Reads values from the tables of one file, and names the line in each error.

@@ -16,6 +16,7 @@ use crate::{
 use quorate_ports::{BoxFuture, Cluster, ClusterErrorKind, NodeHost, OwnState};
 use std::{
     collections::BTreeMap,
+    net::IpAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -58,7 +59,7 @@ pub(crate) struct Connector {
     pub(super) options: JmxOptions,
     hosts: Mutex<BTreeMap<String, Arc<HostState>>>,
     sessions: SessionPool<NodeBeans>,
-    logins: LoginGate,
+    pub(super) logins: LoginGate,
 }
 
 impl Connector {
@@ -231,6 +232,9 @@ impl Connector {
         };
         let mut outcome = Failure::PortClosed;
         for address in addresses {
+            if known.is_none() && !self.may_log_in(&node.host, &address) {
+                continue;
+            }
             let endpoint = Endpoint {
                 dialer: self.options.dialer.clone(),
                 host: node.host.clone(),
@@ -265,6 +269,22 @@ impl Connector {
             }
         }
         Err(outcome)
+    }
+
+    /// A login comes before the check of identity, so a plain password goes only to the node's own
+    /// addresses. The name that SSH connects to may be a gateway's.
+    fn may_log_in(&self, host: &str, address: &str) -> bool {
+        if self.options.login.is_none() || self.options.tls.is_some() {
+            return true;
+        }
+        let Ok(parsed) = address.parse::<IpAddr>() else { return false };
+        // A topology puts each node at its address in the ring, as well as at its host.
+        let [at_host, at_address] = [host, address].map(|name| {
+            let state = self.host(name);
+            let record = state.record();
+            record.identity.expected.as_ref().map(|node| node.host_id.clone())
+        });
+        parsed.is_loopback() || address == host || at_host.is_some() && at_host == at_address
     }
 
     async fn open(&self, endpoint: Endpoint, limit: Duration) -> ReadResult<Candidate> {

@@ -4,6 +4,10 @@ use quorate_dial::{DialError, TlsError};
 use quorate_ports::{ClusterError, ClusterErrorKind, JmxUnavailable};
 
 const OTHER_PORT_HINT: &str = "name the node's JMX port with --jmx-port, or use --jmx off";
+const PLAIN_PORT_HINT: &str = "use none of --jmx-ca, --jmx-cert, --jmx-key and --jmx-verify; \
+                               remove a saved one with `quorate cluster set NAME --unset KEY`";
+const LOGIN_HINT: &str =
+    "check --jmx-username and its password, and that --jmx-port is not another JVM's port";
 pub(super) const OFF_HINT: &str = "use --jmx off to read with nodetool only";
 
 /// The words with which Cassandra refuses every login until it has started.
@@ -43,7 +47,7 @@ impl Failure {
             SessionError::Server { cause, .. } => Self::from_dial(cause, "JMX's second port"),
             SessionError::NotReady => Self::Starting,
             SessionError::NeedsTls => unavailable("add --jmx-ca FILE"),
-            SessionError::NotEncrypted => unavailable("remove --jmx-ca"),
+            SessionError::NotEncrypted => unavailable(PLAIN_PORT_HINT),
             SessionError::Tls(TlsError::WrongName(_)) => Self::Unavailable(because(
                 "the JMX certificate does not have the node's name or address",
                 "use --jmx-verify ca to check only who signed it",
@@ -53,9 +57,7 @@ impl Failure {
             SessionError::LoginRefused(_) if options.login.is_none() => {
                 Self::Unavailable(because("JMX requires a login", "add --jmx-username NAME"))
             }
-            SessionError::LoginRefused(_) if is_wrong_password => {
-                unavailable("check --jmx-username and its password")
-            }
+            SessionError::LoginRefused(_) if is_wrong_password => unavailable(LOGIN_HINT),
             SessionError::LoginRefused(_) | SessionError::LoginFailed(_) => {
                 unavailable("see Cassandra's log for the cause")
             }
@@ -94,6 +96,7 @@ impl Failure {
         let hint = match failure {
             ReadFailure::Session(error) => return Self::from_session(error, options),
             ReadFailure::Starting => return Self::Starting,
+            ReadFailure::SlowTokenMap => "raise --nodetool-timeout, or use --jmx off",
             ReadFailure::Member { ref cause, .. } if cause.is_denied() => {
                 "give the JMX role the rights that nodetool needs, or use --jmx off"
             }

@@ -10,7 +10,8 @@ enum PasswordState {
     #[default]
     Unproven,
     Accepted,
-    Refused(SessionError),
+    /// Has the host and the address that refused it.
+    Refused((String, String), SessionError),
 }
 
 #[derive(Default)]
@@ -26,6 +27,22 @@ struct Verdicts {
 pub(super) struct LoginGate(Arc<Mutex<Verdicts>>);
 
 impl LoginGate {
+    /// Records that nodetool has worked with the same password. A refusal on that host then came
+    /// from another JVM, and counts only for its address. A second refusal is final, because such
+    /// JVMs may share an account.
+    pub(super) fn note_nodetool_login(&self, host: &str) {
+        // The lock is held for long only while the password is unproven.
+        let Ok(mut verdicts) = self.0.try_lock() else { return };
+        let Verdicts { password, refusals } = &mut *verdicts;
+        if let PasswordState::Refused(place, refusal) = &*password
+            && place.0 == host
+            && refusals.is_empty()
+        {
+            refusals.insert(place.clone(), refusal.clone());
+            *password = PasswordState::Unproven;
+        }
+    }
+
     pub(super) async fn open(
         &self,
         endpoint: Endpoint,
@@ -39,7 +56,7 @@ impl LoginGate {
         let (shared, place) = (self.0.clone(), (endpoint.host.clone(), endpoint.address.clone()));
         let verdicts = timeout(limit, shared.clone().lock_owned()).await;
         let verdicts = verdicts.map_err(|_| SessionError::TimedOut)?;
-        if let (PasswordState::Refused(refusal), _) | (_, Some(refusal)) =
+        if let (PasswordState::Refused(_, refusal), _) | (_, Some(refusal)) =
             (&verdicts.password, verdicts.refusals.get(&place))
         {
             return Err(refusal.clone());
@@ -51,7 +68,7 @@ impl LoginGate {
             let refusal = opened.as_ref().err().filter(|error| is_wrong_password(error)).cloned();
             match (turn, refusal) {
                 (Some(mut verdicts), Some(refusal)) => {
-                    verdicts.password = PasswordState::Refused(refusal)
+                    verdicts.password = PasswordState::Refused(place, refusal)
                 }
                 (Some(mut verdicts), None) if opened.is_ok() => {
                     verdicts.password = PasswordState::Accepted

@@ -70,6 +70,7 @@ impl Router {
             Some(answer) => answer,
             None => by_nodetool().await?,
         };
+        self.connector.logins.note_nodetool_login(&node.host);
         self.warn(node, &reason);
         Ok(answer)
     }
@@ -106,17 +107,23 @@ impl Router {
         }
     }
 
+    /// The error is `Unusable` only if nodetool reaches another Cassandra.
     pub(crate) async fn check_nodetool(&self, node: &NodeHost) -> Result<(), ClusterError> {
         let (host, read) = (self.connector.host(&node.host), |beans| self.own_state(beans));
         let _turn = host.checking.lock().await;
+        let own_failure = |error: ClusterError| match error.kind {
+            ClusterErrorKind::Unusable => ClusterError { kind: ClusterErrorKind::Failed, ..error },
+            _ => error,
+        };
         let before = self.connector.run(node, &read, false).await;
         if let Err(Failure::Node(error)) = before {
-            return Err(error);
+            return Err(own_failure(error));
         }
         if host.record().identity.has_report() {
             return Ok(());
         }
-        let reported = self.connector.nodetool.own_state(node).await?;
+        let reported = self.connector.nodetool.own_state(node).await.map_err(own_failure)?;
+        self.connector.logins.note_nodetool_login(&node.host);
         let mut shown = before.ok();
         let differs = |shown: &OwnState| !is_same_process(&reported, shown);
         if shown.as_ref().is_some_and(differs) {
@@ -129,7 +136,7 @@ impl Router {
             let what =
                 format!("nodetool reaches another Cassandra, with host id {}", reported.host_id);
             let hint = "select the node's Cassandra with --jmx-port or --nodetool";
-            return Err(node_error(ClusterErrorKind::Failed, &node.host, &what, hint));
+            return Err(node_error(ClusterErrorKind::Unusable, &node.host, &what, hint));
         }
         let identity = &mut host.record().identity;
         identity.report(reported);

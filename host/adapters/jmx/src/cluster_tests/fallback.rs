@@ -1,8 +1,9 @@
 //! The use of nodetool where JMX does not work.
-use super::fixture::{Fixture, pass_seconds};
+use super::fixture::{Fixture, host, host_id, pass_seconds};
 use crate::{Login, rmi::test_server::Answer, value::JavaValue};
 use quorate_dial::DialError;
 use quorate_ports::{Cluster, ClusterErrorKind, Jmx, JmxError, Secret};
+use quorate_ring::{ClusterName, ExpectedNode, HostId};
 
 fn with_password(password: &str) -> Fixture {
     let login = Login { user: "ops".into(), password: Secret::new(password.as_bytes().to_vec()) };
@@ -51,10 +52,39 @@ async fn require_refuses_a_fallback_but_reports_a_stop() {
 #[tokio::test(start_paused = true)]
 async fn wrong_password_is_sent_once() {
     let test = with_password("wrong");
-    tokio::join!(test.version("db1"), test.version("db2"), test.version("db3"));
-    pass_seconds(3600).await;
+    test.nodetool.set(Err(ClusterErrorKind::Failed));
+    let fail = async |name: &str| assert!(test.cluster.version(&host(name)).await.is_err());
+    for _ in 0..2 {
+        tokio::join!(fail("db1"), fail("db2"), fail("db3"));
+        pass_seconds(3600).await;
+    }
+    assert_eq!(test.node.server.logins(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn refusal_by_another_jvm_affects_only_its_host() {
+    let test = with_password("right");
+    test.node.server.refuse_next_login("java.lang.SecurityException: Authentication failed!");
+    assert_eq!([test.version("db1").await, test.version("db2").await], ["from nodetool", "5.0.4"]);
+    pass_seconds(100).await;
     assert_eq!(test.version("db1").await, "from nodetool");
-    assert_eq!((test.node.server.logins(), test.warnings().len()), (1, 1));
+    assert_eq!(test.node.server.logins(), 2);
+    assert!(test.warnings()[0].contains("--jmx-port"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn plain_password_goes_only_to_own_addresses() {
+    for (name, logins) in
+        [("alias-gateway", 0), ("alias-10.0.0.9", 0), ("alias-10.0.0.1", 1), ("10.0.0.2", 1)]
+    {
+        let test = with_password("right");
+        let node = ExpectedNode::new(HostId::new(&*host_id(1)), ClusterName::new("shop"), None);
+        test.cluster.expect_nodes(vec![(name.into(), node.clone()), ("10.0.0.1".into(), node)]);
+        test.node.server.stop();
+        test.outside.server.restart();
+        test.version(name).await;
+        assert_eq!(test.outside.server.logins(), logins, "{name}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

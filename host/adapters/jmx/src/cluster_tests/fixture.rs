@@ -133,12 +133,13 @@ struct Machine {
 
 impl Dialer for Machine {
     fn open<'a>(&'a self, host: &'a str, to: (&'a str, u16), limit: Duration) -> DialFuture<'a> {
-        let server = if to.0 == host { &self.outside } else { &self.loopback };
+        let server = if to.0 == "127.0.0.1" { &self.loopback } else { &self.outside };
         server.open(host, to, limit)
     }
 
     fn candidate_hosts(&self, host: &str, _: Vec<String>, _: bool) -> Vec<String> {
-        vec![host.into()]
+        // SSH connects to `NAME` for the host `alias-NAME`.
+        vec![host.trim_start_matches("alias-").into()]
     }
 }
 

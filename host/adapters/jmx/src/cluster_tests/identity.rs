@@ -1,7 +1,7 @@
 //! The choice of the Cassandra that answers for a host.
 use super::fixture::{Fixture, NO_BEAN, counter_id, host, host_id, own_state, texts};
 use crate::value::JavaValue;
-use quorate_ports::{Jmx, OwnState};
+use quorate_ports::{ClusterErrorKind, Jmx, OwnState};
 
 #[tokio::test(start_paused = true)]
 async fn unknown_host_costs_one_nodetool_in_all() {
@@ -53,7 +53,11 @@ async fn check_finds_a_nodetool_that_goes_elsewhere() {
     for _ in 0..2 {
         let error = test.cluster.check_nodetool(&test.host).await.unwrap_err();
         assert!(error.message.starts_with("db1: nodetool reaches another Cassandra"));
+        assert_eq!(error.kind, ClusterErrorKind::Unusable);
     }
+    test.nodetool.set(Err(ClusterErrorKind::Unusable));
+    let garbled = test.cluster.check_nodetool(&test.host).await.unwrap_err();
+    assert_eq!(garbled.kind, ClusterErrorKind::Failed);
 }
 
 #[tokio::test(start_paused = true)]

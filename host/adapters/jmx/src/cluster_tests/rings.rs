@@ -1,7 +1,7 @@
 //! The rows of `status`, their cache, and the topology.
 use super::fixture::{Fixture, counter_id, host, host_id, map, pass_seconds, texts};
 use crate::{rmi::test_server::Answer, value::JavaValue};
-use quorate_ports::{Cluster, Jmx, ReplicationOverrides};
+use quorate_ports::{Cluster, ClusterErrorKind, Jmx, ReplicationOverrides};
 use quorate_ring::{RingMember, parse};
 use std::sync::{Arc, OnceLock};
 
@@ -197,4 +197,39 @@ async fn unreported_replication_needs_rf_or_nodetool() {
     let given = ReplicationOverrides::from([(app.name.clone(), app.replication.clone())]);
     let found = test.cluster.read_topology(&test.host, &given).await.unwrap();
     assert!(found.topology.keyspaces.contains(&app));
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_token_map_is_left_to_nodetool_for_a_while() {
+    let test = ring(3, 2, host_id);
+    test.node.hang(TOKENS);
+    for _ in 0..2 {
+        assert_eq!(test.cluster.ring_members(&test.host).await.unwrap_err().message, "status");
+    }
+    assert_eq!(test.node.take_calls(TOKENS), 1);
+    pass_seconds(600).await;
+    test.poll().await.unwrap();
+    test.node.hang("OperationMode");
+    let frozen = test.cluster.ring_members(&test.host).await.unwrap_err();
+    assert_eq!(frozen.kind, ClusterErrorKind::Unreachable);
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_observer_fetches_a_shared_map_unless_it_hangs() {
+    let (test, other) = (ring(20, 2, host_id), host("db2"));
+    let first = || test.cluster.poll_ring_members(&test.host);
+    let both = tokio::join!(first(), test.cluster.poll_ring_members(&other));
+    assert_eq!((both.0.unwrap().len(), both.1.unwrap().len()), (20, 20));
+    assert_eq!(test.node.take_calls(TOKENS), 1);
+
+    pass_seconds(300).await;
+    test.node.hang(TOKENS);
+    let second = async {
+        pass_seconds(1).await;
+        set_tokens(&test, 20, 0..40);
+        let began = tokio::time::Instant::now();
+        test.cluster.poll_ring_members(&other).await.unwrap();
+        began.elapsed().as_secs()
+    };
+    assert_eq!(tokio::join!(first(), second).1, 30);
 }

@@ -21,6 +21,8 @@ pub(crate) enum ReadFailure {
     Unexpected(&'static str),
     #[error("Cassandra is still starting")]
     Starting,
+    #[error("the token map does not arrive in time")]
+    SlowTokenMap,
 }
 
 pub(crate) type ReadResult<T> = Result<T, ReadFailure>;

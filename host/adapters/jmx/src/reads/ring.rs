@@ -13,19 +13,21 @@ use super::{
     },
 };
 use crate::{
-    rmi::{Operation, Request},
+    rmi::{Operation, Request, SessionError},
     value::JavaValue,
 };
 use quorate_ring::{
     Address, DataCenter, Liveness, NodeMode, NodeStatus, OwnedToken, Partitioner, Rack, RingMember,
     parse,
 };
-use std::{collections::BTreeMap, sync::Arc};
-use tokio::time::Instant;
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use tokio::time::{Instant, timeout};
 
 const TOKEN_MAP: &str = "TokenToEndpointMap";
 /// The number of times that the token map is read while the membership keeps changing.
 const MAX_TOKEN_READS: usize = 3;
+/// The time for a small read that tells a slow link from a frozen node.
+const SMALL_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The part of a ring that is read at every poll.
 struct RingStates {
@@ -93,10 +95,14 @@ impl RingStates {
 
     /// Reads the token map, and then the states again. Otherwise a node that began to join in
     /// between would look normal.
-    async fn read_token_map(&mut self, node: &NodeBeans) -> ReadResult<JavaValue> {
+    async fn read_token_map(
+        &mut self,
+        node: &NodeBeans,
+        cache: &RingCache,
+    ) -> ReadResult<JavaValue> {
         let name = if node.is_before((4, 0)) { TOKEN_MAP } else { "TokenToEndpointWithPortMap" };
         for _ in 0..MAX_TOKEN_READS {
-            let tokens = node.attribute(STORAGE_SERVICE, name).await?.reply;
+            let tokens = fetch_token_map(node, cache, name).await?.reply;
             let before = std::mem::replace(self, Self::read(node).await?);
             if before.key.membership == self.key.membership {
                 // The tokens may be older than a later epoch.
@@ -106,6 +112,26 @@ impl RingStates {
         }
         Err(ReadFailure::Unexpected(name))
     }
+}
+
+/// A map that is too large for the link must not make a healthy node unreachable.
+async fn fetch_token_map(
+    node: &NodeBeans,
+    cache: &RingCache,
+    name: &'static str,
+) -> ReadResult<NamedReply> {
+    let observer = &node.session.endpoint().host;
+    if cache.is_slow(observer) {
+        return Err(ReadFailure::SlowTokenMap);
+    }
+    let reply = node.attribute(STORAGE_SERVICE, name).await;
+    if matches!(reply, Err(ReadFailure::Session(SessionError::TimedOut)))
+        && matches!(timeout(SMALL_READ_TIMEOUT, node.mode()).await, Ok(Ok(_)))
+    {
+        cache.note_slow(observer);
+        return Err(ReadFailure::SlowTokenMap);
+    }
+    reply
 }
 
 fn first_listing<T: Copy>(lists: &[(&EndpointSet, T)], endpoint: &str) -> Option<T> {
@@ -118,9 +144,19 @@ pub(crate) async fn members(
     usage: RingUse,
 ) -> ReadResult<Vec<RingMember>> {
     let mut states = RingStates::read(node).await?;
-    let owners = match cache.owners(&node.session.endpoint().host, &states.key, usage) {
+    let observer = &node.session.endpoint().host;
+    let mut cached = cache.owners(observer, &states.key, usage);
+    let is_shared = cached.is_none() && cache.expects_sharing(&states.key, usage);
+    let turn = is_shared.then(|| cache.fetching.try_lock());
+    if matches!(turn, Some(Err(_))) {
+        // The other observer may freeze, so the wait has a limit and is not repeated.
+        drop(timeout(node.timeout / 2, cache.fetching.lock()).await);
+        states = RingStates::read(node).await?;
+        cached = cache.owners(observer, &states.key, usage);
+    }
+    let owners = match cached {
         Some(owners) => owners,
-        None => token_owners(node, &states.read_token_map(node).await?)?,
+        None => token_owners(node, &states.read_token_map(node, cache).await?)?,
     };
     rows(node, cache, usage, states, owners).await
 }
@@ -132,7 +168,7 @@ pub(crate) async fn members_and_tokens(
     partitioner: Partitioner,
 ) -> ReadResult<(Vec<RingMember>, Vec<OwnedToken>)> {
     let mut states = RingStates::read(node).await?;
-    let map = states.read_token_map(node).await?;
+    let map = states.read_token_map(node, cache).await?;
     let owned = |(token, owner): &(JavaValue, JavaValue)| {
         Some(OwnedToken {
             address: address(owner)?,

@@ -20,6 +20,10 @@ const MAX_OBSERVERS: usize = 16;
 const MAX_OWN_AGE: Duration = Duration::from_secs(30);
 /// The time for which an answer is reused for all observers, where that is allowed.
 const MAX_SHARED_AGE: Duration = Duration::from_secs(300);
+/// The time for which an observer is not asked again for a token map that came too slowly.
+const SLOW_MAP_PAUSE: Duration = Duration::from_secs(600);
+/// The number of tokens that a node is assumed to have until a map has been read.
+const ASSUMED_TOKENS: usize = 256;
 
 pub(crate) type EndpointSet = HashSet<Arc<str>>;
 
@@ -33,6 +37,12 @@ pub(crate) struct Membership {
     pub(crate) moving: EndpointSet,
 }
 
+impl Membership {
+    fn is_normal(&self) -> bool {
+        self.joining.is_empty() && self.leaving.is_empty() && self.moving.is_empty()
+    }
+}
+
 /// The owners in a token map.
 pub(crate) struct TokenOwners {
     /// The host that sent the map.
@@ -43,6 +53,10 @@ pub(crate) struct TokenOwners {
 }
 
 impl TokenOwners {
+    fn is_large(&self) -> bool {
+        self.nodes.values().map(|(count, _)| count).sum::<u32>() > MAX_TOKENS_FOR_OWN_MAP
+    }
+
     pub(crate) fn has_single_tokens(&self) -> bool {
         self.nodes.values().all(|(count, _)| *count == 1)
     }
@@ -76,15 +90,14 @@ impl RingLayout {
     /// Returns `true` if other observers with this key need not send their token maps. Without an
     /// epoch, they can agree on all members and still count different tokens.
     fn may_share_owners(&self, usage: RingUse) -> bool {
-        let tokens = || self.owners.nodes.values().map(|(count, _)| count).sum::<u32>();
         self.key.epoch.is_some()
-            || (usage == RingUse::States || tokens() > MAX_TOKENS_FOR_OWN_MAP) && self.is_settled()
+            || (usage == RingUse::States || self.owners.is_large()) && self.is_settled()
     }
 
     /// Returns `true` if the owners are exactly the nodes with host ids, and all are normal.
     fn is_settled(&self) -> bool {
-        let Membership { host_ids, joining, leaving, moving } = &self.key.membership;
-        [joining, leaving, moving].iter().all(|nodes| nodes.is_empty())
+        let host_ids = &self.key.membership.host_ids;
+        self.key.membership.is_normal()
             && host_ids.len() == self.owners.nodes.len()
             && self.owners.nodes.keys().all(|owner| host_ids.contains_key(owner.as_str()))
     }
@@ -106,9 +119,38 @@ pub(crate) enum RingUse {
 
 /// The layouts of the latest observers, the newest first.
 #[derive(Default)]
-pub(crate) struct RingCache(Mutex<VecDeque<Arc<RingLayout>>>);
+pub(crate) struct RingCache {
+    layouts: Mutex<VecDeque<Arc<RingLayout>>>,
+    slow_observers: Mutex<HashMap<String, Instant>>,
+    /// Held by the observer that reads a token map for all.
+    pub(super) fetching: tokio::sync::Mutex<()>,
+}
 
 impl RingCache {
+    /// Returns `true` if another observer's next token map will probably serve this read.
+    pub(super) fn expects_sharing(&self, key: &LayoutKey, usage: RingUse) -> bool {
+        let nodes = key.membership.host_ids.len();
+        let latest = self.layouts.lock().unwrap_or_else(PoisonError::into_inner).front().cloned();
+        let is_large = match latest {
+            Some(layout) if layout.owners.has_single_tokens() => return false,
+            Some(layout) => layout.owners.is_large(),
+            None => nodes * ASSUMED_TOKENS > MAX_TOKENS_FOR_OWN_MAP as usize,
+        };
+        nodes > MAX_NODES_FOR_FRESH_TOKENS
+            && (key.epoch.is_some()
+                || (usage == RingUse::States || is_large) && key.membership.is_normal())
+    }
+
+    pub(super) fn note_slow(&self, observer: &str) {
+        let mut slow = self.slow_observers.lock().unwrap_or_else(PoisonError::into_inner);
+        slow.insert(observer.into(), Instant::now());
+    }
+
+    pub(super) fn is_slow(&self, observer: &str) -> bool {
+        let slow = self.slow_observers.lock().unwrap_or_else(PoisonError::into_inner);
+        slow.get(observer).is_some_and(|since| since.elapsed() < SLOW_MAP_PAUSE)
+    }
+
     /// Returns owners that need not be read again. A node with several tokens cannot move. Single
     /// tokens can, between two polls, but their map is small.
     pub(crate) fn owners(
@@ -146,12 +188,12 @@ impl RingCache {
     }
 
     fn find(&self, key: &LayoutKey, fits: impl Fn(&RingLayout) -> bool) -> Option<Arc<RingLayout>> {
-        let layouts = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let layouts = self.layouts.lock().unwrap_or_else(PoisonError::into_inner).clone();
         layouts.into_iter().find(|layout| fits(layout) && layout.key == *key)
     }
 
     pub(crate) fn store(&self, layout: RingLayout) {
-        let mut layouts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut layouts = self.layouts.lock().unwrap_or_else(PoisonError::into_inner);
         // Polls of many nodes that read nothing new must not displace the observers that did.
         let has_all = |known: &Arc<RingLayout>| {
             Arc::ptr_eq(&known.locations, &layout.locations)
@@ -168,6 +210,6 @@ impl RingCache {
     }
 
     pub(crate) fn clear(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.layouts.lock().unwrap_or_else(PoisonError::into_inner).clear();
     }
 }

@@ -3,8 +3,8 @@ use super::ContinueRequest;
 use crate::{
     EngineError, Session,
     access::{open_adapters::ClusterAccess, stored_spec::stored_login},
-    preflight::unchecked_joins,
     preflight::{PreflightChecks, PreflightContext, allows_long_down, hides_restarts},
+    preflight::{sample_nodetool, unchecked_joins},
     recover::pending_records::PendingRecords,
 };
 use quorate_journal::{ExecutionSite, JobView, Record, RunHistory};
@@ -66,6 +66,33 @@ fn nodes_to_check(view: &JobView, recovery: &RecoveryPlan) -> (BTreeSet<NodeId>,
         .chain(view.job.targets_for_later_stages().into_iter().filter(|_| starts))
         .filter(|id| !away(id))
         .partition(|id| !view.roster.unverified.contains(id))
+}
+
+/// Refuses the whole job if nodetool reaches another Cassandra, since interrupted runs would act
+/// on that one too.
+pub(super) async fn check_nodetool(
+    access: &ClusterAccess,
+    view: &JobView,
+    recovery: &RecoveryPlan,
+    down: &BTreeSet<NodeId>,
+) -> Result<(), EngineError> {
+    let nodes = nodes_to_sample(view, recovery, down);
+    let hosts = nodes.iter().map(|id| &view.roster.hosts[id.index()]).collect();
+    sample_nodetool::check_identity(&*access.cluster, hosts).await
+}
+
+/// Returns the nodes that are up. Those that will start come first, because the preflight reuses
+/// their answer. Interrupted ones come last, because they may be going down.
+fn nodes_to_sample(
+    view: &JobView,
+    recovery: &RecoveryPlan,
+    down: &BTreeSet<NodeId>,
+) -> Vec<NodeId> {
+    let (remaining, _) = nodes_to_check(view, recovery);
+    let is_usable = |id: &NodeId| !down.contains(id) && !view.roster.unverified.contains(id);
+    let mut nodes: Vec<NodeId> = view.job.topology().ids().filter(is_usable).collect();
+    nodes.sort_by_key(|id| (recovery.interrupted.contains_key(id), !remaining.contains(id)));
+    nodes
 }
 
 /// Facts about the cluster that may be newer than the job's journal.
@@ -159,6 +186,15 @@ mod tests {
         let runs = [(NodeId(0), run(false)), (NodeId(1), run(true)), (NodeId(2), run(true))];
         let retried = [NodeId(0), NodeId(1)].into();
         assert_eq!(never_skipped(&runs.into(), &retried), [NodeId(1)].into());
+    }
+
+    #[test]
+    fn nodetool_is_sampled_even_if_no_node_starts() {
+        let topology = ClusterFixture::new("dc1 r1 3").keyspace("shop", "dc1=3").topology();
+        let mut view = view_of(created_record(topology, Policy::default()), 0);
+        view.roster.unverified = [NodeId(1)].into();
+        let recovery = RecoveryPlan { stop_after: Some(0), ..RecoveryPlan::default() };
+        assert_eq!(nodes_to_sample(&view, &recovery, &[NodeId(0)].into()), [NodeId(2)]);
     }
 
     #[test]
