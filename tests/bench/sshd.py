@@ -52,6 +52,9 @@ def sftp_server() -> Path:
 class Sshd:
     """Logins are this user's, or those of the accounts given: each has a home of its own below the address's."""
 
+    # A tunnel for CQL or JMX would reach whatever listens on this machine.
+    forwarding = "no"
+
     def __init__(
         self, directory: Path, nodetool: Path, addresses: list[str], startups: str, accounts: Sequence[str] = (),
     ):
@@ -137,8 +140,7 @@ class Sshd:
             "StrictModes no\n"
             "UsePAM no\n"
             "UseDNS no\n"
-            # A tunnel for CQL or JMX would reach whatever listens on this machine.
-            "AllowTcpForwarding no\n"
+            f"AllowTcpForwarding {self.forwarding}\n"
             "PermitRootLogin prohibit-password\n"
             "PasswordAuthentication no\n"
             "KbdInteractiveAuthentication no\n"

@@ -26,6 +26,9 @@ class MockCluster:
 
 
 class MockClusters(Sshd):
+    # Nodes probe each other's CQL ports, in the tests' own network namespace.
+    forwarding = "local"
+
     def __init__(self, directory: Path, count: int, nodes: int):
         tools = directory / "tools"
         self.clusters: list[MockCluster] = []
