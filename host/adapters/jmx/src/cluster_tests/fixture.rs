@@ -94,7 +94,7 @@ impl FakeCassandra {
         self.set("getDatacenter", "dc1");
         self.set("getRack", "rack1");
         self.set("CurrentStreams", texts(&[]));
-        for flag in ["GossipRunning", "NativeTransportRunning", "Joined"] {
+        for flag in ["GossipRunning", "Initialized", "NativeTransportRunning", "Joined"] {
             self.set(flag, JavaValue::Bool(true));
         }
         for list in ["Live", "Unreachable", "Joining", "Leaving", "Moving"] {

@@ -90,11 +90,14 @@ async fn start_at_another_port_or_address_is_found() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn drained_node_has_generation_zero() {
-    let test = Fixture::new();
-    test.node.set("OperationMode", "DRAINED");
-    test.node.set("GossipRunning", JavaValue::Bool(false));
-    assert_eq!(test.poll().await, Ok(0));
+async fn drained_node_has_generation_zero_from_3_11() {
+    for (release, is_zero) in [("3.0.31", false), ("3.11.17", true), ("5.0.4", true)] {
+        let test = Fixture::new();
+        test.node.set("ReleaseVersion", release);
+        test.node.set("OperationMode", "DRAINED");
+        test.node.set("GossipRunning", JavaValue::Bool(false));
+        assert_eq!(test.poll().await.unwrap() == 0, is_zero, "{release}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,8 +5,9 @@ use quorate_ports::OwnState;
 use quorate_ring::parse;
 
 pub(crate) async fn read(node: &NodeBeans) -> ReadResult<OwnState> {
-    let names =
-        ["LocalHostId", "GossipRunning", "NativeTransportRunning", "CurrentGenerationNumber"];
+    // The flag that nodetool reads. That of 3.0 stays set on a drained node.
+    let has_gossip = if node.is_before((3, 11)) { "Initialized" } else { "GossipRunning" };
+    let names = ["LocalHostId", has_gossip, "NativeTransportRunning", "CurrentGenerationNumber"];
     let [host_id, gossip, serving, generation] = node.storage(names).await?;
     let host_id = host_id.convert(|value| Some(value.as_text().and_then(parse::host_id)))?;
     let mut own = OwnState {
