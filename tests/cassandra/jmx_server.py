@@ -25,7 +25,9 @@ class JmxServer(NamedTuple):
     def server_options(self, address: str, password_file: Path, access_file: Path) -> list[str]:
         options = [f"-Djava.rmi.server.hostname={self.host(address)}"]
         if self.kind == "agent":
-            options += [f"{PREFIX}.port={self.port}", f"{PREFIX}.rmi.port={self.port}", f"{PREFIX}.host={address}"]
+            # A plain registry cannot share its port with TLS. 0 lets the JVM choose one.
+            second_port = 0 if self.stores else self.port
+            options += [f"{PREFIX}.port={self.port}", f"{PREFIX}.rmi.port={second_port}", f"{PREFIX}.host={address}"]
         else:
             options.append(f"-Dcassandra.jmx.{self.kind}.port={self.port}")
         options.append(f"{PREFIX}.authenticate={str(self.login).lower()}")

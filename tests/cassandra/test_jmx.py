@@ -194,7 +194,8 @@ def test_drain(pair: Pair) -> None:
     assert not state["serving"] and state["generation"]
     pair.first.tell("drain")
     values = pair.reader.values(pair.first, (*QUICK_READS, "schema_versions"))
-    assert values["mode"] == "DRAINED" and values["own_state"]["generation"] == 0
+    assert values["mode"] == "DRAINED"
+    assert values["own_state"]["generation"] == (state["generation"] if pair.is_before(3, 11) else 0)
     assert pair.reader.compare(pair.second)["ring_members"].value[pair.first.address][0] == "DN"
 
 
@@ -217,11 +218,17 @@ def test_stop_and_start(pair: Pair) -> None:
 
 
 def test_leave(pair: Pair) -> None:
+    if not pair.is_before(6):
+        # Without a ring delay, only a slow stream keeps the node leaving.
+        with native.connect(pair.first.address, CQL_SUPERUSER) as client:
+            client.execute("ALTER KEYSPACE shop WITH replication = {'class':'SimpleStrategy', 'replication_factor':1}")
+        pair.second.tell("setstreamthroughput", "1")
     with ThreadPoolExecutor(1) as pool:
         leaving = pool.submit(pair.second.tell, "decommission", *([] if pair.is_before(4) else ["--force"]))
         pair.wait_for_second("UL")
         assert pair.reader.compare(pair.second)["mode"].value == "LEAVING"
         pair.reader.compare(pair.first)
+        pair.second.tell("setstreamthroughput", "200")
         pair.wait_for_second(None)
         leaving.result()
     assert pair.reader.compare(pair.second, QUICK_READS)["mode"].value == "DECOMMISSIONED"
