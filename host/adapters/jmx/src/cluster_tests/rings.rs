@@ -103,8 +103,9 @@ async fn large_ring_is_cached_and_changes_are_noticed() {
 
 #[tokio::test(start_paused = true)]
 async fn each_observer_counts_tokens_itself() {
-    let test = ring(20, 2, host_id);
-    assert_eq!(rows(&test, "db1").await[0].token_count, Some(2));
+    // The size of the first map must not matter.
+    let test = ring(20, 5_001, host_id);
+    assert_eq!(rows(&test, "db1").await[0].token_count, Some(5_001));
     set_tokens(&test, 20, 0..60);
     test.cluster.poll_ring_members(&host("db2")).await.unwrap();
     assert_eq!(rows(&test, "db2").await[0].token_count, Some(3));

@@ -12,9 +12,6 @@ use tokio::time::Instant;
 pub(crate) const MAX_NODES_FOR_FRESH_TOKENS: usize = 16;
 /// The size of the largest ring whose racks are read at every poll.
 const MAX_NODES_FOR_FRESH_RACKS: usize = 64;
-/// The size of the largest token map that each observer sends itself. It has about 3.5 MB, and a
-/// round has nine observers.
-const MAX_TOKENS_FOR_OWN_MAP: u32 = 100_000;
 const MAX_OBSERVERS: usize = 16;
 /// The time for which an observer's own answer is reused.
 const MAX_OWN_AGE: Duration = Duration::from_secs(30);
@@ -22,8 +19,6 @@ const MAX_OWN_AGE: Duration = Duration::from_secs(30);
 const MAX_SHARED_AGE: Duration = Duration::from_secs(300);
 /// The time for which an observer is not asked again for a token map that came too slowly.
 const SLOW_MAP_PAUSE: Duration = Duration::from_secs(600);
-/// The number of tokens that a node is assumed to have until a map has been read.
-const ASSUMED_TOKENS: usize = 256;
 
 pub(crate) type EndpointSet = HashSet<Arc<str>>;
 
@@ -53,10 +48,6 @@ pub(crate) struct TokenOwners {
 }
 
 impl TokenOwners {
-    fn is_large(&self) -> bool {
-        self.nodes.values().map(|(count, _)| count).sum::<u32>() > MAX_TOKENS_FOR_OWN_MAP
-    }
-
     pub(crate) fn has_single_tokens(&self) -> bool {
         self.nodes.values().all(|(count, _)| *count == 1)
     }
@@ -88,10 +79,10 @@ pub(crate) struct LayoutKey {
 
 impl RingLayout {
     /// Returns `true` if other observers with this key need not send their token maps. Without an
-    /// epoch, they can agree on all members and still count different tokens.
+    /// epoch, they can agree on all members and still count different tokens: each settles a
+    /// collision of tokens by itself, and the loser stays a member while it has another token.
     fn may_share_owners(&self, usage: RingUse) -> bool {
-        self.key.epoch.is_some()
-            || (usage == RingUse::States || self.owners.is_large()) && self.is_settled()
+        self.key.epoch.is_some() || usage == RingUse::States && self.is_settled()
     }
 
     /// Returns `true` if the owners are exactly the nodes with host ids, and all are normal.
@@ -131,14 +122,9 @@ impl RingCache {
     pub(super) fn expects_sharing(&self, key: &LayoutKey, usage: RingUse) -> bool {
         let nodes = key.membership.host_ids.len();
         let latest = self.layouts.lock().unwrap_or_else(PoisonError::into_inner).front().cloned();
-        let is_large = match latest {
-            Some(layout) if layout.owners.has_single_tokens() => return false,
-            Some(layout) => layout.owners.is_large(),
-            None => nodes * ASSUMED_TOKENS > MAX_TOKENS_FOR_OWN_MAP as usize,
-        };
         nodes > MAX_NODES_FOR_FRESH_TOKENS
-            && (key.epoch.is_some()
-                || (usage == RingUse::States || is_large) && key.membership.is_normal())
+            && !latest.is_some_and(|layout| layout.owners.has_single_tokens())
+            && (key.epoch.is_some() || usage == RingUse::States && key.membership.is_normal())
     }
 
     pub(super) fn note_slow(&self, observer: &str) {
