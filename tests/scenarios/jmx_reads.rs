@@ -29,8 +29,11 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
     let before = calls();
     env.expect_cli("topology -c prod", 0, "@2").await;
     env.expect_cli("run -c prod --host @1 -- true", 0, "1 node done").await;
-    env.inspect("topology", &[]).await.code(0);
     assert_eq!(calls(), before);
+    // Only nodetool can say which Cassandra an unsaved seed means.
+    for verb in ["topology", "health"] {
+        env.inspect(verb, &[]).await.code(3).assert_stderr("disk on fire");
+    }
     env.expect_cli("restart -c prod", 3, "disk on fire").await;
     env.expect_cli("repair -c prod", 3, "disk on fire").await;
     // CQL names the seed, but its nodetool must agree, even if it is no target.

@@ -22,8 +22,7 @@ pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
     check_flags(&args)?;
     let (spec, passwords) = flags_to_spec::for_survey(&args.look);
     let mut survey =
-        ClusterSurvey::read_for_display(&Caller::new(SurveyClient::new(passwords)), spec, home)
-            .await?;
+        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     let first = check_clusters(&survey, &args).await?;
     let check_again = async || {
         survey.reload().await?;

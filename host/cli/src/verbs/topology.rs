@@ -34,8 +34,7 @@ pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, EngineError> {
     check_flags(&args)?;
     let (spec, passwords) = flags_to_spec::for_survey(&args.look);
     let survey =
-        ClusterSurvey::read_for_display(&Caller::new(SurveyClient::new(passwords)), spec, home)
-            .await?;
+        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     if survey.clusters().len() > 1 && args.output == TopologyFormat::Svg {
         return Err(EngineError::usage(
             "--output svg shows one cluster, but the hosts belong to several",

@@ -2,7 +2,6 @@
 use crate::{
     Caller, EngineError,
     access::{
-        jmx_options::may_cql_vouch,
         nodetool_jmx_options,
         open_adapters::{ClusterAccess, QueryOptions, open_ssh},
         passwords::PasswordNeed,
@@ -109,36 +108,11 @@ impl ClusterSurvey {
         Ok(Self { provider, ..survey })
     }
 
-    /// Like [`Self::read`], but CQL may identify a seed in nodetool's place. The result must only
-    /// be shown: nothing may be changed or saved because of it.
-    ///
-    /// # Errors
-    /// A host cannot be read, or a ring cannot be parsed.
-    pub async fn read_for_display(
-        caller: &Caller,
-        spec: Spec,
-        home: impl FnOnce() -> Result<Home, EngineError>,
-    ) -> Result<Self, EngineError> {
-        match may_cql_vouch(&spec) {
-            true => Self::open(caller, &spec, None, true).await,
-            false => Self::read(caller, spec, home).await,
-        }
-    }
-
     /// Reads the clusters of a spec that already has the settings of `expected`.
     pub(crate) async fn connect(
         caller: &Caller,
         spec: &Spec,
         expected: Option<&NamedCluster>,
-    ) -> Result<Self, EngineError> {
-        Self::open(caller, spec, expected, false).await
-    }
-
-    async fn open(
-        caller: &Caller,
-        spec: &Spec,
-        expected: Option<&NamedCluster>,
-        cql_vouches: bool,
     ) -> Result<Self, EngineError> {
         spec.validate()?;
         if spec.addressing.resolve_hostnames || !spec.targets.data_centers.is_empty() {
@@ -161,14 +135,7 @@ impl ClusterSurvey {
         let (given, map) = (&given, &host_map);
         let reader =
             ClusterReader { caller, logins: &logins, cluster: &*cluster, given, map, expected };
-        let voucher = cql.as_ref().filter(|_| cql_vouches);
-        if let Some(cql) = voucher {
-            cql.start_vouching();
-        }
         let clusters = reader.read_clusters(&seeds, &named).await?;
-        if let Some(cql) = voucher {
-            cql.stop_vouching();
-        }
         let (guarantee, lease_dir) = (spec.guarantee.clone(), spec.login.lease_dir.clone());
         Ok(Self {
             caller: caller.clone(),
