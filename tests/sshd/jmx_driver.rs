@@ -44,6 +44,7 @@ fn open(settings: &Value, warnings: mpsc::Sender<String>) -> (Arc<Nodetool>, Jmx
     let options = JmxOptions {
         dialer: ssh_dialer::tunnel_dialer(&ssh),
         port: serde_json::from_value(settings["port"].clone()).unwrap(),
+        is_port_given: true,
         login,
         tls: files.authorities.map(|_| ClientTls::new(files, true, "jmx").unwrap()),
         is_required: settings["required"] == true,

@@ -28,6 +28,13 @@ read -r ready <&3 || exit 70
 exit 70
 "#;
 
+/// Lists nodetool's arguments, as Java's launcher does on request.
+const LAUNCHER_DEBUG: &str = r#"
+if [ -n "$_JAVA_LAUNCHER_DEBUG" ]; then
+    printf 'argv[%s] = %s\n' 0 java 1 org.apache.cassandra.tools.NodeTool 2 -p 3 7199 4 help
+    exit
+fi"#;
+
 /// Refuses a stop or a start as systemd does, if [`restrict`] has marked the node.
 const AUTHORISE: &str = r#"
 if [ -e "$QUORATE_TEST_PROC/ordinary-login" ] && [ -z "$SUDO_USER" ]; then
@@ -174,6 +181,9 @@ pub(crate) fn install_tool(root: &Path, node: usize, tool: &str) -> std::io::Res
     text.extend(format!("tool={tool}\nnode={node}").bytes());
     if matches!(tool, "service" | "systemctl") {
         text.extend_from_slice(AUTHORISE.as_bytes());
+    }
+    if tool == "nodetool" {
+        text.extend_from_slice(LAUNCHER_DEBUG.as_bytes());
     }
     text.extend_from_slice(CALL.as_bytes());
     write_program(&bin(root, node).join(tool), &text)

@@ -236,7 +236,13 @@ impl Jmx for JmxFirstCluster {
         attributes: &'a [(String, String)],
     ) -> JmxFuture<'a, Vec<Result<Value, BeanError>>> {
         let read = boxed(move |beans| async move { json::attributes(&beans, attributes).await });
-        Box::pin(async move { self.router.read_beans(node, &read).await })
+        Box::pin(async move {
+            let values = self.router.read_beans(node, &read).await?;
+            if values.iter().any(|value| matches!(value, Err(BeanError::Denied(_)))) {
+                self.router.warn_of_denial(node);
+            }
+            Ok(values)
+        })
     }
 
     fn bean_names<'a>(
@@ -245,6 +251,12 @@ impl Jmx for JmxFirstCluster {
         pattern: &'a str,
     ) -> JmxFuture<'a, Result<Vec<String>, BeanError>> {
         let read = boxed(move |beans| async move { json::names(&beans, pattern).await });
-        Box::pin(async move { self.router.read_beans(node, &read).await })
+        Box::pin(async move {
+            let names = self.router.read_beans(node, &read).await?;
+            if matches!(names, Err(BeanError::Denied(_))) {
+                self.router.warn_of_denial(node);
+            }
+            Ok(names)
+        })
     }
 }

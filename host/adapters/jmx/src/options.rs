@@ -13,6 +13,8 @@ pub struct JmxOptions {
     pub dialer: Arc<dyn Dialer>,
     /// The port of the RMI registry.
     pub port: u16,
+    /// Whether the operator has named that port, and so allows a password to go there.
+    pub is_port_given: bool,
     /// The role and its password, if the nodes need one.
     pub login: Option<Login>,
     /// The TLS settings; `None` for plain connections.

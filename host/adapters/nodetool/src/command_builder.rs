@@ -73,7 +73,7 @@ impl NodetoolCall {
     }
 
     /// Returns the arguments that come before the login.
-    fn connection_argv(&self, host: &str) -> Vec<String> {
+    pub(crate) fn connection_argv(&self, host: &str) -> Vec<String> {
         let mut argv = self.program.clone();
         argv.extend(self.extra_args.iter().cloned());
         if self.runs_locally {

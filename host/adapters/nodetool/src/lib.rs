@@ -12,6 +12,7 @@ mod pre_4_0_topology;
 mod read_gauges;
 mod read_ranges;
 mod read_schema_versions;
+mod read_target;
 mod topology_reader;
 
 pub use command_builder::{JmxPassword, JmxUser, NodetoolCall};
@@ -256,6 +257,13 @@ impl Cluster for Nodetool {
         gauge: Gauge,
     ) -> BoxFuture<'a, Result<u64, ClusterError>> {
         Box::pin(read_gauges::measure(self, node, gauge))
+    }
+
+    fn nodetool_target<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Option<(String, u16)>> {
+        let argv = self.call.connection_argv(&node.host);
+        Box::pin(
+            async move { read_target::read(&*self.transport, node, &argv, self.timeout).await },
+        )
     }
 
     /// nodetool, or what runs it.

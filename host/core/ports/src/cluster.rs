@@ -148,6 +148,12 @@ pub trait Cluster: Send + Sync {
         jmx.expect_nodes(located.collect());
     }
 
+    /// Returns the address and port to which nodetool connects on this node, without connecting
+    /// there. `None` if they cannot be found.
+    fn nodetool_target<'a>(&'a self, _node: &'a NodeHost) -> BoxFuture<'a, Option<(String, u16)>> {
+        Box::pin(async { None })
+    }
+
     /// Returns the program that these queries need on every node.
     fn program(&self) -> &str;
 

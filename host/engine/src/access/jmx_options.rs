@@ -141,6 +141,7 @@ impl JmxSetup {
         Ok(Self::Tried(Box::new(JmxOptions {
             dialer: tunnel_dialer(ssh),
             port: spec.port.unwrap_or(DEFAULT_PORT),
+            is_port_given: spec.port.is_some(),
             login,
             tls: build_tls(&spec.jmx)?,
             is_required: spec.jmx.mode == Some(JmxMode::Require),

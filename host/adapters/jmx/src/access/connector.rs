@@ -30,6 +30,10 @@ const RETRY_PAUSES_MS: [u64; 3] = [0, 50, 200];
 const PROBE_TIMEOUTS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(5));
 /// The same once nodetool has shown that the node runs.
 const PATIENT_PROBE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The part of those times in which the port must answer RMI's greeting. That is one round trip.
+const GREETING_TIMEOUT: Duration = Duration::from_secs(4);
+/// The same once a port of the host has stayed silent.
+const SHORT_GREETING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A read that can be repeated on another session.
 pub(crate) type BeanRead<'a, T> =
@@ -175,6 +179,7 @@ impl Connector {
         let (beans, mut record) =
             (Arc::new(NodeBeans { timeout: self.options.timeout, ..beans }), host.record());
         record.address = Some(beans.session.endpoint().address.clone());
+        record.has_silent_port = false;
         record.identity.accept(shown);
         record.note_answer();
         self.sessions.insert(&node.host, beans.clone());
@@ -222,29 +227,34 @@ impl Connector {
     ) -> Result<Candidate, Failure> {
         let names = self.options.dialer.candidate_hosts(&node.host, Vec::new(), false);
         let known = host.record().address.clone();
-        let (addresses, limit) = match (&known, is_running) {
-            (Some(address), _) => (vec![address.clone()], self.options.timeout),
-            (None, true) => (likely_addresses(&names), PATIENT_PROBE_TIMEOUT),
-            (None, false) => (
-                likely_addresses(&names),
-                (self.options.timeout / 8).clamp(PROBE_TIMEOUTS.0, PROBE_TIMEOUTS.1),
-            ),
+        let addresses = match &known {
+            Some(address) => vec![address.clone()],
+            None => self.allowed_addresses(node, host, &names, is_running).await?,
+        };
+        let limit = match (&known, is_running) {
+            (Some(_), _) => self.options.timeout,
+            (None, true) => PATIENT_PROBE_TIMEOUT,
+            (None, false) => (self.options.timeout / 8).clamp(PROBE_TIMEOUTS.0, PROBE_TIMEOUTS.1),
         };
         let mut outcome = Failure::PortClosed;
-        for address in addresses {
-            if known.is_none() && !self.may_log_in(&node.host, &address) {
-                continue;
-            }
+        for (index, address) in addresses.into_iter().enumerate() {
+            let was_silent = matches!(outcome, Failure::TimedOut) || host.record().has_silent_port;
+            let greeting_timeout = match (&known, was_silent) {
+                (Some(_), _) => limit,
+                (None, true) => SHORT_GREETING_TIMEOUT,
+                (None, false) => GREETING_TIMEOUT,
+            };
             let endpoint = Endpoint {
                 dialer: self.options.dialer.clone(),
                 host: node.host.clone(),
                 address,
                 port: self.options.port,
+                greeting_timeout,
                 tls: self.options.tls.clone(),
                 tls_names: [&node.host].into_iter().chain(&names).cloned().collect(),
                 login: self.options.login.clone(),
             };
-            let is_guess = known.is_none() && endpoint.address != LOOPBACK;
+            let is_guess = index > 0;
             let failure = match self.open(endpoint, limit).await {
                 Ok(found) if host.record().identity.matches(&found.1) => return Ok(found),
                 Ok(found) => {
@@ -263,28 +273,45 @@ impl Connector {
                 }
                 // A node need not be able or allowed to reach itself by its outside name.
                 _ if is_guess && is_unreached => {}
-                Failure::Starting => outcome = Failure::Starting,
-                failure if matches!(outcome, Failure::PortClosed) => outcome = failure,
+                failure if failure.outranks(&outcome) => outcome = failure,
                 _ => {}
             }
         }
+        host.record().has_silent_port |= is_running && matches!(outcome, Failure::TimedOut);
         Err(outcome)
     }
 
-    /// A login comes before the check of identity, so a plain password goes only to the node's own
-    /// addresses. The name that SSH connects to may be a gateway's.
-    fn may_log_in(&self, host: &str, address: &str) -> bool {
+    /// Returns the addresses to search. A login comes before the check of identity, so a password
+    /// without TLS goes only where nodetool would send it, or to the operator's port on loopback.
+    /// Any other address may be a gateway's, even the one that SSH connects to.
+    async fn allowed_addresses(
+        &self,
+        node: &NodeHost,
+        host: &HostState,
+        names: &[String],
+        is_running: bool,
+    ) -> Result<Vec<String>, Failure> {
+        let mut addresses = likely_addresses(names);
         if self.options.login.is_none() || self.options.tls.is_some() {
-            return true;
+            return Ok(addresses);
         }
-        let Ok(parsed) = address.parse::<IpAddr>() else { return false };
-        // A topology puts each node at its address in the ring, as well as at its host.
-        let [at_host, at_address] = [host, address].map(|name| {
-            let state = self.host(name);
-            let record = state.record();
-            record.identity.expected.as_ref().map(|node| node.host_id.clone())
-        });
-        parsed.is_loopback() || address == host || at_host.is_some() && at_host == at_address
+        if self.options.is_port_given {
+            addresses.retain(|name| name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()));
+            return Ok(addresses);
+        }
+        let mut target = host.record().nodetool_target.clone();
+        if target.is_none() && (is_running || !host.record().has_sought_target) {
+            let ssh_failure =
+                |cause| Failure::from_session(SessionError::Registry(cause), &self.options);
+            self.options.dialer.reach(&node.host).await.map_err(ssh_failure)?;
+            target = self.nodetool.nodetool_target(node).await;
+            let mut record = host.record();
+            (record.nodetool_target, record.has_sought_target) = (target.clone(), true);
+        }
+        match target {
+            Some((address, port)) if port == self.options.port => Ok(vec![address]),
+            other => Err(Failure::password_withheld(other.map(|(_, port)| port))),
+        }
     }
 
     async fn open(&self, endpoint: Endpoint, limit: Duration) -> ReadResult<Candidate> {

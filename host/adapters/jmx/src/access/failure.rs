@@ -8,6 +8,8 @@ const PLAIN_PORT_HINT: &str = "use none of --jmx-ca, --jmx-cert, --jmx-key and -
                                remove a saved one with `quorate cluster set NAME --unset KEY`";
 const LOGIN_HINT: &str =
     "check --jmx-username and its password, and that --jmx-port is not another JVM's port";
+pub(super) const RIGHTS_HINT: &str =
+    "give the JMX role the rights that nodetool needs, or use --jmx off";
 pub(super) const OFF_HINT: &str = "use --jmx off to read with nodetool only";
 
 /// The words with which Cassandra refuses every login until it has started.
@@ -97,9 +99,7 @@ impl Failure {
             ReadFailure::Session(error) => return Self::from_session(error, options),
             ReadFailure::Starting => return Self::Starting,
             ReadFailure::SlowTokenMap => "raise --nodetool-timeout, or use --jmx off",
-            ReadFailure::Member { ref cause, .. } if cause.is_denied() => {
-                "give the JMX role the rights that nodetool needs, or use --jmx off"
-            }
+            ReadFailure::Member { ref cause, .. } if cause.is_denied() => RIGHTS_HINT,
             ReadFailure::Member { .. } | ReadFailure::Unexpected(_) => OFF_HINT,
         };
         Self::Unreadable(because(&failure.to_string(), hint))
@@ -126,6 +126,31 @@ impl Failure {
             Self::PortClosed => at_port("nothing listens"),
             Self::Starting => at_port("no Cassandra is ready"),
             Self::TimedOut => at_port("nothing answers in time"),
+        }
+    }
+
+    /// Returns `true` if this says more about the node than the failure at an earlier address.
+    pub(super) fn outranks(&self, earlier: &Self) -> bool {
+        matches!(
+            (self, earlier),
+            (Self::Starting, _)
+                | (_, Self::PortClosed)
+                | (Self::Unavailable(_), Self::Interrupted(_))
+        )
+    }
+
+    /// Builds the failure for a password that is held back. If nodetool's port is unknown, nodetool
+    /// may be broken or not yet installed, so its own error comes first.
+    pub(super) fn password_withheld(nodetool_port: Option<u16>) -> Self {
+        match nodetool_port {
+            Some(port) => Self::Unavailable(because(
+                &format!("nodetool uses the JMX port {port}"),
+                &format!("add --jmx-port {port} if all nodes use it, or use --jmx off"),
+            )),
+            None => Self::Interrupted(because(
+                "quorate cannot find the port to which nodetool sends the JMX password",
+                OTHER_PORT_HINT,
+            )),
         }
     }
 

@@ -36,6 +36,11 @@ pub(crate) struct HostRecord {
     pub(crate) identity: KnownIdentity,
     /// The address, as seen from the host, at which the node was identified.
     pub(super) address: Option<String>,
+    /// The address and port to which nodetool connects there, if they were needed and found.
+    pub(super) nodetool_target: Option<(String, u16)>,
+    pub(super) has_sought_target: bool,
+    /// Whether a port gave no answer although nodetool did, and no session has opened since.
+    pub(super) has_silent_port: bool,
     evidence: Evidence,
     unavailable: Option<(JmxUnavailable, Instant)>,
     last_fallback: Option<Instant>,

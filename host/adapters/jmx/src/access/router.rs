@@ -4,7 +4,7 @@
 //! nodetool tells the two apart. It is a fallback only if nodetool answers and JMX fails again.
 use super::{
     connector::{BeanRead, Connector},
-    failure::{Failure, node_error},
+    failure::{Failure, RIGHTS_HINT, because, node_error},
     host_record::Outage,
     identity::is_same_process,
 };
@@ -90,10 +90,15 @@ impl Router {
         let is_fallback = matches!(failure, Failure::Unavailable(_) | Failure::Unreadable(_));
         let reason = failure.into_reason(self.connector.options.port);
         if is_fallback {
-            self.allow_fallback(node, &reason).map_err(JmxError::Node)?;
+            // A command may run nodetool after any error, so this is also said with `require`.
             self.warn(node, &reason);
+            self.allow_fallback(node, &reason).map_err(JmxError::Node)?;
         }
         Err(JmxError::Unavailable(reason))
+    }
+
+    pub(crate) fn warn_of_denial(&self, node: &NodeHost) {
+        self.warn(node, &because("the JMX role may not read a bean of the command", RIGHTS_HINT));
     }
 
     pub(crate) async fn check(&self, node: &NodeHost) -> Result<(), JmxError> {

@@ -1,13 +1,16 @@
 //! The use of nodetool where JMX does not work.
-use super::fixture::{Fixture, host, host_id, pass_seconds};
+use super::fixture::{Fixture, host, host_id, own_state, pass_seconds};
 use crate::{Login, rmi::test_server::Answer, value::JavaValue};
 use quorate_dial::DialError;
 use quorate_ports::{Cluster, ClusterErrorKind, Jmx, JmxError, Secret};
-use quorate_ring::{ClusterName, ExpectedNode, HostId};
+use tokio::time::Instant;
+
+fn login(password: &str) -> Login {
+    Login { user: "ops".into(), password: Secret::new(password.as_bytes().to_vec()) }
+}
 
 fn with_password(password: &str) -> Fixture {
-    let login = Login { user: "ops".into(), password: Secret::new(password.as_bytes().to_vec()) };
-    let test = Fixture::with(|options| options.login = Some(login));
+    let test = Fixture::with(|options| options.login = Some(login(password)));
     test.node.server.require_password("right");
     test
 }
@@ -43,10 +46,12 @@ async fn require_refuses_a_fallback_but_reports_a_stop() {
         error.message,
         "db1: --jmx require cannot be used: nothing listens on the JMX port 7199"
     );
+    assert!(test.warnings().is_empty());
+    // A command may go on with nodetool, so its failed read is reported.
     assert!(matches!(test.cluster.bean_names(&test.host, "a:*").await, Err(JmxError::Node(_))));
     pass_seconds(60).await;
     test.nodetool.set(Err(ClusterErrorKind::Stopped));
-    assert_eq!((test.poll().await, test.warnings().len()), (Err(ClusterErrorKind::Stopped), 0));
+    assert_eq!((test.poll().await, test.warnings().len()), (Err(ClusterErrorKind::Stopped), 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -73,18 +78,83 @@ async fn refusal_by_another_jvm_affects_only_its_host() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn plain_password_goes_only_to_own_addresses() {
-    for (name, logins) in
-        [("alias-gateway", 0), ("alias-10.0.0.9", 0), ("alias-10.0.0.1", 1), ("10.0.0.2", 1)]
-    {
+async fn plain_password_goes_only_where_nodetool_connects() {
+    for (target, logins, hint) in [
+        (Some(("127.0.0.1", 7199)), [1, 0], None),
+        (Some(("10.0.0.1", 7199)), [0, 1], None),
+        (Some(("127.0.0.1", 7299)), [0, 0], Some("--jmx-port 7299")),
+        (None, [0, 0], Some("--jmx-port")),
+    ] {
         let test = with_password("right");
-        let node = ExpectedNode::new(HostId::new(&*host_id(1)), ClusterName::new("shop"), None);
-        test.cluster.expect_nodes(vec![(name.into(), node.clone()), ("10.0.0.1".into(), node)]);
-        test.node.server.stop();
+        test.nodetool.set_target(target);
         test.outside.server.restart();
-        test.version(name).await;
-        assert_eq!(test.outside.server.logins(), logins, "{name}");
+        assert_eq!(test.version("db1").await == "5.0.4", hint.is_none(), "{target:?}");
+        assert_eq!([test.node.server.logins(), test.outside.server.logins()], logins);
+        assert!(hint.is_none_or(|hint| test.warnings()[0].contains(hint)), "{target:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn given_port_gets_a_plain_password_only_on_loopback() {
+    let test = Fixture::with(|options| {
+        options.login = Some(login("right"));
+        options.is_port_given = true;
+    });
+    test.nodetool.set_target(None);
+    assert_eq!(test.version("db1").await, "5.0.4");
+    test.node.server.stop();
+    test.outside.server.restart();
+    for gateway in ["alias-gateway", "alias-10.0.0.9", "10.0.0.9"] {
+        assert_eq!(test.version(gateway).await, "from nodetool");
+    }
+    assert_eq!(test.outside.server.logins(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn nodetool_that_is_installed_later_causes_no_fallback() {
+    let test = with_password("right");
+    test.nodetool.set_target(None);
+    test.nodetool.set(Err(ClusterErrorKind::Failed));
+    assert_eq!(test.poll().await, Err(ClusterErrorKind::Failed));
+    test.nodetool.set_target(Some(("127.0.0.1", 7199)));
+    test.nodetool.set(Ok(own_state(&host_id(1))));
+    assert_eq!(test.version("db1").await, "5.0.4");
+    assert!(test.warnings().is_empty());
+}
+
+/// With `jmxremote.host`, the registry may listen everywhere and the server at one address.
+#[tokio::test(start_paused = true)]
+async fn tls_failure_outranks_a_closed_second_port() {
+    let test = Fixture::new();
+    test.node.server.close_second_port();
+    test.outside.server.restart();
+    test.outside.server.announce_tls();
+    assert_eq!(test.version("db1").await, "from nodetool");
+    assert!(test.warnings()[0].contains("--jmx-ca"), "{:?}", test.warnings());
+}
+
+#[tokio::test(start_paused = true)]
+async fn silent_port_delays_a_read_only_briefly() {
+    let test = Fixture::new();
+    test.node.server.fall_silent();
+    test.outside.server.fall_silent();
+    // nodetool takes one of these seconds.
+    for seconds in [11, 1, 5] {
+        let began = Instant::now();
+        assert_eq!(test.version("db1").await, "from nodetool");
+        assert_eq!(began.elapsed().as_secs(), seconds);
+        pass_seconds(30).await;
+    }
+    assert!(test.warnings()[0].contains("nothing answers in time"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn denied_bean_of_a_command_is_reported() {
+    let test = Fixture::new();
+    test.node.throw("Value", "java.lang.SecurityException: Access Denied");
+    let attributes = [("a:b=c".to_owned(), "Value".to_owned())];
+    assert!(test.cluster.read_attributes(&test.host, &attributes).await.unwrap()[0].is_err());
+    assert!(test.warnings()[0].contains("may not read a bean"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -147,6 +147,7 @@ impl Dialer for Machine {
 pub(super) struct FakeNodetool {
     state: Mutex<Result<OwnState, ClusterErrorKind>>,
     starts: Mutex<usize>,
+    target: Mutex<Option<(&'static str, u16)>>,
 }
 
 type Output<'a, T> = BoxFuture<'a, Result<T, ClusterError>>;
@@ -154,6 +155,10 @@ type Output<'a, T> = BoxFuture<'a, Result<T, ClusterError>>;
 impl FakeNodetool {
     pub(super) fn set(&self, state: Result<OwnState, ClusterErrorKind>) {
         *self.state.lock().unwrap() = state;
+    }
+
+    pub(super) fn set_target(&self, target: Option<(&'static str, u16)>) {
+        *self.target.lock().unwrap() = target;
     }
 
     pub(super) fn starts(&self) -> usize {
@@ -228,6 +233,11 @@ impl Cluster for FakeNodetool {
         self.run("tpstats", |_| None)
     }
 
+    fn nodetool_target<'a>(&'a self, _: &'a NodeHost) -> BoxFuture<'a, Option<(String, u16)>> {
+        let target = *self.target.lock().unwrap();
+        Box::pin(async move { target.map(|(address, port)| (address.to_owned(), port)) })
+    }
+
     fn program(&self) -> &str {
         "nodetool"
     }
@@ -269,6 +279,7 @@ impl Fixture {
                 outside: outside.server.clone(),
             }),
             port: DEFAULT_PORT,
+            is_port_given: false,
             login: None,
             tls: None,
             is_required: false,
@@ -277,7 +288,8 @@ impl Fixture {
         };
         configure(&mut options);
         let state = Mutex::new(Ok(own_state(&host_id(1))));
-        let nodetool = Arc::new(FakeNodetool { state, starts: Mutex::default() });
+        let target = Mutex::new(Some(("127.0.0.1", DEFAULT_PORT)));
+        let nodetool = Arc::new(FakeNodetool { state, target, starts: Mutex::default() });
         let cluster = JmxFirstCluster::new(nodetool.clone(), options);
         let fixture = Self { cluster, host: host("db1"), node, outside, nodetool, warnings };
         fixture.expect(&host_id(1));

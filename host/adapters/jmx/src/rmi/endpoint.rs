@@ -10,6 +10,7 @@ use crate::serial::{Item, ProtocolError};
 use quorate_dial::{ByteStream, ClientTls, Dialer};
 use quorate_ports::Secret;
 use std::{sync::Arc, time::Duration};
+use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 /// A JMX user and its password.
@@ -31,6 +32,8 @@ pub(crate) struct Endpoint {
     pub(crate) address: String,
     /// The registry's port.
     pub(crate) port: u16,
+    /// The time for the registry's first answer. Another program on the port may never give one.
+    pub(crate) greeting_timeout: Duration,
     /// If set, everything but the registry must be encrypted.
     pub(crate) tls: Option<ClientTls>,
     /// The names that are accepted in the node's certificate.
@@ -91,7 +94,10 @@ impl Endpoint {
         limit: Duration,
     ) -> Result<Channel, SessionError> {
         let stream = self.dialer.open(&self.host, (&self.address, self.port), limit).await;
-        self.start_channel(stream.map_err(SessionError::Registry)?, tls).await
+        let start = self.start_channel(stream.map_err(SessionError::Registry)?, tls);
+        // TLS is tried only after the port has reacted to a plain greeting.
+        let limit = if tls.is_some() { limit } else { self.greeting_timeout };
+        timeout(limit, start).await.map_err(|_| SessionError::TimedOut)?
     }
 
     async fn start_channel(

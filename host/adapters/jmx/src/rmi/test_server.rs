@@ -48,6 +48,8 @@ pub(super) struct ServerState {
     password: Option<String>,
     login_exception: Option<&'static str>,
     logins: usize,
+    is_silent: bool,
+    is_second_port_closed: bool,
     /// Holds back the rest of each reply until the client sends something.
     pub(super) uses_nagle: bool,
     pub(super) logouts: usize,
@@ -82,6 +84,7 @@ impl TestServer {
             host: "db1".into(),
             address: "127.0.0.1".into(),
             port: REGISTRY_PORT,
+            greeting_timeout: Duration::from_secs(60),
             tls: None,
             tls_names: vec!["db1".into()],
             login: None,
@@ -101,6 +104,20 @@ impl TestServer {
 
     pub(crate) fn fail_dials(&self, error: Option<DialError>) {
         self.state().dial_error = error;
+    }
+
+    /// Accepts connections from now on, but never answers.
+    pub(crate) fn fall_silent(&self) {
+        self.restart();
+        self.state().is_silent = true;
+    }
+
+    pub(crate) fn close_second_port(&self) {
+        self.state().is_second_port_closed = true;
+    }
+
+    pub(crate) fn announce_tls(&self) {
+        self.state().socket_factory = Some("javax.rmi.ssl.SslRMIClientSocketFactory");
     }
 
     pub(crate) fn require_password(&self, password: &str) {
@@ -129,6 +146,9 @@ impl TestServer {
         pipe: DuplexStream,
         tls: Option<TlsAcceptor>,
     ) -> io::Result<()> {
+        if self.state().is_silent {
+            return pending().await;
+        }
         let mut pipe = BufReader::new(pipe);
         let is_plain = pipe.fill_buf().await?.starts_with(&GREETING);
         let stream: Box<dyn ByteStream> = match (tls, is_plain) {
@@ -257,6 +277,9 @@ impl Dialer for TestServer {
             state.dials.push((name.into(), port));
             if let Some(error) = &state.dial_error {
                 return Err(error.clone());
+            }
+            if state.is_second_port_closed && port == SERVER_PORT {
+                return Err(DialError::Refused);
             }
             let tls = state.tls_ports.iter().find(|(encrypted, _)| *encrypted == port);
             let tls = tls.map(|(_, tls)| tls.clone());
