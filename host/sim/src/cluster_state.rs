@@ -1,6 +1,6 @@
 //! State machine of all nodes over simulated time. It takes commands and the time, and records
 //! events. It does no I/O and reads no clock.
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_oracle::HeldRange;
@@ -115,6 +115,8 @@ pub(crate) struct ClusterState {
     /// Unix time at the start of the simulation.
     pub(crate) epoch_s: u64,
     pub(crate) nodes: Vec<NodeState>,
+    /// The nodes that may have a deadline. Code that sets one must add its node.
+    pub(crate) scheduled: BTreeSet<usize>,
     pub(crate) judge: QuorumJudge,
     pub(crate) exposures: Exposures,
     pub(crate) roles: Roles,
@@ -203,6 +205,7 @@ impl ClusterState {
             fresh_view: spec.fresh_view,
             epoch_s,
             nodes,
+            scheduled: BTreeSet::new(),
             ring_version: 0,
             rows: None,
             overlapping_changes: Vec::new(),
@@ -259,21 +262,20 @@ impl ClusterState {
 
     /// Returns the time of the next scheduled change.
     pub(crate) fn next_deadline(&self) -> Option<Duration> {
-        self.nodes.iter().filter_map(NodeState::next_deadline).min()
+        self.next_change().map(|(at, _)| at)
+    }
+
+    fn next_change(&self) -> Option<(Duration, usize)> {
+        let change = |node: &usize| Some((self.nodes[*node].next_deadline()?, *node));
+        self.scheduled.iter().filter_map(change).min()
     }
 
     /// Applies all changes that are due at `now`, each at its own time.
     pub(crate) fn advance(&mut self, now: Duration) {
-        loop {
-            let next = self
-                .nodes
-                .iter()
-                .enumerate()
-                .filter_map(|(node, state)| Some((state.next_deadline()?, node)))
-                .min();
-            match next {
-                Some((at, node)) if at <= now => self.fire_deadline(at, node),
-                _ => return,
+        while let Some((at, node)) = self.next_change().filter(|(at, _)| *at <= now) {
+            self.fire_deadline(at, node);
+            if self.nodes[node].next_deadline().is_none() {
+                self.scheduled.remove(&node);
             }
         }
     }
@@ -350,6 +352,7 @@ impl ClusterState {
             self.log_startup_complete(node);
             return self.mark_down(at, node);
         }
+        self.scheduled.insert(node);
         let (state, seen) = (&mut self.nodes[node], at + self.timings.gossip_up);
         if state.ring.state.can_be_up() && !state.live {
             state.seen_up_at = Some(seen);
@@ -392,6 +395,7 @@ impl ClusterState {
         state.phase = phase;
         state.since = at;
         state.until = duration.map(|duration| at + duration);
+        self.scheduled.insert(node);
         self.record_event(at, node, event);
     }
 
@@ -411,6 +415,7 @@ impl ClusterState {
             let noticed = at + lag;
             state.seen_down_at =
                 Some(state.seen_down_at.map_or(noticed, |earlier| earlier.min(noticed)));
+            self.scheduled.insert(node);
         }
         self.judge.set_live(at, node, false);
         self.interrupt_changes(at, node);

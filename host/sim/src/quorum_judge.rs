@@ -21,6 +21,8 @@ struct WatchedQuorum {
 #[derive(Debug)]
 pub(crate) struct QuorumJudge {
     quorums: Vec<WatchedQuorum>,
+    /// For each node, the indexes of the quorums that count it.
+    quorums_of: Vec<Vec<usize>>,
     addresses: Vec<String>,
     /// Each node's data center; `None` outside the ring.
     dcs: Vec<Option<String>>,
@@ -38,6 +40,7 @@ impl QuorumJudge {
     ) -> Self {
         let mut judge = Self {
             quorums: Vec::new(),
+            quorums_of: Vec::new(),
             addresses: members.iter().map(|member| member.address.to_string()).collect(),
             dcs: Vec::new(),
             live: members.iter().map(|member| !member.tokens.is_empty()).collect(),
@@ -80,9 +83,13 @@ impl QuorumJudge {
                 }
             }
         }
+        self.quorums_of = vec![Vec::new(); self.live.len()];
+        for (index, quorum) in quorums.iter().enumerate() {
+            quorum.demand.members.iter().for_each(|node| self.quorums_of[*node].push(index));
+        }
         self.quorums = quorums;
         self.dcs = nodes.iter().map(|it| (!it.tokens.is_empty()).then(|| it.dc.clone())).collect();
-        self.record_losses(at);
+        self.record_losses(at, 0..self.quorums.len());
     }
 
     /// Records that a node became or ceased to be a live replica at `at`, counted from the start of
@@ -98,11 +105,12 @@ impl QuorumJudge {
             let max = self.max_down.entry(dc.clone()).or_default();
             *max = (*max).max(down);
         }
-        self.record_losses(at);
+        self.record_losses(at, self.quorums_of[node].clone());
     }
 
-    fn record_losses(&mut self, at: Duration) {
-        for WatchedQuorum { keyspace, demand, lost } in &mut self.quorums {
+    fn record_losses(&mut self, at: Duration, quorums: impl IntoIterator<Item = usize>) {
+        for index in quorums {
+            let WatchedQuorum { keyspace, demand, lost } = &mut self.quorums[index];
             let alive = demand.members.iter().filter(|member| self.live[**member]).count();
             let is_lost = alive < demand.required;
             if is_lost && !*lost {

@@ -62,6 +62,8 @@ pub(crate) struct World {
     pub(crate) root: PathBuf,
     /// The nodes and spares as they were created. The cluster has their current identities.
     pub(crate) machines: Vec<SimMember>,
+    /// Each machine's address without and with the storage port. Every view of the ring has all.
+    pub(crate) endpoints: Vec<[String; 2]>,
     schema: Mutex<Schema>,
     /// The schema has changed since the cluster last advanced.
     pub(crate) has_new_schema: AtomicBool,
@@ -76,6 +78,8 @@ pub(crate) struct World {
     ports: Mutex<CqlPorts>,
     pub(crate) reboots: RebootControl,
     events: broadcast::Sender<HistoryEntry>,
+    /// Wakes those that wait for an event of one node.
+    node_changed: Vec<Notify>,
     changed: Notify,
 }
 
@@ -98,7 +102,11 @@ impl World {
         let access = Mutex::new(members.iter().map(|_| NodeAccess::default()).collect());
         let ports = Mutex::new(CqlPorts::new(members.len()));
         let (events, _) = broadcast::channel(EVENT_BUFFER);
+        let endpoints =
+            |member: &SimMember| [member.address.to_string(), format!("{}:7000", member.address)];
         Self {
+            endpoints: members.iter().map(endpoints).collect(),
+            node_changed: members.iter().map(|_| Notify::new()).collect(),
             versions: Mutex::new((0..members.len()).map(|node| spec.version_of(node)).collect()),
             disks: Vec::new(),
             holds: CallHolds::default(),
@@ -136,6 +144,7 @@ impl World {
             {
                 self.with_access(*node, |access| access.jmx.close());
             }
+            self.node_changed[entry.1].notify_waiters();
             // Nobody needs to listen.
             let _ = self.events.send(*entry);
         }
@@ -146,7 +155,7 @@ impl World {
     }
 
     /// Runs `read` on the cluster as [`Self::drive`] has left it. Unlike [`Self::with_cluster`],
-    /// this takes no time for each node.
+    /// this takes no time for each connection and each changing node.
     pub(crate) fn read_cluster<T>(&self, read: impl FnOnce(&ClusterState, Duration) -> T) -> T {
         read(&lock(&self.cluster), self.started.elapsed())
     }
@@ -250,13 +259,14 @@ impl World {
 
     /// Waits until the node leaves `phase`, and returns its new phase.
     pub(crate) async fn phase_after(&self, node: usize, phase: ProcessPhase) -> ProcessPhase {
-        let mut last = phase;
-        self.wait_until(|cluster| {
-            last = cluster.node(node).phase;
-            last != phase
-        })
-        .await;
-        last
+        loop {
+            let changed = self.node_changed[node].notified();
+            let current = self.with_cluster(|cluster, _| cluster.node(node).phase);
+            if current != phase {
+                return current;
+            }
+            changed.await;
+        }
     }
 
     /// The name of the schema version that a node has. Each release has its own.

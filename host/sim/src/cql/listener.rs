@@ -34,9 +34,10 @@ impl CqlServer {
     /// Connects from the node `from` to the CQL port at `host`; `None` if that is refused.
     pub(crate) fn connect_from(&self, from: usize, host: &str) -> Option<ServerConnection> {
         let is_localhost = host == "127.0.0.1";
-        let named = self.world.machines.iter().position(|it| it.address.to_string() == host);
-        let node = if is_localhost { from } else { named? };
-        let binds_loopback = self.world.with_cluster(|cluster, _| {
+        let address: Ipv4Addr = host.parse().ok()?;
+        let is_named = |node: &usize| is_localhost || self.world.machines[*node].address == address;
+        let node = std::iter::once(from).chain(0..self.world.machines.len()).find(is_named)?;
+        let binds_loopback = self.world.read_cluster(|cluster, _| {
             let state = cluster.node(node);
             state.binds_cql_to_loopback() || state.rpc_address() == Some("0.0.0.0")
         });

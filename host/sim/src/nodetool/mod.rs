@@ -30,16 +30,6 @@ pub(crate) use jmx_auth::login_refusal;
 pub use nodetool_faults::NodetoolFault;
 pub(crate) use sstable_commands::scrub;
 
-impl NodetoolFault {
-    /// Whether a call with these arguments meets it.
-    fn applies_to(&self, argv: &[String]) -> bool {
-        match self {
-            Self::Refuses { command, .. } => is_call_of(argv, command),
-            _ => true,
-        }
-    }
-}
-
 const MEANINGLESS: &str = "Non-system keyspaces don't have the same replication settings, effective ownership information is meaningless";
 const MEANINGLESS_LOCAL: &str = "Ownership values for keyspaces with LocalStrategy are meaningless";
 
@@ -86,8 +76,7 @@ impl<'a> CallContext<'a> {
 
     /// A node's address as this call prints it; the port is that of the storage protocol.
     pub(crate) fn address(&self, node: usize) -> String {
-        let address = self.world.machines[node].address;
-        if self.with_ports { format!("{address}:7000") } else { address.to_string() }
+        self.world.endpoints[node][usize::from(self.with_ports)].clone()
     }
 
     /// How much of the data of the asked keyspace each node owns; an error where that has no
@@ -133,6 +122,7 @@ impl<'a> CallContext<'a> {
 #[derive(Default)]
 struct NodetoolArgs<'a> {
     host: Option<&'a str>,
+    port: Option<&'a str>,
     user: Option<&'a str>,
     password: Option<&'a str>,
     password_file: Option<&'a str>,
@@ -147,7 +137,7 @@ fn arguments(argv: &[String]) -> NodetoolArgs<'_> {
     while let Some(word) = rest.next() {
         match word {
             "-h" | "--host" => parsed.host = rest.next(),
-            "-p" | "--port" => drop(rest.next()),
+            "-p" | "--port" => parsed.port = rest.next(),
             "-u" | "--username" => parsed.user = rest.next(),
             "-pw" | "--password" => parsed.password = rest.next(),
             "-pwf" | "--password-file" => parsed.password_file = rest.next(),
@@ -231,8 +221,10 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
         desk.record_nodetool_call(argv);
         desk.fault.clone()
     });
-    if let Some(fault) = fault.filter(|fault| fault.applies_to(argv)) {
-        return fault_reply(fault).await;
+    if let Some(fault) = fault
+        && let Some(reply) = fault_reply(fault, argv).await
+    {
+        return reply;
     }
     if !world.spec.timings.nodetool.is_zero() {
         tokio::time::sleep(world.spec.timings.nodetool).await;
@@ -266,9 +258,10 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
         Ok(password) => password,
         Err(failed) => return failed,
     };
-    if let Err(refused) = connect(world, node, &parsed, password.as_deref()) {
-        return refused;
-    }
+    let node = match connect(world, node, &parsed, password.as_deref()) {
+        Ok(reached) => reached,
+        Err(refused) => return refused,
+    };
     if *command == "repair" {
         return repair::run(world, node, rest).await.unwrap_or_else(|failed| failed);
     }
@@ -421,41 +414,51 @@ fn not_started(why: &str) -> ToolReply {
     )
 }
 
-/// The management port listens on the node's own address only.
+/// Connects to a JMX port of the node's own machine, and returns the node that answers there.
 fn connect(
     world: &World,
     node: usize,
     arguments: &NodetoolArgs<'_>,
     password: Option<&str>,
-) -> Result<(), ToolReply> {
+) -> Result<usize, ToolReply> {
     let own = world.machines[node].address.to_string();
     let host = arguments.host.unwrap_or(&own);
+    let (port, reached) = world.with_access(node, |access| match (arguments.port, &access.fault) {
+        (Some(given), _) => {
+            let mut registries = access.jmx.registries(node).into_iter();
+            let found = registries.find(|(port, _)| given.parse::<u16>() == Ok(*port));
+            (given.to_owned(), found.map(|(_, owner)| owner))
+        }
+        (None, Some(NodetoolFault::Reaches(other))) => {
+            (access.jmx.own_port().to_string(), Some(*other))
+        }
+        (None, _) => (access.jmx.own_port().to_string(), Some(node)),
+    });
     let refused = || {
         ToolReply::new(
             1,
             "",
             format!(
-                "nodetool: Failed to connect to '{host}:7199' - ConnectException: 'Connection refused'.\n"
+                "nodetool: Failed to connect to '{host}:{port}' - ConnectException: 'Connection refused'.\n"
             ),
         )
     };
-    if ![own.as_str(), "localhost", "127.0.0.1"].contains(&host) {
-        return Err(refused());
-    }
+    let is_local = [own.as_str(), "localhost", "127.0.0.1"].contains(&host);
+    let node = reached.filter(|_| is_local).ok_or_else(refused)?;
     world.with_cluster(|cluster, now| {
         let state = cluster.node(node);
         if !state.management_port_open(now) {
             return Err(refused());
         }
         if let Some(why) = login_refusal(world.spec.jmx_login.as_ref(), arguments.user, password) {
-            let failure = format!("'{host}:7199' - SecurityException: '{why}'");
+            let failure = format!("'{host}:{port}' - SecurityException: '{why}'");
             return Err(ToolReply::new(1, "", format!("nodetool: Failed to connect to {failure}.\n")));
         }
         if !state.is_initialized(world.version_of(node)) {
             let text = "Exception in thread \"main\" java.lang.IllegalArgumentException: Server is not initialized yet, cannot run nodetool.\n\tat org.apache.cassandra.tools.NodeTool.err(NodeTool.java:319)\n\tat org.apache.cassandra.tools.NodeTool.execute(NodeTool.java:282)\n\tat org.apache.cassandra.tools.NodeTool.main(NodeTool.java:85)\n";
             return Err(ToolReply::new(1, "", text));
         }
-        Ok(())
+        Ok(node)
     })
 }
 
@@ -478,8 +481,11 @@ fn lost_connection() -> ToolReply {
     )
 }
 
-async fn fault_reply(fault: NodetoolFault) -> ToolReply {
-    match fault {
+/// Returns `None` if a call with these arguments goes on despite the fault.
+async fn fault_reply(fault: NodetoolFault, argv: &[String]) -> Option<ToolReply> {
+    Some(match fault {
+        NodetoolFault::Reaches(_) => return None,
+        NodetoolFault::Refuses { command, .. } if !is_call_of(argv, &command) => return None,
         NodetoolFault::Fails { code, stderr } | NodetoolFault::Refuses { code, stderr, .. } => {
             ToolReply::new(code, "", stderr)
         }
@@ -500,5 +506,5 @@ async fn fault_reply(fault: NodetoolFault) -> ToolReply {
             out.truncate(bytes);
             ToolReply { code: 0, out, err: Vec::new() }
         }
-    }
+    })
 }

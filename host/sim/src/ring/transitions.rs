@@ -128,6 +128,7 @@ impl ClusterState {
 
     pub(super) fn schedule(&mut self, at: Duration, node: usize, step: ChangeStep) {
         self.nodes[node].ring.step = Some((at, step));
+        self.scheduled.insert(node);
     }
 
     pub(super) fn schedule_eviction(&mut self, at: Duration, node: usize) {
