@@ -213,7 +213,7 @@ DURABLE = [
         "lost-and-cut-off-wait",
         "a node that was cut off and one whose command was lost hold each other for ever",
         "host/core/schedule/src/scheduler/admission.rs",
-        "job.nodes()[&node].stays_out && !self.readmissions.awaiting().is_empty();",
+        "!self.readmissions.awaiting().is_empty() && job.nodes()[&node].stays_out;",
         "false;",
         by="schedule/interrupted/lost_neighbour_runs_before_readmission",
     ),

@@ -8,6 +8,7 @@ use alloc::{
     boxed::Box,
     format,
     string::{String, ToString as _},
+    sync::Arc,
     vec::Vec,
 };
 use quorate_ring::{
@@ -20,7 +21,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "kebab-case")]
 pub enum HoldReason {
     /// A replica set of the node can't lose it.
-    ReplicaSet(Box<ReplicaSetHold>),
+    ReplicaSet(Arc<ReplicaSetHold>),
     /// The ring is changing, and the pending replicas are unknown.
     TopologyChange(UnknownPendingCause),
     /// The rule for topology changes does not hold.

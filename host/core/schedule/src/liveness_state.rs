@@ -204,7 +204,13 @@ impl LivenessState {
 
     /// Returns a suspicion against `node` that a round queried at `queried_at` cannot have known.
     pub(crate) fn suspicion(&self, node: NodeId, queried_at: u64) -> Option<Suspicion> {
-        let signals = self.nodes.get(&node).filter(|_| self.is_working)?;
+        self.suspicion_from(self.nodes.get(&node)?, queried_at)
+    }
+
+    fn suspicion_from(&self, signals: &NodeSignals, queried_at: u64) -> Option<Suspicion> {
+        if !self.is_working {
+            return None;
+        }
         let silence = signals
             .silence
             .filter(|it| queried_at < it.ended_at.unwrap_or(it.started_at + GOSSIP_LAG_MS));
@@ -225,7 +231,7 @@ impl LivenessState {
                 .connection
                 .filter(|connection| connection.is_overdue)
                 .map(|_| Suspicion::Unresponsive);
-            Some((*node, self.suspicion(*node, queried_at).or(overdue)?))
+            Some((*node, self.suspicion_from(signals, queried_at).or(overdue)?))
         })
     }
 

@@ -26,6 +26,7 @@ mod round_age;
 mod round_history;
 mod round_scheduling;
 mod stage_gap;
+mod standing_holds;
 mod topology_updates;
 mod unexpected_outages;
 
@@ -48,6 +49,7 @@ use readmissions::Readmissions;
 use round_history::{RoundNeeds, RoundWaits};
 use round_scheduling::RoundPlanner;
 use stage_gap::StageGap;
+use standing_holds::StandingHolds;
 use unexpected_outages::AffectedRuns;
 
 pub use events::{Effect, JobEvent};
@@ -75,6 +77,7 @@ pub struct Scheduler {
     /// A stop was requested before the runner started.
     stops_at_start: bool,
     holds: BTreeMap<NodeId, HoldReason>,
+    standing_holds: StandingHolds,
     effects: VecDeque<Effect>,
 }
 
@@ -95,6 +98,7 @@ impl Scheduler {
             only_finishes: false,
             stops_at_start: false,
             holds: BTreeMap::new(),
+            standing_holds: StandingHolds::default(),
             effects: VecDeque::new(),
         }
     }
@@ -183,7 +187,10 @@ impl Scheduler {
         let single_nodes = !starters.is_empty() || !self.watchlist.is_empty();
         let hurry = self.round_planner().needs_fresh_round();
         let wait = self.round_waits.choose(RoundNeeds { views, single_nodes, hurry, slow_gauge });
-        self.round_planner().request(subjects, starters, views, wait)
+        let request = self.round_planner().request(subjects, starters, views, wait);
+        self.observed.history.note_observers(&self.job, &request.observers);
+        self.standing_holds.outdate();
+        request
     }
 
     /// Returns the nodes that each round queries about themselves, to confirm them.
@@ -280,6 +287,7 @@ impl Scheduler {
         debug_assert_eq!(applied, Ok(()));
         if applied.is_ok() {
             self.observed.monitor.outdate_request();
+            self.standing_holds.outdate();
             self.effects.push_back(Effect::Record(transition));
         }
         applied.is_ok()

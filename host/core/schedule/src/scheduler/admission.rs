@@ -92,11 +92,12 @@ impl Admission<'_> {
         let unsure = lease.clone().filter(|reason| reason.cleared_by() == ClearedBy::Time(None));
         let lease = lease.filter(|_| unsure.is_none());
         let mut started = job.state().started as usize;
+        let mut holds = Vec::with_capacity(waiting.len());
         for node in waiting {
             // An interrupted node that awaits readmission waits for any node that its own command
             // may still take down. That node goes first, or they would wait for each other.
             let goes_first =
-                job.nodes()[&node].stays_out && !self.readmissions.awaiting().is_empty();
+                !self.readmissions.awaiting().is_empty() && job.nodes()[&node].stays_out;
             let awaiting = || self.readmissions.serving(job).filter(|_| goes_first);
             awaiting().for_each(|id| outages.mark_back(guard, id));
             let guarded = || match may_start(job.topology(), guard, outages, node) {
@@ -116,8 +117,10 @@ impl Admission<'_> {
                 }
                 _ if goes_first || unblocks => stop_hold(job, started),
                 // The guard's reason has more detail: the range, its level, and all nodes that are
-                // out.
-                Some(shares @ HoldReason::NeighbourRuns { .. }) => {
+                // out. A prediction shows no reasons.
+                Some(shares @ HoldReason::NeighbourRuns { .. })
+                    if purpose != SelectionPurpose::Predicting =>
+                {
                     Some(guarded().unwrap_or(shares))
                 }
                 other => other,
@@ -146,9 +149,7 @@ impl Admission<'_> {
             awaiting()
                 .for_each(|id| outages.mark_out(guard, id, OutCause::Job(NodePhase::Running)));
             match held {
-                Some(reason) => {
-                    selection.holds.insert(node, reason);
-                }
+                Some(reason) => holds.push((node, reason)),
                 None => {
                     selection.admitted.push(node);
                     // A node whose generation cannot be read will not start, so the next node's is
@@ -171,6 +172,8 @@ impl Admission<'_> {
                 }
             }
         }
+        holds.sort_by_cached_key(|(node, _)| *node);
+        selection.holds = holds.into_iter().collect();
         selection
     }
 
@@ -352,16 +355,16 @@ pub(super) fn changed_holds(
     job: &Job,
     holds: &BTreeMap<NodeId, HoldReason>,
 ) -> Vec<(NodeId, HoldReason)> {
-    let mut centers = BTreeSet::new();
+    let mut centers = Vec::new();
     let mut changed = Vec::new();
     let order = job.scheduling().map(|scheduling| job.preferred_order(&scheduling.order));
     for node in order.unwrap_or_default().iter() {
-        let Some(reason) = holds.get(node) else {
-            continue;
-        };
-        if !centers.insert(&job.topology().node(*node).data_center) {
+        let center = &job.topology().node(*node).data_center;
+        if centers.contains(&center) {
             continue;
         }
+        let Some(reason) = holds.get(node) else { continue };
+        centers.push(center);
         // Do not journal holds that pass in a moment. The cause of a stop has its own record.
         let passing = matches!(reason.cleared_by(), ClearedBy::Time(None) | ClearedBy::Operator);
         let recorded = job.nodes()[node].held.as_ref();

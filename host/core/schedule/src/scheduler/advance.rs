@@ -12,6 +12,7 @@ use super::{
     lease_use::LeaseUse,
     proposals::group_pause_cause,
     stage_gap::{StageGap, StageStep, depends_on_topology, left_out_canary, stop_cause_before},
+    standing_holds::CommonHolds,
 };
 use crate::{GateFailure, HoldReason, NodePhase, Outcome, StopCause, Transition};
 use alloc::{collections::BTreeSet, vec::Vec};
@@ -120,6 +121,11 @@ impl Scheduler {
     }
 
     fn start_admitted(&mut self, now: u64) {
+        let common =
+            CommonHolds::read(&self.job, &self.observed, &self.readmissions, &self.lease, now);
+        if self.standing_holds.renew(common, &self.holds) {
+            return;
+        }
         let (admission, job) = self.admission();
         let selection = admission.select(job, now, SelectionPurpose::Starting);
         self.holds = selection.holds;

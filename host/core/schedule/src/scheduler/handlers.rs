@@ -30,6 +30,10 @@ impl Scheduler {
     /// [`Self::handle`]. Those look at every target, so a large job makes them for several events
     /// at once.
     pub fn accept(&mut self, event: JobEvent, now: u64) {
+        if !matches!(event, JobEvent::Tick | JobEvent::ActionStarting(_) | JobEvent::WaitHealthy(_))
+        {
+            self.standing_holds.outdate();
+        }
         match event {
             JobEvent::RunnerStarted { stop_after, same_run, retry } => {
                 self.record(Transition::RunnerStarted { stop_after, same_run }, now);

@@ -1,5 +1,7 @@
 //! The times of past rounds, and how long the next one waits for late nodes.
 use crate::{Job, Round, RoundCost, RoundWait};
+use alloc::vec::Vec;
+use quorate_ring::NodeId;
 
 /// After this many rounds in which some node gave no answer and none was healthy, one round waits
 /// for slow nodes. The interval then doubles each time, because a node may hang for ever.
@@ -20,6 +22,8 @@ pub(super) struct RoundHistory {
     /// How often other observers were chosen.
     turn: u64,
     turned_at: u64,
+    /// The latest observers of this turn, in a large ring.
+    observers: Vec<NodeId>,
     /// The cost of the newest round.
     cost: RoundCost,
     /// When the newest round ended that the policy's pause would have allowed too.
@@ -46,6 +50,12 @@ impl RoundHistory {
         self.started_at = now;
     }
 
+    pub(super) fn note_observers(&mut self, job: &Job, observers: &[NodeId]) {
+        if job.topology().nodes.len() > LARGE_RING {
+            self.observers = observers.to_vec();
+        }
+    }
+
     pub(super) fn allow_quick_polls(&mut self) {
         self.allows_quick_polls = true;
     }
@@ -60,7 +70,7 @@ impl RoundHistory {
                 false => self.regular_ended_at != now,
             };
         if !keeps_observers {
-            (self.turn, self.turned_at) = (self.turn + 1, now);
+            self.begin_turn(now);
         }
         (self.cost, self.previous_duration_ms) = (round.cost, self.duration_ms);
         self.ended_at = now;
@@ -69,9 +79,19 @@ impl RoundHistory {
     }
 
     pub(super) fn note_failure(&mut self, now: u64) {
-        (self.turn, self.turned_at, self.cost) = (self.turn + 1, now, RoundCost::Full);
+        self.begin_turn(now);
+        self.cost = RoundCost::Full;
         self.ended_at = now;
         self.ever_failed = true;
+    }
+
+    fn begin_turn(&mut self, now: u64) {
+        (self.turn, self.turned_at) = (self.turn + 1, now);
+        self.observers.clear();
+    }
+
+    pub(super) fn observers(&self) -> &[NodeId] {
+        &self.observers
     }
 
     pub(super) fn turn(&self) -> u64 {

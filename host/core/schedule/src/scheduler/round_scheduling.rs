@@ -151,7 +151,34 @@ impl RoundPlanner<'_> {
             observers.truncate(MAX_OBSERVERS - reporters.len());
             observers.extend(reporters - &self.job.out_nodes());
         }
+        if self.job.policy().change.is_none() {
+            self.keep_known_observers(&mut observers, down);
+        }
         observers
+    }
+
+    /// Replaces new observers with those of this turn that are still fit, within each data center.
+    /// The choice shifts whenever any node goes out or comes back, and a new observer must send all
+    /// tokens and racks.
+    fn keep_known_observers(&self, observers: &mut [NodeId], down: &BTreeSet<NodeId>) {
+        let (known, topology) = (self.observed.history.observers(), self.job.topology());
+        let is_fit = |node: &NodeId| {
+            !down.contains(node)
+                && !topology.gone.contains(node)
+                && !self.job.nodes().get(node).is_some_and(|run| run.out)
+        };
+        for node in known.iter().copied().filter(is_fit) {
+            let may_yield = |other: &NodeId| {
+                !known.contains(other)
+                    && !self.observed.monitor.reporters().contains(other)
+                    && topology.node(*other).data_center == topology.node(node).data_center
+            };
+            if !observers.contains(&node)
+                && let Some(index) = observers.iter().position(may_yield)
+            {
+                observers[index] = node;
+            }
+        }
     }
 
     /// Chooses at most `max` nodes to query about the cluster.

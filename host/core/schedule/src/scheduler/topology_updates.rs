@@ -86,8 +86,9 @@ impl TopologyReads {
         // The topology was read while nodes had several schema versions, so its keyspaces are
         // arbitrary.
         let before = |release: &String| job.schema_before().get(release).copied().unwrap_or(1);
-        let counts = SchemaView::from_topology(job.topology()).versions_per_release();
-        let unsettled = counts.iter().any(|(release, count)| *count > before(release).max(1));
+        let counts = || SchemaView::from_topology(job.topology()).versions_per_release();
+        let unsettled = job.topology().schema_versions.len() > 1
+            && counts().iter().any(|(release, count)| *count > before(release).max(1));
         let members = round.schema.as_ref().and_then(|schema| schema.metadata_members.as_ref());
         let known_members =
             || job.topology().metadata_service.iter().copied().collect::<BTreeSet<_>>();

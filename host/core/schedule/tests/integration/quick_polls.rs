@@ -3,10 +3,11 @@
 use crate::world::{NodeBehaviour, World, meshed_cluster};
 use quorate_ring::{NodeId, RingShape};
 use quorate_schedule::{
-    Job, JobEvent, LivenessState, NodePhase, Policy, RoundCost, Scheduler, Suspicion,
+    HoldReason, Job, JobEvent, LivenessState, NodePhase, Outcome, Policy, RoundCost, Scheduler,
+    Suspicion,
 };
 use serde_json::{from_value, to_value};
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 const MINUTE: u64 = 60_000;
 const TARGET: NodeId = NodeId(0);
@@ -62,6 +63,39 @@ fn large_ring_keeps_cheap_observers_for_a_while() {
         choices.insert(world.scheduler.clone().begin_round(world.now).observers);
     }
     assert_eq!(choices.len(), 2);
+}
+
+#[test]
+fn observers_stay_while_other_nodes_go_down() {
+    let mut world = endless_start(70);
+    world.run_until_first_start();
+    let mut observers_with_down = |node: u32| {
+        world.down.insert(NodeId(node));
+        let request = world.scheduler.begin_round(world.now);
+        let round = world.observe(world.now, &request);
+        world.scheduler.handle(JobEvent::RoundObserved(round), world.now);
+        assert!(world.job().down().contains(&NodeId(node)));
+        BTreeSet::from_iter(world.scheduler.begin_round(world.now).observers)
+    };
+    let first = observers_with_down(69);
+    assert_eq!(observers_with_down(1), first);
+    assert_eq!(&first - &observers_with_down(5), [NodeId(5)].into());
+}
+
+#[test]
+fn routine_events_do_not_repeat_the_selection() {
+    let mut world = World::new(meshed_cluster("dc1 r1 3"), Policy::default());
+    world.run_until_first_start();
+    let running = world.starts[0].1;
+    let mut hold_after = |event: JobEvent| {
+        world.scheduler.handle(event, world.now);
+        let hold = world.scheduler.holds().values().next();
+        let Some(HoldReason::ReplicaSet(set)) = hold else { panic!("{hold:?}") };
+        set.clone()
+    };
+    let first = hold_after(JobEvent::Tick);
+    assert!(Arc::ptr_eq(&first, &hold_after(JobEvent::ActionStarting(running))));
+    assert_ne!(first, hold_after(JobEvent::Ended(running, Outcome::Done(String::new()))));
 }
 
 #[test]
