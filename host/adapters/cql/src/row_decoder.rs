@@ -26,7 +26,7 @@ enum ColumnType {
 
 /// One value, decoded on demand. Every accessor returns `None` for null and for a value of another
 /// type.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Cell(ColumnType, Option<Bytes>);
 
 /// One page of a result with `N` columns.

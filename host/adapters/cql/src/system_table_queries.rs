@@ -67,12 +67,15 @@ pub(crate) async fn token_owners(session: &CqlSession) -> Result<TokenOwners, Cq
 pub(crate) async fn schema(session: &CqlSession) -> Result<SchemaReport, CqlError> {
     let mut report = SchemaReport::default();
     let rows = select_all_nodes(session, ["schema_version", "release_version"]).await?;
-    for (address, [version, release]) in rows {
+    // Every round reads this, and nearly all rows are the same.
+    for group in Vec::from_iter(rows).chunk_by(|(_, one), (_, other)| one == other) {
+        let (_, [version, release]) = &group[0];
+        let addresses = || group.iter().map(|(address, _)| *address);
         if let Some(version) = version.uuid() {
-            report.versions.entry(version).or_default().push(address);
+            report.versions.entry(version).or_default().extend(addresses());
         }
         if let Some(release) = release.text() {
-            report.releases.entry(canonical_release(release)).or_default().push(address);
+            report.releases.entry(canonical_release(release)).or_default().extend(addresses());
         }
     }
     Ok(report)

@@ -1,5 +1,36 @@
 //! The value of an attribute or operation, without Java's classes.
-use std::sync::Arc;
+use std::{
+    fmt,
+    ops::{Deref, Range},
+    sync::Arc,
+};
+
+/// One text of a reply. All share a buffer, since a ring has thousands and a token map millions.
+#[derive(Clone)]
+pub(crate) struct JavaText {
+    pub(crate) buffer: Arc<String>,
+    pub(crate) range: Range<usize>,
+}
+
+impl Deref for JavaText {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.buffer[self.range.clone()]
+    }
+}
+
+impl PartialEq for JavaText {
+    fn eq(&self, other: &Self) -> bool {
+        **self == **other
+    }
+}
+
+impl fmt::Debug for JavaText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&**self, f)
+    }
+}
 
 /// A value that a node returned.
 #[derive(Clone, Debug, PartialEq)]
@@ -11,7 +42,7 @@ pub(crate) enum JavaValue {
     /// A `float` or `double`, which may be NaN or infinite.
     Float(f64),
     /// A string, character, enum constant, bean name, UUID or IP address.
-    Text(Arc<str>),
+    Text(JavaText),
     /// An array, list or set, or the rows of a `TabularData`.
     List(Vec<JavaValue>),
     /// A map or a `CompositeData`, in the order of the reply.
@@ -48,6 +79,6 @@ impl JavaValue {
 
 impl From<&str> for JavaValue {
     fn from(text: &str) -> Self {
-        Self::Text(text.into())
+        Self::Text(JavaText { buffer: Arc::new(text.to_owned()), range: 0..text.len() })
     }
 }

@@ -84,7 +84,9 @@ async fn large_ring_is_cached_and_changes_are_noticed() {
         let polled = test.cluster.poll_ring_members(&host(&format!("node{number}"))).await;
         assert!(polled.unwrap()[0].status.is_up_normal());
     }
-    rows(&test, "db1").await;
+    test.node.set("LiveNodesWithPort", JavaValue::List(vec![endpoint(11)]));
+    let cached = rows(&test, "db1").await;
+    assert_eq!([0, 1].map(|row: usize| cached[row].status.to_string()), ["?N", "UN"]);
     assert_eq!(reads(), (0, 0));
 
     test.node.set("getRack", "moved");

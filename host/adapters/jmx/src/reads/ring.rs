@@ -8,8 +8,8 @@ use super::{
         printable,
     },
     ring_cache::{
-        EndpointSet, LayoutKey, Locations, MAX_NODES_FOR_FRESH_TOKENS, Membership, RingCache,
-        RingLayout, RingUse, TokenOwners,
+        LayoutKey, Locations, MAX_NODES_FOR_FRESH_TOKENS, Membership, RingCache, RingLayout,
+        RingUse, TokenOwners,
     },
 };
 use crate::{
@@ -17,10 +17,13 @@ use crate::{
     value::JavaValue,
 };
 use quorate_ring::{
-    Address, DataCenter, Liveness, NodeMode, NodeStatus, OwnedToken, Partitioner, Rack, RingMember,
-    parse,
+    Address, DataCenter, Liveness, NodeStatus, OwnedToken, Partitioner, Rack, RingMember, parse,
 };
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::time::{Instant, timeout};
 
 const TOKEN_MAP: &str = "TokenToEndpointMap";
@@ -31,13 +34,13 @@ const SMALL_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The part of a ring that is read at every poll.
 struct RingStates {
-    live: EndpointSet,
-    unreachable: EndpointSet,
+    live: Vec<JavaValue>,
+    unreachable: Vec<JavaValue>,
     key: LayoutKey,
 }
 
 impl RingStates {
-    async fn read(node: &NodeBeans) -> ReadResult<Self> {
+    async fn read(node: &NodeBeans, cache: &RingCache) -> ReadResult<Self> {
         let names = match node.is_before((4, 0)) {
             true => [
                 "LiveNodes",
@@ -57,18 +60,16 @@ impl RingStates {
             ],
         };
         let [live, unreachable, joining, leaving, moving, host_ids] = node.storage(names).await?;
-        let text = |value: &JavaValue| {
-            if let JavaValue::Text(text) = value { Some(text.clone()) } else { None }
-        };
+        let text = |value: &JavaValue| value.as_text().map(str::to_owned);
         let set = |nodes: NamedReply| nodes.convert(|nodes| list_of(nodes, text));
+        let host_ids = host_ids.convert(|ids| cache.host_ids.parse(ids))?;
         let membership = Membership {
-            host_ids: host_ids
-                .convert(|ids| map_of(ids, text, |id| parse::host_id(id.as_text()?)))?,
+            host_ids: host_ids.by_endpoint.clone(),
             joining: set(joining)?,
             leaving: set(leaving)?,
             moving: set(moving)?,
         };
-        let has_epoch = membership.host_ids.values().any(|host_id| host_id.is_counter());
+        let has_epoch = host_ids.has_counters;
         let epoch = match has_epoch && membership.host_ids.len() > MAX_NODES_FOR_FRESH_TOKENS {
             true => Some(
                 node.describe_cms().await?.convert(|service| printable(service.get("EPOCH")?))?,
@@ -76,21 +77,7 @@ impl RingStates {
             false => None,
         };
         let key = LayoutKey { epoch, membership };
-        Ok(Self { live: set(live)?, unreachable: set(unreachable)?, key })
-    }
-
-    fn status(&self, endpoint: &str) -> NodeStatus {
-        let Membership { joining, leaving, moving, .. } = &self.key.membership;
-        let liveness = [(&self.live, Liveness::Up), (&self.unreachable, Liveness::Down)];
-        let modes = [
-            (joining, NodeMode::Joining),
-            (leaving, NodeMode::Leaving),
-            (moving, NodeMode::Moving),
-        ];
-        NodeStatus {
-            liveness: first_listing(&liveness, endpoint).unwrap_or(Liveness::Unknown),
-            mode: first_listing(&modes, endpoint).unwrap_or(NodeMode::Normal),
-        }
+        Ok(Self { live: endpoints(live)?, unreachable: endpoints(unreachable)?, key })
     }
 
     /// Reads the token map, and then the states again. Otherwise a node that began to join in
@@ -103,7 +90,7 @@ impl RingStates {
         let name = if node.is_before((4, 0)) { TOKEN_MAP } else { "TokenToEndpointWithPortMap" };
         for _ in 0..MAX_TOKEN_READS {
             let tokens = fetch_token_map(node, cache, name).await?.reply;
-            let before = std::mem::replace(self, Self::read(node).await?);
+            let before = std::mem::replace(self, Self::read(node, cache).await?);
             if before.key.membership == self.key.membership {
                 // The tokens may be older than a later epoch.
                 self.key.epoch = before.key.epoch;
@@ -134,8 +121,12 @@ async fn fetch_token_map(
     reply
 }
 
-fn first_listing<T: Copy>(lists: &[(&EndpointSet, T)], endpoint: &str) -> Option<T> {
-    lists.iter().find(|(nodes, _)| nodes.contains(endpoint)).map(|(_, state)| *state)
+/// Checks that a reply is a list of texts, and returns them without a copy.
+fn endpoints(NamedReply { name, reply }: NamedReply) -> ReadResult<Vec<JavaValue>> {
+    match reply.map_err(|cause| ReadFailure::Member { name, cause })? {
+        JavaValue::List(nodes) if nodes.iter().all(|node| node.as_text().is_some()) => Ok(nodes),
+        _ => Err(ReadFailure::Unexpected(name)),
+    }
 }
 
 pub(crate) async fn members(
@@ -143,7 +134,7 @@ pub(crate) async fn members(
     cache: &RingCache,
     usage: RingUse,
 ) -> ReadResult<Vec<RingMember>> {
-    let mut states = RingStates::read(node).await?;
+    let mut states = RingStates::read(node, cache).await?;
     let observer = &node.session.endpoint().host;
     let mut cached = cache.owners(observer, &states.key, usage);
     let is_shared = cached.is_none() && cache.expects_sharing(&states.key, usage);
@@ -151,7 +142,7 @@ pub(crate) async fn members(
     if matches!(turn, Some(Err(_))) {
         // The other observer may freeze, so the wait has a limit and is not repeated.
         drop(timeout(node.timeout / 2, cache.fetching.lock()).await);
-        states = RingStates::read(node).await?;
+        states = RingStates::read(node, cache).await?;
         cached = cache.owners(observer, &states.key, usage);
     }
     let owners = match cached {
@@ -167,12 +158,12 @@ pub(crate) async fn members_and_tokens(
     cache: &RingCache,
     partitioner: Partitioner,
 ) -> ReadResult<(Vec<RingMember>, Vec<OwnedToken>)> {
-    let mut states = RingStates::read(node).await?;
+    let mut states = RingStates::read(node, cache).await?;
     let map = states.read_token_map(node, cache).await?;
     let owned = |(token, owner): &(JavaValue, JavaValue)| {
         Some(OwnedToken {
             address: address(owner)?,
-            mode: states.status(owner.as_text()?).mode,
+            mode: states.key.membership.mode(owner.as_text()?),
             token: partitioner.parse_token(token.as_text()?)?,
         })
     };
@@ -184,19 +175,20 @@ pub(crate) async fn members_and_tokens(
 
 fn token_owners(node: &NodeBeans, map: &JavaValue) -> ReadResult<Arc<TokenOwners>> {
     let unexpected = || ReadFailure::Unexpected(TOKEN_MAP);
-    let mut nodes: BTreeMap<String, (u32, String)> = BTreeMap::new();
+    let mut nodes: HashMap<&str, (u32, String)> = HashMap::new();
     for (token, owner) in map.as_map().ok_or_else(unexpected)? {
         let owner = owner.as_text().ok_or_else(unexpected)?;
         if let Some((count, _)) = nodes.get_mut(owner) {
             *count += 1;
         } else {
-            nodes.insert(owner.into(), (1, printable(token).ok_or_else(unexpected)?));
+            nodes.insert(owner, (1, printable(token).ok_or_else(unexpected)?));
         }
     }
     if nodes.is_empty() {
         return Err(ReadFailure::Starting);
     }
     let observer = node.session.endpoint().host.clone();
+    let nodes = nodes.into_iter().map(|(owner, tokens)| (owner.to_owned(), tokens)).collect();
     Ok(Arc::new(TokenOwners { observer, nodes, read_at: Instant::now() }))
 }
 
@@ -212,23 +204,47 @@ async fn rows(
         Some(locations) => locations,
         None => Arc::new(locations(node, &owners).await?),
     };
+    let layout = match cache.layout(&states.key, &owners, &locations) {
+        Some(layout) => layout,
+        None => {
+            let layout = Arc::new(build_layout(observer.clone(), states.key, owners, locations)?);
+            cache.store(layout.clone());
+            layout
+        }
+    };
+    let mut rows = layout.rows.clone();
+    // As in nodetool, a node in both lists is up.
+    for (nodes, liveness) in [(states.unreachable, Liveness::Down), (states.live, Liveness::Up)] {
+        for row in nodes.iter().filter_map(|node| layout.row_of_endpoint.get(node.as_text()?)) {
+            rows[*row].status.liveness = liveness;
+        }
+    }
+    Ok(rows)
+}
+
+fn build_layout(
+    observer: String,
+    key: LayoutKey,
+    owners: Arc<TokenOwners>,
+    locations: Arc<Locations>,
+) -> ReadResult<RingLayout> {
     let has_single_tokens = owners.has_single_tokens();
     let mut rows = Vec::with_capacity(owners.nodes.len());
     for ((endpoint, (count, token)), (data_center, rack)) in
         owners.nodes.iter().zip(&locations.nodes)
     {
         rows.push(RingMember {
-            status: states.status(endpoint),
+            status: NodeStatus { liveness: Liveness::Unknown, mode: key.membership.mode(endpoint) },
             address: parse::address(endpoint).map_err(|_| ReadFailure::Unexpected(TOKEN_MAP))?,
-            host_id: states.key.membership.host_ids.get(endpoint.as_str()).cloned(),
+            host_id: key.membership.host_ids.get(endpoint).cloned(),
             data_center: data_center.clone(),
             rack: rack.clone(),
             token_count: Some(*count),
             token: has_single_tokens.then(|| token.clone()),
         });
     }
-    cache.store(RingLayout { observer: observer.clone(), key: states.key, owners, locations });
-    Ok(rows)
+    let row_of_endpoint = owners.nodes.keys().cloned().zip(0..).collect();
+    Ok(RingLayout { observer, key, owners, locations, rows, row_of_endpoint })
 }
 
 async fn locations(node: &NodeBeans, owners: &TokenOwners) -> ReadResult<Locations> {

@@ -1,6 +1,7 @@
 //! Keeps the costly parts of a large ring between polls: the number of tokens of each node, and its
 //! rack. The token map itself is never kept. Nothing is reused once the membership has changed.
-use quorate_ring::{DataCenter, HostId, Rack};
+use super::host_ids::HostIdParser;
+use quorate_ring::{DataCenter, HostId, NodeMode, Rack, RingMember};
 use std::{
     collections::{BTreeMap, HashMap, HashSet, VecDeque},
     sync::{Arc, Mutex, PoisonError},
@@ -20,19 +21,29 @@ const MAX_SHARED_AGE: Duration = Duration::from_secs(300);
 /// The time for which an observer is not asked again for a token map that came too slowly.
 const SLOW_MAP_PAUSE: Duration = Duration::from_secs(600);
 
-pub(crate) type EndpointSet = HashSet<Arc<str>>;
+pub(crate) type EndpointSet = HashSet<String>;
 
 /// The cheap facts that change whenever a node gains or loses tokens. Nodes are named as the
 /// observer lists them, which from 4.0 includes the port.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Membership {
-    pub(crate) host_ids: HashMap<Arc<str>, HostId>,
+    pub(crate) host_ids: Arc<HashMap<String, HostId>>,
     pub(crate) joining: EndpointSet,
     pub(crate) leaving: EndpointSet,
     pub(crate) moving: EndpointSet,
 }
 
 impl Membership {
+    pub(super) fn mode(&self, endpoint: &str) -> NodeMode {
+        let lists = [
+            (&self.joining, NodeMode::Joining),
+            (&self.leaving, NodeMode::Leaving),
+            (&self.moving, NodeMode::Moving),
+        ];
+        let listed = lists.into_iter().find(|(nodes, _)| nodes.contains(endpoint));
+        listed.map_or(NodeMode::Normal, |(_, mode)| mode)
+    }
+
     fn is_normal(&self) -> bool {
         self.joining.is_empty() && self.leaving.is_empty() && self.moving.is_empty()
     }
@@ -67,6 +78,9 @@ pub(crate) struct RingLayout {
     pub(crate) key: LayoutKey,
     pub(crate) owners: Arc<TokenOwners>,
     pub(crate) locations: Arc<Locations>,
+    /// The rows that follow from those three, with an unknown liveness.
+    pub(crate) rows: Vec<RingMember>,
+    pub(crate) row_of_endpoint: HashMap<String, usize>,
 }
 
 /// The facts that must be equal for a layout to be reused.
@@ -90,7 +104,7 @@ impl RingLayout {
         let host_ids = &self.key.membership.host_ids;
         self.key.membership.is_normal()
             && host_ids.len() == self.owners.nodes.len()
-            && self.owners.nodes.keys().all(|owner| host_ids.contains_key(owner.as_str()))
+            && self.rows.iter().all(|row| row.host_id.is_some())
     }
 }
 
@@ -112,6 +126,7 @@ pub(crate) enum RingUse {
 #[derive(Default)]
 pub(crate) struct RingCache {
     layouts: Mutex<VecDeque<Arc<RingLayout>>>,
+    pub(super) host_ids: HostIdParser,
     slow_observers: Mutex<HashMap<String, Instant>>,
     /// Held by the observer that reads a token map for all.
     pub(super) fetching: tokio::sync::Mutex<()>,
@@ -173,12 +188,24 @@ impl RingCache {
         Some(layout?.locations.clone())
     }
 
+    /// Returns the layout that was built from exactly these parts.
+    pub(super) fn layout(
+        &self,
+        key: &LayoutKey,
+        owners: &Arc<TokenOwners>,
+        locations: &Arc<Locations>,
+    ) -> Option<Arc<RingLayout>> {
+        self.find(key, |layout| {
+            Arc::ptr_eq(&layout.owners, owners) && Arc::ptr_eq(&layout.locations, locations)
+        })
+    }
+
     fn find(&self, key: &LayoutKey, fits: impl Fn(&RingLayout) -> bool) -> Option<Arc<RingLayout>> {
         let layouts = self.layouts.lock().unwrap_or_else(PoisonError::into_inner).clone();
         layouts.into_iter().find(|layout| fits(layout) && layout.key == *key)
     }
 
-    pub(crate) fn store(&self, layout: RingLayout) {
+    pub(crate) fn store(&self, layout: Arc<RingLayout>) {
         let mut layouts = self.layouts.lock().unwrap_or_else(PoisonError::into_inner);
         // Polls of many nodes that read nothing new must not displace the observers that did.
         let has_all = |known: &Arc<RingLayout>| {
@@ -191,7 +218,7 @@ impl RingCache {
         layouts.retain(|known| known.observer != layout.observer);
         // In a small ring, all nodes take turns as observers.
         let is_small = layout.owners.nodes.len() <= MAX_NODES_FOR_FRESH_RACKS;
-        layouts.push_front(Arc::new(layout));
+        layouts.push_front(layout);
         layouts.truncate(if is_small { MAX_NODES_FOR_FRESH_RACKS } else { MAX_OBSERVERS });
     }
 

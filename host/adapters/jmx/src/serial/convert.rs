@@ -8,7 +8,7 @@ use super::{
     input::{Input, primitive_bytes},
     parser::MAX_DEPTH,
 };
-use crate::value::JavaValue;
+use crate::value::{JavaText, JavaValue};
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 /// The values of a reply may take this many times its size, within the two bounds.
@@ -53,7 +53,10 @@ impl<'a> Converter<'a> {
             Item::Char(character) => Ok(text(character)),
             Item::Int(number) => Ok(JavaValue::Int(number)),
             Item::Float(number) => Ok(JavaValue::Float(number)),
-            Item::Text(index) => Ok(JavaValue::Text(graph.texts[index].clone())),
+            Item::Text(index) => Ok(JavaValue::Text(JavaText {
+                buffer: graph.text_buffer.clone(),
+                range: graph.texts[index].clone(),
+            })),
             Item::Class(_) => Err(ReadError::UnknownClass("java.lang.Class".into())),
             Item::Object(_) if self.depth == MAX_DEPTH => {
                 Err(ReadError::Unreadable("the value contains itself or is nested too deeply"))

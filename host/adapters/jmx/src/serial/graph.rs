@@ -1,5 +1,5 @@
 //! The arena of one parsed stream. Objects refer to each other by index, and may form cycles.
-use std::{iter::successors, sync::Arc};
+use std::{iter::successors, ops::Range, sync::Arc};
 
 /// A primitive value, or an index into a list of the [`Graph`].
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -41,7 +41,9 @@ pub(crate) struct Object {
 /// Everything that a stream contained.
 #[derive(Debug, Default)]
 pub(crate) struct Graph {
-    pub(super) texts: Vec<Arc<str>>,
+    /// All texts, one after the other.
+    pub(super) text_buffer: Arc<String>,
+    pub(super) texts: Vec<Range<usize>>,
     pub(super) classes: Vec<Class>,
     pub(super) objects: Vec<Object>,
     /// The values at the top level.
@@ -55,7 +57,8 @@ impl Graph {
     }
 
     pub(crate) fn text(&self, item: Item) -> Option<&str> {
-        if let Item::Text(index) = item { Some(self.texts.get(index)?) } else { None }
+        let Item::Text(index) = item else { return None };
+        self.text_buffer.get(self.texts.get(index)?.clone())
     }
 
     pub(crate) fn class_name(&self, object: &Object) -> &str {

@@ -65,6 +65,8 @@ enum Step {
 /// The parser of one stream, after its header.
 pub(crate) struct Parser {
     graph: Graph,
+    /// The texts, which the graph gets at the end.
+    text_buffer: String,
     /// The targets of back references.
     handles: Vec<Item>,
     /// Steps with their depths. The last one is next.
@@ -80,6 +82,7 @@ impl Parser {
     pub(crate) fn new(count: usize, max_bytes: usize) -> Self {
         Self {
             graph: Graph::default(),
+            text_buffer: String::new(),
             handles: Vec::new(),
             steps: vec![(Step::Values { slot: Slot::Root, left: count }, 0)],
             last_class: None,
@@ -117,7 +120,8 @@ impl Parser {
     }
 
     /// Returns the graph, or `None` if the writer gave up at a value that Java cannot serialize.
-    pub(crate) fn finish(self) -> Option<Graph> {
+    pub(crate) fn finish(mut self) -> Option<Graph> {
+        self.graph.text_buffer = self.text_buffer.into();
         (!self.is_aborted).then_some(self.graph)
     }
 
@@ -176,7 +180,9 @@ impl Parser {
             tag::REFERENCE => self.store(slot, self.read_reference(input)?),
             tag::STRING | tag::LONG_STRING => {
                 let text = text(input.counted(if tag == tag::STRING { 2 } else { 8 })?)?;
-                self.graph.texts.push(text.into());
+                let start = self.text_buffer.len();
+                self.text_buffer.push_str(&text);
+                self.graph.texts.push(start..self.text_buffer.len());
                 self.store_new(slot, Item::Text(self.graph.texts.len() - 1))
             }
             tag::OBJECT | tag::ARRAY | tag::ENUM | tag::CLASS => {
