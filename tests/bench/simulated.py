@@ -4,13 +4,14 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import shlex
 import signal
 import statistics
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,7 +25,12 @@ RUNS = 3
 # Data centers, racks in each, and nodes in each rack.
 Layout = tuple[int, int, int]
 DOCTOR_LAYOUT = (2, 6, 84)
-JOB_LAYOUTS = [(3, 10, 25), (3, 10, 50), (3, 10, 100)]
+JOB_DCS, JOB_RACKS = 3, 10
+JOB_SIZES = [750, 3000]
+# The limit of `demo --nodes`.
+MAX_RACK_SIZE = 100
+# The lines in which a job counts its JVMs, or reports a fallback.
+READ_REPORT = re.compile(r"reading the nodes started .*|using .* instead of (?:JMX|CQL): .*")
 # One program for each check of `doctor`: clock, user, disk space, inodes, a private and writable
 # directory, detaching, the service, and Cassandra's version.
 DOCTOR_FLOOR = (
@@ -66,6 +72,8 @@ class Simulator:
             raise Missing(f"{name} ended with {taken.code}: {self.output.read_text(errors='replace')[-3000:]}")
         cost = Cost(taken.seconds, taken.cpu, others_cpu() - before, taken.peak_bytes / 2**20)
         print(f"  {name}: {cost}", flush=True)
+        for line in READ_REPORT.findall(self.output.read_text(errors="replace")):
+            print(f"    {line}", flush=True)
         return cost
 
     def run(self, *words: str) -> Cost:
@@ -117,34 +125,52 @@ def doctor(quorate: Path, runs: int) -> None:
     print(f"floor: {floor:.1f} s on the nodes alone; doctor takes {whole.seconds / floor:.1f} times as long")
 
 
-def jobs(quorate: Path, name: str, words: list[str], runs: int) -> None:
-    for layout in JOB_LAYOUTS:
-        with simulator(quorate, layout) as cluster:
+def jobs(quorate: Path, name: str, words: list[str], runs: int, sizes: list[int]) -> None:
+    costs: dict[int, Cost] = {}
+    for nodes in sorted(set(sizes)):
+        with simulator(quorate, (JOB_DCS, JOB_RACKS, nodes // (JOB_DCS * JOB_RACKS))) as cluster:
             # Compiles the plugin.
             cluster.run("plan", *words)
-            cost = median([cluster.run(*words) for _ in range(runs)])
-        nodes = layout[0] * layout[1] * layout[2]
+            cost = costs[nodes] = median([cluster.run(*words) for _ in range(runs)])
         each = f"{1000 * cost.seconds / nodes:.0f} ms, CPU {1000 * cost.cpu / nodes:.1f} ms"
         print(f"{name} on {nodes} nodes: {cost}; for each node {each}, {1024 * cost.mib / nodes:.0f} KiB", flush=True)
+    (fewest, base), *others = costs.items()
+    for nodes, cost in others:
+        print(
+            f"{name} on {nodes} nodes, as a multiple of {fewest}: CPU {cost.cpu / base.cpu:.2f}, "
+            f"time {cost.seconds / base.seconds:.2f}, memory {cost.mib / base.mib:.2f}",
+            flush=True,
+        )
 
 
-PARTS: dict[str, Callable[[Path], None]] = {
-    "doctor": lambda quorate: doctor(quorate, RUNS),
-    "run": lambda quorate: jobs(quorate, "true", ["run", *AT_ONCE, "--command", "true"], RUNS),
-    # Once: the three sizes take 20 minutes.
-    "restart": lambda quorate: jobs(quorate, "restart", ["restart", "--dc-parallel", "--stable", "2s"], 1),
+JOBS = {
+    "run": ("true", ["run", *AT_ONCE, "--command", "true"]),
+    "restart": ("restart", ["restart", "--dc-parallel", "--stable", "2s"]),
 }
+PARTS = ["doctor", *JOBS]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     add_binary(parser)
     parser.add_argument("--only", choices=PARTS, help="run only this part")
+    parser.add_argument("--runs", type=int, default=RUNS, help="runs for each median (default: %(default)s)")
+    parser.add_argument(
+        "--nodes", type=int, nargs="+", default=JOB_SIZES, help="cluster sizes for the jobs (default: %(default)s)"
+    )
     args = parser.parse_args()
+    racks = JOB_DCS * JOB_RACKS
+    if args.runs < 1:
+        parser.error("--runs must be at least 1")
+    if any(nodes % racks or not 0 < nodes <= racks * MAX_RACK_SIZE for nodes in args.nodes):
+        parser.error(f"--nodes takes multiples of {racks}, up to {racks * MAX_RACK_SIZE}")
     # A terminated benchmark stops its simulator, as an interrupted one does.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     for name in [args.only] if args.only else PARTS:
-        PARTS[name](args.quorate.absolute())
+        if name in JOBS:
+            jobs(args.quorate.absolute(), *JOBS[name], args.runs, args.nodes)
+        else:
+            doctor(args.quorate.absolute(), args.runs)
 
 
 if __name__ == "__main__":
