@@ -4,15 +4,16 @@ use std::net::Ipv4Addr;
 
 use crate::shared_state::World;
 use crate::tool_reply::ToolReply;
-use crate::{clients, cql, jmx};
+use crate::{clients, cql};
 
 const STORAGE_PORT: u16 = 7000;
 
 fn open_ports(world: &World, node: usize) -> Vec<u16> {
+    let jmx_port = world.with_access(node, |access| access.jmx.own_port());
     let ports = world.with_cluster(|cluster, now| {
         [
             (STORAGE_PORT, cluster.gossips(node)),
-            (jmx::REGISTRY_PORT, cluster.node(node).management_port_open(now)),
+            (jmx_port, cluster.node(node).management_port_open(now)),
             (cql::PORT, cluster.node(node).serves_clients()),
         ]
     });

@@ -19,6 +19,14 @@ impl NodeDisk {
         found
     }
 
+    /// Counts the SSTables of a table that the process has open, without a look at the disk.
+    pub(crate) fn open_sstable_count(&self, keyspace: &str, table: &str) -> usize {
+        let Some(table) = self.table(keyspace, table) else { return 0 };
+        let process = self.process();
+        let folders = process.sstables.iter().filter_map(|data| data.parent());
+        folders.filter(|folder| folder.ends_with(&table.folder)).count()
+    }
+
     /// The rows in [`Self::sstables`], in order. A row that was loaded twice comes twice.
     #[must_use]
     pub fn rows(&self, keyspace: &str, table: &str) -> Vec<String> {

@@ -12,7 +12,7 @@ use super::java_classes::{NO_SUCH_OBJECT, RUNTIME_EXCEPTION, SECURITY, SERVER_ST
 use super::java_value::{Answer, Exception, Java};
 use super::port_state::JmxPort;
 use super::reply_encoder::write_reply;
-use crate::nodetool::{CallContext, NodetoolFault, login_refusal};
+use crate::nodetool::{CallContext, NodetoolFault, login_refusal, wait_for_schema_answers};
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 
@@ -138,21 +138,13 @@ impl JmxConnection {
         for command in equivalent_commands(read) {
             self.with_port(|port| *port.reads.entry(command).or_default() += 1);
             world.holds.wait_if_held(command).await;
-            // Cassandra asks each live peer for its schema version, and waits for the answers.
-            if command == "describecluster" && self.has_silent_peer() {
-                tokio::time::sleep(world.spec.timings.gossip_down).await;
+            if command == "describecluster" {
+                wait_for_schema_answers(world).await;
             }
         }
         world.read_cluster(|cluster, now| {
             let call = CallContext::new(world, cluster, self.node, now);
             BeanServer { call, nodes_by_address: &self.nodes_by_address, fault }.answer(read)
-        })
-    }
-
-    fn has_silent_peer(&self) -> bool {
-        self.world.read_cluster(|cluster, _| {
-            let mut peers = cluster.nodes.iter().enumerate();
-            peers.any(|(peer, state)| state.seen_up && !state.announced && !cluster.is_live(peer))
         })
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use super::connection::JmxConnection;
-use super::port_state::{JmxFault, REGISTRY_PORT};
+use super::port_state::REGISTRY_PORT;
 use crate::shared_state::World;
 
 /// The JMX servers of all nodes.
@@ -28,31 +28,29 @@ impl JmxServer {
         host: &str,
         port: u32,
     ) -> Option<(JmxConnection, oneshot::Receiver<()>)> {
-        let is_registry = port == u32::from(REGISTRY_PORT);
-        let fault = self.world.with_access(from, |access| {
-            access.jmx.tunnels += usize::from(is_registry);
-            access.jmx.fault
+        let port = u16::try_from(port).ok()?;
+        let registries = self.world.with_access(from, |access| {
+            access.jmx.tunnels += usize::from(port == REGISTRY_PORT);
+            access.jmx.registries(from)
         });
-        let node = match fault {
-            Some(JmxFault::Closed) => return None,
-            Some(JmxFault::OtherCassandra(other)) => other,
-            _ => from,
-        };
         let is_local = matches!(host, "127.0.0.1" | "localhost")
             || self.nodes_by_address.get(host) == Some(&from);
         // The cluster stays locked, so that the node cannot die before the registration.
         self.world.read_cluster(|cluster, now| {
-            let generation = cluster.node(node).generation;
-            let second_port = 32_768 + (generation * 7_919 % 28_229) as u16;
-            let listens = is_local && (is_registry || port == u32::from(second_port));
-            (listens && cluster.node(node).management_port_open(now)).then(|| {
+            let second_port = |node: usize| {
+                32_768 + ((cluster.node(node).generation * 7_919 + node as u64) % 28_229) as u16
+            };
+            let (registry, node) = registries
+                .into_iter()
+                .find(|(registry, node)| port == *registry || port == second_port(*node))?;
+            (is_local && cluster.node(node).management_port_open(now)).then(|| {
                 let connection = JmxConnection {
                     world: Arc::clone(&self.world),
                     nodes_by_address: Arc::clone(&self.nodes_by_address),
                     node,
-                    is_registry,
-                    second_port,
-                    server_object: generation,
+                    is_registry: port == registry,
+                    second_port: second_port(node),
+                    server_object: cluster.node(node).generation,
                 };
                 (connection, self.world.with_access(node, |access| access.jmx.connect()))
             })

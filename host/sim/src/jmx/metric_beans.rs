@@ -65,13 +65,15 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     let transfers = format!("Table,keyspace=system,scope={}", transfers_table(call.version()));
     add(&transfers, "WriteLatency", counter(state.ring.finished.is_dirty.into()));
     add(&transfers, "LiveSSTableCount", gauge(state.ring.finished.sstables));
-    let schema = call.world.schema();
+    let (schema, disk) = (call.world.schema(), call.world.disks.get(call.node));
     let keyspaces = || schema.keyspaces.iter().map(|placed| &placed.0.name);
     for keyspace in keyspaces() {
         let mut bytes = 0;
         for ((_, name), table) in schema.tables.iter().filter(|(name, _)| name.0 == *keyspace) {
             let group = format!("Table,keyspace={keyspace},scope={name}");
             add(&group, "LiveDiskSpaceUsed", counter(table.facts.bytes));
+            let sstables = disk.map_or(0, |disk| disk.open_sstable_count(keyspace, name));
+            add(&group, "LiveSSTableCount", gauge(sstables));
             bytes += table.facts.bytes;
         }
         let group = format!("Keyspace,keyspace={keyspace}");

@@ -6,15 +6,18 @@ use tokio::sync::oneshot;
 
 pub(crate) const REGISTRY_PORT: u16 = 7199;
 
+/// The port of a Cassandra that does not have the usual one.
+const OTHER_PORT: u16 = 7299;
+
 /// The server forgets a session that has been idle for this long.
 const IDLE_LIMIT: Duration = Duration::from_secs(120);
 
-/// A fault on the way to a node's JMX server. The node's nodetool still works.
+/// A fault on the way to a node's JMX server. The node's nodetool finds its own port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JmxFault {
-    /// Nothing listens on port 7199, because Cassandra uses another port.
+    /// Nothing listens on port 7199, because Cassandra uses 7299.
     Closed,
-    /// Port 7199 belongs to the Cassandra of this other node.
+    /// Port 7199 belongs to the Cassandra of this other node. The node's own uses 7299.
     OtherCassandra(usize),
     /// sshd's `PermitOpen` allows port 7199, but not the second port.
     SecondPortProhibited,
@@ -37,6 +40,23 @@ pub(crate) struct JmxPort {
 }
 
 impl JmxPort {
+    /// Returns the registry port of the node's own Cassandra.
+    pub(crate) fn own_port(&self) -> u16 {
+        match self.fault {
+            Some(JmxFault::Closed | JmxFault::OtherCassandra(_)) => OTHER_PORT,
+            _ => REGISTRY_PORT,
+        }
+    }
+
+    /// Returns each registry port on the machine of node `own`, and the node that it belongs to.
+    pub(crate) fn registries(&self, own: usize) -> Vec<(u16, usize)> {
+        let mut registries = vec![(self.own_port(), own)];
+        if let Some(JmxFault::OtherCassandra(other)) = self.fault {
+            registries.push((REGISTRY_PORT, other));
+        }
+        registries
+    }
+
     /// Registers a connection. The receiver completes when the connection must end.
     pub(super) fn connect(&mut self) -> oneshot::Receiver<()> {
         let (sender, ended) = oneshot::channel();

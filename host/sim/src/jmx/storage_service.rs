@@ -17,8 +17,9 @@ pub(super) fn attribute(call: &CallContext<'_>, name: &str) -> Option<Answer> {
         "CurrentGenerationNumber" | "Tokens" if is_starting => {
             return Some(Err(Exception::in_bean("the node has no state in gossip yet")));
         }
-        "Tokens" if state.ring.state.is_bootstrapping() => {
-            return Some(Err(Exception::in_bean("the node has no saved tokens")));
+        // An assertion, which the stock JVM options enable.
+        "Tokens" if !call.has_joined() => {
+            return Some(Err(Exception::in_bean("the node is not a member")));
         }
         "LocalHostId" => Java::Text(cluster.host_id(call.node)),
         // Unlike nodetool, the bean also shows the generation after gossip has stopped.

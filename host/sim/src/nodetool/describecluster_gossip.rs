@@ -1,11 +1,27 @@
 //! `nodetool describecluster`, `gossipinfo` and `failuredetector`: what a node knows of the others.
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use super::{CallContext, MEANINGLESS};
 use crate::cluster_state::ProcessPhase;
 use crate::ring::node_membership::RingState;
+use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
+
+/// Cassandra's default `request_timeout`.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Waits while a peer counts as up but is dead, since Cassandra asks each for its schema version.
+pub(crate) async fn wait_for_schema_answers(world: &World) {
+    let has_silent_peer = world.read_cluster(|cluster, _| {
+        let mut peers = cluster.nodes.iter().enumerate();
+        peers.any(|(peer, state)| state.seen_up && !state.announced && !cluster.is_live(peer))
+    });
+    if has_silent_peer {
+        tokio::time::sleep(world.spec.timings.gossip_down.min(REQUEST_TIMEOUT)).await;
+    }
+}
 
 impl CallContext<'_> {
     pub(super) fn describecluster(&self) -> String {
@@ -29,7 +45,7 @@ impl CallContext<'_> {
         }
         let joining = self.cluster.nodes_in(RingState::is_joining).len();
         let leaving = self.cluster.nodes_in(RingState::is_leaving).len();
-        let live = view.iter().filter(|seen| seen.up).count();
+        let live = view.iter().filter(|seen| self.shows_up(**seen)).count();
         let _ = writeln!(
             out,
             "Stats for all nodes:\n\tLive: {live}\n\tJoining: {joining}\n\tMoving: 0\n\tLeaving: {leaving}\n\tUnreachable: {}",
@@ -43,7 +59,7 @@ impl CallContext<'_> {
         for seen in self.cluster.listed(self.node) {
             let (nodes, down) = dcs.entry(&self.cluster.members[seen.node].dc).or_default();
             *nodes += 1;
-            *down += usize::from(!seen.up);
+            *down += usize::from(!self.shows_up(seen));
         }
         out.push_str("\nData Centers: \n");
         for (dc, (nodes, down)) in dcs {

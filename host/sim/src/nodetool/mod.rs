@@ -26,6 +26,7 @@ use crate::oracle_placement::fraction;
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 use crate::tool_reply::ToolReply;
+pub(crate) use describecluster_gossip::wait_for_schema_answers;
 pub(crate) use jmx_auth::login_refusal;
 pub use nodetool_faults::NodetoolFault;
 pub(crate) use sstable_commands::scrub;
@@ -271,6 +272,9 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
     let disk = world.disks.get(node);
     if let Some(reply) = disk.and_then(|disk| sstable_commands::run(disk, version, command, rest)) {
         return reply;
+    }
+    if *command == "describecluster" {
+        wait_for_schema_answers(world).await;
     }
     if *command == "drain" {
         return drain(world, node).await;

@@ -25,6 +25,9 @@ pub enum NodetoolFault {
     Garbage,
     /// Exit status 0 and no output.
     Silent,
+    /// Without `-p`, it connects to the Cassandra of this other node. Calls are still recorded on
+    /// the node that makes them.
+    Reaches(usize),
     /// It never ends.
     Hangs,
     /// There is no such program on the node's PATH.

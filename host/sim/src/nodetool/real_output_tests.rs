@@ -2,7 +2,7 @@
 //! tokens and loads of a sample. It must print the same bytes, apart from row order and numbers
 //! that depend on time.
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::run;
 use crate::node_properties::SimMember;
@@ -345,19 +345,30 @@ async fn down_node_matches_samples() {
 #[tokio::test]
 async fn a_killed_node_is_unreachable_before_gossip_knows() {
     let sample = Sample::load(SimRelease::V5_0_4, "normal");
+    let killed = Instant::now();
     sample.world.with_cluster(|cluster, now| cluster.kill(now, 2));
     sample.assert_same_lines("status", "status").await;
     assert!(
         text(&sample.printed("describecluster").await).contains("\t\tUNREACHABLE: [127.0.0.3]\n")
     );
+    assert!(killed.elapsed() >= Timings::fast().gossip_down, "no wait for the dead node's answer");
 }
 
+/// As in `Status.execute`: before 6.0, only if each data center has one node.
 #[tokio::test]
 async fn one_token_per_node_has_its_own_columns() {
-    let sample = Sample::load(SimRelease::V5_0_4, "normal");
-    sample
-        .world
-        .with_cluster(|it, _| it.members.iter_mut().for_each(|node| node.tokens.truncate(1)));
+    let [sample, newer] = [SimRelease::V5_0_4, SimRelease::V6_0_ALPHA2].map(|version| {
+        let sample = Sample::load(version, "normal");
+        sample.world.with_cluster(|cluster, _| {
+            cluster.members.iter_mut().for_each(|node| node.tokens.truncate(1));
+        });
+        sample
+    });
+    assert!(text(&newer.printed("status").await).contains(" Token "));
+    assert!(text(&sample.printed("status").await).contains(" Tokens "));
+    sample.world.with_cluster(|cluster, _| {
+        cluster.members.iter_mut().for_each(|node| node.dc = node.address.to_string());
+    });
     let printed = text(&sample.printed("status").await);
     let header = "--  Address    Load        Owns  Host ID                               Token                 Rack ";
     assert_eq!(printed.lines().nth(4), Some(header));
@@ -412,4 +423,21 @@ async fn single_token_ring_matches_cassandra_source() {
     let note = format!("Note: {}\n", super::MEANINGLESS);
     let other = KeyspaceSpec::simple("other", 1);
     assert_eq!(ring(vec![shop, other]).await, printed(["?"; 3]) + &note);
+}
+
+#[tokio::test]
+async fn misreported_peer_is_down_in_every_command() {
+    let sample = Sample::load(SimRelease::V5_0_4, "normal");
+    sample.world.with_cluster(|cluster, _| {
+        cluster.node_mut(0).misreported.insert(1, false);
+        cluster.node_mut(0).background.hints.insert(1, 2);
+    });
+    for (command, mark) in [
+        ("status", "DN "),
+        ("ring", " Down "),
+        ("describecluster", "#Down: 1"),
+        ("listpendinghints", " DOWN "),
+    ] {
+        assert!(text(&sample.printed(command).await).contains(mark), "{command}");
+    }
 }

@@ -18,8 +18,12 @@ impl CallContext<'_> {
             Ok(owned) => (Some(owned), String::new()),
             Err(why) => (None, format!("Note: {why}\n")),
         };
-        let up: BTreeMap<usize, bool> =
-            self.cluster.listed(self.node).into_iter().map(|seen| (seen.node, seen.up)).collect();
+        let up: BTreeMap<usize, bool> = self
+            .cluster
+            .listed(self.node)
+            .into_iter()
+            .map(|seen| (seen.node, self.shows_up(seen)))
+            .collect();
         let mut by_dc: BTreeMap<&str, Vec<(i64, usize)>> = BTreeMap::new();
         for (token, node) in ring(&self.cluster.members) {
             if up.contains_key(&node) {

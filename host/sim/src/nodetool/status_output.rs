@@ -1,9 +1,10 @@
 //! `nodetool status`.
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::CallContext;
 use crate::cluster_state::PeerView;
+use crate::sim_spec::SimRelease;
 use crate::tool_reply::ToolReply;
 
 impl CallContext<'_> {
@@ -23,7 +24,7 @@ impl CallContext<'_> {
             Ok(owned) => (Some(owned), String::new()),
             Err(why) => (None, format!("Note: {why}\n")),
         };
-        let single = !self.has_vnodes();
+        let single = self.prints_single_tokens();
         let owns = if owned.is_some() { "Owns (effective)" } else { "Owns" };
         let header: Vec<String> = if single {
             ["--", "Address", "Load", owns, "Host ID", "Token", "Rack"].map(str::to_owned).to_vec()
@@ -59,6 +60,17 @@ impl CallContext<'_> {
         }
         out.push_str(&note);
         ToolReply::out(out)
+    }
+
+    /// Returns `true` if the rows have a token instead of a count. Before 6.0, nodetool compares
+    /// the number of tokens with that of the data centers, and not with that of the nodes.
+    fn prints_single_tokens(&self) -> bool {
+        let mut data_centers = BTreeSet::new();
+        let is_first_of_dc =
+            |seen: PeerView| data_centers.insert(&self.cluster.members[seen.node].dc);
+        !self.has_vnodes()
+            && (self.version() >= SimRelease::V6_0_ALPHA2
+                || self.cluster.listed(self.node).into_iter().all(is_first_of_dc))
     }
 
     /// Returns `true` if this node reports a peer as up, rightly or not.

@@ -3,6 +3,7 @@ use std::fmt::Write as _;
 
 use super::CallContext;
 use crate::background_work::{SESSION_FILES, STREAM_ID};
+use crate::cluster_state::PeerView;
 use crate::ring::node_membership::StreamSession;
 use crate::sim_spec::SimRelease;
 
@@ -40,7 +41,8 @@ impl CallContext<'_> {
         let mut rows = vec![header.map(str::to_owned)];
         for (target, files) in hints {
             let member = &self.cluster.members[*target];
-            let status = if self.cluster.sees_up(self.node, *target) { "UP" } else { "DOWN" };
+            let seen = PeerView { node: *target, up: self.cluster.sees_up(self.node, *target) };
+            let status = if self.shows_up(seen) { "UP" } else { "DOWN" };
             rows.push([
                 self.cluster.host_id(*target),
                 format!("{}:7000", member.address),

@@ -37,7 +37,11 @@ impl Remote {
     }
 
     async fn log_in(node: &NodeClient) -> Option<Self> {
-        let mut registry = Self::open(node, (7199, vec![0; 22])).await?;
+        Self::log_in_at(node, 7199).await
+    }
+
+    async fn log_in_at(node: &NodeClient, port: u32) -> Option<Self> {
+        let mut registry = Self::open(node, (port, vec![0; 22])).await?;
         let found = registry.call(0x4415_4dc9_d4e6_3bdf, &text(0x74, "jmxrmi")).await;
         let mut server = Self::open(node, stub(&found)).await?;
         server.object = stub(&server.call(0xf0e0_74ea_ad0c_aea8, NULL).await).1;
@@ -59,9 +63,13 @@ impl Remote {
 
     /// Reads an attribute of `StorageService` with `getAttributes`, and returns the escaped reply.
     async fn read(&mut self, name: &str) -> String {
+        self.read_of("org.apache.cassandra.db:type=StorageService", name).await
+    }
+
+    async fn read_of(&mut self, bean: &str, name: &str) -> String {
         let arguments = [
             &instance(0x73, "javax.management.ObjectName")[..],
-            &text(0x74, "org.apache.cassandra.db:type=StorageService"),
+            &text(0x74, bean),
             b"\x78",
             &instance(0x75, "[Ljava.lang.String;"),
             &[0, 0, 0, 1],
@@ -122,8 +130,41 @@ async fn faults_and_holds_apply_to_reads() {
         sim.jmx_fault(0, Some(fault));
         assert!(Remote::log_in(&node).await.is_none(), "{fault:?}");
     }
+    sim.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn port_chooses_the_cassandra_both_ways() {
+    let sim = Sim::start(fast(SimSpec::default())).await.unwrap();
+    let node = connect(&sim, 0).await.unwrap();
+    let refused = node.run("nodetool -p 7299 info").await.error_text();
+    assert!(refused.contains(":7299' - ConnectException"), "{refused}");
+
     sim.jmx_fault(0, Some(JmxFault::OtherCassandra(1)));
-    let mut other = Remote::log_in(&node).await.unwrap();
-    assert!(other.read("LocalHostId").await.contains(&sim.host_id(1)));
+    assert!(node.run("nodetool info").await.text().contains(&sim.host_id(0)));
+    sim.break_nodetool(0, Some(NodetoolFault::Reaches(2))).unwrap();
+    assert!(node.run("nodetool info").await.text().contains(&sim.host_id(2)));
+    for (port, host_id) in [(7199, sim.host_id(1)), (7299, sim.host_id(0))] {
+        let mut session = Remote::log_in_at(&node, port).await.unwrap();
+        assert!(session.read("LocalHostId").await.contains(&host_id), "{port}");
+        assert!(node.run(&format!("nodetool -p {port} info")).await.text().contains(&host_id));
+    }
+    sim.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn table_counts_its_sstables() {
+    let sim =
+        Sim::start(fast(SimSpec { data_directories: 1, ..SimSpec::default() })).await.unwrap();
+    let node = connect(&sim, 0).await.unwrap();
+    let bean =
+        "org.apache.cassandra.metrics:type=Table,keyspace=shop,scope=orders,name=LiveSSTableCount";
+    let reply = Remote::log_in(&node).await.unwrap().read_of(bean, "Value").await;
+    let count = sim.disk(0).sstables("shop", "orders").len() as u32;
+    let (_, value) = reply.split_once("java.lang.Number").unwrap();
+    assert!(
+        count > 0 && value.contains(&format!("xp{}", count.to_be_bytes().escape_ascii())),
+        "{reply}"
+    );
     sim.stop().await.unwrap();
 }
