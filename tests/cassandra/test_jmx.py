@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
+import re
 import signal
 import time
 from collections.abc import Iterator
@@ -31,6 +32,7 @@ SHAPE = Shape(racks=1, stock_jmx=True, slow_streams=True, waits_for_peers=False,
 OTHER_PORT = 7299
 # Before 4.0, nodetool does not print these factors, so the operator gives them.
 FACTORS = {"shop": 2, "system_auth": 1, "system_distributed": 3, "system_traces": 2}
+TABLE_DEFINITION = "(id int PRIMARY KEY, filler text) WITH compression = {'enabled': false}"
 
 
 @dataclasses.dataclass
@@ -73,13 +75,18 @@ class Pair:
             assert answer.error not in (None, "Stopped", "Starting") and advice in answer.message
 
 
+def insert_rows(node: Node, table: str, ids: range, row_bytes: int) -> None:
+    with native.connect(node.address, CQL_SUPERUSER) as client:
+        for row in ids:
+            client.execute(f"INSERT INTO {table} (id, filler) VALUES ({row}, '{'x' * row_bytes}')")
+
+
 def write_rows(cluster: Cluster) -> None:
     """Writes so much that a slow stream takes two minutes."""
     with native.connect(cluster.nodes[0].address, CQL_SUPERUSER) as client:
         client.execute("CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
-        client.execute("CREATE TABLE shop.rows (id int PRIMARY KEY, filler text) WITH compression = {'enabled': false}")
-        for row in range(150):
-            client.execute(f"INSERT INTO shop.rows (id, filler) VALUES ({row}, '{'x' * 100_000}')")
+        client.execute(f"CREATE TABLE shop.rows {TABLE_DEFINITION}")
+    insert_rows(cluster.nodes[0], "shop.rows", range(150), 100_000)
 
 
 @pytest.fixture(scope="session")
@@ -133,6 +140,17 @@ def test_stock_node(pair: Pair) -> None:
         assert reader.ask("jmx", pair.first, "own_state").value == values["own_state"]
 
 
+def test_pending_compactions(pair: Pair) -> None:
+    """Each MiB above four in level 0 counts as a task, even while compaction is off."""
+    leveled = "{'class': 'LeveledCompactionStrategy', 'sstable_size_in_mb': 1, 'enabled': false}"
+    with native.connect(pair.first.address, CQL_SUPERUSER) as client:
+        client.execute(f"CREATE TABLE shop.backlog {TABLE_DEFINITION} AND compaction = {leveled}")
+        insert_rows(pair.first, "shop.backlog", range(60), 100_000)
+        pair.first.tell("flush", "shop", "backlog")
+        assert pair.reader.agreed(pair.first, "gauge_compactions").value >= 2
+        client.execute("DROP TABLE shop.backlog")
+
+
 def test_sshd_refuses_tunnels(pair: Pair) -> None:
     sshd = pair.cluster.sshd(pair.first)
     try:
@@ -182,10 +200,30 @@ def test_freeze(pair: Pair) -> None:
             for read in ("poll_own_state", "ring_members"):
                 assert impatient.agreed(pair.second, read).error not in (None, "Stopped", "Starting")
             pair.wait_for_second("DN")
+            # Hints for the next test. At this rate, their delivery takes five minutes.
+            pair.first.tell("sethintedhandoffthrottlekb", "1")
+            insert_rows(pair.first, "shop.rows", range(1000, 1300), 1000)
             pair.reader.values(pair.first)
         pair.wait_for_second("UN")
         assert impatient.agreed(pair.second, "own_state").value
         impatient.check()
+
+
+def test_hints(pair: Pair) -> None:
+    """A file of hints counts while it is delivered. From 4.1, it also counts while it waits."""
+
+    def hints_beside(deliveries: int) -> int:
+        row = rf"HintsDispatcher +{deliveries} +0 "
+        wait_for(f"{deliveries} deliveries of hints", lambda: re.search(row, pair.first.nodetool("tpstats").stdout), 90)
+        return pair.reader.agreed(pair.first, "gauge_hints").value
+
+    try:
+        assert hints_beside(deliveries=1) > 0
+    finally:
+        pair.first.tell("pausehandoff")
+    waiting = hints_beside(deliveries=0)
+    assert (waiting == 0) if pair.is_before(4, 1) else (waiting > 0)
+    pair.first.tell("truncatehints")
 
 
 def test_drain(pair: Pair) -> None:
