@@ -53,13 +53,16 @@ async fn described_cluster_is_saved_pinned_and_retired() {
     let yaml = fs::read_to_string(env.sim.disk(0).yaml()).unwrap();
     assert!(yaml.contains("concurrent_reads: 50") && yaml.contains("concurrent_writes: 41"));
     let tag = provider.machines()[0].tag.clone();
-    let expected = json!({
+    let mut expected = json!({
         "seed-host": [env.sim.address(0)], "ssh-config": env.sim.ssh_config(), "ssh-handshakes": 7,
         "stable": "200ms", "round-pause": "100ms",
         "cql-username": "admin", "cql-password-from": format!("file:{}", file.display()),
         "provider": provider.path(), "provider-tag": tag,
         "provider-setting": ["image=new", "size=4"],
     });
+    if let [_, mode] = env.jmx_flags {
+        expected["jmx"] = json!(mode);
+    }
     assert_eq!(json_of(&env, "cluster show prod").await["settings"], expected);
     env.expect_cli(&create, 2, "already exists").await;
 

@@ -66,7 +66,8 @@ impl ServerEnv {
     pub async fn add_cluster(&self, name: &str, nodes: &TestEnv) {
         let secret = self.home.path().join(".quorate/secrets").join(name);
         fs::copy(nodes.sim.ssh_config(), secret).unwrap();
-        let flags = "--stable 200ms --round-pause 100ms --label env=test";
+        let jmx = nodes.jmx_flags.join(" ");
+        let flags = format!("{jmx} --stable 200ms --round-pause 100ms --label env=test");
         let line = format!("cluster add {name} --seed-host {} -F {name} {flags}", nodes.sim.seed());
         self.run(&line).await.code(0).assert_stdout("connected to");
     }
