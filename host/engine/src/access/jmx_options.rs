@@ -277,9 +277,13 @@ MDg++uOJeZBIEWe1w5OWvhL9wbJGh0k2ZTnNTVoHVUk=
         ] {
             assert_eq!(read(text.as_bytes()), Ok(true), "{text:?}");
         }
-        for (bytes, cause) in
-            [(&b""[..], "is empty"), (b"\xff\xfe-\0", "UTF-16"), (b"\xfe\xed\xfe\xed", "keytool")]
-        {
+        for (bytes, cause) in [
+            (&b""[..], "is empty"),
+            (b"\xff\xfe-\0", "UTF-16"),
+            (b"\xfe\xed\xfe\xed", "keytool"),
+            (b"\x30\x82\x03\xf2\x02\x01\x03", "keytool"),
+            (b"\x30\x82\x01\x6c\x30\x82\x01", "-inform der"),
+        ] {
             assert!(read(bytes).unwrap_err().contains(cause), "{cause}");
         }
     }

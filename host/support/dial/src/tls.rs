@@ -35,6 +35,12 @@ pub enum TlsSetupError {
     /// A file has the encoding of some Windows tools.
     #[error("{name} is UTF-16; save it as UTF-8", name = .0.display())]
     Utf16(PathBuf),
+    /// A file has a binary certificate, as `keytool -exportcert` writes it.
+    #[error(
+        "{name} is a DER certificate; convert it to PEM with `openssl x509 -inform der -in {name}`",
+        name = .0.display()
+    )]
+    Der(PathBuf),
     /// A file has no certificate.
     #[error(
         "{name} contains no PEM certificate; if it is a Java keystore, export it with \
@@ -186,6 +192,8 @@ fn read_file(path: &Path) -> Result<Vec<u8>, TlsSetupError> {
     match bytes[..] {
         [] => return Err(TlsSetupError::Empty(path.into())),
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => return Err(TlsSetupError::Utf16(path.into())),
+        // Two nested sequences. In a key or a PKCS #12 store, a version number comes second.
+        [0x30, 0x82, _, _, 0x30, 0x81 | 0x82, ..] => return Err(TlsSetupError::Der(path.into())),
         [0xef, 0xbb, 0xbf, ..] => drop(bytes.drain(..3)),
         _ => {}
     }
