@@ -120,7 +120,9 @@ def minimise(program: Path, target: str, places: list[Path], kept: Path, work: P
     step = max(1.0, len(every) / MOST_FILES)
     chosen = [every[-1 - int(place * step)] for place in range(min(MOST_FILES, len(every)))]
     for old in kept.iterdir():
-        old.unlink()
+        # A file with a descriptive name was written for one case, and stays.
+        if re.fullmatch("[0-9a-f]{16,}", old.name):
+            old.unlink()
     for path in chosen:
         shutil.copy(path, kept / path.name[:16])
 
