@@ -314,9 +314,7 @@ impl NodeLocator {
         if now.roster.address(node) != address {
             return Ok(false);
         }
-        now.roster.set_located(node, host);
-        now.search_errors.remove(&node);
-        now.refresh(&*self.cluster);
+        now.set_located(&*self.cluster, node, host);
         Ok(true)
     }
 
@@ -411,6 +409,17 @@ impl AddressCheckTimer {
 }
 
 impl LocatorState {
+    /// Records the host of one node. The facts name no host, so they stay.
+    fn set_located(&mut self, cluster: &dyn Cluster, node: NodeId, host: &str) {
+        self.roster.set_located(node, host);
+        self.search_errors.remove(&node);
+        host.clone_into(&mut Arc::make_mut(&mut self.targets)[node.index()].host);
+        if let Some((jmx, expected)) = cluster.jmx().zip(self.roster.topology.expected_node(node)) {
+            jmx.expect_nodes(vec![(host.to_owned(), expected)]);
+        }
+    }
+
+    /// Applies a new topology, in which any node may have changed.
     fn refresh(&mut self, cluster: &dyn Cluster) {
         cluster.expect_topology(&self.roster.topology, &self.roster.hosts);
         (self.targets, self.facts) = targets_and_facts(&self.roster);
