@@ -14,7 +14,7 @@ pub(crate) struct CqlArgs {
     /// Query nodes by CQL or nodetool [default: auto]
     ///
     /// auto uses CQL if it answers. Whether a node is up or down comes from JMX or nodetool.
-    /// nodetool also implies --jmx off.
+    /// --via nodetool turns off both CQL and JMX.
     #[arg(long, value_name = "HOW", value_parser = choice_parser(QueryVia::ALL, QueryVia::name))]
     via: Option<QueryVia>,
     /// Connect to CQL ports directly, not through SSH
