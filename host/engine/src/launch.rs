@@ -23,7 +23,7 @@ use crate::{
     session::append_with_retries,
 };
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record};
-use quorate_ports::{BoxFuture, CqlStatements, Nonce, Provider, StoreError};
+use quorate_ports::{BoxFuture, CqlStatements, NodetoolCheck, Nonce, Provider, StoreError};
 use quorate_runner::{DiscoverError, RecoveryPlan};
 use quorate_schedule::{ClusterChange, JobEnd};
 use quorate_spec::Spec;
@@ -64,8 +64,8 @@ impl Session {
         let access = request.open_access(self)?;
         let secrets = JobSecrets::read(&self.caller, request.command.manifest(), &request.spec)?;
         let statements = job_cql::open_statements(&access, &*request.command, &secrets);
-        // The seed's nodetool can then run beside that of the preflight. Of several seeds, one with
-        // a broken nodetool must be skipped, so there it runs first.
+        // This usually saves the seed's `nodetool info`. Of several seeds, one with a broken
+        // nodetool must be skipped, so there it runs first.
         if let Some(cql) = &access.cql
             && access.needs_nodetool
             && request.seeds.len() == 1
@@ -89,8 +89,9 @@ impl Session {
             }
             Ok::<(), EngineError>(())
         };
-        let (confirmed, checked) = tokio::join!(confirm_seeds(&access), preflights);
-        confirmed.and(checked)?;
+        // The preflight may check a seed's nodetool, but a wrong seed explains its errors.
+        let checked = preflights.await;
+        confirm_seeds(&access).await.and(checked)?;
         confirm_outages(&request, self, &prepared).await?;
         self.caller.on_launch(prepared.len());
         let launcher = ClusterLauncher {
@@ -113,7 +114,7 @@ impl Session {
 async fn confirm_seeds(access: &ClusterAccess) -> Result<(), EngineError> {
     let (Some(cql), Some(jmx)) = (&access.cql, access.cluster.jmx()) else { return Ok(()) };
     for seed in cql.stop_vouching() {
-        if let Err(error) = jmx.check_nodetool(&seed).await {
+        if let Err(error) = jmx.check_nodetool(&seed, NodetoolCheck::Target(None)).await {
             let error = DiscoverError::NoSeed(vec![error]);
             return Err(EngineError::not_started(&error).hint(error.hint()));
         }

@@ -4,7 +4,6 @@ mod gc_grace_refusal;
 pub(crate) mod lease_check;
 mod measure_downtime;
 pub(crate) mod open_file_limit;
-pub(crate) mod sample_nodetool;
 pub(crate) mod unchecked_joins;
 
 use crate::{
@@ -184,10 +183,6 @@ impl PreflightContext<'_> {
             true => &nodes - &down,
             false => BTreeSet::new(),
         };
-        if self.needs_nodetool && !is_disruptive && created.cluster_name().is_some() {
-            let up = nodes.difference(&down).map(|node| &self.hosts[node.index()]).collect();
-            sample_nodetool::check(&**self.cluster, up).await?;
-        }
         warnings.extend(self.check_shells(created, &nodes, nodetool_nodes, service).await?);
         if restarts || hides_restarts(created)? {
             nodes.extend(never_skipped);

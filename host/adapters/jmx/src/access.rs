@@ -4,5 +4,6 @@ mod failure;
 mod host_record;
 mod identity;
 mod login_gate;
+pub(crate) mod nodetool_check;
 pub(crate) mod router;
 mod session_pool;

@@ -1,6 +1,9 @@
 //! Implements the [`Cluster`] and [`Jmx`] ports with JMX first and nodetool as the fallback.
 use crate::{
-    access::router::{Router, StopProof},
+    access::{
+        nodetool_check,
+        router::{Router, StopProof},
+    },
     options::JmxOptions,
     reads::{
         beans::{NodeBeans, ReadResult},
@@ -12,7 +15,7 @@ use crate::{
 };
 use quorate_ports::{
     BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, Jmx,
-    JmxFuture, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
+    JmxFuture, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides, SchemaReport,
 };
 use quorate_ring::{
     Address, ClusterName, ExpectedNode, RingMember, canonical_release, parse::NetStats,
@@ -226,8 +229,12 @@ impl Jmx for JmxFirstCluster {
         Box::pin(self.router.check(node))
     }
 
-    fn check_nodetool<'a>(&'a self, node: &'a NodeHost) -> ClusterFuture<'a, ()> {
-        Box::pin(self.router.check_nodetool(node))
+    fn check_nodetool<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        check: NodetoolCheck<'a>,
+    ) -> ClusterFuture<'a, ()> {
+        Box::pin(nodetool_check::run(&self.router, node, check))
     }
 
     fn read_attributes<'a>(

@@ -1,9 +1,12 @@
 # Prints the host and port to which the nodetool command in "$@" would connect, or nothing.
 #
 # nodetool's script takes the port from the node's configuration and passes it to Java. Java's
-# launcher lists its arguments, and -version ends it before nodetool loads. A script that ignores
-# JVM_OPTS prints nodetool's help. The other arguments stay on the node, since they may be secret.
-_JAVA_LAUNCHER_DEBUG=1 JVM_OPTS=-version "$@" help </dev/null 2>/dev/null | awk '
+# launcher lists its arguments, and -version ends it before nodetool loads. If the script ignores
+# JVM_OPTS, the empty class path does so. The other arguments stay on the node, since they may be
+# secret.
+export _JAVA_LAUNCHER_DEBUG=1 JVM_OPTS=-version
+export _JAVA_OPTIONS="${_JAVA_OPTIONS:-} -Djava.class.path=/dev/null"
+"$@" help </dev/null 2>/dev/null | awk '
     !sub(/^argv\[[0-9]+\] = /, "") { is_nodetool = 0; next }
     $0 == "org.apache.cassandra.tools.NodeTool" {
         is_nodetool = 1; host = "127.0.0.1"; port = 7199; next

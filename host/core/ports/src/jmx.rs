@@ -42,6 +42,17 @@ pub enum BeanError {
     Failed(String),
 }
 
+/// The question that [`Jmx::check_nodetool`] answers.
+#[derive(Clone, Copy, Debug)]
+pub enum NodetoolCheck<'a> {
+    /// Does nodetool work, and reach the node that JMX reads? Runs `nodetool info`.
+    Works,
+    /// Does nodetool reach the node that JMX reads, and is that the given node, if any? Runs
+    /// `nodetool info` only if nodetool's address and port leave a doubt. Its failure counts only
+    /// while the node serves clients, since commands also call nodetool on nodes that are down.
+    Target(Option<&'a ExpectedNode>),
+}
+
 /// The future of a read over JMX.
 pub type JmxFuture<'a, T> = BoxFuture<'a, Result<T, JmxError>>;
 
@@ -65,9 +76,13 @@ pub trait Jmx: Send + Sync {
     /// [`JmxError::Unavailable`] also with `--jmx require`.
     fn check<'a>(&'a self, node: &'a NodeHost) -> JmxFuture<'a, ()>;
 
-    /// Runs the real `nodetool info`, unless it has already worked on this host. Also fails if
-    /// nodetool reaches another Cassandra than JMX does.
-    fn check_nodetool<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<(), ClusterError>>;
+    /// Checks a node's nodetool, unless it has already passed on this host. The error is `Unusable`
+    /// only if nodetool reaches another Cassandra.
+    fn check_nodetool<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        check: NodetoolCheck<'a>,
+    ) -> BoxFuture<'a, Result<(), ClusterError>>;
 
     /// Reads attributes, each given as a bean's name and the attribute's name. Returns one result
     /// for each, in order.

@@ -23,6 +23,20 @@ pub(super) fn action_program(
     }
 }
 
+/// Returns `true` if an action runs the host's nodetool command, or gives it to a script.
+pub(super) fn uses_nodetool(kind: &ActionKind) -> bool {
+    match kind {
+        ActionKind::Nodetool(_) => true,
+        ActionKind::Script { args, .. } => has_nodetool_call(args),
+        ActionKind::Shell(_) | ActionKind::Files(_) => false,
+    }
+}
+
+/// Returns `true` if a script's arguments ask for the host's nodetool command.
+pub(super) fn has_nodetool_call(args: &[String]) -> bool {
+    args.last().is_some_and(|last| last == NODETOOL_CALL)
+}
+
 /// Replaces a last argument [`NODETOOL_CALL`] with the host's nodetool command. Returns the private
 /// files that the command needs.
 pub(super) fn expand_nodetool_call(

@@ -6,6 +6,7 @@
 use super::{
     action_admission::{AdmissionControl, DeliveryObserver},
     action_builder::ActionBuilder,
+    action_command_line::uses_nodetool,
     action_digest::action_summary,
     call_error,
     call_log::CallLog,
@@ -360,6 +361,12 @@ impl ActionRunner {
         if work.on_lost == OnLost::Expected && boot.0.is_empty() {
             let what = "cannot detect a reboot: the node has no boot id";
             return fail("no-boot-id", what.into());
+        }
+        if uses_nodetool(&work.kind) {
+            let expected = self.access.expected_node(self.admission.settings.changes_ring);
+            if let Err(error) = self.access.check_nodetool(target, expected).await {
+                return fail("nodetool", error.with_hint_text());
+            }
         }
         let _permit = match self.uploads.load(input.payload.as_ref(), &mut action.stdin).await {
             Ok(permit) => permit,

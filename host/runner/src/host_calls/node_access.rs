@@ -2,10 +2,10 @@
 use super::{connection_release::ConnectionRelease, login_slot::LoginSlot, state::RunState};
 use crate::{action_io::output_storage::RunOutputs, locate::locator::NodeLocator};
 use quorate_ports::{
-    BootId, BoxFuture, Clock, Cluster, ClusterError, NodeHost, ReadyNode, Transport,
+    BootId, BoxFuture, Clock, Cluster, ClusterError, NodeHost, NodetoolCheck, ReadyNode, Transport,
     TransportError, TransportErrorKind,
 };
-use quorate_ring::NodeId;
+use quorate_ring::{ExpectedNode, NodeId};
 use std::{sync::Arc, time::Duration};
 
 /// How long to wait for a node that is unreachable in the middle of its command.
@@ -72,6 +72,28 @@ impl NodeAccess {
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
+    }
+
+    /// Returns the node that an action's nodetool must reach. `None` if the node may have another
+    /// host id by now: the run changes the ring, or the node was not up in the latest topology.
+    pub(super) fn expected_node(&self, changes_ring: bool) -> Option<ExpectedNode> {
+        let topology = self.locator.topology();
+        let node = topology.node(self.node);
+        let is_up = node.status.is_up_normal() && !topology.gone.contains(&self.node);
+        let host_id = node.host_id.clone().filter(|_| is_up && !changes_ring)?;
+        Some(ExpectedNode::new(host_id, topology.cluster.clone(), None))
+    }
+
+    /// Fails if nodetool may reach another Cassandra on this host. Comes before each use of
+    /// nodetool in a run, and sends nothing once the host has passed.
+    pub(super) async fn check_nodetool(
+        &self,
+        host: &NodeHost,
+        expected: Option<ExpectedNode>,
+    ) -> Result<(), ClusterError> {
+        // Without JMX, the job's polls go where its actions go.
+        let Some(jmx) = self.cluster.jmx().filter(|_| !self.is_local) else { return Ok(()) };
+        jmx.check_nodetool(host, NodetoolCheck::Target(expected.as_ref())).await
     }
 
     /// Opens the connection for an action. In the middle of a command, waits for a node that is

@@ -14,6 +14,7 @@ pub(super) async fn run(
     target: &NodeHost,
     args: &[String],
 ) -> Result<String, String> {
+    access.check_nodetool(target, None).await.map_err(|error| error.with_hint_text())?;
     let CommandLine { argv, private_files } = access.cluster.nodetool_command(&target.host, args);
     let (timeout, max_output_bytes) = (NODETOOL_TIMEOUT, NODETOOL_MAX_OUTPUT);
     let query = Query { argv, timeout, max_output_bytes, private_files };

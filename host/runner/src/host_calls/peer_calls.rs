@@ -3,7 +3,7 @@
 //! Both are queries, not actions: they have no claim, need no admission, and are repeated if the
 //! process dies before their answer is journalled.
 use super::{
-    action_command_line::expand_nodetool_call,
+    action_command_line::{expand_nodetool_call, has_nodetool_call},
     call_error,
     call_log::CallLog,
     driver_link::{DriverLink, DriverMessage},
@@ -52,11 +52,13 @@ impl PeerCalls {
     /// Runs a script, and journals its output.
     pub(crate) async fn run_script(&self, script: PeerScript) -> Result<ActionOutcome, CallError> {
         let build = |host: &NodeHost, own: &Variables| self.script_query(&script, host, own);
-        let result = self.query(&script.node, build).await.map(|output| ActionOutcome {
-            exit: output.exit,
-            stdout: whole_stream(output.stdout),
-            stderr: whole_stream(output.stderr),
-        });
+        let uses_nodetool = has_nodetool_call(&script.args);
+        let result =
+            self.query(&script.node, uses_nodetool, build).await.map(|output| ActionOutcome {
+                exit: output.exit,
+                stdout: whole_stream(output.stdout),
+                stderr: whole_stream(output.stderr),
+            });
         let answer = CallAnswer::PeerScript(result.clone());
         self.journal(CallRequest::PeerScript(script), answer).await?;
         result
@@ -109,7 +111,9 @@ impl PeerCalls {
     async fn fetch(&self, read: &PeerRead) -> Result<Secret, CallError> {
         let (path, max_bytes) = (&read.path, read.max_bytes.min(MAX_READ_BYTES));
         let output = self
-            .query(&read.node, |_, _| file_script::print_query(path, max_bytes, &read.limits))
+            .query(&read.node, false, |_, _| {
+                file_script::print_query(path, max_bytes, &read.limits)
+            })
             .await?;
         let content = Secret::new(output.stdout);
         if output.exit != Exit::Code(0) {
@@ -169,10 +173,15 @@ impl PeerCalls {
     async fn query(
         &self,
         key: &str,
+        uses_nodetool: bool,
         build: impl FnOnce(&NodeHost, &Variables) -> Query,
     ) -> Result<QueryOutput, CallError> {
         let access = &self.access;
         let (node, host, variables) = self.locate(key).await?;
+        if uses_nodetool && let Err(error) = access.check_nodetool(&host, None).await {
+            self.release_connection(node, &host);
+            return Err(call_error("nodetool", error.with_hint_text()));
+        }
         let mut query = build(&host, variables);
         if let Some(remaining_ms) = access.remaining_ms() {
             query.timeout = query.timeout.min(Duration::from_millis(remaining_ms));

@@ -1,6 +1,6 @@
 //! Tries a node's real nodetool. Polls over JMX do not show a broken one, but changes need it.
 use quorate_ports::{
-    Cluster, ClusterError, ClusterErrorKind, Jmx, JmxError, JmxUnavailable, NodeHost,
+    Cluster, ClusterError, ClusterErrorKind, Jmx, JmxError, JmxUnavailable, NodeHost, NodetoolCheck,
 };
 use quorate_schedule::{ReadPath, VersionFailure};
 
@@ -45,7 +45,7 @@ pub(super) async fn examine(
 /// Runs nodetool on a node that has just answered over JMX. If the node still answers, even a
 /// refused connection is nodetool's own fault.
 async fn check_beside_jmx(jmx: &dyn Jmx, target: &NodeHost) -> Result<(), VersionFailure> {
-    let Err(error) = jmx.check_nodetool(target).await else { return Ok(()) };
+    let Err(error) = jmx.check_nodetool(target, NodetoolCheck::Works).await else { return Ok(()) };
     match error.kind != ClusterErrorKind::Starting && jmx.check(target).await.is_ok() {
         true => Err(to_failure(error, target)),
         false => Ok(()),

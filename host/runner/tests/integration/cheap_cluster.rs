@@ -1,8 +1,8 @@
 //! A fake cluster with JMX.
 use crate::fake::RunnerEnv;
 use quorate_ports::{
-    BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, Jmx,
-    JmxFuture, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
+    BeanError, BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, DiscoveredTopology,
+    Gauge, Jmx, JmxFuture, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides, SchemaReport,
 };
 use quorate_ring::{Address, ClusterName, ExpectedNode, RingMember, parse::NetStats};
 use serde_json::{Value, json};
@@ -21,6 +21,8 @@ pub(crate) struct CheapCluster {
     pub(crate) strict_reads: Mutex<Vec<String>>,
     /// The node and the attribute of each read of a bean.
     pub(crate) bean_reads: Mutex<Vec<String>>,
+    /// The keys of the nodes whose nodetool reaches another Cassandra.
+    pub(crate) wrong_nodetools: Mutex<BTreeSet<String>>,
 }
 
 impl CheapCluster {
@@ -31,6 +33,7 @@ impl CheapCluster {
             expected: Mutex::default(),
             strict_reads: Mutex::default(),
             bean_reads: Mutex::default(),
+            wrong_nodetools: Mutex::default(),
         });
         env.deps.cluster = cluster.clone();
         cluster
@@ -95,8 +98,11 @@ impl Jmx for CheapCluster {
         unreachable!("only the engine checks")
     }
 
-    fn check_nodetool<'a>(&'a self, _: &'a NodeHost) -> Answer<'a, ()> {
-        unreachable!("only the engine checks")
+    fn check_nodetool<'a>(&'a self, node: &'a NodeHost, _: NodetoolCheck<'a>) -> Answer<'a, ()> {
+        let is_wrong = self.wrong_nodetools.lock().unwrap().contains(&node.key.0);
+        let (kind, message) = (ClusterErrorKind::Unusable, "another Cassandra".into());
+        let error = ClusterError { kind, message, hint: String::new() };
+        Box::pin(async move { if is_wrong { Err(error) } else { Ok(()) } })
     }
 
     fn read_attributes<'a>(

@@ -13,6 +13,8 @@ pub(crate) struct KnownIdentity {
     reported: Option<OwnState>,
     /// The latest answer of a session that was accepted.
     accepted: Option<OwnState>,
+    /// nodetool connects to the same address and port as that session.
+    pub(super) shares_endpoint: bool,
 }
 
 impl KnownIdentity {
@@ -43,6 +45,17 @@ impl KnownIdentity {
             accepted.host_id != reported.host_id
                 || accepted.host_id.is_counter() && accepted.generation != reported.generation
         })
+    }
+
+    /// Returns the node that nodetool is known to reach. A session says more about it.
+    pub(super) fn nodetool_node(&self) -> Option<&OwnState> {
+        let is_known = self.shares_endpoint || self.has_report();
+        self.accepted.as_ref().filter(|_| is_known).or(self.reported.as_ref())
+    }
+
+    /// Returns `true` if a session was accepted, even if it has ended.
+    pub(super) fn has_session(&self) -> bool {
+        self.accepted.is_some()
     }
 
     pub(super) fn has_report(&self) -> bool {

@@ -6,7 +6,6 @@ use super::{
     connector::{BeanRead, Connector},
     failure::{Failure, RIGHTS_HINT, because, node_error},
     host_record::Outage,
-    identity::is_same_process,
 };
 use crate::{
     options::JmxOptions,
@@ -110,45 +109,6 @@ impl Router {
             Route::Answer(_) => Ok(()),
             Route::Fallback(reason, _) => Err(JmxError::Unavailable(reason)),
         }
-    }
-
-    /// The error is `Unusable` only if nodetool reaches another Cassandra.
-    pub(crate) async fn check_nodetool(&self, node: &NodeHost) -> Result<(), ClusterError> {
-        let (host, read) = (self.connector.host(&node.host), |beans| self.own_state(beans));
-        let _turn = host.checking.lock().await;
-        let own_failure = |error: ClusterError| match error.kind {
-            ClusterErrorKind::Unusable => ClusterError { kind: ClusterErrorKind::Failed, ..error },
-            _ => error,
-        };
-        let before = self.connector.run(node, &read, false).await;
-        if let Err(Failure::Node(error)) = before {
-            return Err(own_failure(error));
-        }
-        if host.record().identity.has_report() {
-            return Ok(());
-        }
-        let reported = self.connector.nodetool.own_state(node).await.map_err(own_failure)?;
-        self.connector.logins.note_nodetool_login(&node.host);
-        let mut shown = before.ok();
-        let differs = |shown: &OwnState| !is_same_process(&reported, shown);
-        if shown.as_ref().is_some_and(differs) {
-            // The node may have been drained or restarted meanwhile.
-            shown = self.connector.run(node, &read, true).await.ok();
-        }
-        // A session that has just ended may have supplied the ring.
-        let was_other = host.record().identity.contradicts(&reported);
-        if shown.as_ref().map_or(was_other, differs) {
-            let what =
-                format!("nodetool reaches another Cassandra, with host id {}", reported.host_id);
-            let hint = "select the node's Cassandra with --jmx-port or --nodetool";
-            return Err(node_error(ClusterErrorKind::Unusable, &node.host, &what, hint));
-        }
-        let identity = &mut host.record().identity;
-        identity.report(reported);
-        if let Some(shown) = shown {
-            identity.accept(shown);
-        }
-        Ok(())
     }
 
     /// Reads a node's state and keeps it, because a process can gain tokens or another host id.

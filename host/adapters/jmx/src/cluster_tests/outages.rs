@@ -5,14 +5,14 @@ use quorate_dial::DialError;
 use quorate_ports::{
     Cluster,
     ClusterErrorKind::{Failed, Starting, Stopped, Unreachable},
-    Jmx,
+    Jmx, NodetoolCheck,
 };
 use tokio::time::Instant;
 
 #[tokio::test(start_paused = true)]
 async fn restart_starts_only_the_check_of_nodetool() {
     let test = Fixture::new();
-    test.cluster.check_nodetool(&test.host).await.unwrap();
+    test.cluster.check_nodetool(&test.host, NodetoolCheck::Works).await.unwrap();
     // A drain may outlast the session.
     pass_seconds(200).await;
     test.node.server.stop();

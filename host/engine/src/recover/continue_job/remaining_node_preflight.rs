@@ -3,11 +3,12 @@ use super::ContinueRequest;
 use crate::{
     EngineError, Session,
     access::{open_adapters::ClusterAccess, stored_spec::stored_login},
+    preflight::unchecked_joins,
     preflight::{PreflightChecks, PreflightContext, allows_long_down, hides_restarts},
-    preflight::{sample_nodetool, unchecked_joins},
     recover::pending_records::PendingRecords,
 };
 use quorate_journal::{ExecutionSite, JobView, Record, RunHistory};
+use quorate_ports::{ClusterErrorKind, NodetoolCheck};
 use quorate_ring::NodeId;
 use quorate_runner::RecoveryPlan;
 use quorate_schedule::{Impact, NodePhase, NodeRun};
@@ -68,31 +69,35 @@ fn nodes_to_check(view: &JobView, recovery: &RecoveryPlan) -> (BTreeSet<NodeId>,
         .partition(|id| !view.roster.unverified.contains(id))
 }
 
-/// Refuses the whole job if nodetool reaches another Cassandra, since interrupted runs would act
-/// on that one too.
+/// Refuses the whole job if one node's nodetool reaches another Cassandra. After a wrong flag, the
+/// check before each action would otherwise fail the interrupted runs halfway.
 pub(super) async fn check_nodetool(
     access: &ClusterAccess,
     view: &JobView,
     recovery: &RecoveryPlan,
     down: &BTreeSet<NodeId>,
 ) -> Result<(), EngineError> {
-    let nodes = nodes_to_sample(view, recovery, down);
-    let hosts = nodes.iter().map(|id| &view.roster.hosts[id.index()]).collect();
-    sample_nodetool::check_identity(&*access.cluster, hosts).await
+    let sample = access.cluster.jmx().zip(node_to_sample(view, recovery, down));
+    let Some((jmx, node)) = sample else { return Ok(()) };
+    match jmx.check_nodetool(&view.roster.hosts[node.index()], NodetoolCheck::Target(None)).await {
+        Err(error) if error.kind == ClusterErrorKind::Unusable => {
+            Err(EngineError::not_started(&error).hint(error.hint))
+        }
+        Ok(()) | Err(_) => Ok(()),
+    }
 }
 
-/// Returns the nodes that are up. Those that will start come first, because the preflight reuses
-/// their answer. Interrupted ones come last, because they may be going down.
-fn nodes_to_sample(
+/// Returns a node that is up. Those that will start come first, because their runs reuse the
+/// answer. Interrupted ones come last, because they may be going down.
+fn node_to_sample(
     view: &JobView,
     recovery: &RecoveryPlan,
     down: &BTreeSet<NodeId>,
-) -> Vec<NodeId> {
+) -> Option<NodeId> {
     let (remaining, _) = nodes_to_check(view, recovery);
     let is_usable = |id: &NodeId| !down.contains(id) && !view.roster.unverified.contains(id);
-    let mut nodes: Vec<NodeId> = view.job.topology().ids().filter(is_usable).collect();
-    nodes.sort_by_key(|id| (recovery.interrupted.contains_key(id), !remaining.contains(id)));
-    nodes
+    let nodes = view.job.topology().ids().filter(is_usable);
+    nodes.min_by_key(|id| (recovery.interrupted.contains_key(id), !remaining.contains(id)))
 }
 
 /// Facts about the cluster that may be newer than the job's journal.
@@ -194,7 +199,7 @@ mod tests {
         let mut view = view_of(created_record(topology, Policy::default()), 0);
         view.roster.unverified = [NodeId(1)].into();
         let recovery = RecoveryPlan { stop_after: Some(0), ..RecoveryPlan::default() };
-        assert_eq!(nodes_to_sample(&view, &recovery, &[NodeId(0)].into()), [NodeId(2)]);
+        assert_eq!(node_to_sample(&view, &recovery, &[NodeId(0)].into()), Some(NodeId(2)));
     }
 
     #[test]
