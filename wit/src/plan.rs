@@ -54,6 +54,10 @@ pub struct Stage {
     /// The targets that take part.
     #[serde(skip_serializing_if = "is_default")]
     pub select: Select,
+    /// Leaves out the racks that cannot get a range of the nodes that later stages take out of the
+    /// ring. In doubt, no node is left out.
+    #[serde(skip_serializing_if = "is_default")]
+    pub receivers_only: bool,
     /// Only one of the selected nodes takes part: one that is up, if any is.
     #[serde(skip_serializing_if = "is_default")]
     pub once: bool,

@@ -1045,6 +1045,11 @@ export type Stage = {
    * `--max-failures`.
    */
   readOnly?: boolean;
+  /**
+   * Leaves out the racks that cannot get a range of the nodes that later stages take out of
+   * the ring. In doubt, no node is left out.
+   */
+  receiversOnly?: boolean;
   /** The topology is read again before the nodes are selected. */
   refresh?: boolean;
   /**

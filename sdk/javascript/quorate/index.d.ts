@@ -83,6 +83,8 @@ export interface Stage {
   needsStableRing?: boolean;
   /** A node's remaining repairs are all ranges that it holds, not only its primary ranges. */
   allRanges?: boolean;
+  /** Leaves out the racks that cannot get a range of the nodes that later stages take out. */
+  receiversOnly?: boolean;
   /** Keyspaces that the removal of a dead node may leave with fewer nodes than replicas. */
   acceptFewerReplicas?: string[];
   /** The state that a job leaves if it ends in this stage, and how to undo that. */

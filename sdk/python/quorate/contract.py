@@ -957,6 +957,9 @@ _StageOptional = TypedDict("_StageOptional", {
     # are observed only if there is a gate, and a failure stops the stage only with
     # `--max-failures`.
     "read-only": bool,
+    # Leaves out the racks that cannot get a range of the nodes that later stages take out of
+    # the ring. In doubt, no node is left out.
+    "receivers-only": bool,
     # The topology is read again before the nodes are selected.
     "refresh": bool,
     # A run may leave its node without a part of its data. If the host ends such a run, the node

@@ -3,6 +3,7 @@
 //! The guard decides whether a change may start. `replication` checks the ring that it leaves
 //! behind, and `completion` decides whether it is done.
 mod completion;
+mod receivers;
 mod replication;
 mod violation;
 

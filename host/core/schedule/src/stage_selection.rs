@@ -1,6 +1,6 @@
 //! The stages of a job: the results of those that have started, and the selection of nodes for the
 //! next one.
-use crate::{Impact, NodePhase, Policy};
+use crate::{Impact, NodePhase, Policy, StageChange};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::{String, ToString as _},
@@ -93,10 +93,21 @@ impl Policy {
     ) -> BTreeSet<NodeId> {
         let Some(stage) = self.stages.get(before.len()) else { return BTreeSet::new() };
         let select = &stage.planned.select;
+        let later = self.stages[before.len() + 1..].iter().filter_map(|next| next.change.as_ref());
+        let racks = stage
+            .planned
+            .receivers_only
+            .then(|| StageChange::receiving_racks(topology, later))
+            .flatten();
+        let may_receive = |id: NodeId| {
+            let node = topology.node(id);
+            racks.as_ref().is_none_or(|racks| racks.contains(&(&node.data_center, &node.rack)))
+        };
         let fits = |id: &NodeId| {
             targets.contains(id)
                 && stage.named_nodes.as_ref().is_none_or(|named| named.contains(id))
                 && matches_topology(select, topology, *id)
+                && may_receive(*id)
                 && self.matches_earlier_stages(select, before, *id)
         };
         // A stage without an impact must not reach another node that has the address by now, or a

@@ -23,8 +23,8 @@ pub fn departure_flag() -> Argument {
     argument("no-cleanup", ArgumentKind::Flag, help)
 }
 
-/// Plans the cleanup of the nodes that may get ranges of `leavers`, a tenth of them at a time.
-/// There is none once the first departure has begun, because it would delete the streamed data.
+/// Plans the cleanup of the nodes that may get ranges of `leavers`, a tenth of the data center at a
+/// time. There is none once the first departure has begun: it would delete the streamed data.
 ///
 /// # Errors
 /// `--no-cleanup` is no flag of the command.
@@ -41,6 +41,7 @@ pub fn departure_stage(
     Ok((!args.flag("no-cleanup")? && !has_begun).then(|| Stage {
         max_concurrency: u32::try_from(receivers.len().div_ceil(10).max(1)).ok(),
         select: nodes::select(receivers),
+        receivers_only: true,
         if_stopped: Some("The ring is unchanged.".into()),
         ..Stage::at_once(STAGE, "Remove data of former ranges, so that no deleted row returns")
     }))
@@ -148,7 +149,9 @@ mod tests {
         let keys = |first, no_cleanup: bool| {
             let all = crate::testing::ring(&[first, "UN", "UN", "UN far"]);
             let args = args([("no-cleanup", no_cleanup.into())]);
-            departure_stage(&args, &all, &[&all[0], &all[1]]).unwrap()?.select.keys
+            let stage = departure_stage(&args, &all, &[&all[0], &all[1]]).unwrap()?;
+            assert!(stage.receivers_only);
+            stage.select.keys
         };
         assert_eq!(keys("UN", false).unwrap(), ["n2", "n3"]);
         assert_eq!([keys("UN", true), keys("UL", false), keys("DL", false)], [None, None, None]);

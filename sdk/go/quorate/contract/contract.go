@@ -1112,6 +1112,10 @@ type Stage struct {
 	// `--max-failures`.
 	ReadOnly bool `json:"read-only,omitzero"`
 
+	// Leaves out the racks that cannot get a range of the nodes that later stages take out of
+	// the ring. In doubt, no node is left out.
+	ReceiversOnly bool `json:"receivers-only,omitzero"`
+
 	// The topology is read again before the nodes are selected.
 	Refresh bool `json:"refresh,omitzero"`
 

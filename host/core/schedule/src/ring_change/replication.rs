@@ -8,7 +8,7 @@ use quorate_contract::ChangeKind;
 use quorate_ring::{DataCenter, KeyspaceName, Node, NodeId, NodeMode, Replication, Topology};
 
 /// Returns the replicas that a keyspace asks for in all data centers; 0 if it has no factor.
-fn total_factor(replication: &Replication) -> u32 {
+pub(super) fn total_factor(replication: &Replication) -> u32 {
     match replication {
         Replication::NetworkTopology(factors) => {
             factors.values().map(|factor| factor.total).fold(0, u32::saturating_add)
@@ -19,7 +19,7 @@ fn total_factor(replication: &Replication) -> u32 {
 }
 
 /// Returns each possible replication of the keyspaces that matter, users' keyspaces first.
-fn replications(topology: &Topology) -> Vec<(KeyspaceName, Replication)> {
+pub(super) fn replications(topology: &Topology) -> Vec<(KeyspaceName, Replication)> {
     let mut all = Vec::new();
     for (name, candidate) in topology.replication_candidates() {
         if !is_expendable(name) {
@@ -31,7 +31,7 @@ fn replications(topology: &Topology) -> Vec<(KeyspaceName, Replication)> {
 }
 
 /// Returns the nodes that own ranges, in one data center or in all, except those in `without`.
-fn owners<'a>(
+pub(super) fn owners<'a>(
     topology: &'a Topology,
     center: Option<&DataCenter>,
     without: &[NodeId],

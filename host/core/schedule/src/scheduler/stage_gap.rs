@@ -102,7 +102,7 @@ impl StageGap {
 /// Returns `true` if a new topology may change the stage's nodes.
 pub(super) fn depends_on_topology(stage: &StagePolicy) -> bool {
     let select = &stage.planned.select;
-    select.state.is_some() || select.version.is_some()
+    select.state.is_some() || select.version.is_some() || stage.planned.receivers_only
 }
 
 pub(super) fn stop_cause_before(

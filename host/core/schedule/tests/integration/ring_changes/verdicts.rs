@@ -2,7 +2,7 @@
 //! objection, and every reason that the rule gives is one of the oracle's.
 use super::plans::{key, keys, oracle_state, resolved_policy, topology_with};
 use quorate_fixtures::{ClusterFixture, TestRng, env_number, test_seeds};
-use quorate_oracle::{Change, ClusterState, Exceptions, Member, Objection};
+use quorate_oracle::{Change, ClusterState, Exceptions, Member, Objection, place_replicas};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{ChangeViolation, Guard, HoldReason, Policy, Verdict, may_start};
 use serde_json::json;
@@ -204,6 +204,61 @@ fn plan_is_refused_if_any_step_would_be() {
         refused_later.extend((allowed == [true, false]).then_some(kind));
     }
     assert!(seeds().count() == 1 || refused_later.len() == 2);
+}
+
+/// Returns the nodes of a stage with `receivers-only` that comes before the stage `change`.
+fn receivers(cluster: &ClusterFixture, change: &serde_json::Value) -> Vec<usize> {
+    let topology = cluster.topology();
+    let stages = json!([{"name": "cleanup", "receivers-only": true}, change]);
+    let policy = resolved_policy(Policy::default(), &topology, stages);
+    let selected = policy.select_stage_nodes(&[], &topology, &topology.ids().collect());
+    selected.into_iter().map(NodeId::index).collect()
+}
+
+#[test]
+fn node_that_is_no_receiver_gains_no_range() {
+    let leave =
+        json!({"name": "a", "select": {"keys": keys(&[0, 1])}, "change": {"kind": "leave"}});
+    for seed in seeds() {
+        let cluster = random_ring(&mut TestRng(seed));
+        let selected = receivers(&cluster, &leave);
+        if selected.len() == cluster.nodes.len() - SPARES {
+            continue;
+        }
+        let before = oracle_state(&cluster);
+        let after = before.after(&Change::Leave(0)).after(&Change::Leave(1));
+        let own = before.keyspaces.iter().filter(|(name, _)| !name.starts_with("system"));
+        for (name, replication) in own {
+            let ranges = place_replicas(&after.members, replication);
+            for old in place_replicas(&before.members, replication) {
+                let new = ranges.iter().find(|range| range.end >= old.end).unwrap_or(&ranges[0]);
+                let mut gainers = new.replicas.iter().filter(|node| !old.replicas.contains(node));
+                assert!(gainers.all(|node| selected.contains(node)), "QUORATE_SEED={seed}: {name}");
+            }
+        }
+    }
+}
+
+#[test]
+fn receivers_are_one_rack_only_with_a_replica_in_each() {
+    for (name, replication, dead, count) in [
+        ("stock", "dc0=3", 0, 2),
+        ("stock", "dc0=3", 2, 4),
+        ("stock", "dc0=2", 0, 4),
+        ("stock", "dc0=1", 0, 4),
+        ("stock", "dc0=3/1", 0, 4),
+        ("stock", "simple 3", 0, 4),
+        ("system_auth", "simple 1", 0, 2),
+        ("system_auth", "simple 3", 0, 4),
+        ("system_traces", "simple 2", 0, 2),
+    ] {
+        let mut cluster = ClusterFixture::new("dc0 r0 2,dc0 r1 1,dc0 r2 1");
+        cluster.assign_random_tokens(1, &mut TestRng(1));
+        let cluster = cluster.keyspace("shop", "dc0=3").keyspace(name, replication);
+        let remove = json!({"name": "a", "change": {"kind": "remove", "dead": key(dead)}});
+        let selected = receivers(&cluster.status(dead, "DN"), &remove);
+        assert_eq!(selected, Vec::from_iter(0..count), "{name}: {replication}");
+    }
 }
 
 /// After a crash, the job can no longer stop such a node itself.
