@@ -21,20 +21,37 @@ read_process() {
   words=$(tr '\0' '\n' 2>/dev/null <"$1") && printf '%s\n' "$words" | grep -Eqx "$main_class"
 }
 
-# property NAME. Prints a system property of $process. The last value counts.
-property() {
-  printf '%s\n' "$words" | sed -n "s/^-Dcassandra\\.$1=//p" | tail -n 1
+# Makes an unquoted $words yield its lines, which costs far less than sed. Call it in a subshell.
+split_at_lines() {
+  set -f
+  IFS='
+'
 }
+
+# property NAME. Prints a system property of $process. The last value counts.
+property() (
+  split_at_lines
+  value=
+  for word in $words; do
+    case $word in "-Dcassandra.$1="*) value=${word#*=} ;; esac
+  done
+  printf '%s\n' "$value"
+)
 
 # Prints the path of the yaml of $process, if a property names it.
 configured_yaml() {
-  property config | sed 's|^file:/*|/|; s/%20/ /g'
+  case $words in *-Dcassandra.config=*) property config | sed 's|^file:/*|/|; s/%20/ /g' ;; esac
 }
 
 # Cassandra's start script puts the configuration first on the class path.
-first_on_class_path() {
-  printf '%s\n' "$words" | sed -nE '/^-(cp|classpath)$/{n;s/:.*//;p;q;}'
-}
+first_on_class_path() (
+  split_at_lines
+  previous=
+  for word in $words; do
+    case $previous in -cp | -classpath) printf '%s\n' "${word%%:*}" && exit ;; esac
+    previous=$word
+  done
+)
 
 # is_same DIR PATH. Succeeds if a path of $process leads to the directory. In a container, the path
 # means something else than it does here.

@@ -59,6 +59,18 @@ fn the_running_process_tells_its_paths() {
 }
 
 #[test]
+fn last_property_counts_and_stays_literal() {
+    let machine = Machine::new();
+    machine.write("conf/cassandra.yaml", "");
+    machine.write(
+        "proc/7/cmdline",
+        "java\0-Dcassandra.logdir=/old\0-Dcassandra.logdir=/a=b *\0-classpath\0@/conf\0\
+         org.apache.cassandra.service.CassandraDaemon\0",
+    );
+    assert!(machine.look(&["paths"]).unwrap().contains("log /a=b */system.log\n"));
+}
+
+#[test]
 fn directory_beside_nodetool_is_not_guessed() {
     let machine = Machine::new();
     machine.write("own/conf/cassandra.yaml", "");
