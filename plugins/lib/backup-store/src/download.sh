@@ -53,8 +53,8 @@ plan_lanes() {
 # then gets the rest, with its retries and its messages.
 run_lane() {
     while read -r bytes object; do
-        # A failed write spoils the digest.
-        digest=$(try_rclone cat --bwlimit "$2" "$root/data/$PART/$object" |
+        # A failed write spoils the digest. Without --no-traverse, rclone lists all objects.
+        digest=$(try_rclone cat --no-traverse --bwlimit "$2" "$root/data/$PART/$object" |
             { tee "$objects/$object" || echo failed; } | $sha256) || digest=
         if [ "${digest%% *} $(stat -c %s "$objects/$object")" != "${object%.*} $bytes" ]; then
             rm -f "$objects/$object"

@@ -1,4 +1,4 @@
-//! Downloads that hash large objects on their way to the disk.
+//! Transfers of large objects, which downloads hash on their way to the disk.
 use crate::site::{DATA, Site};
 use quorate_backup_store::{DOWNLOAD_SCRIPT, StoreOptions};
 use quorate_sdk::Failure;
@@ -97,5 +97,43 @@ fn large_upload_is_named_by_its_digest() {
         site.backup(job, json!({})).unwrap();
         site.sh(&format!("cmp {file} {DATA}/$(sha256sum <{file} | cut -c -64).*"));
         wrap(&site, "openssl", "exit 127");
+    }
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn lane_does_not_list_the_other_objects() {
+    let site = site_with_backup();
+    wrap(&site, "rclone", r#"real "$@" -vv --log-file "$HOME/log""#);
+    download(&site, ":").unwrap();
+    let log = site.read("log").unwrap();
+    assert!(log.contains(r#""cat""#) && !log.contains("Excluded"), "{log}");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn rclone_compares_checksums_unless_the_server_does() {
+    let site = Site::new();
+    site.sh(r#"mkdir -p .config/rclone; truncate -s 32M d2/shop/carts-01/nb-3-big-Data.db
+        printf '[s3]\ntype = alias\nremote = %s/store\n' "$PWD" >.config/rclone/rclone.conf"#);
+    // Only the question for the kind of store gets the other file. No object is uploaded.
+    let gate = r#"case $* in
+        *'config show'*) real "$@" --config "$HOME/shown.conf" ;;
+        *--size-only*) echo "$*" >"$HOME/upload"; exit 7 ;;
+        *) real "$@" ;;
+        esac"#;
+    wrap(&site, "rclone", gate);
+    let given = json!({"store": "s3://bucket"});
+    site.backup("1", given.clone()).unwrap_err();
+    for (kind, provider, is_left_to_server) in
+        [("s3", "Minio", true), ("s3", "Other", false), ("crypt", "AWS", false)]
+    {
+        let remote = format!("[s3]\ntype = {kind}\nprovider = {provider}");
+        site.sh(&format!("rm upload; echo '{remote}' >shown.conf"));
+        let (node, args) = site.node("1", "upload", &given);
+        command_backup::run(&node, &args).unwrap_err();
+        let words = site.read("upload").unwrap();
+        assert_eq!(words.contains("--ignore-checksum"), is_left_to_server, "{remote}");
+        assert!(words.contains("--no-traverse=false"), "{words}");
     }
 }
