@@ -107,11 +107,11 @@ def compare(cluster: Cluster, medusa: Path | None, args: argparse.Namespace) -> 
     for run in range(args.runs):
         # A new server makes each first backup a first one, and frees the disk.
         with s3_store(cluster) as store:
-            store.wait_for_volumes()
             # The side that goes first meets colder JVMs, so the sides take turns.
             for name in reversed(args.only) if run % 2 else args.only:
                 tool = BackupCommands(quorate, cluster, store) if name == "quorate" else Medusa(medusa, cluster, store)
                 tool.warm_up()
+                store.wait_for_volumes()
                 for step, result in zip(AIMS, run_steps(tool, store, keyspace), strict=True):
                     results[step, name].append(result)
                     print(f"run {run + 1}, {name}, {step}: {result}", flush=True)
