@@ -8,6 +8,7 @@
 extern crate alloc;
 
 mod compare_ranges;
+mod hashing;
 mod identity;
 mod infer_replication;
 mod metadata_service;

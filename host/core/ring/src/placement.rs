@@ -3,13 +3,14 @@
 //! Sources: `NetworkTopologyStrategy.calculateNaturalReplicas`, `SimpleStrategy`, and for pending
 //! replicas `TokenMetadata.calculatePendingRanges` (4.1 and 5.0).
 //!
-//! The ring is walked backwards twice: once to warm up and once to yield each range. A walk keeps
-//! the nodes and racks that it has visited, nearest first. Only RF of each matter, because an entry
-//! moves forward only when it is visited again. So a range costs a few steps, whatever the racks
-//! look like.
+//! The ring is walked backwards, after a warm-up on the first tokens, which follow the last range.
+//! A walk keeps the nodes and racks that it has visited, nearest first. Only RF of each matter,
+//! because an entry moves forward only when it is visited again. So a range costs a few steps,
+//! whatever the racks look like.
 use crate::{DataCenter, Node, NodeId, NodeMode, Replication, ReplicationFactor, Topology};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
+    vec,
     vec::Vec,
 };
 
@@ -68,25 +69,18 @@ pub(crate) fn for_each_range(
     cuts: RangeBoundaries,
     mut visit: impl FnMut(PlacedRange<'_>),
 ) {
-    let ring = topology.ring.owned();
     let covers = |node: &Node| {
         cuts == RangeBoundaries::AllTokens
             || scopes.iter().any(|scope| scope.covers(&node.data_center))
     };
     let in_scope: Vec<bool> = topology.nodes.iter().map(covers).collect();
-    let cuts: Vec<(u32, NodeId)> = (0..)
-        .zip(ring)
-        .map(|(index, (_, id))| (index, *id))
-        .filter(|(_, id)| in_scope[id.index()])
-        .collect();
+    let cuts = tokens_in_scope(topology.ring.token_owners(), &in_scope);
     let mut shown = topology.ring.owners();
     shown.retain(|id| in_scope[id.index()]);
     let mut now = RingWalk::new(topology, scopes, &shown, RingScenario::Current);
     let mut futures = future_walks(topology, scopes, &shown);
-    for (_, id) in cuts.iter().rev() {
-        now.visit(*id);
-        futures.iter_mut().for_each(|walk| walk.visit(*id));
-    }
+    now.warm_up(&cuts);
+    futures.iter_mut().for_each(|walk| walk.warm_up(&cuts));
     let (mut natural, mut transient, mut then) = (Vec::new(), Vec::new(), Vec::new());
     let mut pending = Vec::new();
     for index in (0..cuts.len()).rev() {
@@ -112,6 +106,18 @@ pub(crate) fn for_each_range(
         let range = (cuts[before].0, end);
         visit(PlacedRange { range, natural: &natural, transient: &transient, pending: &pending });
     }
+}
+
+/// Returns the index and the owner of each token whose owner is in scope.
+fn tokens_in_scope(owners: &[NodeId], in_scope: &[bool]) -> Vec<(u32, NodeId)> {
+    let (mut tokens, mut count) = (vec![(0, NodeId(0)); owners.len()], 0);
+    // Data centers alternate at random, so overwriting is much quicker than a branch.
+    for (index, id) in (0..).zip(owners) {
+        tokens[count] = (index, *id);
+        count += usize::from(in_scope[id.index()]);
+    }
+    tokens.truncate(count);
+    tokens
 }
 
 /// Returns walks of the future rings: one without the leaving nodes, and that ring with each
@@ -177,12 +183,23 @@ impl RingWalk {
         Self { scenario, owner, pickers }
     }
 
+    /// Visits ever more of the ring's first tokens, until farther ones can change nothing.
+    fn warm_up(&mut self, tokens: &[(u32, NodeId)]) {
+        let mut count = 0;
+        while count < tokens.len() && !self.pickers.iter().all(ReplicaPicker::is_full) {
+            count = tokens.len().min(2 * count + 1);
+            tokens[..count].iter().rev().for_each(|(_, id)| self.visit(*id));
+        }
+    }
+
+    #[inline]
     fn visit(&mut self, shown: NodeId) {
         if let Some(owner) = self.owner[shown.index()] {
             self.pickers.iter_mut().for_each(|picker| picker.visit(owner));
         }
     }
 
+    #[inline]
     fn pick(&self, replicas: &mut Vec<NodeId>, transient: &mut Vec<NodeId>) {
         replicas.clear();
         transient.clear();
@@ -234,16 +251,18 @@ impl ReplicaPicker {
         }
     }
 
+    /// Returns `true` if the picker knows as many racks and nodes as it will ever keep.
+    fn is_full(&self) -> bool {
+        self.nearest_by_rack.len() == self.racks.min(self.wanted)
+            && (self.racks >= self.wanted || self.nodes.len() == self.wanted)
+    }
+
     fn visit(&mut self, node: NodeId) {
         let Some(rack) = self.rack[node.index()] else { return };
-        if self.wanted == 0 {
-            return;
-        }
-        let index = self.nearest_by_rack.iter().position(|(known, _)| *known == rack);
-        move_to_front(&mut self.nearest_by_rack, index, (rack, node), self.wanted);
+        let is_same_rack = |(known, _)| known == rack;
+        move_to_front(&mut self.nearest_by_rack, (rack, node), is_same_rack, self.wanted);
         if self.racks < self.wanted {
-            let index = self.nodes.iter().position(|known| *known == node);
-            move_to_front(&mut self.nodes, index, node, self.wanted);
+            move_to_front(&mut self.nodes, node, |known| known == node, self.wanted);
         }
     }
 
@@ -267,21 +286,30 @@ impl ReplicaPicker {
             let far = self.nearest_by_rack.iter().map(|(_, node)| *node);
             replicas.extend(far.filter(|node| !self.nodes.contains(node)));
         }
-        transient.extend_from_slice(
-            &replicas[replicas.len() - self.transient.min(replicas.len() - begin)..],
-        );
+        if self.transient > 0 {
+            let count = self.transient.min(replicas.len() - begin);
+            transient.extend_from_slice(&replicas[replicas.len() - count..]);
+        }
     }
 }
 
-/// Moves an element to the front, or puts it there; what doesn't matter any more falls off the end.
-fn move_to_front<T: Copy>(list: &mut Vec<T>, index: Option<usize>, element: T, max_len: usize) {
-    if index.is_none() && list.len() < max_len {
-        list.push(element);
-    }
-    let last = index.unwrap_or(list.len() - 1);
+/// Puts an element at the front and removes the one that it `replaces`. Without such an element,
+/// the last of a full list falls off.
+fn move_to_front<T: Copy>(
+    list: &mut Vec<T>,
+    element: T,
+    replaces: impl Fn(T) -> bool,
+    max_len: usize,
+) {
     let mut carried = element;
-    for slot in &mut list[..=last] {
+    for slot in list.iter_mut() {
         core::mem::swap(slot, &mut carried);
+        if replaces(carried) {
+            return;
+        }
+    }
+    if list.len() < max_len {
+        list.push(carried);
     }
 }
 

@@ -1,9 +1,11 @@
 //! Replica sets: which nodes hold a range together.
 use crate::{
     DataCenter, NodeId, Replication, ReplicationFactor, Token, Topology,
+    hashing::WordHasher,
     placement::{PlacedRange, PlacementScope, RangeBoundaries, for_each_range, placement_scopes},
 };
 use alloc::{vec, vec::Vec};
+use core::hash::Hasher as _;
 
 /// One token range and the nodes that hold it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +75,7 @@ impl ReplicaSets {
     ///
     /// # Panics
     /// If there is none.
+    #[inline]
     pub fn get(&self, number: usize) -> ReplicaSet<'_> {
         let bounds = self.bounds[number];
         let begin = bounds.begin as usize;
@@ -101,12 +104,12 @@ impl ReplicaSets {
         range: (u32, u32),
     ) {
         let begin = self.members.len();
-        self.members.extend(natural.iter().filter(|id| !transient.contains(id)));
+        for id in natural.iter().filter(|id| !transient.contains(id)) {
+            self.insert_sorted(begin, *id);
+        }
         let full = self.members.len() - begin;
-        self.members[begin..].sort_unstable();
-        self.members.extend_from_slice(transient);
-        self.members[begin + full..].sort_unstable();
-        self.members.extend_from_slice(pending);
+        transient.iter().for_each(|id| self.insert_sorted(begin + full, *id));
+        pending.iter().for_each(|id| self.members.push(*id));
         self.bounds.push(SetBounds {
             begin: begin as u32,
             full: full as u16,
@@ -116,33 +119,47 @@ impl ReplicaSets {
         });
     }
 
+    /// Adds a member to the sorted ones from `begin` on. For a few nodes in random order, this is
+    /// quicker than a sort, whose branches cannot be predicted.
+    fn insert_sorted(&mut self, begin: usize, NodeId(mut carried): NodeId) {
+        for NodeId(member) in &mut self.members[begin..] {
+            (*member, carried) = (carried.min(*member), carried.max(*member));
+        }
+        self.members.push(NodeId(carried));
+    }
+
     /// Keeps one of the sets that have the same members: the last that was added. Reverses the
     /// order.
     fn deduplicate(self) -> Self {
         const FREE: u32 = u32::MAX;
-        // A hash table of the kept sets' numbers, with linear probing. It is at most half full.
-        let mut slots = vec![FREE; (2 * self.len()).next_power_of_two()];
-        let mask = slots.len() - 1;
+        // A hash table with linear probing, at most two thirds full. A slot has a kept set's number
+        // in the bits of `mask`, and its hash in the others, which saves most comparisons.
+        let mut slots = vec![FREE; (self.len() * 3 / 2 + 1).next_power_of_two()];
+        let mask = slots.len() as u32 - 1;
         let mut sets = Self {
             members: Vec::with_capacity(self.members.len()),
             bounds: Vec::with_capacity(self.len()),
         };
         for (number, &bounds) in self.bounds.iter().enumerate().rev() {
-            let is_same = |kept: usize| {
-                let SetBounds { full, transient, .. } = sets.bounds[kept];
-                (full, transient) == (bounds.full, bounds.transient)
-                    && sets.members_of(kept) == self.members_of(number)
+            let members = self.members_of(number);
+            let hash = hash_members(members);
+            let is_same = |entry: u32| {
+                let kept = (entry & mask) as usize;
+                entry & !mask == hash & !mask
+                    && sets.bounds[kept].full == bounds.full
+                    && sets.bounds[kept].transient == bounds.transient
+                    && sets.members_of(kept) == members
             };
-            let mut slot = self.hash(number) as usize & mask;
-            while slots[slot] != FREE && !is_same(slots[slot] as usize) {
-                slot = (slot + 1) & mask;
+            let mut slot = (hash & mask) as usize;
+            while slots[slot] != FREE && !is_same(slots[slot]) {
+                slot = (slot + 1) & mask as usize;
             }
             if slots[slot] != FREE {
                 continue;
             }
-            slots[slot] = sets.len() as u32;
+            slots[slot] = (hash & !mask) | sets.len() as u32;
             sets.bounds.push(SetBounds { begin: sets.members.len() as u32, ..bounds });
-            sets.members.extend_from_slice(self.members_of(number));
+            sets.members.extend_from_slice(members);
         }
         sets
     }
@@ -152,14 +169,12 @@ impl ReplicaSets {
         let count = bounds.full + bounds.transient + bounds.pending;
         &self.members[bounds.begin as usize..bounds.begin as usize + count as usize]
     }
+}
 
-    /// FNV-1a over the members.
-    fn hash(&self, number: usize) -> u64 {
-        let step = |hash: u64, id: &NodeId| (hash ^ u64::from(id.0)).wrapping_mul(0x0100_0000_01b3);
-        let hash = self.members_of(number).iter().fold(0xcbf2_9ce4_8422_2325, step);
-        // The low bits of a product know little of the high bits of its factors.
-        hash ^ (hash >> 32)
-    }
+fn hash_members(members: &[NodeId]) -> u32 {
+    let mut hasher = WordHasher::default();
+    members.iter().for_each(|id| hasher.write_u64(id.0.into()));
+    hasher.finish() as u32
 }
 
 impl Topology {

@@ -6,10 +6,28 @@ use serde::{Deserialize, Serialize};
 /// All tokens with their owners, ascending. Joining nodes' tokens are among them: they own nothing
 /// yet, see [`Topology::ranges`](crate::Topology::ranges).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "SortedTokens")]
 pub struct TokenRing {
     /// Shared by later topologies with the same tokens, which are nearly all of a topology's size.
     owned: Arc<Vec<(Token, NodeId)>>,
+    /// The owners of `owned` alone. Placement reads them many times, in a twelfth of the memory.
+    #[serde(skip)]
+    token_owners: Arc<[NodeId]>,
     replaced: Vec<NodeReplacement>,
+}
+
+/// The stored members of a [`TokenRing`].
+#[derive(Deserialize)]
+struct SortedTokens {
+    owned: Vec<(Token, NodeId)>,
+    replaced: Vec<NodeReplacement>,
+}
+
+impl From<SortedTokens> for TokenRing {
+    fn from(SortedTokens { owned, replaced }: SortedTokens) -> Self {
+        let token_owners = owned.iter().map(|(_, id)| *id).collect();
+        Self { owned: owned.into(), token_owners, replaced }
+    }
 }
 
 /// A joining node that takes the place of a dead one: `ring` shows the dead one's tokens as its
@@ -32,7 +50,7 @@ impl TokenRing {
         owned.sort();
         match owned.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             Some(pair) => Err(pair[0].0.clone()),
-            None => Ok(Self { owned: owned.into(), replaced }),
+            None => Ok(SortedTokens { owned, replaced }.into()),
         }
     }
 
@@ -41,10 +59,15 @@ impl TokenRing {
         &self.owned
     }
 
+    /// Returns the owner of each token, in the order of [`TokenRing::owned`].
+    pub(crate) fn token_owners(&self) -> &[NodeId] {
+        &self.token_owners
+    }
+
     /// Returns the nodes at which `ring` shows a token.
     pub(crate) fn owners(&self) -> BTreeSet<NodeId> {
         let mut has_token = Vec::new();
-        for (_, id) in self.owned() {
+        for id in self.token_owners() {
             if has_token.len() <= id.index() {
                 has_token.resize(id.index() + 1, false);
             }
@@ -61,6 +84,7 @@ impl TokenRing {
     /// Changes the nodes' numbers.
     pub(crate) fn renumber(&mut self, number: impl Fn(&mut NodeId)) {
         Arc::make_mut(&mut self.owned).iter_mut().for_each(|(_, id)| number(id));
+        Arc::make_mut(&mut self.token_owners).iter_mut().for_each(&number);
         for replacement in &mut self.replaced {
             number(&mut replacement.dead);
             number(&mut replacement.by);

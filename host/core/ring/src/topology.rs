@@ -290,8 +290,10 @@ impl Topology {
 
     /// The data centers, each once, in order.
     pub fn data_centers(&self) -> Vec<&DataCenter> {
-        let names: BTreeSet<_> = self.ids().map(|id| &self.node(id).data_center).collect();
-        names.into_iter().collect()
+        let mut names: Vec<_> = self.ids().map(|id| &self.node(id).data_center).collect();
+        // Neighbours mostly have the same data center, which leaves little to sort.
+        names.dedup();
+        BTreeSet::from_iter(names).into_iter().collect()
     }
 
     /// Finds a node that makes the pending replicas unknown, in one data center or in any.

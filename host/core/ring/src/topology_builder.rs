@@ -2,7 +2,7 @@
 use crate::{
     Address, ClusterDescription, DataCenter, DescribedRing, Keyspace, KeyspaceName, Node, NodeId,
     NodeMode, NodeReplacement, NodeStatus, OwnedToken, Partitioner, Replication, RingMember,
-    RingShape, Token, TokenRing, Topology, TopologyError,
+    RingShape, Token, TokenRing, Topology, TopologyError, hashing::ResultCache,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -206,10 +206,12 @@ fn token_ring(
         (0..).map(NodeId).zip(nodes).map(|(id, node)| (node.address, id)).collect();
     let mut owned = Vec::with_capacity(rows.len());
     let mut listed = alloc::vec![0; nodes.len()];
-    for row in rows {
-        let id = ids.get(&row.address).ok_or(TopologyError::UnknownOwner(row.address))?;
+    let mut owners = ResultCache::new(rows.len());
+    for OwnedToken { address, token, .. } in rows {
+        let find = || ids.get(&address).copied().ok_or(address);
+        let id = owners.get_or_compute(address, find).map_err(TopologyError::UnknownOwner)?;
         listed[id.index()] += 1;
-        owned.push((row.token, *id));
+        owned.push((token, id));
     }
     for (address, counted) in counts {
         let listed = ids.get(address).map_or(0, |id| listed[id.index()]);

@@ -9,6 +9,7 @@ use crate::{
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
+    vec,
     vec::Vec,
 };
 use change_rule::{ChangeRule, find_changing_node};
@@ -60,10 +61,8 @@ pub struct Outages {
     not_up: BTreeMap<NodeId, Option<NodeStatus>>,
     /// Nodes on which this job may have begun the stage's change of the ring.
     pub(crate) changes_started: BTreeSet<NodeId>,
-    /// Per set, how many of its members are out.
-    out_per_set: Vec<u16>,
-    /// Per set, how many more of its members may go out: all that a decision looks at.
-    room_per_set: Vec<u16>,
+    /// Per set, how many more of its members may go out; negative if too many are out.
+    room_per_set: Vec<i16>,
     /// Per data center, how many nodes are out.
     out_per_center: Vec<usize>,
     /// Per data center, how many nodes are out for reasons other than this job.
@@ -116,12 +115,17 @@ impl Guard {
 
     /// Returns [`Outages`] with no node out.
     pub fn no_outages(&self) -> Outages {
-        let mut outages = Outages::default();
-        outages.out_per_set.resize(self.sets.len(), 0);
-        outages.room_per_set = self.sets.ids().map(|set| self.sets.header(set).room(0)).collect();
-        outages.out_per_center.resize(self.centers.len(), 0);
-        outages.observed_out_per_center.resize(self.centers.len(), 0);
-        outages
+        Outages {
+            room_per_set: self.sets.ids().map(|set| self.sets.header(set).max_out()).collect(),
+            out_per_center: vec![0; self.centers.len()],
+            observed_out_per_center: vec![0; self.centers.len()],
+            ..Outages::default()
+        }
+    }
+
+    /// Counts the members of a set that are out.
+    fn count_out(&self, outages: &Outages, set: u32) -> u16 {
+        self.sets.header(set).max_out().abs_diff(outages.room_per_set[set as usize])
     }
 
     /// Finds two of these nodes that share a range within a data center, and a keyspace of that
@@ -151,7 +155,7 @@ impl Guard {
     pub fn slack(&self, outages: &Outages, node: NodeId) -> Option<u32> {
         let slack = |set: &u32| {
             let head = self.sets.header(*set);
-            let live = head.member_count().saturating_sub(outages.out_per_set[*set as usize]);
+            let live = head.member_count().saturating_sub(self.count_out(outages, *set));
             u32::from(live.saturating_sub(head.required))
         };
         self.sets.containing(node).iter().map(slack).min()
@@ -190,8 +194,8 @@ impl Guard {
         let mut reported = BTreeSet::new();
         let is_below = |set: &u32| {
             let head = self.sets.header(*set);
-            let live = head.member_count() - outages.out_per_set[*set as usize];
-            outages.out_per_set[*set as usize] > 0 && live < head.required
+            let out = self.count_out(outages, *set);
+            out > 0 && head.member_count() - out < head.required
         };
         let below = self.sets.ids().filter(is_below);
         below
@@ -266,11 +270,8 @@ pub fn may_start(topology: &Topology, guard: &Guard, outages: &Outages, node: No
     if let Some(unclear) = center.unclear.or(elsewhere) {
         return Verdict::Hold(HoldReason::TopologyChange(unclear));
     }
-    let room = |set: u32| match by_job {
-        true => guard.sets.header(set).room(outages.out_per_set[set as usize] - 1),
-        false => outages.room_per_set[set as usize],
-    };
-    if let Some(set) = node_sets.iter().find(|set| room(**set) == 0) {
+    let room = |set: u32| i32::from(outages.room_per_set[set as usize]) + i32::from(by_job);
+    if let Some(set) = node_sets.iter().find(|set| room(**set) <= 0) {
         let mut reason = guard.describe_set(topology, outages, *set);
         reason.out.retain(|(id, _)| *id != node);
         return Verdict::Hold(HoldReason::ReplicaSet(reason.into()));
@@ -294,7 +295,7 @@ impl Outages {
         let is_observed = cause.is_observed();
         let before = self.out.insert(node, cause);
         if before.is_none() {
-            self.update_counts(guard, node, |lost| lost + 1, |n| n + 1);
+            self.update_counts(guard, node, |room| room - 1, |n| n + 1);
         }
         self.update_observed_count(guard, node, before, is_observed);
     }
@@ -303,7 +304,7 @@ impl Outages {
     pub fn mark_back(&mut self, guard: &Guard, node: NodeId) {
         let before = self.out.remove(&node);
         if before.is_some() {
-            self.update_counts(guard, node, |lost| lost - 1, |n| n - 1);
+            self.update_counts(guard, node, |room| room + 1, |n| n - 1);
         }
         self.update_observed_count(guard, node, before, false);
     }
@@ -326,13 +327,12 @@ impl Outages {
         &mut self,
         guard: &Guard,
         node: NodeId,
-        lost: impl Fn(u16) -> u16,
+        room: impl Fn(i16) -> i16,
         nodes: impl Fn(usize) -> usize,
     ) {
         for set in guard.sets.containing(node) {
             let index = *set as usize;
-            self.out_per_set[index] = lost(self.out_per_set[index]);
-            self.room_per_set[index] = guard.sets.header(*set).room(self.out_per_set[index]);
+            self.room_per_set[index] = room(self.room_per_set[index]);
         }
         if let Some(center) = guard.center_of_node[node.index()] {
             self.out_per_center[center] = nodes(self.out_per_center[center]);

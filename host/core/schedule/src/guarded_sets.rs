@@ -60,13 +60,14 @@ impl SetHeader {
         (self.end - self.begin) as u16
     }
 
-    /// Returns how many more members may go out if `lost` are out already. A set that tolerates no
-    /// outage in any order may lose one.
-    pub(crate) fn room(&self, lost: u16) -> u16 {
-        match self.tolerates_no_outage() {
-            true => u16::from(lost == 0),
-            false => (self.member_count() - lost).saturating_sub(self.required),
-        }
+    /// Returns how many members may be out at a time. A set that tolerates no outage in any order
+    /// may lose one.
+    pub(crate) fn max_out(&self) -> i16 {
+        let count = match self.tolerates_no_outage() {
+            true => 1,
+            false => self.member_count().saturating_sub(self.required),
+        };
+        count.try_into().unwrap_or(i16::MAX)
     }
 
     /// Returns `true` if even one outage is too many, so that no order helps. With a pending node,
@@ -148,17 +149,21 @@ impl GuardedSets {
         };
         let number = self.groups.len() as u16;
         self.groups.push(group.clone());
-        let mut natural = Vec::new();
         for set in found.iter() {
-            natural.clear();
-            natural.extend(set.natural());
-            let required = group.required_replicas(natural.len()) + set.pending.len() as u32;
-            self.push(number, required, &natural, set.pending, has_ranges.then_some(set.range));
+            let natural = set.full.len() + set.transient.len();
+            let required = group.required_replicas(natural) + set.pending.len() as u32;
+            self.push(
+                number,
+                required,
+                set.natural(),
+                set.pending,
+                has_ranges.then_some(set.range),
+            );
         }
         if factor.transient > 0 {
             self.groups.push(ReplicationGroup { full_only: true, ..group.clone() });
             for set in found.iter() {
-                self.push(number + 1, 1, set.full, &[], Some(set.range));
+                self.push(number + 1, 1, set.full.iter().copied(), &[], Some(set.range));
             }
         }
         self.add_doubtful(topology, key, number, &group);
@@ -191,7 +196,7 @@ impl GuardedSets {
                     doubtful.described.iter().copied().filter(here).collect();
                 if concerned && !members.is_empty() {
                     let required = group.required_replicas(members.len());
-                    self.push(number, required, &members, &[], Some(doubtful.range));
+                    self.push(number, required, members, &[], Some(doubtful.range));
                 }
             }
         }
@@ -201,13 +206,12 @@ impl GuardedSets {
         &mut self,
         group: u16,
         required: u32,
-        natural: &[NodeId],
+        natural: impl IntoIterator<Item = NodeId>,
         pending: &[NodeId],
         range: Option<(u32, u32)>,
     ) {
         let begin = self.members.len() as u32;
-        self.members.extend_from_slice(natural);
-        self.members.extend_from_slice(pending);
+        natural.into_iter().chain(pending.iter().copied()).for_each(|id| self.members.push(id));
         let end = self.members.len() as u32;
         let (required, pending) = (required as u16, pending.len() as u16);
         self.headers.push(SetHeader { group, required, pending, begin, end, range });

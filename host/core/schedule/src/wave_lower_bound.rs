@@ -156,6 +156,7 @@ fn data_center_bound(
             targets_per_set[*set as usize] += 1;
         }
         let counts = guard.sets.ids().zip(targets_per_set.into_iter().map(usize::from));
+        let mut most_waves = 0;
         for (set, targets) in counts.filter(|(_, targets)| *targets > 1) {
             let head = guard.sets.header(set);
             let tolerated = match head.member_count().saturating_sub(head.required) {
@@ -163,8 +164,12 @@ fn data_center_bound(
                 0 => 1,
                 slack => usize::from(slack),
             };
+            if targets <= most_waves * tolerated {
+                continue;
+            }
+            most_waves = targets.div_ceil(tolerated);
             let family = guard.sets.group(set);
-            offer(targets.div_ceil(tolerated), &|| Bottleneck::Replicas {
+            offer(most_waves, &|| Bottleneck::Replicas {
                 keyspace: family.keyspaces[0].clone(),
                 data_center: family.data_center.clone(),
                 targets,

@@ -40,6 +40,10 @@ impl<'a> LineReader<'a> {
         // Looks no further than the limit, so that a text without line ends costs nothing.
         let window = &self.rest[..self.rest.floor_char_boundary(MAX_LINE_BYTES + 1)];
         let number = self.taken + 1;
+        let (printable, after) = window.split_at(printable_ascii_len(window.as_bytes()));
+        if after.starts_with('\n') {
+            return Ok(Some(self.take_line(printable, printable.len())));
+        }
         let Some(end) = window.find('\n') else {
             let expected = if window.len() < self.rest.len() {
                 "a line of at most 1 MiB"
@@ -53,9 +57,14 @@ impl<'a> LineReader<'a> {
             let expected = "a line without control characters";
             return Err(ParseError::new(&self.command, number, Some(text), expected));
         }
+        Ok(Some(self.take_line(text, end)))
+    }
+
+    /// Moves past a line whose newline is at the offset `end`.
+    fn take_line(&mut self, text: &'a str, end: usize) -> NumberedLine<'a> {
         self.rest = &self.rest[end + 1..];
-        self.taken = number;
-        Ok(Some(NumberedLine { number, text }))
+        self.taken += 1;
+        NumberedLine { number: self.taken, text }
     }
 
     /// Pushes back the line that [`LineReader::next`] returned last.
@@ -127,6 +136,18 @@ impl<'a> LineReader<'a> {
     pub(super) fn at_end(&self, expected: impl Into<String>) -> ParseError {
         ParseError::new(&self.command, self.taken + 1, None, expected)
     }
+}
+
+/// Counts the leading bytes that are printable ASCII. For most lines, this one pass finds the end
+/// and rules out control characters.
+fn printable_ascii_len(bytes: &[u8]) -> usize {
+    const CHUNK: usize = 16;
+    let is_printable = |byte: &u8| (b' '..=b'~').contains(byte);
+    // Without an early exit, the compiler checks a whole chunk at once.
+    let is_all_printable =
+        |chunk: &&[u8; CHUNK]| chunk.iter().fold(true, |all, byte| all & is_printable(byte));
+    let checked = CHUNK * bytes.as_chunks().0.iter().take_while(is_all_printable).count();
+    checked + bytes[checked..].iter().take_while(|byte| is_printable(byte)).count()
 }
 
 /// Whether a line has control characters other than tabs. No name has any, and on a terminal they

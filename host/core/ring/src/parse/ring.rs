@@ -19,20 +19,18 @@
 //! The whole ends with an empty line and two spaces, behind which the note stands where there is
 //! one. Other than everything else that nodetool prints, this has no line end: only the two spaces,
 //! or a remark, show that no data center is lacking.
-use super::{
-    ParseError, address,
-    line_reader::{LineReader, NumberedLine},
-};
-use crate::{DataCenter, NodeMode, OwnedToken, Partitioner, Token};
-use alloc::{
-    collections::BTreeSet,
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use super::{ParseError, address, line_reader::LineReader};
+use crate::{Address, DataCenter, NodeMode, OwnedToken, Partitioner, Token, hashing::ResultCache};
+use alloc::{collections::BTreeSet, format, string::ToString as _, vec::Vec};
 
 /// The lines after the last block.
 const REMARKS: [&str; 3] = ["Warning: ", "To view status related info ", "Note: "];
+
+/// The usual length of a row, from which the number of rows is estimated.
+const ROW_BYTES: usize = 120;
+
+/// The owner and its mode, by the text before a row's token. All rows of a node repeat that text.
+type OwnerCache<'a> = ResultCache<&'a str, (Address, NodeMode)>;
 
 /// Parses the output of `nodetool ring` for this partitioner: all tokens, ascending within each
 /// data center.
@@ -45,13 +43,15 @@ pub fn ring(partitioner: Partitioner, text: &str) -> Result<Vec<OwnedToken>, Par
     let marked = text.ends_with("\n  ");
     let mut lines =
         LineReader::new("nodetool ring", if marked { text.trim_end_matches(' ') } else { text });
-    let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
+    let expected_rows = text.len() / ROW_BYTES;
+    let (mut rows, mut seen) = (Vec::with_capacity(expected_rows), BTreeSet::new());
+    let mut owners = OwnerCache::new(expected_rows);
     lines.skip_empty()?;
     let mut next = Some(lines.require("`Datacenter: …`")?);
     while let Some(line) = next.filter(|line| rows.is_empty() || line.text.starts_with(DATA_CENTER))
     {
         lines.push_back(line);
-        block(partitioner, &mut lines, &mut seen, &mut rows)?;
+        block(partitioner, &mut lines, &mut seen, &mut owners, &mut rows)?;
         lines.skip_empty()?;
         next = lines.next()?;
     }
@@ -85,10 +85,11 @@ fn duplicate_token(rows: &[OwnedToken]) -> Option<&Token> {
 const DATA_CENTER: &str = "Datacenter: ";
 
 /// Reads one data center's block with the empty line after it.
-fn block(
+fn block<'a>(
     partitioner: Partitioner,
-    lines: &mut LineReader<'_>,
+    lines: &mut LineReader<'a>,
     seen: &mut BTreeSet<DataCenter>,
+    owners: &mut OwnerCache<'a>,
     rows: &mut Vec<OwnedToken>,
 ) -> Result<(), ParseError> {
     let (line, name) = lines.field(DATA_CENTER)?;
@@ -121,7 +122,9 @@ fn block(
             };
             return if whole { Ok(()) } else { Err(lines.unexpected(line, expected)) };
         }
-        let row = row(partitioner, lines, line)?;
+        let row = row(partitioner, line.text, owners).map_err(|what| {
+            lines.unexpected(line, format!("a token's row of 7 columns with {what}"))
+        })?;
         if rows[first..].last().is_some_and(|before| before.token >= row.token) {
             return Err(lines.unexpected(line, "tokens in ascending order"));
         }
@@ -144,21 +147,32 @@ fn greatest_token(
     }
 }
 
-fn row(
+/// Reads a row. The error says what the row lacks.
+fn row<'a>(
     partitioner: Partitioner,
-    lines: &LineReader<'_>,
-    line: NumberedLine<'_>,
-) -> Result<OwnedToken, ParseError> {
-    cells(partitioner, line.text)
-        .map_err(|what| lines.unexpected(line, format!("a token's row of 7 columns with {what}")))
+    text: &'a str,
+    owners: &mut OwnerCache<'a>,
+) -> Result<OwnedToken, &'static str> {
+    let text = text.trim_ascii();
+    let (owner, token) = last_word(text);
+    let Some(token) = partitioner.parse_token(token).filter(|_| !owner.is_empty()) else {
+        // An invalid address explains more, so it is reported first.
+        split_address(text)?;
+        return Err("a token of the cluster's partitioner");
+    };
+    let (address, mode) = owners.get_or_compute(owner, || owner_cells(owner))?;
+    Ok(OwnedToken { address, mode, token })
 }
 
-fn cells(partitioner: Partitioner, text: &str) -> Result<OwnedToken, String> {
-    let text = text.trim_ascii();
+/// Returns the address at the start of a row, and the rest.
+fn split_address(text: &str) -> Result<(Address, &str), &'static str> {
     let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
-    let address = address::address(first)?;
-    let (rest, token) = last_word(rest);
-    let token = partitioner.parse_token(token).ok_or("a token of the cluster's partitioner")?;
+    Ok((address::address(first)?, rest))
+}
+
+/// Reads the cells before a row's token.
+fn owner_cells(text: &str) -> Result<(Address, NodeMode), &'static str> {
+    let (address, rest) = split_address(text)?;
     let (rest, mode) = match without_load(rest).map(last_word) {
         Some((rest, word)) => (rest, mode(word)),
         None => before_odd_load(rest),
@@ -167,9 +181,9 @@ fn cells(partitioner: Partitioner, text: &str) -> Result<OwnedToken, String> {
     // The rack may touch the status, and comes from `nodetool status` anyway.
     let rest = rest.trim_ascii_end();
     if !["Up", "Down", "?"].iter().any(|status| rest.ends_with(status)) {
-        return Err("a status of `Up`, `Down` or `?`".into());
+        return Err("a status of `Up`, `Down` or `?`");
     }
-    Ok(OwnedToken { address, mode, token })
+    Ok((address, mode))
 }
 
 fn mode(word: &str) -> Option<NodeMode> {
@@ -235,6 +249,7 @@ fn last_word(text: &str) -> (&str, &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use alloc::string::String;
 
     const HEADER: &str = "Address         Rack        Status State   Load            Owns                Token                                       ";
 
