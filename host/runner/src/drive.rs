@@ -533,7 +533,7 @@ async fn round_result(round: &mut Option<ActiveRound>) -> RoundResult {
 
 /// Converts a node's unsettled actions from the journal, so that this process can reattach to them
 /// or terminate them.
-fn unsettled_actions(views: Vec<ActionView>) -> Arc<UnsettledActions> {
+fn unsettled_actions(views: Vec<Arc<ActionView>>) -> Arc<UnsettledActions> {
     let past = |view: ActionView| PastAction {
         id: view.id,
         digest: view.digest,
@@ -542,5 +542,5 @@ fn unsettled_actions(views: Vec<ActionView>) -> Arc<UnsettledActions> {
         claimed: view.claimed,
         close: view.close,
     };
-    Arc::new(UnsettledActions::new(views.into_iter().map(past).collect()))
+    Arc::new(UnsettledActions::new(views.into_iter().map(Arc::unwrap_or_clone).map(past).collect()))
 }

@@ -39,7 +39,7 @@ pub(crate) fn read_from(
         query.query(params![job.0, from_seq, i64::try_from(limit).unwrap_or(i64::MAX)])?;
     let mut records = Vec::new();
     while let Some(row) = rows.next()? {
-        let (seq, line): (i64, String) = (row.get(0)?, row.get(1)?);
+        let seq: i64 = row.get(0)?;
         let expected = from_seq + records.len() as i64;
         let invalid = |what: &dyn Display| {
             storage_error(path, &format!("record {expected} of job {job}: {what}"))
@@ -50,7 +50,8 @@ pub(crate) fn read_from(
                 false => invalid(&"it is missing"),
             }));
         }
-        records.push(decode(&line).map_err(|error| invalid(&error))?);
+        let line = row.get_ref(1)?.as_str().map_err(|error| invalid(&error))?;
+        records.push(decode(line).map_err(|error| invalid(&error))?);
     }
     Ok(records)
 }

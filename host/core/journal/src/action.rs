@@ -1,12 +1,12 @@
 //! Identifiers of actions, jobs and boots, and the exit of a program.
 use core::fmt;
 use quorate_schedule::{JobId, NodeKey};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 /// 64 random bits that identify a job. Job ids are chosen by operators or derived from the time, so
 /// two jobs may share one, and the files of actions on nodes outlive their journal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(into = "String")]
 pub struct Nonce(pub u64);
 
 /// 16 hexadecimal digits.
@@ -26,10 +26,34 @@ impl TryFrom<String> for Nonce {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let digits = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let bits = u64::from_str_radix(&text, 16).ok().filter(|_| digits);
-        bits.map(Self)
-            .ok_or_else(|| format!("invalid nonce {text:?}: expected 16 hexadecimal digits"))
+        parse_nonce(&text)
+    }
+}
+
+fn parse_nonce(text: &str) -> Result<Nonce, String> {
+    let append = |bits: u64, byte| Some(bits << 4 | u64::from(char::from(byte).to_digit(16)?));
+    let bits = text.bytes().try_fold(0, append).filter(|_| text.len() == 16);
+    bits.map(Nonce).ok_or_else(|| format!("invalid nonce {text:?}: expected 16 hexadecimal digits"))
+}
+
+/// Reads the digits without copying them, since most records have a nonce.
+impl<'de> Deserialize<'de> for Nonce {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_str(NonceVisitor)
+    }
+}
+
+struct NonceVisitor;
+
+impl de::Visitor<'_> for NonceVisitor {
+    type Value = Nonce;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Nonce, E> {
+        parse_nonce(text).map_err(E::custom)
     }
 }
 

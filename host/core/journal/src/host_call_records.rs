@@ -563,6 +563,9 @@ mod octets {
         }
 
         fn visit_str<E: Error>(self, text: &str) -> Result<Vec<u8>, E> {
+            if text.is_ascii() {
+                return Ok(text.into());
+            }
             let byte = |c: char| u8::try_from(c).map_err(|_| E::custom("not a byte"));
             text.chars().map(byte).collect()
         }

@@ -9,7 +9,10 @@ use quorate_ring::NodeId;
 use quorate_schedule::{
     IllegalTransition, Job, JobError, MachineEvent, NodeKey, NodePhase, NodeRun, Transition,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    sync::Arc,
+};
 
 /// How many messages a view keeps.
 const MAX_MESSAGES: usize = 200;
@@ -29,11 +32,11 @@ pub struct JobView {
     pub last_record_at: u64,
     /// The state machine after all records.
     pub job: Job,
-    /// Per node, its newest action.
-    pub actions: BTreeMap<NodeId, ActionView>,
+    /// Per node, its newest action. It is shared with `unsettled` until either changes.
+    pub actions: BTreeMap<NodeId, Arc<ActionView>>,
     /// Per node, the actions of any attempt that are unfinished or lost. A lost action is settled
     /// by a later try of the same call that ran to its end.
-    pub unsettled: BTreeMap<NodeId, Vec<ActionView>>,
+    pub unsettled: BTreeMap<NodeId, Vec<Arc<ActionView>>>,
     /// Nodes whose command cannot continue, because its replay made a different call.
     pub diverged: BTreeSet<NodeId>,
     /// Digests of the long values that the journal holds.
@@ -185,7 +188,7 @@ impl JobView {
             Record::Step(transition) => self.apply_transition(entry.at, transition)?,
             Record::Intended { action, node, digest, summary, first_try, details } => {
                 let first_try = first_try.or_else(|| self.infer_first_try(*node, action, digest));
-                let view = ActionView {
+                let view = Arc::new(ActionView {
                     id: action.clone(),
                     summary: summary.clone(),
                     digest: digest.clone(),
@@ -194,13 +197,14 @@ impl JobView {
                     first_try: first_try.unwrap_or(action.seq),
                     claimed: false,
                     close: None,
-                };
+                });
                 self.unsettled.entry(*node).or_default().push(view.clone());
                 self.actions.insert(*node, view);
             }
             Record::Claimed { action, node } => {
                 let open = self.unsettled.get_mut(node).into_iter().flatten();
-                open.filter(|view| view.id == *action).for_each(|view| view.claimed = true);
+                open.filter(|view| view.id == *action)
+                    .for_each(|view| Arc::make_mut(view).claimed = true);
             }
             Record::Finished { action, node, close } => self.close_action(action, *node, close),
             Record::Progress { node, text, count } => {
@@ -333,13 +337,19 @@ impl JobView {
     }
 
     fn close_action(&mut self, action: &ActionId, node: NodeId, close: &ActionClose) {
+        // Settle first: the view is then no longer shared, and changes without a copy.
+        self.settle_action(action, node, close);
         if let Some(view) = self.actions.get_mut(&node).filter(|view| view.id == *action) {
-            view.close = Some(close.clone());
+            Arc::make_mut(view).close = Some(close.clone());
         }
-        let Some(unsettled) = self.unsettled.get_mut(&node) else { return };
+    }
+
+    fn settle_action(&mut self, action: &ActionId, node: NodeId, close: &ActionClose) {
+        let Entry::Occupied(mut entry) = self.unsettled.entry(node) else { return };
+        let unsettled = entry.get_mut();
         let Some(index) = unsettled.iter().position(|view| view.id == *action) else { return };
         if matches!(close, ActionClose::Lost(_)) {
-            unsettled[index].close = Some(close.clone());
+            Arc::make_mut(&mut unsettled[index]).close = Some(close.clone());
             return;
         }
         let ended = unsettled.remove(index);
@@ -350,7 +360,7 @@ impl JobView {
             });
         }
         if unsettled.is_empty() {
-            self.unsettled.remove(&node);
+            entry.remove();
         }
     }
 
@@ -375,7 +385,9 @@ impl JobView {
     }
 
     fn unsettled_actions(&self) -> impl Iterator<Item = (NodeId, &ActionView)> {
-        self.unsettled.iter().flat_map(|(id, actions)| actions.iter().map(|action| (*id, action)))
+        self.unsettled
+            .iter()
+            .flat_map(|(id, actions)| actions.iter().map(|action| (*id, &**action)))
     }
 
     /// Returns the exit of a node's latest action.

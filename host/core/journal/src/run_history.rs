@@ -194,6 +194,8 @@ impl RunHistory {
         blobs: &BTreeMap<&str, &str>,
     ) -> Result<(), HistoryError> {
         let call = self.open_call(node, sent.call, || sent.request.resolve(blobs))?;
+        // Nearly every call has one try, but `push` alone would make room for four.
+        call.tries.reserve_exact(1);
         call.tries.push(PastAction {
             id: action.clone(),
             digest: digest.to_owned(),
