@@ -206,4 +206,15 @@ mod tests {
             assert!(!error.to_string().contains(char::is_control), "{error}");
         }
     }
+
+    #[test]
+    fn finds_line_ends_and_controls_at_every_offset() {
+        for offset in 0..40 {
+            let (before, after) = ("x".repeat(offset), "x".repeat(40 - offset));
+            let text = alloc::format!("{before}\n{before}\u{7f}{after}\n");
+            let mut lines = LineReader::new("x", &text);
+            assert_eq!(lines.next().unwrap().unwrap().text, before);
+            assert!(lines.next().unwrap_err().expected.contains("control"));
+        }
+    }
 }
