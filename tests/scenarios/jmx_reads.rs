@@ -40,6 +40,10 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
     env.sim.break_nodetool(1, None).unwrap();
     let line = format!("restart --seed-host @0 --host @1 {}", env.access_flags());
     env.expect_cli(&line, 3, "--nodetool").await;
+    env.sim.break_nodetool(0, None).unwrap();
+    env.sim.break_nodetool(1, Some(NodetoolFault::Reaches(2))).unwrap();
+    env.expect_cli("flush -c prod --host @1", 1, "nodetool reaches another Cassandra").await;
+    assert_eq!(env.nodetool_counts("flush"), [0; 3]);
     assert_eq!(env.sim.max_down("dc1"), 0);
     env.shutdown().await;
 }

@@ -30,10 +30,7 @@ exit 70
 
 /// Lists nodetool's arguments, as Java's launcher does on request.
 const LAUNCHER_DEBUG: &str = r#"
-if [ -n "$_JAVA_LAUNCHER_DEBUG" ]; then
-    printf 'argv[%s] = %s\n' 0 java 1 org.apache.cassandra.tools.NodeTool 2 -p 3 7199 4 help
-    exit
-fi"#;
+[ -z "$_JAVA_LAUNCHER_DEBUG" ] || tool=nodetool-launcher"#;
 
 /// Refuses a stop or a start as systemd does, if [`restrict`] has marked the node.
 const AUTHORISE: &str = r#"

@@ -91,6 +91,7 @@ async fn answer(world: Arc<World>, line: Vec<u8>) -> io::Result<()> {
     };
     let reply = match tool.as_str() {
         "nodetool" => nodetool::run(&world, node, &argv).await,
+        "nodetool-launcher" => nodetool::launcher_arguments(&world, node, &argv),
         "cqlsh" => cqlsh::run(&world, node, &argv),
         "sstablescrub" => sstablescrub::run(&world, node, &argv).await,
         "ss" => port_tools::ss(&world, node, &argv),

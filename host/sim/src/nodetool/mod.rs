@@ -418,6 +418,25 @@ fn not_started(why: &str) -> ToolReply {
     )
 }
 
+/// Returns the port that nodetool uses without `-p`, and the node that it belongs to.
+fn configured_port(world: &World, node: usize) -> (u16, usize) {
+    world.with_access(node, |access| match access.fault {
+        Some(NodetoolFault::Reaches(other)) => (7399, other),
+        _ => (access.jmx.own_port(), node),
+    })
+}
+
+/// Prints the arguments that nodetool's script gives to Java. This is not recorded as a call.
+pub(crate) fn launcher_arguments(world: &World, node: usize, argv: &[String]) -> ToolReply {
+    let port = configured_port(world, node).0.to_string();
+    let fixed = ["java", "org.apache.cassandra.tools.NodeTool", "-p", port.as_str()];
+    let given = argv.iter().map(String::as_str);
+    let given = given.filter(|word| *word != "--ssl" && !word.starts_with("-D"));
+    let words = fixed.into_iter().chain(given).enumerate();
+    let lines = Vec::from_iter(words.map(|(index, word)| format!("argv[{index}] = {word}\n")));
+    ToolReply::out(lines.concat())
+}
+
 /// Connects to a JMX port of the node's own machine, and returns the node that answers there.
 fn connect(
     world: &World,
@@ -427,17 +446,11 @@ fn connect(
 ) -> Result<usize, ToolReply> {
     let own = world.machines[node].address.to_string();
     let host = arguments.host.unwrap_or(&own);
-    let (port, reached) = world.with_access(node, |access| match (arguments.port, &access.fault) {
-        (Some(given), _) => {
-            let mut registries = access.jmx.registries(node).into_iter();
-            let found = registries.find(|(port, _)| given.parse::<u16>() == Ok(*port));
-            (given.to_owned(), found.map(|(_, owner)| owner))
-        }
-        (None, Some(NodetoolFault::Reaches(other))) => {
-            (access.jmx.own_port().to_string(), Some(*other))
-        }
-        (None, _) => (access.jmx.own_port().to_string(), Some(node)),
-    });
+    let (configured, owner) = configured_port(world, node);
+    let port = arguments.port.map_or_else(|| configured.to_string(), str::to_owned);
+    let mut registries = world.with_access(node, |access| access.jmx.registries(node));
+    registries.push((configured, owner));
+    let reached = registries.into_iter().find(|(open, _)| port.parse::<u16>() == Ok(*open));
     let refused = || {
         ToolReply::new(
             1,
@@ -448,7 +461,7 @@ fn connect(
         )
     };
     let is_local = [own.as_str(), "localhost", "127.0.0.1"].contains(&host);
-    let node = reached.filter(|_| is_local).ok_or_else(refused)?;
+    let (_, node) = reached.filter(|_| is_local).ok_or_else(refused)?;
     world.with_cluster(|cluster, now| {
         let state = cluster.node(node);
         if !state.management_port_open(now) {

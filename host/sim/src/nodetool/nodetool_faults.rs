@@ -25,8 +25,8 @@ pub enum NodetoolFault {
     Garbage,
     /// Exit status 0 and no output.
     Silent,
-    /// Without `-p`, it connects to the Cassandra of this other node. Calls are still recorded on
-    /// the node that makes them.
+    /// Without `-p`, it connects to port 7399, the Cassandra of this other node. Calls are still
+    /// recorded on the node that makes them.
     Reaches(usize),
     /// It never ends.
     Hangs,

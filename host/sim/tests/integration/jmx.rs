@@ -144,6 +144,8 @@ async fn port_chooses_the_cassandra_both_ways() {
     assert!(node.run("nodetool info").await.text().contains(&sim.host_id(0)));
     sim.break_nodetool(0, Some(NodetoolFault::Reaches(2))).unwrap();
     assert!(node.run("nodetool info").await.text().contains(&sim.host_id(2)));
+    let launcher = node.run("_JAVA_LAUNCHER_DEBUG=1 nodetool help").await.text();
+    assert!(launcher.ends_with("argv[3] = 7399\nargv[4] = help\n"), "{launcher}");
     for (port, host_id) in [(7199, sim.host_id(1)), (7299, sim.host_id(0))] {
         let mut session = Remote::log_in_at(&node, port).await.unwrap();
         assert!(session.read("LocalHostId").await.contains(&host_id), "{port}");
