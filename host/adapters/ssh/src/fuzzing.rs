@@ -20,15 +20,23 @@ pub fn ssh_config(text: &str) {
     }
 }
 
-/// Parses a `known_hosts` file. Its index and a scan must find the same lines.
+/// Parses a `known_hosts` file as it grows. Its index and a scan must find the same lines.
 pub fn known_hosts(text: &str) {
-    // What isn't text is refused.
-    let Ok(index) = KnownHostsIndex::parse(text.as_bytes()) else { return };
+    let mut index = KnownHostsIndex::default();
+    for part in [&text.as_bytes()[..text.len() / 2], text.as_bytes()] {
+        // What isn't text is refused.
+        if index.update(part).is_ok() {
+            compare_with_scan(&index, part);
+        }
+    }
+}
+
+fn compare_with_scan(index: &KnownHostsIndex, text: &[u8]) {
     for name in ["n1", "[n1.example.com]:2222", "::1"] {
         let file = Path::new("known_hosts");
         let (mut indexed, mut scanned) = (KnownHostEntries::default(), KnownHostEntries::default());
         index.find(file, name, &mut indexed);
-        scanned.add_from_file(file, text.as_bytes(), name).expect("the index has read this text");
+        scanned.add_from_file(file, text, name).expect("the index has read this text");
         assert_eq!(format!("{indexed:?}"), format!("{scanned:?}"));
     }
 }

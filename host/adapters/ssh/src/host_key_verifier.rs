@@ -5,7 +5,7 @@ mod reported_keys;
 
 use crate::{
     config::{Algorithms, HostConfig, HostKeyPolicy},
-    known_hosts_index::look_up,
+    known_hosts_index::{look_up, look_up_opened},
     known_hosts_parser::{KeyRole, KnownHostEntries, KnownHostEntry, hash_name, same_type},
     revoked_keys::refuse_revoked,
     transport_fault::TransportFault,
@@ -358,17 +358,19 @@ impl HostKeyVerifier {
         }
         // Excludes other connections, of this process and of others.
         file.lock()?;
-        let mut bytes = Vec::new();
-        file.seek(SeekFrom::Start(0))?;
-        file.read_to_end(&mut bytes)?;
         let mut known = KnownHostEntries::default();
-        known.add_from_file(path, bytes.as_slice(), &self.name)?;
+        look_up_opened(path, &file, &self.name, &mut known)?;
         if known.entries.iter().any(|known| known.role == KeyRole::Host) {
             return Ok(Some(known));
         }
         let name = if self.hash_names { hash_name(&self.name) } else { self.name.clone() };
         let mut line = String::new();
-        if bytes.last().is_some_and(|&last| last != b'\n') {
+        let mut last_byte = *b"\n";
+        if file.metadata()?.len() > 0 {
+            file.seek(SeekFrom::End(-1))?;
+            file.read_exact(&mut last_byte)?;
+        }
+        if last_byte != *b"\n" {
             line.push('\n');
         }
         // The comment of a key that came over the wire is empty.

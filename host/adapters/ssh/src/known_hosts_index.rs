@@ -1,4 +1,4 @@
-//! Indexes `known_hosts` files by host name, and keeps each index until its file changes. Without
+//! Indexes `known_hosts` files by host name, and extends each index as its file grows. Without
 //! that, every login would parse the lines of all other hosts.
 use crate::{
     bounded_read::{self, PathOrigin},
@@ -7,21 +7,20 @@ use crate::{
 use std::{
     collections::{BTreeMap, HashMap},
     fs::{File, Metadata},
-    io::{self, BufRead, BufReader},
+    io::{self, BufRead, BufReader, Read},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-/// A file that changed less than this long ago is not cached. File systems round their times, so a
-/// second change could go unnoticed.
+/// A file that changed less than this long ago is compared with its index at each lookup. File
+/// systems round their times, so a second change could go unnoticed.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
 /// The indexes are shared by the whole process, because a server has many connection pools and one
 /// file for all.
-static CACHE: Mutex<BTreeMap<PathBuf, (FileVersion, Arc<KnownHostsIndex>)>> =
-    Mutex::new(BTreeMap::new());
+static CACHE: Mutex<BTreeMap<PathBuf, Arc<RwLock<KnownHostsIndex>>>> = Mutex::new(BTreeMap::new());
 
 /// The metadata that changes whenever a file is replaced, written or given other permissions.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,18 +32,26 @@ struct FileVersion {
 }
 
 impl FileVersion {
-    fn of(metadata: &Metadata) -> Self {
+    /// Returns the version of a file; `None` if it has just changed.
+    fn settled(metadata: &Metadata, now: SystemTime) -> Option<Self> {
         let changed_at = Duration::new(
             metadata.ctime().try_into().unwrap_or(0),
             metadata.ctime_nsec().try_into().unwrap_or(0),
         );
-        Self { device: metadata.dev(), inode: metadata.ino(), size: metadata.len(), changed_at }
+        let (device, inode, size) = (metadata.dev(), metadata.ino(), metadata.len());
+        let is_settled = now >= UNIX_EPOCH + changed_at + SETTLE_TIME;
+        is_settled.then_some(Self { device, inode, size, changed_at })
     }
 }
 
 /// The lines of one `known_hosts` file.
 #[derive(Default)]
 pub(crate) struct KnownHostsIndex {
+    /// The version of the file that is known to have exactly `text`.
+    version: Option<FileVersion>,
+    /// The bytes of all lines that were read.
+    text: Vec<u8>,
+    line_count: usize,
     /// The lines that name any host, by line number.
     lines: BTreeMap<usize, String>,
     /// The line numbers for each plain name, in lower case.
@@ -52,7 +59,15 @@ pub(crate) struct KnownHostsIndex {
     /// The lines that have to be tested against a name.
     others: Vec<(usize, LineNames)>,
     /// The results of those tests so far. Each hashed line costs an HMAC.
-    matches: Mutex<HashMap<String, Vec<usize>>>,
+    matches: Mutex<HashMap<String, NameMatches>>,
+}
+
+/// The results of testing one name against hashed lines and patterns.
+#[derive(Clone, Default)]
+struct NameMatches {
+    /// How many of those lines were tested, from the first on.
+    tested: usize,
+    line_numbers: Vec<usize>,
 }
 
 /// Adds the lines of a file that name a host to `entries`, in the file's order.
@@ -61,59 +76,85 @@ pub(crate) struct KnownHostsIndex {
 /// The file is missing, unreadable, not a regular file, or not text.
 pub(crate) fn look_up(file: &Path, name: &str, entries: &mut KnownHostEntries) -> io::Result<()> {
     // Opening it makes NFS fetch its metadata again.
-    let mut text = bounded_read::open(file, PathOrigin::Config)?;
-    match KnownHostsIndex::of_file(file, &mut text, SystemTime::now())? {
-        Some(index) => index.find(file, name, entries),
-        None => entries.add_from_file(file, text, name)?,
+    let opened = bounded_read::open(file, PathOrigin::Config)?;
+    look_up_opened(file, opened.get_ref(), name, entries)
+}
+
+/// As [`look_up`], for a file that is open and of which nothing has been read yet.
+///
+/// # Errors
+/// The file is unreadable, or not text.
+pub(crate) fn look_up_opened(
+    file: &Path,
+    opened: &File,
+    name: &str,
+    entries: &mut KnownHostEntries,
+) -> io::Result<()> {
+    let version = FileVersion::settled(&opened.metadata()?, SystemTime::now());
+    look_up_version(file, version, BufReader::new(opened), name, entries)
+}
+
+/// Looks a name up in the cached index. Reads `text` first, unless the index has this version.
+fn look_up_version(
+    file: &Path,
+    version: Option<FileVersion>,
+    text: impl BufRead,
+    name: &str,
+    entries: &mut KnownHostEntries,
+) -> io::Result<()> {
+    let cached = lock(&CACHE).entry(file.to_owned()).or_default().clone();
+    if version.is_some() {
+        let index = cached.read().unwrap_or_else(PoisonError::into_inner);
+        if index.version == version {
+            index.find(file, name, entries);
+            return Ok(());
+        }
     }
+    let mut index = cached.write().unwrap_or_else(PoisonError::into_inner);
+    index.update(text)?;
+    index.version = version;
+    index.find(file, name, entries);
     Ok(())
 }
 
 impl KnownHostsIndex {
-    /// Returns the index of an open file. Returns `None`, and reads nothing, if the file has just
-    /// changed: it does so at each login while new hosts are learnt.
-    fn of_file(
-        file: &Path,
-        text: &mut BufReader<File>,
-        now: SystemTime,
-    ) -> io::Result<Option<Arc<Self>>> {
-        let version = FileVersion::of(&text.get_ref().metadata()?);
-        if now < UNIX_EPOCH + version.changed_at + SETTLE_TIME {
-            return Ok(None);
-        }
-        if let Some((_, index)) = lock(&CACHE).get(file).filter(|(known, _)| *known == version) {
-            return Ok(Some(index.clone()));
-        }
-        let index = Arc::new(Self::parse(text)?);
-        lock(&CACHE).insert(file.to_owned(), (version, index.clone()));
-        Ok(Some(index))
-    }
-
-    /// Indexes the text of a file.
+    /// Makes this the index of `text`. If lines were only appended, as at each login while new
+    /// hosts are learnt, only those are parsed.
     ///
     /// # Errors
     /// It cannot be read to its end, or is not text.
-    pub(crate) fn parse(text: impl BufRead) -> io::Result<Self> {
-        let mut index = Self::default();
-        read_lines(text, |number, line| {
-            match line_names(line) {
-                None => return,
-                Some(LineNames::Plain(names)) => {
-                    names
-                        .into_iter()
-                        .for_each(|name| index.plain.entry(name).or_default().push(number));
+    pub(crate) fn update(&mut self, mut text: impl BufRead) -> io::Result<()> {
+        self.version = None;
+        let mut start = Vec::with_capacity(self.text.len());
+        text.by_ref().take(self.text.len() as u64).read_to_end(&mut start)?;
+        if start == self.text && start.ends_with(b"\n") {
+            start.clear();
+        } else {
+            *self = Self::default();
+        }
+        read_lines(start.as_slice().chain(text), self.line_count + 1, |number, line, bytes| {
+            self.add_line(number, line);
+            self.text.extend_from_slice(bytes);
+            self.line_count = number;
+        })
+    }
+
+    fn add_line(&mut self, number: usize, line: &str) {
+        match line_names(line) {
+            None => return,
+            Some(LineNames::Plain(names)) => {
+                for name in names {
+                    self.plain.entry(name).or_default().push(number);
                 }
-                Some(names) => index.others.push((number, names)),
             }
-            index.lines.insert(number, line.to_owned());
-        })?;
-        Ok(index)
+            Some(names) => self.others.push((number, names)),
+        }
+        self.lines.insert(number, line.to_owned());
     }
 
     /// Adds the lines that name a host to `entries`, in the file's order. `file` is for errors.
     pub(crate) fn find(&self, file: &Path, name: &str, entries: &mut KnownHostEntries) {
-        let tested = lock(&self.matches).get(name).cloned();
-        let mut numbers = tested.unwrap_or_else(|| self.test_others(name));
+        let mut numbers = self.test_others(name);
         numbers.extend(self.plain.get(&name.to_ascii_lowercase()).into_iter().flatten());
         numbers.sort_unstable();
         numbers.dedup();
@@ -123,10 +164,15 @@ impl KnownHostsIndex {
     }
 
     fn test_others(&self, name: &str) -> Vec<usize> {
-        let matching = self.others.iter().filter(|(_, names)| names.contains(name));
-        let numbers: Vec<usize> = matching.map(|(number, _)| *number).collect();
-        lock(&self.matches).insert(name.to_owned(), numbers.clone());
-        numbers
+        let mut known = lock(&self.matches).get(name).cloned().unwrap_or_default();
+        let untested = &self.others[known.tested..];
+        if !untested.is_empty() {
+            let matching = untested.iter().filter(|(_, names)| names.contains(name));
+            known.line_numbers.extend(matching.map(|(number, _)| *number));
+            known.tested = self.others.len();
+            lock(&self.matches).insert(name.to_owned(), known.clone());
+        }
+        known.line_numbers
     }
 }
 
@@ -153,7 +199,8 @@ mod tests {
     fn finds_each_line_once_in_file_order() {
         let names = ["n*", "N1,n1", "n2", &hash_name("n1"), "# n1", "n?,!n1", "a,n1"];
         let text = names.map(|names| format!("{names} {KEY}\n")).concat();
-        let index = KnownHostsIndex::parse(text.as_bytes()).unwrap();
+        let mut index = KnownHostsIndex::default();
+        index.update(text.as_bytes()).unwrap();
         for _ in 0..2 {
             assert_eq!(line_numbers(&index, "n1"), [1, 2, 4, 7]);
             assert_eq!(line_numbers(&index, "n2"), [1, 3, 6]);
@@ -167,24 +214,65 @@ mod tests {
     }
 
     #[test]
-    fn file_is_parsed_again_only_after_a_change() {
+    fn appended_lines_keep_earlier_hash_results() {
+        let line = |name: &str| format!("{} {KEY}\n", hash_name(name));
+        let mut text = format!("{}# a comment\n", line("n1"));
+        let mut index = KnownHostsIndex::default();
+        index.update(text.as_bytes()).unwrap();
+        assert_eq!(line_numbers(&index, "n1"), [1]);
+        text.extend([line("n2"), line("n1")]);
+        index.update(text.as_bytes()).unwrap();
+        assert_eq!(lock(&index.matches)["n1"].tested, 1);
+        assert_eq!(line_numbers(&index, "n1"), [1, 4]);
+
+        text.push('\0');
+        for _ in 0..2 {
+            let error = index.update(text.as_bytes()).unwrap_err();
+            assert!(error.to_string().starts_with("line 5 contains a NUL"), "{error}");
+        }
+    }
+
+    #[test]
+    fn changed_and_removed_lines_are_forgotten() {
+        let mut index = KnownHostsIndex::default();
+        for (text, expected) in [
+            (format!("n? {KEY}\nn1 {KEY}\n"), vec![1, 2]),
+            (format!("m? {KEY}\nn1 {KEY}\n"), vec![2]),
+            (format!("m? {KEY}\n"), vec![]),
+            // A line that is written in two parts.
+            (format!("m? {KEY}\nn"), vec![]),
+            (format!("m? {KEY}\nn1 {KEY}\n"), vec![2]),
+            (String::new(), vec![]),
+        ] {
+            index.update(text.as_bytes()).unwrap();
+            assert_eq!(line_numbers(&index, "n1"), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn settled_file_is_read_again_only_after_a_change() {
         let directory = tempfile::tempdir().unwrap();
         let (file, new) = (directory.path().join("known_hosts"), directory.path().join("new"));
         let before = SystemTime::now();
         fs::write(&file, format!("n1 {KEY}\n")).unwrap();
         let later = before + Duration::from_secs(3600);
-        let index_at = |now| {
-            let mut text = BufReader::new(File::open(&file).unwrap());
-            KnownHostsIndex::of_file(&file, &mut text, now).unwrap()
+        // Returns whether the file was read, and the line of n1.
+        let look_up_at = |now| {
+            let version = FileVersion::settled(&fs::metadata(&file).unwrap(), now);
+            let (text, mut found) = (fs::read(&file).unwrap(), KnownHostEntries::default());
+            let mut unread = text.as_slice();
+            look_up_version(&file, version, &mut unread, "n1", &mut found).unwrap();
+            (unread.is_empty(), found.entries.first().map(|entry| entry.line))
         };
-        let index = || index_at(later).unwrap();
-        assert!(index_at(before).is_none(), "it has just changed");
-        assert!(Arc::ptr_eq(&index(), &index()));
+        for now in [before, before, later] {
+            assert_eq!(look_up_at(now), (true, Some(1)));
+        }
+        assert_eq!(look_up_at(later), (false, Some(1)));
 
         fs::write(&new, format!("n2 {KEY}\n")).unwrap();
         fs::rename(&new, &file).unwrap();
-        assert_eq!(line_numbers(&index(), "n1"), [0; 0]);
+        assert_eq!(look_up_at(later), (true, None));
         fs::write(&file, format!("n2 {KEY}\nn1 {KEY}\n")).unwrap();
-        assert_eq!(line_numbers(&index(), "n1"), [2]);
+        assert_eq!(look_up_at(later), (true, Some(2)));
     }
 }

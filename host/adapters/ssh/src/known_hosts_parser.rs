@@ -66,7 +66,8 @@ pub(crate) struct KnownHostEntries {
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
 impl KnownHostEntries {
-    /// Adds the lines of a `known_hosts` file that name a host.
+    /// Adds the lines of a `known_hosts` file that name a host, by testing every line. The index is
+    /// fuzzed against this.
     ///
     /// # Errors
     /// As [`read_lines`].
@@ -76,12 +77,8 @@ impl KnownHostEntries {
         text: impl BufRead,
         name: &str,
     ) -> io::Result<()> {
-        read_lines(text, |number, line| {
-            // Most lines have plain names of other hosts, and need not be parsed.
-            let (_, names, _) = split_line(line);
-            let may_match = names.contains(['*', '?', '!', '|'])
-                || names.split(',').any(|plain| plain.eq_ignore_ascii_case(name));
-            if may_match && line_names(line).is_some_and(|names| names.contains(name)) {
+        read_lines(text, 1, |number, line, _| {
+            if line_names(line).is_some_and(|names| names.contains(name)) {
                 self.add_line(file, number, line);
             }
         })
@@ -115,17 +112,18 @@ impl KnownHostEntries {
     }
 }
 
-/// Passes each line of a `known_hosts` file to `visit`, with its number. The encoding does not
-/// matter: names and keys are ASCII.
+/// Passes each line of a `known_hosts` file to `visit`: its number, its trimmed text and its bytes.
+/// The encoding does not matter: names and keys are ASCII.
 ///
 /// # Errors
 /// The file cannot be read to its end, or is not text.
 pub(crate) fn read_lines(
     mut text: impl BufRead,
-    mut visit: impl FnMut(usize, &str),
+    first_number: usize,
+    mut visit: impl FnMut(usize, &str, &[u8]),
 ) -> io::Result<()> {
     let mut bytes = Vec::new();
-    for number in 1.. {
+    for number in first_number.. {
         bytes.clear();
         let read = text.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut bytes)?;
         let wrong = |what: &str| Err(io::Error::other(format!("line {number} {what}")));
@@ -139,7 +137,7 @@ pub(crate) fn read_lines(
         }
         // A byte order mark would hide its line. Concatenated files have one in the middle.
         let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice());
-        visit(number, String::from_utf8_lossy(line.unwrap_or(&bytes)).trim());
+        visit(number, String::from_utf8_lossy(line.unwrap_or(&bytes)).trim(), &bytes);
     }
     Ok(())
 }
