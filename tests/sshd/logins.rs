@@ -36,6 +36,13 @@ async fn every_key_type_works_from_file_and_agent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn server_looks_an_ed25519_key_file_up_once() {
+    let server = TestSshd::start();
+    assert_login_works(&server.ssh()).await;
+    assert_eq!(server.log().matches("Accepted key ED25519").count(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn rsa_uses_strongest_hash_of_server() {
     // Without negotiation SHA-256 would be taken, and refused here.
     let server = TestSshd::start_with("PubkeyAcceptedAlgorithms rsa-sha2-512");

@@ -2,6 +2,7 @@
 use crate::{
     key_candidates::{AgentConnection, KeyCandidate, SigningSource},
     key_passphrases::Keyring,
+    rsa_signature::sign_with_rsa,
     transport_fault::{describe_error, one_line},
 };
 use russh::{
@@ -97,7 +98,7 @@ fn append_signature(
     mut text: Vec<u8>,
 ) -> Result<Vec<u8>, SignError> {
     let signed: Result<Signature, _> = match key.key_data() {
-        KeypairData::Rsa(pair) => (pair, hash).try_sign(&text),
+        KeypairData::Rsa(pair) => sign_with_rsa(pair, hash, &text),
         pair => pair.try_sign(&text),
     };
     let encode = || {

@@ -34,6 +34,7 @@ mod options;
 mod proxy_streams;
 mod retry_budget;
 mod revoked_keys;
+mod rsa_signature;
 mod russh_handler;
 mod session_handle;
 mod session_setup;

@@ -182,9 +182,13 @@ impl Login<'_> {
             }
             false => None,
         };
-        if let (SigningSource::File(private), None) = (&key.signer, &key.certificate) {
-            let key = PrivateKeyWithHashAlg::new(private.clone(), hash);
-            let result = self.session.authenticate_publickey(user, key).await;
+        // These signatures are cheap, so the server is not asked first whether it accepts the key.
+        // That saves a round trip, and a second lookup of the key on the server.
+        if let (SigningSource::File(private), None) = (&key.signer, &key.certificate)
+            && (private.algorithm().is_ed25519() || private.algorithm().is_ecdsa())
+        {
+            let key = PrivateKeyWithHashAlg::new(private.clone(), None);
+            let result = self.session.authenticate_publickey_direct(user, key).await;
             return result.map_err(|error| describe_error(&error));
         }
         let mut signer = KeySigner::new(key, self.agent.as_mut(), &self.credentials.keyring);
