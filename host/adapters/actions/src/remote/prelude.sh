@@ -27,7 +27,8 @@ inspect() {
   [ -r "/proc/$1/stat" ] || return 0
   line=
   { IFS= read -r line <"/proc/$1/stat"; } 2>/dev/null
-  line=${line##*) }
+  # The same as ${line##*) }, whose time grows with the square of the length.
+  line=${line#"${line%) *}") }
   set -- $line
   state=${1:--} began=${20:--}
 }

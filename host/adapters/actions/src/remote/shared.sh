@@ -83,7 +83,7 @@ runs() {
   { read -r line <"/proc/$maker/stat"; } 2>/dev/null
   [ -n "$line" ] || return 1
   set -f
-  set -- ${line##*) }
+  set -- ${line#"${line%) *}") }
   set +f
   [ "${20:-}" = "$made" ] && [ "$1" != Z ]
 }

@@ -17,7 +17,7 @@ supervise() {
   began=-
   if [ -r "/proc/$$/stat" ]; then
     read -r line <"/proc/$$/stat"
-    line=${line##*) }
+    line=${line#"${line%) *}") }
     set -- $line
     began=${20:--}
   fi
@@ -83,7 +83,7 @@ supervise() {
   # For who has to end it when this isn't there any more.
   line=
   [ ! -r "/proc/$program/stat" ] || read -r line <"/proc/$program/stat"
-  set -- ${line##*) }
+  set -- ${line#"${line%) *}") }
   printf '%s %s\n' "$program" "${20:--}" >>"$dir/pid"
   fence_program "$program" "${20:--}"
   # The program's process has all that it needs; arguments and variables must not stay on the disk.
