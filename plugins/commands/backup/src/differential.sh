@@ -1,6 +1,6 @@
 # The steps of `backup --store`, after store.sh, records.sh and backup.sh. Each takes the node's
 # data directories. docs/reference/backup-store.md explains why they are safe beside a purge.
-# shellcheck disable=SC2154 # $work, $base and $scratch are set by the other scripts.
+# shellcheck disable=SC2154 # $work, $root and $scratch are set by the other scripts.
 entries=$work/$TAG.txt
 # The digests of the last backup, by the identities of the files.
 cache=$HOME/.quorate-backups/digests-${PART-}
@@ -158,27 +158,12 @@ mend_objects() (
         echo mended
 )
 
-# Succeeds for an S3 server that is known to refuse a request whose body does not have its MD5.
-store_checks_md5() {
-    case $base in
-    :s3,provider=AWS,*) ;;
-    /* | :*) false ;;
-    *) [ "$(try_rclone config show "${base%%:*}" |
-        grep -cxE 'type = s3|provider = (AWS|Ceph|Minio|SeaweedFS)')" = 2 ] ;;
-    esac
-}
-
-new_bytes() { awk '{ bytes += $1 } END { printf "%.0f\n", bytes }' "$scratch/new"; }
-
 put_new_objects() {
     cut -d ' ' -f 2- "$scratch/new" | link_sources "$scratch/to-upload"
     # These halve rclone's processor time for S3. Each request still carries its own MD5.
     export RCLONE_S3_DISABLE_CHECKSUM=true
     is_in_rclone_conf '^upload_cutoff' || export RCLONE_S3_UPLOAD_CUTOFF="${RCLONE_S3_UPLOAD_CUTOFF:-1G}"
     set -- --copy-links --size-only --transfers 8 --bwlimit "$BANDWIDTH"
-    # rclone would compute the MD5 again, for the comparison that the server has just made. Below
-    # 32 MiB, that costs less than to ask for the kind of store.
-    if [ "$(new_bytes)" -ge 33554432 ] && store_checks_md5; then set -- "$@" --ignore-checksum; fi
     # rclone either asks for each new name, or lists all objects, a thousand with each request.
     if [ $(($(wc -l <"$scratch/new") * 20)) -gt "$(wc -l <"$scratch/objects")" ]; then
         set -- "$@" --no-traverse=false
@@ -209,7 +194,7 @@ upload_objects() {
     fi
     {
         sum_up_list "$entries"
-        new_bytes
+        awk '{ bytes += $1 } END { printf "%.0f\n", bytes }' "$scratch/new"
     } >"$work/stored.new"
     mv "$work/stored.new" "$work/stored"
     # Without the cache, the next backup only has to read all files again.

@@ -112,28 +112,12 @@ fn lane_does_not_list_the_other_objects() {
 
 #[test]
 #[ignore = "needs rclone"]
-fn rclone_compares_checksums_unless_the_server_does() {
+fn first_upload_lists_once_and_compares_checksums() {
     let site = Site::new();
-    site.sh(r#"mkdir -p .config/rclone; truncate -s 32M d2/shop/carts-01/nb-3-big-Data.db
-        printf '[s3]\ntype = alias\nremote = %s/store\n' "$PWD" >.config/rclone/rclone.conf"#);
-    // Only the question for the kind of store gets the other file. No object is uploaded.
-    let gate = r#"case $* in
-        *'config show'*) real "$@" --config "$HOME/shown.conf" ;;
-        *--size-only*) echo "$*" >"$HOME/upload"; exit 7 ;;
-        *) real "$@" ;;
-        esac"#;
-    wrap(&site, "rclone", gate);
-    let given = json!({"store": "s3://bucket"});
-    site.backup("1", given.clone()).unwrap_err();
-    for (kind, provider, is_left_to_server) in
-        [("s3", "Minio", true), ("s3", "Other", false), ("crypt", "AWS", false)]
-    {
-        let remote = format!("[s3]\ntype = {kind}\nprovider = {provider}");
-        site.sh(&format!("rm upload; echo '{remote}' >shown.conf"));
-        let (node, args) = site.node("1", "upload", &given);
-        command_backup::run(&node, &args).unwrap_err();
-        let words = site.read("upload").unwrap();
-        assert_eq!(words.contains("--ignore-checksum"), is_left_to_server, "{remote}");
-        assert!(words.contains("--no-traverse=false"), "{words}");
-    }
+    let note = r#"case $* in *--size-only*) echo "$*" >>"$HOME/upload" ;; esac; real "$@""#;
+    wrap(&site, "rclone", note);
+    site.backup("1", json!({})).unwrap();
+    let words = site.read("upload").unwrap();
+    assert!(words.contains("--no-traverse=false"), "{words}");
+    assert!(!words.contains("--ignore-checksum"), "{words}");
 }
