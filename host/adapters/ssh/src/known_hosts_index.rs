@@ -250,6 +250,24 @@ mod tests {
     }
 
     #[test]
+    fn line_that_is_finished_during_a_read_stays_whole() {
+        /// Gives one part to each read. An empty part is the end of the file at that moment.
+        struct GrowingFile<'a>(std::slice::Iter<'a, &'a str>);
+        impl Read for GrowingFile<'_> {
+            fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+                self.0.next().copied().unwrap_or_default().as_bytes().read(buffer)
+            }
+        }
+        let rest = format!("n1 {KEY}\n");
+        let parts = ["@revoked ", "", rest.as_str()];
+        let mut index = KnownHostsIndex::default();
+        index.update(BufReader::new(GrowingFile(parts.iter()))).unwrap();
+        assert_eq!(line_numbers(&index, "n1"), [0; 0]);
+        index.update(parts.concat().as_bytes()).unwrap();
+        assert_eq!(index.lines[&1], parts.concat().trim());
+    }
+
+    #[test]
     fn settled_file_is_read_again_only_after_a_change() {
         let directory = tempfile::tempdir().unwrap();
         let (file, new) = (directory.path().join("known_hosts"), directory.path().join("new"));

@@ -138,6 +138,10 @@ pub(crate) fn read_lines(
         // A byte order mark would hide its line. Concatenated files have one in the middle.
         let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice());
         visit(number, String::from_utf8_lossy(line.unwrap_or(&bytes)).trim(), &bytes);
+        // If this line is still being written, its rest must not count as another line.
+        if !bytes.ends_with(b"\n") {
+            break;
+        }
     }
     Ok(())
 }
