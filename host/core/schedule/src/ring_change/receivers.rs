@@ -18,7 +18,9 @@ impl StageChange {
         changes: impl Iterator<Item = &'c Self>,
     ) -> Option<BTreeSet<(&'t DataCenter, &'t Rack)>> {
         let departing = changes.map(departing_nodes).collect::<Option<Vec<_>>>()?.concat();
-        let is_placement_known = topology.inferred.is_empty()
+        // While schemas differ, the observer may lack a keyspace or have an old replication.
+        let is_placement_known = topology.schema_versions.len() <= 1
+            && topology.inferred.is_empty()
             && topology.mismatches.is_empty()
             && topology.ids().all(|id| topology.node(id).status.mode == NodeMode::Normal);
         if departing.is_empty() || !is_placement_known {

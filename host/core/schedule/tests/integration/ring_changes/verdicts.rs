@@ -207,11 +207,10 @@ fn plan_is_refused_if_any_step_would_be() {
 }
 
 /// Returns the nodes of a stage with `receivers-only` that comes before the stage `change`.
-fn receivers(cluster: &ClusterFixture, change: &serde_json::Value) -> Vec<usize> {
-    let topology = cluster.topology();
+fn receivers(topology: &Topology, change: &serde_json::Value) -> Vec<usize> {
     let stages = json!([{"name": "cleanup", "receivers-only": true}, change]);
-    let policy = resolved_policy(Policy::default(), &topology, stages);
-    let selected = policy.select_stage_nodes(&[], &topology, &topology.ids().collect());
+    let policy = resolved_policy(Policy::default(), topology, stages);
+    let selected = policy.select_stage_nodes(&[], topology, &topology.ids().collect());
     selected.into_iter().map(NodeId::index).collect()
 }
 
@@ -221,7 +220,7 @@ fn node_that_is_no_receiver_gains_no_range() {
         json!({"name": "a", "select": {"keys": keys(&[0, 1])}, "change": {"kind": "leave"}});
     for seed in seeds() {
         let cluster = random_ring(&mut TestRng(seed));
-        let selected = receivers(&cluster, &leave);
+        let selected = receivers(&cluster.topology(), &leave);
         if selected.len() == cluster.nodes.len() - SPARES {
             continue;
         }
@@ -256,8 +255,11 @@ fn receivers_are_one_rack_only_with_a_replica_in_each() {
         cluster.assign_random_tokens(1, &mut TestRng(1));
         let cluster = cluster.keyspace("shop", "dc0=3").keyspace(name, replication);
         let remove = json!({"name": "a", "change": {"kind": "remove", "dead": key(dead)}});
-        let selected = receivers(&cluster.status(dead, "DN"), &remove);
+        let mut topology = cluster.status(dead, "DN").topology();
+        let selected = receivers(&topology, &remove);
         assert_eq!(selected, Vec::from_iter(0..count), "{name}: {replication}");
+        topology.schema_versions.insert("another".into(), vec![topology.nodes[3].address]);
+        assert_eq!(receivers(&topology, &remove), [0, 1, 2, 3]);
     }
 }
 
