@@ -157,7 +157,7 @@ impl RoundPlanner<'_> {
         observers
     }
 
-    /// Replaces new observers with those of this turn that are still fit, within each data center.
+    /// Replaces new observers with those of this turn that are still fit, within each rack.
     /// The choice shifts whenever any node goes out or comes back, and a new observer must send all
     /// tokens and racks.
     fn keep_known_observers(&self, observers: &mut [NodeId], down: &BTreeSet<NodeId>) {
@@ -167,11 +167,12 @@ impl RoundPlanner<'_> {
                 && !topology.gone.contains(node)
                 && !self.job.nodes().get(node).is_some_and(|run| run.out)
         };
+        let rack = |node: NodeId| (&topology.node(node).data_center, &topology.node(node).rack);
         for node in known.iter().copied().filter(is_fit) {
             let may_yield = |other: &NodeId| {
                 !known.contains(other)
                     && !self.observed.monitor.reporters().contains(other)
-                    && topology.node(*other).data_center == topology.node(node).data_center
+                    && rack(*other) == rack(node)
             };
             if !observers.contains(&node)
                 && let Some(index) = observers.iter().position(may_yield)

@@ -83,6 +83,21 @@ fn observers_stay_while_other_nodes_go_down() {
 }
 
 #[test]
+fn rack_that_comes_back_gets_an_observer_at_once() {
+    let (cluster, alone) = (meshed_cluster("dc1 r1 64,dc1 r2 1"), NodeId(64));
+    let mut world = World::with_targets(cluster, [TARGET].into(), Policy::default());
+    world.round_cost = RoundCost::Cheap;
+    world.run_until_first_start();
+    for is_down in [true, false] {
+        world.down = is_down.then_some(alone).into_iter().collect();
+        let request = world.scheduler.begin_round(world.now);
+        let round = world.observe(world.now, &request);
+        world.scheduler.handle(JobEvent::RoundObserved(round), world.now);
+        assert_eq!(world.scheduler.begin_round(world.now).observers.contains(&alone), !is_down);
+    }
+}
+
+#[test]
 fn routine_events_do_not_repeat_the_selection() {
     let mut world = World::new(meshed_cluster("dc1 r1 3"), Policy::default());
     world.run_until_first_start();
