@@ -22,7 +22,7 @@ use crate::{
     prepare::secret_arguments::JobSecrets,
     session::append_with_retries,
 };
-use quorate_journal::{JobDefinition, JobView, JournalEntry, Record};
+use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
 use quorate_ports::{BoxFuture, CqlStatements, NodetoolCheck, Nonce, Provider, StoreError};
 use quorate_runner::{DiscoverError, RecoveryPlan};
 use quorate_schedule::{ClusterChange, JobEnd};
@@ -78,6 +78,9 @@ impl Session {
         if in_parallel {
             check_parallel_limits(&request, prepared.len())?;
         }
+        let seeds = access.cql.as_ref().map(|cql| cql.stop_vouching()).unwrap_or_default();
+        let (target_seeds, other_seeds): (Vec<NodeHost>, Vec<NodeHost>) =
+            seeds.into_iter().partition(|seed| is_target(&prepared, seed));
         let preflights = async {
             for job in &mut prepared {
                 job_cql::expect_closed_ports(&access, &job.created.policy);
@@ -89,9 +92,9 @@ impl Session {
             }
             Ok::<(), EngineError>(())
         };
-        // The preflight may check a seed's nodetool, but a wrong seed explains its errors.
-        let checked = preflights.await;
-        confirm_seeds(&access).await.and(checked)?;
+        // The preflight may check a target's nodetool, but a wrong seed explains its errors.
+        let (confirmed, checked) = tokio::join!(confirm_seeds(&access, other_seeds), preflights);
+        confirmed.and(confirm_seeds(&access, target_seeds).await).and(checked)?;
         confirm_outages(&request, self, &prepared).await?;
         self.caller.on_launch(prepared.len());
         let launcher = ClusterLauncher {
@@ -109,11 +112,17 @@ impl Session {
     }
 }
 
+fn is_target(jobs: &[PreparedJob], seed: &NodeHost) -> bool {
+    jobs.iter().any(|job| {
+        job.created.targets.iter().any(|node| job.created.hosts[node.index()].host == seed.host)
+    })
+}
+
 /// Refuses the request unless nodetool reaches the node that CQL has named at each seed. Actions go
 /// where nodetool goes, so the job would otherwise guard another cluster than it changes.
-async fn confirm_seeds(access: &ClusterAccess) -> Result<(), EngineError> {
-    let (Some(cql), Some(jmx)) = (&access.cql, access.cluster.jmx()) else { return Ok(()) };
-    for seed in cql.stop_vouching() {
+async fn confirm_seeds(access: &ClusterAccess, seeds: Vec<NodeHost>) -> Result<(), EngineError> {
+    let Some(jmx) = access.cluster.jmx() else { return Ok(()) };
+    for seed in seeds {
         if let Err(error) = jmx.check_nodetool(&seed, NodetoolCheck::Target(None)).await {
             let error = DiscoverError::NoSeed(vec![error]);
             return Err(EngineError::not_started(&error).hint(error.hint()));

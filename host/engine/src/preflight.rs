@@ -13,7 +13,7 @@ use crate::{
 };
 use quorate_contract::CommandRole;
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
-use quorate_ports::{Cluster, LoginTransport, NodeKey};
+use quorate_ports::{Cluster, LoginTransport, NodeKey, NodetoolCheck};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{PreflightOptions, run_preflight};
 use quorate_schedule::{
@@ -29,6 +29,8 @@ use std::{
 
 /// The time that a node's shell has to answer a probe; after that it counts as hanging.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
+/// One node's broken nodetool must fail only that node's run, so further nodes are tried.
+const MAX_NODETOOL_SAMPLES: usize = 3;
 
 /// Returns this machine's boot id, if it has one.
 fn local_boot_id() -> Option<String> {
@@ -183,12 +185,44 @@ impl PreflightContext<'_> {
             true => &nodes - &down,
             false => BTreeSet::new(),
         };
-        warnings.extend(self.check_shells(created, &nodes, nodetool_nodes, service).await?);
+        let samples = match self.needs_nodetool && !is_disruptive {
+            true if created.cluster_name().is_some() => self.nodetool_samples(&nodes, &down),
+            _ => Vec::new(),
+        };
+        let (sampled, shell_warnings) = tokio::join!(
+            self.require_one_nodetool(samples),
+            self.check_shells(created, &nodes, nodetool_nodes, service)
+        );
+        warnings.extend(sampled.and(shell_warnings)?);
         if restarts || hides_restarts(created)? {
             nodes.extend(never_skipped);
             warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);
         }
         Ok(warnings)
+    }
+
+    /// Returns a few nodes that are up. Targets come first, because their runs reuse the check.
+    fn nodetool_samples(&self, targets: &BTreeSet<NodeId>, down: &BTreeSet<NodeId>) -> Vec<NodeId> {
+        if targets.is_subset(down) {
+            return Vec::new();
+        }
+        let others = self.topology.ids().filter(|node| !targets.contains(node));
+        let is_up = |node: &NodeId| !down.contains(node) && !self.topology.gone.contains(node);
+        targets.iter().copied().chain(others).filter(is_up).take(MAX_NODETOOL_SAMPLES).collect()
+    }
+
+    /// Refuses the job if nodetool fails its check on all these nodes. The ring of a saved cluster
+    /// is read without nodetool, so a missing one has not shown yet.
+    async fn require_one_nodetool(&self, samples: Vec<NodeId>) -> Result<(), EngineError> {
+        let Some(jmx) = self.cluster.jmx() else { return Ok(()) };
+        let mut first_error = None;
+        for node in samples {
+            match jmx.check_nodetool(&self.hosts[node.index()], NodetoolCheck::Target(None)).await {
+                Ok(()) => return Ok(()),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+        first_error.map_or(Ok(()), |error| Err(EngineError::not_started(&error).hint(error.hint)))
     }
 
     /// Probes the nodes' shells, if the job may hurt them.

@@ -60,7 +60,10 @@ impl JmxFirstCluster {
         proof: StopProof,
     ) -> Result<OwnState, ClusterError> {
         let by_jmx = |beans| self.router.own_state(beans);
-        self.router.read(node, proof, &by_jmx, &|| self.nodetool().own_state(node)).await
+        let own =
+            self.router.read(node, proof, &by_jmx, &|| self.nodetool().own_state(node)).await?;
+        self.router.connector.host(&node.host).record().identity.note_read(&own);
+        Ok(own)
     }
 
     async fn discover(

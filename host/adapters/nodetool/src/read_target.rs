@@ -45,12 +45,15 @@ mod tests {
             (format!("java {CLASS} -p 7199 --host db1"), Some(("db1", 7199))),
             (format!("java {CLASS} -p 7199 --host=db1"), None),
             (format!("java {CLASS} -p"), None),
+            (format!("java -Dpassword=secret {CLASS} -u ops -pw secret"), None),
+            (format!("java {CLASS} -p secret"), None),
             ("java Other -p 7199".to_owned(), None),
         ] {
             let argv = command(&["sh", "-c", launcher, arguments.as_str()].map(String::from));
             let output = Command::new(&argv[0]).args(&argv[1..]).output().unwrap();
             let expected = expected.map(|(address, port)| (address.to_owned(), port));
             assert_eq!(parse(&output.stdout), expected, "{arguments}");
+            assert_eq!(output.stdout.is_empty(), expected.is_none(), "{arguments}");
         }
     }
 }

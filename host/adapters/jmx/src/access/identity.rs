@@ -13,6 +13,8 @@ pub(crate) struct KnownIdentity {
     reported: Option<OwnState>,
     /// The latest answer of a session that was accepted.
     accepted: Option<OwnState>,
+    /// The latest state that nodetool read in JMX's place, before any session was accepted.
+    fallback: Option<OwnState>,
     /// nodetool connects to the same address and port as that session.
     pub(super) shares_endpoint: bool,
 }
@@ -47,10 +49,21 @@ impl KnownIdentity {
         })
     }
 
+    /// Records the result of a read. Without a session, it came from nodetool.
+    pub(crate) fn note_read(&mut self, own: &OwnState) {
+        if !self.has_session() {
+            let tokens = Vec::from_iter(own.tokens.first().cloned());
+            self.fallback = Some(OwnState { tokens, ..own.clone() });
+        }
+    }
+
     /// Returns the node that nodetool is known to reach. A session says more about it.
     pub(super) fn nodetool_node(&self) -> Option<&OwnState> {
         let is_known = self.shares_endpoint || self.has_report();
-        self.accepted.as_ref().filter(|_| is_known).or(self.reported.as_ref())
+        match &self.accepted {
+            Some(accepted) => is_known.then_some(accepted),
+            None => self.reported.as_ref().or(self.fallback.as_ref()),
+        }
     }
 
     /// Returns `true` if a session was accepted, even if it has ended.

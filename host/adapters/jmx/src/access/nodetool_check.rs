@@ -89,7 +89,11 @@ async fn shares_endpoint(router: &Router, node: &NodeHost) -> bool {
     }
     let address = connector.host(&node.host).record().address.clone();
     let Some(address) = address else { return false };
-    connector.nodetool.nodetool_target(node).await == Some((address, connector.options.port))
+    let mut target = connector.host(&node.host).record().nodetool_target.clone();
+    if target.is_none() {
+        target = connector.nodetool.nodetool_target(node).await;
+    }
+    target == Some((address, connector.options.port))
 }
 
 /// Keeps `Unusable` for a nodetool that reaches another Cassandra.

@@ -166,3 +166,14 @@ async fn only_a_node_that_is_down_excuses_nodetool() {
     test.nodetool.set(Ok(own_state(&host_id(2))));
     assert_eq!(check_target(&test).await, Err(ClusterErrorKind::Unusable));
 }
+
+#[tokio::test(start_paused = true)]
+async fn read_through_nodetool_serves_as_the_check() {
+    for (node, expected, starts) in [(1, Ok(()), 1), (2, Err(ClusterErrorKind::Unusable), 2)] {
+        let test = Fixture::new();
+        test.node.server.stop();
+        test.nodetool.set(Ok(own_state(&host_id(node))));
+        test.poll().await.unwrap();
+        assert_eq!((check_target(&test).await, test.nodetool.starts()), (expected, starts));
+    }
+}
