@@ -2,6 +2,7 @@
 use super::java_value::Java;
 use crate::nodetool::CallContext;
 use crate::ring::finished_ranges::transfers_table;
+use std::collections::BTreeSet;
 
 /// A bean's name and its attributes.
 pub(super) type Bean = (String, Vec<(&'static str, Java)>);
@@ -67,13 +68,19 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     add(&transfers, "LiveSSTableCount", gauge(state.ring.finished.sstables));
     let (schema, disk) = (call.world.schema(), call.world.disks.get(call.node));
     let keyspaces = || schema.keyspaces.iter().map(|placed| &placed.0.name);
+    // The tables that a node has on its disk from the start are not in the schema.
+    let on_disk = disk.iter().flat_map(|disk| &disk.tables);
+    let on_disk = on_disk.map(|table| (table.keyspace.as_str(), table.name));
+    let in_schema = schema.tables.keys().map(|(keyspace, name)| (keyspace.as_str(), name.as_str()));
+    for (keyspace, name) in BTreeSet::from_iter(on_disk.chain(in_schema)) {
+        let count = disk.map_or(0, |disk| disk.open_sstable_count(keyspace, name));
+        add(&format!("Table,keyspace={keyspace},scope={name}"), "LiveSSTableCount", gauge(count));
+    }
     for keyspace in keyspaces() {
         let mut bytes = 0;
         for ((_, name), table) in schema.tables.iter().filter(|(name, _)| name.0 == *keyspace) {
             let group = format!("Table,keyspace={keyspace},scope={name}");
             add(&group, "LiveDiskSpaceUsed", counter(table.facts.bytes));
-            let sstables = disk.map_or(0, |disk| disk.open_sstable_count(keyspace, name));
-            add(&group, "LiveSSTableCount", gauge(sstables));
             bytes += table.facts.bytes;
         }
         let group = format!("Keyspace,keyspace={keyspace}");
