@@ -213,7 +213,8 @@ def test_hints(pair: Pair) -> None:
     """A file of hints counts while it is delivered. From 4.1, it also counts while it waits."""
 
     def hints_beside(deliveries: int) -> int:
-        row = rf"HintsDispatcher +{deliveries} +0 "
+        # Only the column of active tasks counts: before 4.0, an active task is also pending.
+        row = rf"HintsDispatcher +{deliveries} "
         wait_for(f"{deliveries} deliveries of hints", lambda: re.search(row, pair.first.nodetool("tpstats").stdout), 90)
         return pair.reader.agreed(pair.first, "gauge_hints").value
 
