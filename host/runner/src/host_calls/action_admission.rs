@@ -49,8 +49,9 @@ impl AdmissionControl {
         } else if !self.settings.windows.is_open(self.access.clock.wall_now()) {
             Some("the window has closed")
         } else {
-            let is_new = self.link.has_new_suspect() || self.link.must_ask(self.access.node);
-            is_new.then_some("another node is now suspected down")
+            let is_revoked =
+                self.link.is_start_revoked(self.access.node, self.settings.excludes_other_changes);
+            is_revoked.then_some("another node is now suspected down")
         }
     }
 

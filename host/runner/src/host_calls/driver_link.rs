@@ -78,9 +78,10 @@ impl DriverLink {
         std::future::pending().await
     }
 
-    /// Returns `true` if a node has come under suspicion since the run began.
-    pub(super) fn has_new_suspect(&self) -> bool {
-        self.suspects.borrow().has_changed()
+    /// Returns `true` if a new outage forbids the run's first action. The guard is asked again only
+    /// for outages near the node, so a run that depends on the whole ring yields to any suspect.
+    pub(super) fn is_start_revoked(&self, node: NodeId, needs_whole_ring: bool) -> bool {
+        self.must_ask(node) || needs_whole_ring && self.suspects.borrow().has_changed()
     }
 
     /// Returns `true` if an outage began after this node's run was allowed, and the guard objects.
@@ -96,5 +97,31 @@ impl DriverLink {
     /// Returns the number of suspends so far. A suspend voids every earlier admission.
     pub(super) fn suspends(&self) -> u32 {
         self.slept.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::sync::mpsc::unbounded_channel;
+
+    #[test]
+    fn tolerated_suspect_revokes_only_starts_that_need_the_whole_ring() {
+        let suspects = watch::Sender::new(Vec::new());
+        let must_ask = watch::Sender::new(BTreeSet::new());
+        let link = DriverLink {
+            notes: unbounded_channel().0,
+            suspects: suspects.subscribe(),
+            must_ask: must_ask.subscribe(),
+            admitted_down: watch::channel(BTreeSet::new()).1,
+            slept: Arc::default(),
+        };
+        let revoked =
+            || [false, true].map(|whole_ring| link.is_start_revoked(NodeId(0), whole_ring));
+        assert_eq!(revoked(), [false, false]);
+        suspects.send_replace(vec![NodeId(1)]);
+        assert_eq!(revoked(), [false, true]);
+        must_ask.send_replace(BTreeSet::from([NodeId(0)]));
+        assert_eq!(revoked(), [true, true]);
     }
 }
