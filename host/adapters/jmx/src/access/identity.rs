@@ -41,6 +41,15 @@ impl KnownIdentity {
         (self.reported, self.accepted) = (Some(reported), None);
     }
 
+    /// Records nodetool's answer, unless it must first be compared with a session.
+    pub(super) fn report_if_undisputed(&mut self, reported: &OwnState) {
+        let is_expected =
+            self.expected.as_ref().is_none_or(|expected| expected.host_id == reported.host_id);
+        if is_expected && !reported.host_id.is_counter() && !self.has_session() {
+            self.report(reported.clone());
+        }
+    }
+
     /// Returns `true` if the last accepted session showed another node than nodetool's answer.
     pub(super) fn contradicts(&self, reported: &OwnState) -> bool {
         self.accepted.as_ref().is_some_and(|accepted| {

@@ -101,7 +101,7 @@ impl Router {
     }
 
     pub(crate) async fn check(&self, node: &NodeHost) -> Result<(), JmxError> {
-        let by_nodetool = || self.connector.nodetool.own_state(node);
+        let by_nodetool = || self.identify_by_nodetool(node);
         let route = self
             .route(node, StopProof::Nodetool, &|beans| self.own_state(beans), &by_nodetool)
             .await;
@@ -109,6 +109,18 @@ impl Router {
             Route::Answer(_) => Ok(()),
             Route::Fallback(reason, _) => Err(JmxError::Unavailable(reason)),
         }
+    }
+
+    /// Keeps nodetool's answer, so that a slow first login does not cost the node a second JVM.
+    fn identify_by_nodetool<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+        Box::pin(async move {
+            let reported = self.connector.nodetool.own_state(node).await?;
+            self.connector.host(&node.host).record().identity.report_if_undisputed(&reported);
+            Ok(reported)
+        })
     }
 
     /// Reads a node's state and keeps it, because a process can gain tokens or another host id.

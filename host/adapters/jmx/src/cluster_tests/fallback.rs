@@ -2,7 +2,7 @@
 use super::fixture::{Fixture, host, host_id, own_state, pass_seconds};
 use crate::{Login, rmi::test_server::Answer, value::JavaValue};
 use quorate_dial::DialError;
-use quorate_ports::{Cluster, ClusterErrorKind, Jmx, JmxError, Secret};
+use quorate_ports::{Cluster, ClusterErrorKind, Jmx, JmxError, NodetoolCheck, Secret};
 use tokio::time::Instant;
 
 fn login(password: &str) -> Login {
@@ -146,6 +146,23 @@ async fn silent_port_delays_a_read_only_briefly() {
         pass_seconds(30).await;
     }
     assert!(test.warnings()[0].contains("nothing answers in time"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_node_keeps_jmx_and_shares_one_nodetool_with_its_check() {
+    for (name, reached, expected, starts) in [
+        ("db1", 1, Ok(()), 1),
+        ("new", 1, Ok(()), 1),
+        ("db1", 2, Err(ClusterErrorKind::Unusable), 2),
+    ] {
+        let (test, node) = (Fixture::new(), host(name));
+        test.node.server.slow_down();
+        test.nodetool.set(Ok(own_state(&host_id(reached))));
+        assert!(test.cluster.check(&node).await.is_ok(), "{name}");
+        let checked = test.cluster.check_nodetool(&node, NodetoolCheck::Works).await;
+        assert_eq!(checked.map_err(|error| error.kind), expected, "{name}");
+        assert_eq!(test.nodetool.starts(), starts, "{name}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

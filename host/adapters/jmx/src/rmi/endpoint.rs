@@ -10,8 +10,12 @@ use crate::serial::{Item, ProtocolError};
 use quorate_dial::{ByteStream, ClientTls, Dialer};
 use quorate_ports::Secret;
 use std::{sync::Arc, time::Duration};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use zeroize::Zeroizing;
+
+/// The further time for the greeting on a slow link or a busy node, as a multiple of the time in
+/// which the connection opened.
+const GREETING_ROUND_TRIPS: u32 = 4;
 
 /// A JMX user and its password.
 #[derive(Clone, Debug)]
@@ -93,10 +97,12 @@ impl Endpoint {
         tls: Option<&ClientTls>,
         limit: Duration,
     ) -> Result<Channel, SessionError> {
+        let dialed_at = Instant::now();
         let stream = self.dialer.open(&self.host, (&self.address, self.port), limit).await;
+        let greeting_timeout = self.greeting_timeout + dialed_at.elapsed() * GREETING_ROUND_TRIPS;
         let start = self.start_channel(stream.map_err(SessionError::Registry)?, tls);
         // TLS is tried only after the port has reacted to a plain greeting.
-        let limit = if tls.is_some() { limit } else { self.greeting_timeout };
+        let limit = if tls.is_some() { limit } else { greeting_timeout };
         timeout(limit, start).await.map_err(|_| SessionError::TimedOut)?
     }
 

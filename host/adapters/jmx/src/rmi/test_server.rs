@@ -19,6 +19,7 @@ use std::{
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexStream},
     task::JoinSet,
+    time::sleep,
 };
 use tokio_rustls::TlsAcceptor;
 
@@ -49,6 +50,7 @@ pub(super) struct ServerState {
     login_exception: Option<&'static str>,
     logins: usize,
     is_silent: bool,
+    is_slow: bool,
     is_second_port_closed: bool,
     /// Holds back the rest of each reply until the client sends something.
     pub(super) uses_nagle: bool,
@@ -112,6 +114,18 @@ impl TestServer {
         self.state().is_silent = true;
     }
 
+    /// Takes one second to accept each connection from now on, and five more to greet.
+    pub(crate) fn slow_down(&self) {
+        self.state().is_slow = true;
+    }
+
+    async fn pause_if_slow(&self, seconds: u64) {
+        let is_slow = self.state().is_slow;
+        if is_slow {
+            sleep(Duration::from_secs(seconds)).await;
+        }
+    }
+
     pub(crate) fn close_second_port(&self) {
         self.state().is_second_port_closed = true;
     }
@@ -149,6 +163,7 @@ impl TestServer {
         if self.state().is_silent {
             return pending().await;
         }
+        self.pause_if_slow(5).await;
         let mut pipe = BufReader::new(pipe);
         let is_plain = pipe.fill_buf().await?.starts_with(&GREETING);
         let stream: Box<dyn ByteStream> = match (tls, is_plain) {
@@ -273,6 +288,7 @@ impl TestServer {
 impl Dialer for TestServer {
     fn open<'a>(&'a self, _: &'a str, (name, port): (&'a str, u16), _: Duration) -> DialFuture<'a> {
         Box::pin(async move {
+            self.pause_if_slow(1).await;
             let mut state = self.state();
             state.dials.push((name.into(), port));
             if let Some(error) = &state.dial_error {
