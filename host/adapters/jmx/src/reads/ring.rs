@@ -256,12 +256,20 @@ async fn locations(node: &NodeBeans, owners: &TokenOwners) -> ReadResult<Locatio
     let replies = node.batch("EndpointSnitchInfo", &requests).await?;
     let names = replies.into_iter().map(|reply| reply.convert(printable));
     let names: Vec<String> = names.collect::<Result<_, _>>()?;
-    // A row of `status` cannot show spaces around a rack's name.
-    let location = |[data_center, rack]: &[String; 2]| {
-        (DataCenter::new(data_center.as_str()), Rack::new(rack.trim()))
-    };
     let observer = node.session.endpoint().host.clone();
-    Ok(Locations { observer, nodes: names.as_chunks().0.iter().map(location).collect(), read_at })
+    Ok(Locations { observer, nodes: shared_locations(names.as_chunks().0), read_at })
+}
+
+/// Gives the nodes of a rack one copy of its names, since every view clones and compares them.
+fn shared_locations(names: &[[String; 2]]) -> Vec<(DataCenter, Rack)> {
+    let mut known = HashMap::new();
+    let mut locations = Vec::with_capacity(names.len());
+    for [data_center, rack] in names {
+        // A row of `status` cannot show spaces around a rack's name.
+        let location = || (DataCenter::new(data_center), Rack::new(rack.trim()));
+        locations.push(known.entry((data_center, rack)).or_insert_with(location).clone());
+    }
+    locations
 }
 
 /// Returns the loads of the ring's members. Gossip also keeps those of nodes that have left.
@@ -272,4 +280,18 @@ pub(crate) async fn loads(node: &NodeBeans, cache: &RingCache) -> ReadResult<Vec
     let loads = node.attribute(STORAGE_SERVICE, name).await?;
     let loads: BTreeMap<Address, Option<u64>> = loads.convert(|map| map_of(map, address, bytes))?;
     Ok(rows.iter().filter_map(|row| Some((row.address, (*loads.get(&row.address)?)?))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_of_a_rack_share_its_names() {
+        let names = [["dc1", "r1"], ["dc2", "r1"], ["dc1", "r1"]];
+        let locations = shared_locations(&names.map(|pair| pair.map(String::from)));
+        let expected = names.map(|[center, rack]| (DataCenter::new(center), Rack::new(rack)));
+        assert_eq!(locations, expected);
+        assert!(std::ptr::eq(locations[0].1.as_str(), locations[2].1.as_str()));
+    }
 }
