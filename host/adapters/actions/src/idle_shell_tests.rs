@@ -257,9 +257,7 @@ async fn queries_share_a_shell_and_nothing_else() {
 fn search_for_leftovers_survives_wrapped_process_ids() {
     let leftover = "sleep 60 & trap \"kill -KILL $!\" EXIT;";
     // The program's ID is below the shell's, or above that of what it has left.
-    for (setup, program, expected) in
-        [("", "$early", 0), (leftover, "$early", 7), (leftover, "4194304", 7)]
-    {
+    for (setup, program, expected) in [("", "$early", 0), (leftover, "4194304", 7)] {
         let mut early = std::process::Command::new("true").spawn().unwrap();
         early.wait().unwrap();
         let library = include_str!("remote/serve_queries.sh");

@@ -18,16 +18,8 @@ require_no_leftovers() {
   [ -n "$apart" ] || exit "$code"
   case $(LC_ALL=C; kill -0 "-$1" 2>&1) in *'o such process'*) ;; *) exit "$code" ;; esac
   [ -d "/proc/$$" ] || exit "$code"
-  # This gives the newest process ID. If the IDs have wrapped, any process may be newer.
-  true &
-  wait "$!"
-  [ "$!" -ge "$1" ] || set -- 0
-  # A few IDs are tried sooner than all processes are listed.
-  [ "$1" -eq 0 ] || [ "$!" -gt "$(($1 + 4000))" ] || {
-    c=$1
-    while c=$((c + 1)); [ "$c" -lt "$!" ]; do [ -d "/proc/$c" ] && shares_output "/proc/$c" && exit "$code"; done
-    return 0
-  }
+  # The last field is the newest process ID. If the IDs have wrapped, any process may be newer.
+  { read -r c </proc/loadavg && [ "${c##* }" -ge "$1" ]; } 2>/dev/null || set -- 0
   for c in /proc/[0-9]*; do [ "${c#/proc/}" -gt "$1" ] && shares_output "$c" && exit "$code"; done
 }
 while IFS= read -r c; do eval "$c"; done
