@@ -9,7 +9,6 @@ use crate::{
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
     vec,
     vec::Vec,
 };
@@ -68,25 +67,6 @@ pub struct Outages {
     out_per_center: Vec<usize>,
     /// Per data center, how many nodes are out for reasons other than this job.
     observed_out_per_center: Vec<usize>,
-}
-
-/// The replica set that last held one node, with its description. Valid for one [`Guard`].
-///
-/// Most holds of a large job outlast many selections. A shared description is not allocated again,
-/// and compares by its address. It never decides whether the node is held.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct LastSetHold(Option<(u32, Arc<ReplicaSetHold>)>);
-
-impl LastSetHold {
-    /// Returns the description if it is of this set, with these members out for these causes.
-    fn reuse<'a>(
-        &'a self,
-        set: u32,
-        out: impl Iterator<Item = (NodeId, &'a OutCause)>,
-    ) -> Option<Arc<ReplicaSetHold>> {
-        let (_, hold) = self.0.as_ref().filter(|(last_set, _)| *last_set == set)?;
-        out.eq(hold.out.iter().map(|(id, cause)| (*id, cause))).then(|| Arc::clone(hold))
-    }
 }
 
 impl Guard {
@@ -154,18 +134,14 @@ impl Guard {
         &self,
         nodes: &BTreeSet<NodeId>,
     ) -> Option<(KeyspaceName, NodeId, NodeId)> {
+        let center = |id: NodeId| self.center_of_node[id.index()];
         self.sets.ids().find_map(|set| {
             let mut members =
                 self.sets.members(set).iter().copied().filter(|id| nodes.contains(id));
             let one = members.next()?;
-            let other = members.find(|other| self.same_center(one, *other))?;
+            let other = members.find(|other| center(*other) == center(one))?;
             Some((self.sets.group(set).keyspaces[0].clone(), one, other))
         })
-    }
-
-    /// Returns `true` if two members of the ring are in one data center.
-    pub(crate) fn same_center(&self, one: NodeId, other: NodeId) -> bool {
-        self.center_of_node[one.index()] == self.center_of_node[other.index()]
     }
 
     /// Returns the node, then every member of its replica sets. May repeat nodes.
@@ -266,17 +242,6 @@ impl Guard {
 ///
 /// A stage that changes the ring must first pass the rule for topology changes.
 pub fn may_start(topology: &Topology, guard: &Guard, outages: &Outages, node: NodeId) -> Verdict {
-    may_start_reusing(topology, guard, outages, node, &mut LastSetHold::default())
-}
-
-/// Like [`may_start`], for a node that is judged again and again.
-pub(crate) fn may_start_reusing(
-    topology: &Topology,
-    guard: &Guard,
-    outages: &Outages,
-    node: NodeId,
-    last_hold: &mut LastSetHold,
-) -> Verdict {
     let violation = match &guard.change_rule {
         Some(rule) => rule.check(topology, outages, node),
         None if guard.needs_stable_ring => find_changing_node(topology, outages, |_, _| false),
@@ -307,16 +272,9 @@ pub(crate) fn may_start_reusing(
     }
     let room = |set: u32| i32::from(outages.room_per_set[set as usize]) + i32::from(by_job);
     if let Some(set) = node_sets.iter().find(|set| room(**set) <= 0) {
-        let others = guard.sets.members(*set).iter().filter(|id| **id != node);
-        let out = others.filter_map(|id| Some((*id, outages.out.get(id)?)));
-        if let Some(reason) = last_hold.reuse(*set, out) {
-            return Verdict::Hold(HoldReason::ReplicaSet(reason));
-        }
         let mut reason = guard.describe_set(topology, outages, *set);
         reason.out.retain(|(id, _)| *id != node);
-        let reason = Arc::new(reason);
-        last_hold.0 = Some((*set, Arc::clone(&reason)));
-        return Verdict::Hold(HoldReason::ReplicaSet(reason));
+        return Verdict::Hold(HoldReason::ReplicaSet(reason.into()));
     }
     if outages.out_per_center[number] - usize::from(by_job) >= center.cap {
         let (data_center, cap) = (center.name.clone(), center.cap as u32);

@@ -1,8 +1,8 @@
 //! The guard and the order of targets. They are costly on a large ring, so a job keeps them until
 //! its topology or its stage changes.
 use super::Job;
-use crate::{Guard, Outages, WavePlan, guard::LastSetHold, strategies::SeparatedNodes};
-use alloc::{collections::BTreeSet, vec, vec::Vec};
+use crate::{Guard, Outages, WavePlan, strategies::SeparatedNodes};
+use alloc::{collections::BTreeSet, vec::Vec};
 use quorate_ring::NodeId;
 
 /// State derived from the topology and the policy.
@@ -12,8 +12,6 @@ pub(crate) struct SchedulingState {
     pub(crate) outages: Outages,
     pub(crate) separated: SeparatedNodes,
     pub(crate) order: Vec<NodeId>,
-    /// One for each node of the topology.
-    pub(crate) last_holds: Vec<LastSetHold>,
 }
 
 impl Job {
@@ -31,7 +29,6 @@ impl Job {
                 guard,
                 separated: SeparatedNodes::default(),
                 order,
-                last_holds: vec![LastSetHold::default(); self.topology.nodes.len()],
             }
         });
         let decision = decide(self, &mut scheduling);

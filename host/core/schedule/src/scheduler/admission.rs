@@ -5,7 +5,7 @@ use super::{
 };
 use crate::{
     ChangeViolation, ClearedBy, HoldReason, Job, NodePhase, OutCause, StopCause, Strategy, Verdict,
-    guard::may_start_reusing, job::SchedulingState, may_start, strategies::Occupancy,
+    job::SchedulingState, may_start, strategies::Occupancy,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -60,7 +60,7 @@ impl Admission<'_> {
         purpose: SelectionPurpose,
     ) -> Selection {
         let fresh = purpose == SelectionPurpose::Starting;
-        let SchedulingState { guard, outages, separated, order, last_holds } = scheduling;
+        let SchedulingState { guard, outages, separated, order } = scheduling;
         self.readmissions.refresh_outages(job, guard, outages);
         let order = job.preferred_order(order);
         let waiting: Vec<_> = order.into_iter().filter(|id| job.is_waiting(*id)).collect();
@@ -100,8 +100,7 @@ impl Admission<'_> {
                 !self.readmissions.awaiting().is_empty() && job.nodes()[&node].stays_out;
             let awaiting = || self.readmissions.serving(job).filter(|_| goes_first);
             awaiting().for_each(|id| outages.mark_back(guard, id));
-            let (topology, last) = (job.topology(), &mut last_holds[node.index()]);
-            let mut guarded = || match may_start_reusing(topology, guard, outages, node, last) {
+            let guarded = || match may_start(job.topology(), guard, outages, node) {
                 Verdict::Admit => None,
                 Verdict::Hold(reason) => Some(reason),
             };

@@ -19,7 +19,7 @@ impl StrategyRule for TopologyRule {
             }
             let mut members = sets.members(*set).iter().copied();
             let near = members.find(|other| {
-                occupancy.separated.contains(*other) && occupancy.guard.same_center(node, *other)
+                occupancy.separated.contains(*other) && occupancy.same_center(node, *other)
             })?;
             Some((near, sets.group(*set).keyspaces[0].clone()))
         };

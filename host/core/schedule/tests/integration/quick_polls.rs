@@ -106,17 +106,11 @@ fn routine_events_do_not_repeat_the_selection() {
         world.scheduler.handle(event, world.now);
         let hold = world.scheduler.holds().values().next();
         let Some(HoldReason::ReplicaSet(set)) = hold else { panic!("{hold:?}") };
-        // A selection builds its map while the old one exists, so the entry moves.
-        (std::ptr::from_ref(set).addr(), set.clone())
+        set.clone()
     };
-    let (first_place, first) = hold_after(JobEvent::Tick);
-    assert_eq!(first_place, hold_after(JobEvent::ActionStarting(running)).0);
-    // A new selection shares the descriptions that are still true, and only those.
-    let (place, same) = hold_after(JobEvent::SafeToInterrupt(running));
-    assert_ne!(place, first_place);
-    assert!(Arc::ptr_eq(&first, &same));
-    let (_, changed) = hold_after(JobEvent::Ended(running, Outcome::Done(String::new())));
-    assert_ne!(first.out, changed.out);
+    let first = hold_after(JobEvent::Tick);
+    assert!(Arc::ptr_eq(&first, &hold_after(JobEvent::ActionStarting(running))));
+    assert_ne!(first, hold_after(JobEvent::Ended(running, Outcome::Done(String::new()))));
 }
 
 #[test]
