@@ -1,15 +1,12 @@
 //! Newtypes of Cassandra's names. Clones share their text, since every view of a ring repeats it.
 use alloc::sync::Arc;
-use core::{
-    fmt,
-    hash::{Hash, Hasher},
-};
+use core::fmt;
 use serde::{Deserialize, Serialize};
 
 macro_rules! name {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
-        #[derive(Clone, Debug, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(transparent)]
         pub struct $name(Arc<str>);
 
@@ -22,19 +19,6 @@ macro_rules! name {
             /// The name as Cassandra spells it.
             pub fn as_str(&self) -> &str {
                 &self.0
-            }
-        }
-
-        // Clones are equal without a read of their text.
-        impl PartialEq for $name {
-            fn eq(&self, other: &Self) -> bool {
-                Arc::ptr_eq(&self.0, &other.0) || self.0 == other.0
-            }
-        }
-
-        impl Hash for $name {
-            fn hash<H: Hasher>(&self, state: &mut H) {
-                self.0.hash(state);
             }
         }
 
