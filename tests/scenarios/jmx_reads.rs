@@ -35,6 +35,8 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
         env.inspect(verb, &[]).await.code(3).assert_stderr("disk on fire");
     }
     env.expect_cli("restart -c prod", 3, "disk on fire").await;
+    env.expect_cli("repair -c prod", 3, "disk on fire").await;
+    env.expect_line("repair", 3, "disk on fire").await;
     for node in 0..3 {
         env.sim.break_nodetool(node, Some(NodetoolFault::MissingFromPath)).unwrap();
     }
@@ -43,6 +45,8 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
     (1..3).for_each(|node| env.sim.break_nodetool(node, None).unwrap());
     let line = format!("restart --seed-host @0 --host @1 {}", env.access_flags());
     env.expect_cli(&line, 3, "--nodetool").await;
+    env.sim.break_nodetool(0, Some(fault)).unwrap();
+    env.expect_cli(&line, 3, "disk on fire").await;
     env.sim.break_nodetool(0, None).unwrap();
     env.sim.break_nodetool(1, Some(NodetoolFault::Reaches(2))).unwrap();
     env.expect_cli("flush -c prod --host @1", 1, "nodetool reaches another Cassandra").await;

@@ -64,8 +64,8 @@ impl Session {
         let access = request.open_access(self)?;
         let secrets = JobSecrets::read(&self.caller, request.command.manifest(), &request.spec)?;
         let statements = job_cql::open_statements(&access, &*request.command, &secrets);
-        // This usually saves the seed's `nodetool info`. Of several seeds, one with a broken
-        // nodetool must be skipped, so there it runs first.
+        // The seed's nodetool can then run beside the preflight. Of several seeds, one with a
+        // broken nodetool must be skipped, so there it runs first.
         if let Some(cql) = &access.cql
             && access.needs_nodetool
             && request.seeds.len() == 1
@@ -79,8 +79,6 @@ impl Session {
             check_parallel_limits(&request, prepared.len())?;
         }
         let seeds = access.cql.as_ref().map(|cql| cql.stop_vouching()).unwrap_or_default();
-        let (target_seeds, other_seeds): (Vec<NodeHost>, Vec<NodeHost>) =
-            seeds.into_iter().partition(|seed| is_target(&prepared, seed));
         let preflights = async {
             for job in &mut prepared {
                 job_cql::expect_closed_ports(&access, &job.created.policy);
@@ -92,9 +90,9 @@ impl Session {
             }
             Ok::<(), EngineError>(())
         };
-        // The preflight may check a target's nodetool, but a wrong seed explains its errors.
-        let (confirmed, checked) = tokio::join!(confirm_seeds(&access, other_seeds), preflights);
-        confirmed.and(confirm_seeds(&access, target_seeds).await).and(checked)?;
+        // A wrong seed explains the preflight's errors, so its own error comes first.
+        let (confirmed, checked) = tokio::join!(confirm_seeds(&access, seeds), preflights);
+        confirmed.and(checked)?;
         confirm_outages(&request, self, &prepared).await?;
         self.caller.on_launch(prepared.len());
         let launcher = ClusterLauncher {
@@ -112,18 +110,12 @@ impl Session {
     }
 }
 
-fn is_target(jobs: &[PreparedJob], seed: &NodeHost) -> bool {
-    jobs.iter().any(|job| {
-        job.created.targets.iter().any(|node| job.created.hosts[node.index()].host == seed.host)
-    })
-}
-
 /// Refuses the request unless nodetool reaches the node that CQL has named at each seed. Actions go
 /// where nodetool goes, so the job would otherwise guard another cluster than it changes.
 async fn confirm_seeds(access: &ClusterAccess, seeds: Vec<NodeHost>) -> Result<(), EngineError> {
     let Some(jmx) = access.cluster.jmx() else { return Ok(()) };
     for seed in seeds {
-        if let Err(error) = jmx.check_nodetool(&seed, NodetoolCheck::Target(None)).await {
+        if let Err(error) = jmx.check_nodetool(&seed, NodetoolCheck::Works).await {
             let error = DiscoverError::NoSeed(vec![error]);
             return Err(EngineError::not_started(&error).hint(error.hint()));
         }

@@ -211,13 +211,13 @@ impl PreflightContext<'_> {
         targets.iter().copied().chain(others).filter(is_up).take(MAX_NODETOOL_SAMPLES).collect()
     }
 
-    /// Refuses the job if nodetool fails its check on all these nodes. The ring of a saved cluster
-    /// is read without nodetool, so a missing one has not shown yet.
+    /// Refuses the job if nodetool fails on all these nodes. The ring of a saved cluster is read
+    /// without nodetool, so a broken one has not shown yet.
     async fn require_one_nodetool(&self, samples: Vec<NodeId>) -> Result<(), EngineError> {
         let Some(jmx) = self.cluster.jmx() else { return Ok(()) };
         let mut first_error = None;
         for node in samples {
-            match jmx.check_nodetool(&self.hosts[node.index()], NodetoolCheck::Target(None)).await {
+            match jmx.check_nodetool(&self.hosts[node.index()], NodetoolCheck::Works).await {
                 Ok(()) => return Ok(()),
                 Err(error) => first_error = first_error.or(Some(error)),
             }
