@@ -52,8 +52,8 @@ pub fn departure_stage(
 pub fn with_one_consent(cleanup: Option<Stage>, mut next: Stage, advice: &str) -> Vec<Stage> {
     let Some(cleanup) = cleanup else { return vec![next] };
     let no_way_back = Some(format!(
-        "the other nodes delete their data of ranges that they no longer own. That data may still \
-         be needed if a replication factor was lowered, or a node joined without a complete \
+        "the receiving nodes delete their data of ranges that they no longer own. That data may \
+         still be needed if a replication factor was lowered, or a node joined without a complete \
          bootstrap, and no repair has run since. In that case, {advice}. The job does not ask \
          again: {}",
         next.no_way_back.take().unwrap_or_default()
