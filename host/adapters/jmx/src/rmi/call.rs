@@ -95,7 +95,7 @@ impl Call {
     fn new(object: &ObjectId, hash: i64) -> Self {
         let number = if hash == REGISTRY { LOOKUP_NUMBER } else { -1 };
         let header = [&object[..], &number.to_be_bytes(), &hash.to_be_bytes()].concat();
-        let mut message = Writer(Vec::with_capacity(256));
+        let mut message = Writer(Vec::with_capacity(512));
         message
             .raw(&[CALL])
             .raw(&tag::STREAM_HEADER)

@@ -15,6 +15,8 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 const MAX_EXPANSION: usize = 256;
 const MIN_BUDGET_BYTES: usize = 1 << 20;
 const MAX_BUDGET_BYTES: usize = 320 << 20;
+/// The most room that a list or map gets before its items have been charged to the budget.
+const MAX_RESERVED_ITEMS: usize = 4_096;
 
 /// The `tag` of a `java.util.CollSer` that holds a map. The others up to 4 are lists and sets.
 const IMMUTABLE_MAP: i64 = 3;
@@ -44,9 +46,12 @@ impl<'a> Converter<'a> {
     pub(crate) fn convert(&mut self, item: Item) -> Result<JavaValue, ReadError> {
         let graph = self.graph;
         // Text is shared here, but whoever prints the value copies each occurrence.
-        let cost = size_of::<JavaValue>() + graph.text(item).map_or(0, str::len);
-        let left = self.budget_bytes.checked_sub(cost);
-        self.budget_bytes = left.ok_or(ReadError::Unreadable("the value is too large"))?;
+        let text_bytes = if let Item::Text(index) = item { graph.texts[index].len() } else { 0 };
+        let cost = size_of::<JavaValue>() + text_bytes;
+        if cost > self.budget_bytes {
+            return Err(ReadError::Unreadable("the value is too large"));
+        }
+        self.budget_bytes -= cost;
         match item {
             Item::Null => Ok(JavaValue::Null),
             Item::Bool(flag) => Ok(JavaValue::Bool(flag)),
@@ -79,17 +84,22 @@ impl<'a> Converter<'a> {
             Form::Wrapper(name) => self.field(object, name)?,
             Form::Name => self.convert(*object.items.first().ok_or(UNEXPECTED_FORM)?)?,
             Form::List { leading, trailing } => {
-                let items = trimmed(&object.items, leading, trailing)?.iter();
-                List(items.map(|item| self.convert(*item)).collect::<Result<_, _>>()?)
+                let items = trimmed(&object.items, leading, trailing)?;
+                let mut values = Vec::with_capacity(items.len().min(MAX_RESERVED_ITEMS));
+                for item in items {
+                    values.push(self.convert(*item)?);
+                }
+                List(values)
             }
             Form::Map { trailing } => {
-                let (pairs, []) = trimmed(&object.items, 0, trailing)?.as_chunks() else {
+                let (pairs, []) = trimmed(&object.items, 0, trailing)?.as_chunks::<2>() else {
                     return Err(UNEXPECTED_FORM);
                 };
-                let entries = pairs
-                    .iter()
-                    .map(|[key, value]| Ok((self.convert(*key)?, self.convert(*value)?)));
-                Map(entries.collect::<Result<_, _>>()?)
+                let mut entries = Vec::with_capacity(pairs.len().min(MAX_RESERVED_ITEMS));
+                for [key, value] in pairs {
+                    entries.push((self.convert(*key)?, self.convert(*value)?));
+                }
+                Map(entries)
             }
             Form::Array(code) if primitive_bytes(code).is_some() => {
                 let mut input = Input(&object.bytes);

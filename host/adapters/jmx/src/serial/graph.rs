@@ -41,7 +41,7 @@ pub(crate) struct Object {
 /// Everything that a stream contained.
 #[derive(Debug, Default)]
 pub(crate) struct Graph {
-    /// All texts, one after the other.
+    /// All texts. Headers from the stream may stand between them.
     pub(super) text_buffer: Arc<String>,
     pub(super) texts: Vec<Range<usize>>,
     pub(super) classes: Vec<Class>,

@@ -44,6 +44,25 @@ fn large_reply_in_small_pieces_takes_linear_time() {
 }
 
 #[test]
+fn strings_of_a_list_are_read_wherever_it_is_cut() {
+    let long = "x".repeat(128);
+    let texts = ["a", "", "é", &long[1..], long.as_str(), "b", "\0\u{1f600}", "c"];
+    let mut writer = Writer(vec![tag::OBJECT]);
+    writer.class("java.util.ArrayList", 0, tag::HAS_WRITE_METHOD, &[]);
+    for text in texts {
+        writer.string(text);
+    }
+    writer.raw(&reference(4)).raw(&[tag::END_BLOCK]);
+    let expected = JavaValue::List(texts.into_iter().chain(["é"]).map(JavaValue::from).collect());
+    for cut in 0..writer.0.len() {
+        let (mut parser, mut rest) = (Parser::new(1, 16 << 20), &writer.0[..cut]);
+        assert_eq!(parser.advance(&mut rest), Ok(false));
+        assert_eq!(parser.advance(&mut &writer.0[cut - rest.len()..]), Ok(true));
+        assert_eq!(convert(&parser.finish().unwrap()).unwrap(), expected, "{cut}");
+    }
+}
+
+#[test]
 fn declared_lengths_are_refused_before_their_bytes() {
     let new = Writer::default;
     assert_eq!(

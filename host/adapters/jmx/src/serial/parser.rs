@@ -9,6 +9,7 @@ use super::{
     input::{Input, Stop, malformed, primitive_bytes, text},
     tag,
 };
+use std::ops::Range;
 
 pub(super) const MAX_DEPTH: usize = 64;
 /// The token map of 3,000 nodes with 256 tokens each has 1.5 million strings.
@@ -218,10 +219,39 @@ impl Parser {
         let block = match tag {
             tag::BLOCK => input.counted(1)?,
             tag::LONG_BLOCK => input.counted(4)?,
+            tag::STRING => {
+                self.read_value(tag, slot, depth, input)?;
+                return self.read_short_strings(slot, depth, input);
+            }
             _ => return self.read_value(tag, slot, depth, input),
         };
         if let Slot::ItemOf(object) = slot {
             self.graph.objects[object].bytes.extend_from_slice(block);
+        }
+        Ok(())
+    }
+
+    /// Reads the short strings that come next and have arrived whole. A view of the ring consists
+    /// of these. Their headers are ASCII, so all are validated and copied as one text.
+    fn read_short_strings(
+        &mut self,
+        slot: Slot,
+        depth: usize,
+        input: &mut Input<'_>,
+    ) -> Result<(), Stop> {
+        let length = short_strings(input.0).last().map_or(0, |range| range.end);
+        let mut strings = Input(input.take(length)?);
+        let Ok(joined) = str::from_utf8(strings.0) else {
+            while let Ok(tag) = strings.byte() {
+                self.read_value(tag, slot, depth, &mut strings)?;
+            }
+            return Ok(());
+        };
+        let offset = self.text_buffer.len();
+        self.text_buffer.push_str(joined);
+        for range in short_strings(strings.0) {
+            self.graph.texts.push(offset + range.start..offset + range.end);
+            self.store_new(slot, Item::Text(self.graph.texts.len() - 1))?;
         }
         Ok(())
     }
@@ -339,6 +369,17 @@ impl Parser {
         self.value_count += 1;
         check_limit(self.value_count, MAX_VALUES, "values")
     }
+}
+
+/// Iterates over the contents of the leading strings that are complete and under 128 bytes.
+fn short_strings(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
+    let mut end: usize = 0;
+    std::iter::from_fn(move || {
+        let start = end + 3;
+        let &[tag::STRING, 0, length @ 0..=0x7f] = bytes.get(end..start)? else { return None };
+        end = start + usize::from(length);
+        (end <= bytes.len()).then_some(start..end)
+    })
 }
 
 fn check_limit(count: usize, limit: usize, unit: &'static str) -> Result<(), Stop> {

@@ -42,8 +42,8 @@ impl Writer {
 
     /// Writes the arguments of an operation: a `MarshalledObject` that holds an `Object[]`.
     pub(crate) fn marshalled_strings(&mut self, texts: &[&str]) -> &mut Self {
-        let mut inner = Self(tag::STREAM_HEADER.into());
-        inner.array_header("[Ljava.lang.Object;", texts.len());
+        let mut inner = Self(Vec::with_capacity(128));
+        inner.raw(&tag::STREAM_HEADER).array_header("[Ljava.lang.Object;", texts.len());
         for text in texts {
             inner.string(text);
         }
