@@ -229,11 +229,12 @@ impl Connector {
         let known = host.record().address.clone();
         let addresses = match &known {
             Some(address) => vec![address.clone()],
-            None => self.allowed_addresses(node, host, &names, is_running).await?,
+            None => self.allowed_addresses(node, &names, is_running).await?,
         };
+        let delay = if is_running { host.record().nodetool_delay } else { Duration::ZERO };
         let limit = match (&known, is_running) {
             (Some(_), _) => self.options.timeout,
-            (None, true) => PATIENT_PROBE_TIMEOUT,
+            (None, true) => PATIENT_PROBE_TIMEOUT + delay,
             (None, false) => (self.options.timeout / 8).clamp(PROBE_TIMEOUTS.0, PROBE_TIMEOUTS.1),
         };
         let mut outcome = Failure::PortClosed;
@@ -242,7 +243,7 @@ impl Connector {
             let greeting_timeout = match (&known, was_silent) {
                 (Some(_), _) => limit,
                 (None, true) => SHORT_GREETING_TIMEOUT,
-                (None, false) => GREETING_TIMEOUT,
+                (None, false) => GREETING_TIMEOUT + delay,
             };
             let endpoint = Endpoint {
                 dialer: self.options.dialer.clone(),
@@ -287,7 +288,6 @@ impl Connector {
     async fn allowed_addresses(
         &self,
         node: &NodeHost,
-        host: &HostState,
         names: &[String],
         is_running: bool,
     ) -> Result<Vec<String>, Failure> {
@@ -299,6 +299,20 @@ impl Connector {
             addresses.retain(|name| name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()));
             return Ok(addresses);
         }
+        match self.nodetool_target(node, is_running).await? {
+            Some((address, port)) if port == self.options.port => Ok(vec![address]),
+            other => Err(Failure::password_withheld(other.map(|(_, port)| port))),
+        }
+    }
+
+    /// Returns the address and port to which nodetool connects, or `None` if they cannot be found.
+    /// A search that found nothing is repeated only if the node is known to run.
+    pub(super) async fn nodetool_target(
+        &self,
+        node: &NodeHost,
+        is_running: bool,
+    ) -> Result<Option<(String, u16)>, Failure> {
+        let host = self.host(&node.host);
         let mut target = host.record().nodetool_target.clone();
         if target.is_none() && (is_running || !host.record().has_sought_target) {
             let ssh_failure =
@@ -308,10 +322,7 @@ impl Connector {
             let mut record = host.record();
             (record.nodetool_target, record.has_sought_target) = (target.clone(), true);
         }
-        match target {
-            Some((address, port)) if port == self.options.port => Ok(vec![address]),
-            other => Err(Failure::password_withheld(other.map(|(_, port)| port))),
-        }
+        Ok(target)
     }
 
     async fn open(&self, endpoint: Endpoint, limit: Duration) -> ReadResult<Candidate> {

@@ -15,6 +15,8 @@ pub(crate) struct KnownIdentity {
     accepted: Option<OwnState>,
     /// The latest state that nodetool read in JMX's place, before any session was accepted.
     fallback: Option<OwnState>,
+    /// An answer of `nodetool info` that counts only once a session shows the same process.
+    pub(super) pending_report: Option<OwnState>,
     /// nodetool connects to the same address and port as that session.
     pub(super) shares_endpoint: bool,
 }
@@ -41,12 +43,14 @@ impl KnownIdentity {
         (self.reported, self.accepted) = (Some(reported), None);
     }
 
-    /// Records nodetool's answer, unless it must first be compared with a session.
+    /// Records nodetool's answer, or sets it aside if it must first be compared with a session.
     pub(super) fn report_if_undisputed(&mut self, reported: &OwnState) {
         let is_expected =
             self.expected.as_ref().is_none_or(|expected| expected.host_id == reported.host_id);
         if is_expected && !reported.host_id.is_counter() && !self.has_session() {
             self.report(reported.clone());
+        } else {
+            self.pending_report = Some(reported.clone());
         }
     }
 

@@ -49,7 +49,12 @@ pub(crate) async fn run(
             return Ok(());
         }
     }
-    let reported = match connector.nodetool.own_state(node).await {
+    let pending = host.record().identity.pending_report.take();
+    let answer = match (pending, &shown) {
+        (Some(reported), Some(shown)) if is_same_process(&reported, shown) => Ok(reported),
+        _ => connector.nodetool.own_state(node).await,
+    };
+    let reported = match answer {
         Ok(reported) => reported,
         Err(error) => {
             let is_fault = must_work
@@ -89,11 +94,8 @@ async fn shares_endpoint(router: &Router, node: &NodeHost) -> bool {
     }
     let address = connector.host(&node.host).record().address.clone();
     let Some(address) = address else { return false };
-    let mut target = connector.host(&node.host).record().nodetool_target.clone();
-    if target.is_none() {
-        target = connector.nodetool.nodetool_target(node).await;
-    }
-    target == Some((address, connector.options.port))
+    let endpoint = Some((address, connector.options.port));
+    connector.nodetool_target(node, true).await.is_ok_and(|target| target == endpoint)
 }
 
 /// Keeps `Unusable` for a nodetool that reaches another Cassandra.

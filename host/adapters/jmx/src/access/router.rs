@@ -21,10 +21,14 @@ use quorate_ports::{
 use std::{
     collections::BTreeSet,
     sync::{Arc, Mutex, PoisonError},
+    time::Duration,
 };
+use tokio::time::Instant;
 
 /// The limit on warnings, since a reason may quote a text that differs on each node.
 const MAX_WARNINGS: usize = 16;
+/// The time in which nodetool answers unless the node, the link or this machine is overloaded.
+const USUAL_NODETOOL_TIME: Duration = Duration::from_secs(5);
 
 /// The proof that a caller needs before a node counts as stopped.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -151,6 +155,7 @@ impl Router {
             Err(failure) => failure,
         };
         self.fail_if_certain(node, &failure, proof)?;
+        let asked_at = Instant::now();
         let answer = by_nodetool().await.inspect_err(|error| match (&failure, error.kind) {
             (Failure::PortClosed, ClusterErrorKind::Stopped) => {
                 host.record().confirm(Outage::Stopped)
@@ -161,6 +166,8 @@ impl Router {
             _ => host.record().forget_evidence(),
         })?;
         host.record().forget_evidence();
+        let delay = asked_at.elapsed().saturating_sub(USUAL_NODETOOL_TIME);
+        host.record().nodetool_delay = delay.min(self.connector.options.timeout / 2);
         // The node runs, so it may listen at another address than before.
         let address = host.record().address.take();
         let route = match self.connector.run(node, by_jmx, true).await {

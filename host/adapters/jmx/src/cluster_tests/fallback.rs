@@ -1,8 +1,8 @@
 //! The use of nodetool where JMX does not work.
-use super::fixture::{Fixture, host, host_id, own_state, pass_seconds};
+use super::fixture::{Fixture, counter_id, host, host_id, own_state, pass_seconds, texts};
 use crate::{Login, rmi::test_server::Answer, value::JavaValue};
 use quorate_dial::DialError;
-use quorate_ports::{Cluster, ClusterErrorKind, Jmx, JmxError, NodetoolCheck, Secret};
+use quorate_ports::{Cluster, ClusterErrorKind, Jmx, JmxError, NodetoolCheck, OwnState, Secret};
 use tokio::time::Instant;
 
 fn login(password: &str) -> Login {
@@ -156,13 +156,40 @@ async fn slow_node_keeps_jmx_and_shares_one_nodetool_with_its_check() {
         ("db1", 2, Err(ClusterErrorKind::Unusable), 2),
     ] {
         let (test, node) = (Fixture::new(), host(name));
-        test.node.server.slow_down();
+        test.node.server.slow_down(1);
         test.nodetool.set(Ok(own_state(&host_id(reached))));
         assert!(test.cluster.check(&node).await.is_ok(), "{name}");
         let checked = test.cluster.check_nodetool(&node, NodetoolCheck::Works).await;
         assert_eq!(checked.map_err(|error| error.kind), expected, "{name}");
         assert_eq!(test.nodetool.starts(), starts, "{name}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_node_with_counter_id_shares_one_nodetool() {
+    for (generation, expected, starts) in
+        [(100, Ok(()), 1), (200, Err(ClusterErrorKind::Unusable), 2)]
+    {
+        let (test, id) = (Fixture::new(), counter_id(1));
+        test.expect(&id);
+        test.node.set("LocalHostId", &*id);
+        test.node.set("Tokens", texts(&["5"]));
+        test.node.server.slow_down(1);
+        test.nodetool.set(Ok(OwnState { generation, tokens: vec!["5".into()], ..own_state(&id) }));
+        assert!(test.cluster.check(&test.host).await.is_ok());
+        let checked = test.cluster.check_nodetool(&test.host, NodetoolCheck::Works).await;
+        assert_eq!(checked.map_err(|error| error.kind), expected);
+        assert_eq!(test.nodetool.starts(), starts);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_nodetool_gives_the_login_more_time() {
+    let test = Fixture::new();
+    test.node.server.slow_down(3);
+    test.nodetool.slow_down(30);
+    assert_eq!(test.version("db1").await, "5.0.4");
+    assert_eq!((test.nodetool.starts(), test.warnings().len()), (1, 0));
 }
 
 #[tokio::test(start_paused = true)]

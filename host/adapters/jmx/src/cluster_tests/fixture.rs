@@ -147,6 +147,7 @@ impl Dialer for Machine {
 pub(super) struct FakeNodetool {
     state: Mutex<Result<OwnState, ClusterErrorKind>>,
     starts: Mutex<usize>,
+    delay_seconds: Mutex<u64>,
     target: Mutex<Option<(&'static str, u16)>>,
 }
 
@@ -161,6 +162,10 @@ impl FakeNodetool {
         *self.target.lock().unwrap() = target;
     }
 
+    pub(super) fn slow_down(&self, seconds: u64) {
+        *self.delay_seconds.lock().unwrap() = seconds;
+    }
+
     pub(super) fn starts(&self) -> usize {
         *self.starts.lock().unwrap()
     }
@@ -172,7 +177,8 @@ impl FakeNodetool {
     ) -> Output<'_, T> {
         Box::pin(async move {
             *self.starts.lock().unwrap() += 1;
-            pass_seconds(1).await;
+            let delay_seconds = *self.delay_seconds.lock().unwrap();
+            pass_seconds(1 + delay_seconds).await;
             let state = self.state.lock().unwrap().clone();
             let output = state.and_then(|own| output(own).ok_or(ClusterErrorKind::Failed));
             output.map_err(|kind| ClusterError {
@@ -289,7 +295,12 @@ impl Fixture {
         configure(&mut options);
         let state = Mutex::new(Ok(own_state(&host_id(1))));
         let target = Mutex::new(Some(("127.0.0.1", DEFAULT_PORT)));
-        let nodetool = Arc::new(FakeNodetool { state, target, starts: Mutex::default() });
+        let nodetool = Arc::new(FakeNodetool {
+            state,
+            target,
+            starts: Mutex::default(),
+            delay_seconds: Mutex::default(),
+        });
         let cluster = JmxFirstCluster::new(nodetool.clone(), options);
         let fixture = Self { cluster, host: host("db1"), node, outside, nodetool, warnings };
         fixture.expect(&host_id(1));

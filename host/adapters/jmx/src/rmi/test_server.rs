@@ -50,7 +50,7 @@ pub(super) struct ServerState {
     login_exception: Option<&'static str>,
     logins: usize,
     is_silent: bool,
-    is_slow: bool,
+    slowness: u64,
     is_second_port_closed: bool,
     /// Holds back the rest of each reply until the client sends something.
     pub(super) uses_nagle: bool,
@@ -114,14 +114,14 @@ impl TestServer {
         self.state().is_silent = true;
     }
 
-    /// Takes one second to accept each connection from now on, and five more to greet.
-    pub(crate) fn slow_down(&self) {
-        self.state().is_slow = true;
+    /// Takes `seconds` to accept each connection from now on, and five times as long to greet.
+    pub(crate) fn slow_down(&self, seconds: u64) {
+        self.state().slowness = seconds;
     }
 
-    async fn pause_if_slow(&self, seconds: u64) {
-        let is_slow = self.state().is_slow;
-        if is_slow {
+    async fn pause_if_slow(&self, factor: u64) {
+        let seconds = self.state().slowness * factor;
+        if seconds > 0 {
             sleep(Duration::from_secs(seconds)).await;
         }
     }
