@@ -252,20 +252,15 @@ pub(crate) fn check_sees_peers(
     out: &BTreeSet<NodeId>,
 ) -> Result<(), GateFailure> {
     let sees = |other: NodeId| own.statuses.get(&other).copied();
-    let others = round.views.first().into_iter().flat_map(|view| view.statuses.keys());
-    // Both lists are sorted. One walk leaves the few peers for which the observers matter.
-    let mut seen = own.statuses.iter().filter(|(_, status)| status.is_up_normal()).peekable();
-    let unseen = others.filter(|other| {
-        while seen.next_if(|(id, _)| id < other).is_some() {}
-        seen.next_if(|(id, _)| id == other).is_none()
-    });
-    for other in unseen.filter(|other| **other != node && !out.contains(other)) {
+    let others = round.views.first().into_iter().flat_map(|view| view.statuses.iter());
+    let unseen = others.filter(|(other, _)| !sees(*other).is_some_and(NodeStatus::is_up_normal));
+    for (other, _) in unseen.filter(|(other, _)| *other != node && !out.contains(other)) {
         let shown = round.views.iter().all(|view| {
-            view.observer == *other
-                || view.statuses.get(other).copied().is_some_and(NodeStatus::is_up_normal)
+            view.observer == other
+                || view.statuses.get(&other).copied().is_some_and(NodeStatus::is_up_normal)
         });
         if shown {
-            return Err(GateFailure::PeerNotSeen { other: *other, status: sees(*other) });
+            return Err(GateFailure::PeerNotSeen { other, status: sees(other) });
         }
     }
     Ok(())

@@ -22,6 +22,7 @@ mod lease_reservation;
 mod lease_state;
 mod liveness_state;
 mod machine;
+mod node_statuses;
 mod out_cause;
 mod outcome;
 mod phase;
@@ -68,6 +69,7 @@ pub use lease_state::{
 };
 pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};
+pub use node_statuses::NodeStatuses;
 pub use out_cause::OutCause;
 pub use outcome::{FailureAdvice, Outcome, StopCause};
 pub use phase::{JobEnd, NodePhase};

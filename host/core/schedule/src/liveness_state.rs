@@ -3,7 +3,7 @@
 //!
 //! No table shows which nodes are up, and pushed events can be late or lost. So a signal can only
 //! put a node under suspicion or invalidate a round. Only a round shows a node as up.
-use alloc::{collections::BTreeMap, format, string::String};
+use alloc::{format, string::String, vec::Vec};
 use quorate_ring::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -94,7 +94,8 @@ struct NodeSignals {
 /// `true` if the job should get the new state at once.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LivenessState {
-    nodes: BTreeMap<NodeId, NodeSignals>,
+    /// The signals by node id. Every decision copies them, and every urgent signal scans them.
+    nodes: Vec<NodeSignals>,
     /// The time and description of the newest signal that invalidates earlier rounds.
     alarm: Option<(u64, String)>,
     /// Some port has answered. Until then, closed ports only show that CQL is unavailable.
@@ -103,7 +104,18 @@ pub struct LivenessState {
 
 impl LivenessState {
     fn node_mut(&mut self, node: NodeId) -> &mut NodeSignals {
-        self.nodes.entry(node).or_default()
+        if self.nodes.len() <= node.index() {
+            self.nodes.resize(node.index() + 1, NodeSignals::default());
+        }
+        &mut self.nodes[node.index()]
+    }
+
+    /// Copies `other` into this state's memory. The derived `clone_from` would allocate anew.
+    pub(crate) fn copy_from(&mut self, other: &Self) {
+        let Self { nodes, alarm, is_working } = other;
+        self.nodes.clone_from(nodes);
+        self.alarm.clone_from(alarm);
+        self.is_working = *is_working;
     }
 
     /// Records that the node answered a query sent at `queried_at` on the open connection.
@@ -192,19 +204,19 @@ impl LivenessState {
 
     /// Since when the node's port is closed, if it is.
     pub fn closed_since(&self, node: NodeId) -> Option<u64> {
-        let silence = self.nodes.get(&node)?.silence.filter(|_| self.is_working)?;
+        let silence = self.nodes.get(node.index())?.silence.filter(|_| self.is_working)?;
         (silence.cause == Suspicion::Closed && silence.ended_at.is_none())
             .then_some(silence.started_at)
     }
 
     /// When the node's port last came back.
     pub(crate) fn reopened_at(&self, node: NodeId) -> Option<u64> {
-        self.nodes.get(&node)?.silence?.ended_at
+        self.nodes.get(node.index())?.silence?.ended_at
     }
 
     /// Returns a suspicion against `node` that a round queried at `queried_at` cannot have known.
     pub(crate) fn suspicion(&self, node: NodeId, queried_at: u64) -> Option<Suspicion> {
-        self.suspicion_from(self.nodes.get(&node)?, queried_at)
+        self.suspicion_from(self.nodes.get(node.index())?, queried_at)
     }
 
     fn suspicion_from(&self, signals: &NodeSignals, queried_at: u64) -> Option<Suspicion> {
@@ -226,12 +238,12 @@ impl LivenessState {
 
     /// All nodes under [`Self::suspicion`], and those whose answers are overdue.
     pub(crate) fn suspects(&self, queried_at: u64) -> impl Iterator<Item = (NodeId, Suspicion)> {
-        self.nodes.iter().filter_map(move |(node, signals)| {
+        (0..).map(NodeId).zip(&self.nodes).filter_map(move |(node, signals)| {
             let overdue = signals
                 .connection
                 .filter(|connection| connection.is_overdue)
                 .map(|_| Suspicion::Unresponsive);
-            Some((*node, self.suspicion_from(signals, queried_at).or(overdue)?))
+            Some((node, self.suspicion_from(signals, queried_at).or(overdue)?))
         })
     }
 
@@ -242,12 +254,12 @@ impl LivenessState {
 
     /// When the newest ping was sent that the node answered.
     pub(crate) fn answered_at(&self, node: NodeId) -> Option<u64> {
-        Some(self.nodes.get(&node)?.connection?.last_answered_at)
+        Some(self.nodes.get(node.index())?.connection?.last_answered_at)
     }
 
     /// Whether one connection to the node has answered from `then` until `now`.
     pub(crate) fn was_connected_throughout(&self, node: NodeId, then: u64, now: u64) -> bool {
-        let connection = self.nodes.get(&node).and_then(|signals| signals.connection);
+        let connection = self.nodes.get(node.index()).and_then(|signals| signals.connection);
         connection.is_some_and(|it| {
             it.since <= then && now.saturating_sub(it.last_answered_at) <= RECENT_MS
         })
@@ -255,13 +267,13 @@ impl LivenessState {
 
     /// Returns `true` if the node's heartbeat advances, or if no other node reports it.
     pub(crate) fn has_advancing_heartbeat(&self, node: NodeId) -> bool {
-        let heartbeat = self.nodes.get(&node).and_then(|signals| signals.heartbeat);
+        let heartbeat = self.nodes.get(node.index()).and_then(|signals| signals.heartbeat);
         heartbeat.is_none_or(|it| it.read_at.saturating_sub(it.advanced_at) <= RECENT_MS)
     }
 
     /// Whether the node would have pushed every event from `then` until `now`.
     pub(crate) fn was_subscribed_throughout(&self, node: NodeId, then: u64, now: u64) -> bool {
-        let since = self.nodes.get(&node).and_then(|signals| signals.subscribed_at);
+        let since = self.nodes.get(node.index()).and_then(|signals| signals.subscribed_at);
         since.is_some_and(|since| since <= then) && self.was_connected_throughout(node, then, now)
     }
 }

@@ -1,6 +1,6 @@
 //! The result of a round, which is the cluster as several nodes see it at one time, and the choice
 //! of its observers.
-use crate::{GateFailure, Measurements};
+use crate::{GateFailure, Measurements, NodeStatuses};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -14,7 +14,7 @@ pub struct RingView {
     /// The queried node.
     pub observer: NodeId,
     /// The status of each node that the job knows. Omits nodes that the observer does not list.
-    pub statuses: BTreeMap<NodeId, NodeStatus>,
+    pub statuses: NodeStatuses,
     /// The members of the ring, as it shows them.
     pub shape: RingShape,
 }
@@ -79,7 +79,7 @@ pub struct SubjectReport {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SubjectState {
     /// Its view of the cluster. Empty if it was not queried because it does not serve yet.
-    pub statuses: BTreeMap<NodeId, NodeStatus>,
+    pub statuses: NodeStatuses,
     /// Whether it accepts CQL clients.
     pub serving: bool,
     /// Its gossip generation: changes with every start of the process.

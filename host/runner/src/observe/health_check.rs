@@ -81,7 +81,7 @@ impl HealthCheck {
 
     async fn ring_view(self: Arc<Self>, observer: NodeId) -> Result<RingView, ClusterError> {
         let members = self.cluster.ring_members(&self.hosts[observer.index()]).await?;
-        let statuses = statuses_by_node(&self.topology, &members);
+        let statuses = statuses_by_node(&self.topology, &members).into_iter().collect();
         Ok(RingView { observer, statuses, shape: RingShape::from_members(&members) })
     }
 

@@ -78,10 +78,7 @@ impl LivenessMonitor {
     /// Watches exactly the nodes of this request from now on.
     pub(crate) fn reconfigure(&mut self, request: &MonitorRequest) {
         let context = &self.context;
-        // A change wakes the task of every connection.
-        context.stable_deadlines.send_if_modified(|known| {
-            std::mem::replace(known, request.ping_at.clone()) != request.ping_at
-        });
+        publish_deadlines(&context.stable_deadlines, &request.ping_at);
         for node in sync_tasks(&mut self.ping_tasks, &request.connections, |node| {
             context.clone().watch_port(node)
         }) {
@@ -93,6 +90,15 @@ impl LivenessMonitor {
             context.update(|state, _| state.record_subscription(node, None));
         }
     }
+}
+
+/// Stores the ends of the stable times. Wakes the tasks of all connections only for a new end,
+/// because no task waits for one to be removed.
+fn publish_deadlines(sender: &watch::Sender<BTreeMap<NodeId, u64>>, ends: &BTreeMap<NodeId, u64>) {
+    sender.send_if_modified(|known| {
+        let before = std::mem::replace(known, ends.clone());
+        ends.iter().any(|(node, end)| before.get(node) != Some(end))
+    });
 }
 
 /// Keeps one task running for each wanted node. Returns the nodes whose tasks it aborted.
@@ -274,6 +280,25 @@ impl MonitorContext {
                 })
             });
             sleep(POLL_INTERVAL * (1 + topology.nodes.len() / NODES_PER_EXTRA_SECOND) as u32).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_new_deadlines_wake_the_connections() {
+        let (sender, mut receiver) = watch::channel(BTreeMap::new());
+        for (ends, wakes) in [
+            (BTreeMap::from([(NodeId(0), 5), (NodeId(1), 5)]), true),
+            (BTreeMap::from([(NodeId(1), 5)]), false),
+            (BTreeMap::from([(NodeId(1), 9)]), true),
+        ] {
+            publish_deadlines(&sender, &ends);
+            let published = receiver.borrow_and_update();
+            assert_eq!((&*published, published.has_changed()), (&ends, wakes));
         }
     }
 }

@@ -368,7 +368,8 @@ impl RoundCollector {
             let rest = matches!((own_views.get(id), streams.get(id)), (Some(Ok(_)), Some(Ok(_))));
             own.contains_key(id) && self.answers.serves(*id) && rest && self.is_measured(*id)
         };
-        self.request.subjects.iter().any(has_answered) || generations.values().any(Result::is_ok)
+        // This runs after every answer, so it skips the subjects that have sent no view.
+        own_views.keys().any(has_answered) || generations.values().any(Result::is_ok)
     }
 
     fn is_measured(&self, node: NodeId) -> bool {
@@ -388,8 +389,9 @@ impl RoundCollector {
         let generations = &self.answers.generations;
         let unread =
             |id: &NodeId| self.observers_asked_at.is_some() && !generations.contains_key(id);
+        // The subjects that were asked last are the likeliest to end the search.
         measures
-            || subjects.iter().any(|id| self.answers.is_incomplete(*id))
+            || subjects.iter().rev().any(|id| self.answers.is_incomplete(*id))
             || starters.iter().any(unread)
     }
 

@@ -44,7 +44,7 @@ impl LivenessSignals {
 
     pub(super) fn update(&mut self, liveness: &LivenessState) {
         self.request_is_current &= self.liveness.is_working() == liveness.is_working();
-        self.liveness.clone_from(liveness);
+        self.liveness.copy_from(liveness);
     }
 
     pub(super) fn outdate_request(&mut self) {

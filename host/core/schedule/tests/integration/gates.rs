@@ -3,9 +3,9 @@
 use crate::world::{NodeBehaviour, World, meshed_cluster, racked_cluster};
 use quorate_ring::{NodeId, NodeStatus, RingShape};
 use quorate_schedule::{
-    FailureBudget, Gate, GateFailure, Guarantee, JobEnd, JobEvent, MaxOut, NodePhase, Outcome,
-    Policy, RingView, Round, SchemaView, Strategy, SubjectReport, SubjectState, Transition,
-    check_gates,
+    FailureBudget, Gate, GateFailure, Guarantee, JobEnd, JobEvent, MaxOut, NodePhase, NodeStatuses,
+    Outcome, Policy, RingView, Round, SchemaView, Strategy, SubjectReport, SubjectState,
+    Transition, check_gates,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -214,7 +214,7 @@ fn waiting_command_records_failing_gate() {
 }
 
 fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) -> Round {
-    let statuses = |rows: &[(u32, &str)]| -> BTreeMap<NodeId, NodeStatus> {
+    let statuses = |rows: &[(u32, &str)]| -> NodeStatuses {
         rows.iter().map(|(id, s)| (NodeId(*id), NodeStatus::from_letters(s).unwrap())).collect()
     };
     let answer = SubjectState {

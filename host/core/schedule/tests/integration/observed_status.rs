@@ -1,6 +1,6 @@
 //! The status of a node whose observers disagree.
 use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus, RingShape};
-use quorate_schedule::{RingView, Round};
+use quorate_schedule::{NodeStatuses, RingView, Round};
 use std::collections::BTreeMap;
 
 #[test]
@@ -8,7 +8,7 @@ fn worst_status_prefers_down_and_includes_own_view() {
     let joining = NodeStatus { liveness: Liveness::Up, mode: NodeMode::Joining };
     let view = |observer: u32, status: NodeStatus| RingView {
         observer: NodeId(observer),
-        statuses: [(NodeId(0), status)].into(),
+        statuses: NodeStatuses::from_iter([(NodeId(0), status)]),
         shape: RingShape::default(),
     };
     let round = |views: Vec<RingView>| Round {
@@ -31,4 +31,16 @@ fn worst_status_prefers_down_and_includes_own_view() {
     assert_eq!(round(own).worst_observed_status(NodeId(0)), Some((NodeId(0), Some(joining))));
     let well = [view(1, NodeStatus::UP_NORMAL)].to_vec();
     assert_eq!(round(well).worst_observed_status(NodeId(0)), None);
+}
+
+#[test]
+fn status_table_answers_like_a_map() {
+    let (up, down) = (NodeStatus::UP_NORMAL, NodeStatus::DOWN_NORMAL);
+    let rows = [(NodeId(4), up), (NodeId(1), up), (NodeId(4), down)];
+    let (table, map) = (NodeStatuses::from_iter(rows), BTreeMap::from(rows));
+    for node in (0..6).map(NodeId) {
+        assert_eq!(table.get(&node), map.get(&node));
+    }
+    assert!(table.iter().eq(map));
+    assert!(!table.is_empty() && NodeStatuses::default().is_empty());
 }

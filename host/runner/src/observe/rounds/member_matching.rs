@@ -178,7 +178,10 @@ mod tests {
             change(&mut rows);
             let (view, addresses) = matcher.view(NodeId(2), &rows);
             assert_eq!(Arc::ptr_eq(&before, &addresses), is_shared);
-            assert_eq!(view.statuses, statuses_by_node(&topology, &rows));
+            assert_eq!(
+                BTreeMap::from_iter(view.statuses.iter()),
+                statuses_by_node(&topology, &rows)
+            );
             assert_eq!(view.shape, RingShape::from_members(&rows));
         }
     }

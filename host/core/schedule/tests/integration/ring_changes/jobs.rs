@@ -161,7 +161,7 @@ fn replaced_node_is_never_an_observer() {
     let request = world.scheduler.begin_round(world.now);
     let mut round = world.observe(world.now, &request);
     for view in &mut round.views {
-        view.statuses.remove(&NodeId(2));
+        view.statuses = view.statuses.iter().filter(|(node, _)| *node != NodeId(2)).collect();
     }
     world.handle(JobEvent::RoundObserved(round));
     assert!(world.job().down().is_empty());

@@ -462,6 +462,7 @@ impl World {
             let other = self.other_ring.as_ref().filter(|_| request.observers.last() == Some(id));
             let other =
                 other.map(|ring| RingShape::from_members(&ring.members(|n| ring.nodes[n].status)));
+            let statuses = statuses.into_iter().collect();
             RingView { observer: *id, statuses, shape: other.unwrap_or_else(|| shape.clone()) }
         };
         let own = |id: &NodeId| {
@@ -486,7 +487,7 @@ impl World {
                 statuses.clear();
             }
             let streams = self.streams.get(id).cloned().into_iter().collect();
-            let shape = shape.clone();
+            let (statuses, shape) = (statuses.into_iter().collect(), shape.clone());
             let state = Ok(SubjectState { statuses, serving, generation, shape, streams });
             SubjectReport { node: *id, state, late: false }
         };
