@@ -48,7 +48,7 @@ impl SessionHandler {
         })
     }
 
-    fn run(
+    async fn run(
         &mut self,
         id: ChannelId,
         command: Option<&[u8]>,
@@ -62,7 +62,8 @@ impl SessionHandler {
             |command| String::from_utf8_lossy(command).into_owned(),
         );
         self.shared.world.with_access(self.node, |desk| desk.record_command(shown));
-        match shell_exec::spawn(&self.shared, self.node, command, &opened.environment) {
+        let environment = opened.environment.clone();
+        match shell_exec::spawn(&self.shared, self.node, command, environment).await {
             Ok(child) => {
                 session.channel_success(id)?;
                 tokio::spawn(shell_exec::serve(child, opened, session.handle()));
@@ -184,7 +185,7 @@ impl Handler for SessionHandler {
         data: &[u8],
         session: &mut Session,
     ) -> Result<(), Self::Error> {
-        self.run(channel, Some(data), session)
+        self.run(channel, Some(data), session).await
     }
 
     async fn shell_request(
@@ -192,7 +193,7 @@ impl Handler for SessionHandler {
         channel: ChannelId,
         session: &mut Session,
     ) -> Result<(), Self::Error> {
-        self.run(channel, None, session)
+        self.run(channel, None, session).await
     }
 
     async fn pty_request(

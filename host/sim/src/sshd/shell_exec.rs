@@ -31,7 +31,21 @@ const OUTPUT_CHUNK: usize = 32 * 1024;
 
 /// Starts `sh -c COMMAND` (or a shell that reads its commands from the client) as the node's user
 /// would see it, in a process group of its own.
-pub(super) fn spawn(
+///
+/// The starting thread stands still until the child has had its turn on a core. On a busy machine
+/// that takes long, so it must not be a thread that answers for other nodes.
+pub(super) async fn spawn(
+    shared: &Arc<SshdShared>,
+    node: usize,
+    command: Option<&[u8]>,
+    environment: Vec<(String, String)>,
+) -> std::io::Result<Child> {
+    let (shared, command) = (Arc::clone(shared), command.map(<[u8]>::to_vec));
+    let start = move || start_shell(&shared, node, command.as_deref(), &environment);
+    tokio::task::spawn_blocking(start).await.map_err(std::io::Error::other)?
+}
+
+fn start_shell(
     shared: &Arc<SshdShared>,
     node: usize,
     command: Option<&[u8]>,
