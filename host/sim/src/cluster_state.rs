@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use quorate_oracle::HeldRange;
 
-use crate::background_work::{BackgroundWork, POOLS};
+use crate::background_work::BackgroundWork;
 use crate::exposures::Exposures;
 use crate::heartbeat::HeartbeatCounter;
 use crate::node_events::SimEvent;
 use crate::node_properties::SimMember;
 use crate::quorum_judge::QuorumJudge;
 use crate::repair_history::RepairRecord;
-use crate::ring::node_membership::{NodeMembership, RingState};
+use crate::ring::node_membership::{ChangeStep, NodeMembership, RingState};
 use crate::ring::row_ledger::RowLedger;
 use crate::ring::start_config::DiskWrite;
 use crate::roles::Roles;
@@ -43,6 +43,17 @@ pub type HistoryEntry = (Duration, usize, SimEvent);
 pub(crate) struct PeerView {
     pub(crate) node: usize,
     pub(crate) up: bool,
+}
+
+/// A change that happens to a node at a set time. A node has at most one of each kind.
+pub(crate) enum Deadline {
+    PhaseEnd,
+    SeenUp,
+    SeenDown,
+    Serving,
+    RoleSetup,
+    ViewComplete,
+    RingStep(ChangeStep),
 }
 
 /// The changing part of one node.
@@ -115,8 +126,8 @@ pub(crate) struct ClusterState {
     /// Unix time at the start of the simulation.
     pub(crate) epoch_s: u64,
     pub(crate) nodes: Vec<NodeState>,
-    /// The nodes that may have a deadline. Code that sets one must add its node.
-    pub(crate) scheduled: BTreeSet<usize>,
+    /// The time and node of each deadline. A cancelled one stays until its time.
+    scheduled: BTreeSet<(Duration, usize)>,
     pub(crate) judge: QuorumJudge,
     pub(crate) exposures: Exposures,
     pub(crate) roles: Roles,
@@ -224,34 +235,6 @@ impl ClusterState {
         &mut self.nodes[node]
     }
 
-    /// The host id that a node's newest process has.
-    pub(crate) fn host_id(&self, node: usize) -> String {
-        let own = &self.members[node].host_id;
-        match self.nodes[node].started_empty {
-            // Its first half is another one.
-            true => format!("00000000-0000-4000{}", &own[18..]),
-            false => own.clone(),
-        }
-    }
-
-    /// A node's thread pools. Only its coordinator shows a repair: the other replicas of a real
-    /// repair are idle for most of its time.
-    pub(crate) fn pools(&self, node: usize) -> Vec<String> {
-        let repairs = self.repairs.iter().zip(1..);
-        let own =
-            repairs.filter(|(repair, _)| repair.coordinator == node && repair.ended.is_none());
-        own.map(|(_, number)| format!("Repair#{number}")).chain(POOLS.map(str::to_owned)).collect()
-    }
-
-    /// The number of members of the metadata service in each data center.
-    pub(crate) fn metadata_factors(&self) -> Vec<(String, usize)> {
-        let mut factors = BTreeMap::new();
-        for node in &self.metadata_members {
-            *factors.entry(self.members[*node].dc.clone()).or_default() += 1;
-        }
-        factors.into_iter().collect()
-    }
-
     pub(crate) fn history(&self) -> &[HistoryEntry] {
         &self.history
     }
@@ -260,22 +243,34 @@ impl ClusterState {
         self.history.push((at, node, event));
     }
 
-    /// Returns the time of the next scheduled change.
-    pub(crate) fn next_deadline(&self) -> Option<Duration> {
-        self.next_change().map(|(at, _)| at)
+    /// Sets or replaces a deadline. Other code may only clear one.
+    pub(crate) fn set_deadline(&mut self, at: Duration, node: usize, deadline: Deadline) {
+        let state = &mut self.nodes[node];
+        match deadline {
+            Deadline::PhaseEnd => state.until = Some(at),
+            Deadline::SeenUp => state.seen_up_at = Some(at),
+            Deadline::SeenDown => state.seen_down_at = Some(at),
+            Deadline::Serving => state.serving_at = Some(at),
+            Deadline::RoleSetup => state.role_setup_at = Some(at),
+            Deadline::ViewComplete => state.fresh_until = Some(at),
+            Deadline::RingStep(step) => state.ring.step = Some((at, step)),
+        }
+        self.scheduled.insert((at, node));
     }
 
-    fn next_change(&self) -> Option<(Duration, usize)> {
-        let change = |node: &usize| Some((self.nodes[*node].next_deadline()?, *node));
-        self.scheduled.iter().filter_map(change).min()
+    /// Returns the time of the next scheduled change.
+    pub(crate) fn next_deadline(&self) -> Option<Duration> {
+        let mut entries = self.scheduled.iter();
+        entries.find_map(|(at, node)| self.nodes[*node].next_deadline().filter(|next| next == at))
     }
 
     /// Applies all changes that are due at `now`, each at its own time.
     pub(crate) fn advance(&mut self, now: Duration) {
-        while let Some((at, node)) = self.next_change().filter(|(at, _)| *at <= now) {
-            self.fire_deadline(at, node);
-            if self.nodes[node].next_deadline().is_none() {
-                self.scheduled.remove(&node);
+        while let Some((at, node)) = self.scheduled.first().copied().filter(|(at, _)| *at <= now) {
+            if self.nodes[node].next_deadline() == Some(at) {
+                self.fire_deadline(at, node);
+            } else {
+                self.scheduled.pop_first();
             }
         }
     }
@@ -316,7 +311,6 @@ impl ClusterState {
     }
 
     fn finish_phase(&mut self, at: Duration, node: usize) {
-        let timings = self.timings;
         let state = &self.nodes[node];
         let comes_up = state.phase == ProcessPhase::Starting
             && !state.never_comes_back
@@ -331,7 +325,6 @@ impl ClusterState {
                 state.seen_down_at = None;
                 state.announced = false;
                 state.heartbeat.restart(at, state.generation);
-                state.fresh_until = Some(at + timings.fresh_view);
                 (ProcessPhase::Up, SimEvent::Up)
             }
             steady @ (ProcessPhase::Down | ProcessPhase::Up | ProcessPhase::Drained) => {
@@ -342,6 +335,7 @@ impl ClusterState {
         state.since = at;
         self.record_event(at, node, event);
         if comes_up {
+            self.set_deadline(at + self.timings.fresh_view, node, Deadline::ViewComplete);
             self.enter_service(at, node);
         }
     }
@@ -352,17 +346,16 @@ impl ClusterState {
             self.log_startup_complete(node);
             return self.mark_down(at, node);
         }
-        self.scheduled.insert(node);
-        let (state, seen) = (&mut self.nodes[node], at + self.timings.gossip_up);
-        if state.ring.state.can_be_up() && !state.live {
-            state.seen_up_at = Some(seen);
+        let (ring, seen) = (self.ring_state(node), at + self.timings.gossip_up);
+        if ring.can_be_up() && !self.is_live(node) {
+            self.set_deadline(seen, node, Deadline::SeenUp);
         }
-        if !state.ring.state.is_bootstrapping() {
+        if !ring.is_bootstrapping() {
             let serves = seen + self.timings.native_after_up;
-            state.serving_at = Some(serves);
-            let has_roles = state.ring.config.as_ref().is_some_and(|it| it.requires_login);
-            if has_roles && state.ring.state.owns_tokens() {
-                state.role_setup_at = Some(serves + self.timings.ring_delay);
+            self.set_deadline(serves, node, Deadline::Serving);
+            let config = self.nodes[node].ring.config.as_ref();
+            if config.is_some_and(|config| config.requires_login) && ring.owns_tokens() {
+                self.set_deadline(serves + self.timings.ring_delay, node, Deadline::RoleSetup);
             }
         }
     }
@@ -394,8 +387,10 @@ impl ClusterState {
         let state = &mut self.nodes[node];
         state.phase = phase;
         state.since = at;
-        state.until = duration.map(|duration| at + duration);
-        self.scheduled.insert(node);
+        state.until = None;
+        if let Some(duration) = duration {
+            self.set_deadline(at + duration, node, Deadline::PhaseEnd);
+        }
         self.record_event(at, node, event);
     }
 
@@ -411,11 +406,8 @@ impl ClusterState {
         state.role_setup_at = None;
         state.seen_up_at = None;
         state.fresh_until = None;
-        if state.seen_up {
-            let noticed = at + lag;
-            state.seen_down_at =
-                Some(state.seen_down_at.map_or(noticed, |earlier| earlier.min(noticed)));
-            self.scheduled.insert(node);
+        if state.seen_up && state.seen_down_at.is_none_or(|noticed| at + lag < noticed) {
+            self.set_deadline(at + lag, node, Deadline::SeenDown);
         }
         self.judge.set_live(at, node, false);
         self.interrupt_changes(at, node);

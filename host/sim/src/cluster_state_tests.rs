@@ -136,3 +136,16 @@ fn two_racks_out_lose_quorum_despite_gossip() {
     assert_eq!(cluster.judge.losses().len(), 1);
     assert_eq!(cluster.judge.max_down("dc1"), 2);
 }
+
+#[test]
+fn cancelled_deadline_is_skipped() {
+    let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+    cluster.kill(ms(0), 0);
+    cluster.start(ms(0), 0);
+    assert_eq!(cluster.next_deadline(), Some(ms(40)));
+    cluster.kill(ms(5), 0);
+    assert_eq!(cluster.next_deadline(), Some(ms(200)));
+    cluster.advance(ms(1000));
+    assert_eq!(timeline(&cluster)[2..], [(5, SimEvent::Killed), (200, SimEvent::SeenDown)]);
+    assert_eq!(cluster.next_deadline(), None);
+}

@@ -24,17 +24,14 @@ impl SeededRng {
 
     /// A UUID of the given version, in its usual text form.
     pub(crate) fn uuid(&mut self, version: u64) -> String {
+        uuid_text(self.uuid_bits(version))
+    }
+
+    pub(crate) fn uuid_bits(&mut self, version: u64) -> u128 {
         let (high, low) = (self.next(), self.next());
         let high = (high & !0xf000) | (version << 12);
         let low = (low & 0x3fff_ffff_ffff_ffff) | 0x8000_0000_0000_0000;
-        format!(
-            "{:08x}-{:04x}-{:04x}-{:04x}-{:012x}",
-            high >> 32,
-            (high >> 16) & 0xffff,
-            high & 0xffff,
-            low >> 48,
-            low & 0xffff_ffff_ffff
-        )
+        (u128::from(high) << 64) | u128::from(low)
     }
 
     pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
@@ -43,6 +40,12 @@ impl SeededRng {
             items.swap(last, other);
         }
     }
+}
+
+/// Returns the usual text form of a UUID.
+pub(crate) fn uuid_text(bits: u128) -> String {
+    let hex = format!("{bits:032x}");
+    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ use crate::nodetool::NodetoolFault;
 use crate::oracle_placement::place;
 use crate::proc_and_mounts::RebootControl;
 use crate::schema::{PlacedKeyspace, Schema};
+use crate::seeded_rng::{SeededRng, uuid_text};
 use crate::sim_spec::{SimRelease, SimSpec};
 
 /// Commands that are remembered per node; older ones are only counted.
@@ -271,10 +272,15 @@ impl World {
 
     /// The name of the schema version that a node has. Each release has its own.
     pub(crate) fn schema_version(&self, node: usize, other: bool) -> String {
+        uuid_text(self.schema_id(node, other))
+    }
+
+    /// Returns [`Self::schema_version`] as a number, for answers that have one for each node.
+    pub(crate) fn schema_id(&self, node: usize, other: bool) -> u128 {
         if self.spec.has_metadata_service() {
             // The epoch of the last change; a node that disagrees has missed it.
             let epoch = 9 + self.schema().changes - u64::from(other);
-            return format!("00000000-0000-0000-0000-{epoch:012x}");
+            return u128::from(epoch);
         }
         let release = match self.version_of(node) {
             version if version == self.spec.version => 0,
@@ -282,6 +288,6 @@ impl World {
         };
         let kind = if other { 0x5eed } else { 0x5c4e };
         let changes = self.schema().changes << 40;
-        crate::seeded_rng::SeededRng::new(self.spec.seed ^ kind ^ (release << 32) ^ changes).uuid(3)
+        SeededRng::new(self.spec.seed ^ kind ^ (release << 32) ^ changes).uuid_bits(3)
     }
 }

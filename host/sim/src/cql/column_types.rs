@@ -2,6 +2,7 @@
 use std::net::Ipv4Addr;
 
 use super::body_codec::BodyWriter;
+use crate::seeded_rng::uuid_text;
 
 /// The type of a column, with its id in the protocol. Collections hold text.
 #[derive(Clone, Copy)]
@@ -18,13 +19,29 @@ pub(super) enum CqlType {
     Set = 0x22,
 }
 
-/// A cell as text. The column's type decides the bytes.
+/// A cell. The column's type decides the bytes. A number or an address stands for its text, and
+/// saves printing and parsing in tables that have a row for each node.
 #[derive(PartialEq, Eq)]
 pub(super) enum CellValue {
     Null,
     One(String),
     /// In a map, keys and values take turns.
     Many(Vec<String>),
+    Number(u128),
+    Address(Ipv4Addr),
+    Uuid(u128),
+}
+
+impl CellValue {
+    /// Replaces a number or an address with its text.
+    pub(super) fn into_text(self) -> Self {
+        match self {
+            Self::Number(number) => scalar(number),
+            Self::Address(address) => scalar(address),
+            Self::Uuid(bits) => Self::One(uuid_text(bits)),
+            Self::Null | Self::One(_) | Self::Many(_) => self,
+        }
+    }
 }
 
 pub(super) fn scalar(value: impl ToString) -> CellValue {
@@ -48,11 +65,17 @@ impl CqlType {
         }
     }
 
-    pub(super) fn write(self, value: &CellValue, out: &mut BodyWriter) {
-        match value {
-            CellValue::Null => out.null(),
-            CellValue::One(text) => out.bytes(&self.bytes(text).expect("a cell fits its column")),
-            CellValue::Many(texts) => {
+    pub(super) fn write(self, value: CellValue, out: &mut BodyWriter) {
+        const FITS: &str = "a cell fits its column";
+        match (self, value) {
+            (_, CellValue::Null) => out.null(),
+            (Self::Int, CellValue::Number(number)) => {
+                out.bytes(&i32::try_from(number).expect(FITS).to_be_bytes())
+            }
+            (Self::Inet, CellValue::Address(address)) => out.bytes(&address.octets()),
+            (Self::Uuid, CellValue::Uuid(bits)) => out.bytes(&bits.to_be_bytes()),
+            (_, CellValue::One(text)) => out.bytes(&self.bytes(text).expect(FITS)),
+            (_, CellValue::Many(texts)) => {
                 let mut elements = BodyWriter::default();
                 elements.size(texts.len() / self.width());
                 for text in texts {
@@ -60,10 +83,14 @@ impl CqlType {
                 }
                 out.bytes(&elements.finish())
             }
+            (_, other) => {
+                self.write(other.into_text(), out);
+                out
+            }
         };
     }
 
-    fn bytes(self, text: &str) -> Option<Vec<u8>> {
+    fn bytes(self, text: String) -> Option<Vec<u8>> {
         Some(match self {
             Self::Bigint => text.parse::<i64>().ok()?.to_be_bytes().to_vec(),
             Self::Boolean => vec![u8::from(text == "true")],
@@ -71,9 +98,30 @@ impl CqlType {
             Self::Uuid | Self::Timeuuid => {
                 u128::from_str_radix(&text.replace('-', ""), 16).ok()?.to_be_bytes().to_vec()
             }
-            Self::Text => text.as_bytes().to_vec(),
+            Self::Text => text.into_bytes(),
             Self::Inet => text.parse::<Ipv4Addr>().ok()?.octets().to_vec(),
             Self::List | Self::Map | Self::Set => return None,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn typed_cells_encode_like_their_text() {
+        let uuid = "00000000-0000-0001-0000-00000000000a";
+        for (kind, cell, text) in [
+            (CqlType::Int, CellValue::Number(7), "7"),
+            (CqlType::Inet, CellValue::Address(Ipv4Addr::LOCALHOST), "127.0.0.1"),
+            (CqlType::Uuid, CellValue::Uuid((1 << 64) + 10), uuid),
+            (CqlType::Text, CellValue::Uuid((1 << 64) + 10), uuid),
+        ] {
+            let (mut typed, mut parsed) = (BodyWriter::default(), BodyWriter::default());
+            kind.write(cell, &mut typed);
+            kind.write(scalar(text), &mut parsed);
+            assert_eq!(typed.finish(), parsed.finish(), "{text}");
+        }
     }
 }

@@ -127,7 +127,7 @@ impl<'a> QueryRequest<'a> {
                 Literal::Text(text) => scalar(text),
                 Literal::Number(number) => scalar(number),
             };
-            rows.retain(|row| (table.cell)(context, *row, name) == wanted);
+            rows.retain(|row| (table.cell)(context, *row, name).into_text() == wanted);
         }
         rows.truncate(select.limit);
         let cells = |row| columns.iter().map(|it| (table.cell)(context, row, it.0)).collect();
@@ -160,10 +160,7 @@ impl<'a> QueryRequest<'a> {
         }
         out.size(count);
         for row in rows.into_iter().skip(self.first).take(count) {
-            columns
-                .iter()
-                .zip(cells(row))
-                .for_each(|((_, kind), cell)| kind.write(&cell, &mut out));
+            columns.iter().zip(cells(row)).for_each(|((_, kind), cell)| kind.write(cell, &mut out));
         }
         out.finish()
     }

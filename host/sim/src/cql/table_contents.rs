@@ -34,11 +34,11 @@ pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> C
         "data_center" | "dc" => scalar(member.dc.as_str()),
         "rack" => scalar(member.rack.as_str()),
         "gossip_generation" => scalar(state.generation),
-        "host_id" => scalar(context.cluster.host_id(node)),
+        "host_id" => CellValue::One(context.cluster.host_id(node)),
         "release_version" if node == context.node => scalar(context.world.version_of(node)),
-        "release_version" => scalar(context.world.version_of(node).in_gossip()),
+        "release_version" => CellValue::One(context.world.version_of(node).in_gossip()),
         "schema_version" | "schema" => {
-            scalar(context.world.schema_version(node, state.schema_disagrees))
+            CellValue::Uuid(context.world.schema_id(node, state.schema_disagrees))
         }
         "tokens" => tokens(member.tokens.iter().copied()),
         "native_port" | "native_transport_port" | "rpc_port" => scalar(PORT),
@@ -49,7 +49,7 @@ pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> C
         {
             scalar("127.0.0.1")
         }
-        _ if column == "peer" || column.ends_with("address") => scalar(member.address),
+        _ if column == "peer" || column.ends_with("address") => CellValue::Address(member.address),
         _ => CellValue::Null,
     }
 }
@@ -188,10 +188,10 @@ pub(super) fn gossip(context: &QueryContext<'_>, node: usize, column: &str) -> C
     let state = context.cluster.node(node);
     let shut_down = state.announced && !state.seen_up;
     match column {
-        "generation" => scalar(state.heartbeat.generation),
+        "generation" => CellValue::Number(state.heartbeat.generation.into()),
         // Real peers give the highest heartbeat to a node that has announced its shutdown.
         "heartbeat" if shut_down => scalar(i32::MAX),
-        "heartbeat" => scalar(state.heartbeat.beats(context.now)),
+        "heartbeat" => CellValue::Number(state.heartbeat.beats(context.now)),
         "load" => scalar(format!("{}.0", context.cluster.members[node].load_bytes)),
         "rpc_ready" => {
             scalar(context.cluster.sees_up(context.node, node) && state.serves_clients())

@@ -81,7 +81,7 @@ impl BeanServer<'_> {
             }
             BeanRead::Names { pattern } => {
                 let services = SERVICES.into_iter().filter(|bean| self.has_service(bean));
-                let metrics = self.metrics().into_iter().map(|(name, _)| name);
+                let metrics = self.metrics(pattern).into_iter().map(|(name, _)| name);
                 let names = services.map(str::to_owned).chain(metrics);
                 let matching = names.filter(|name| object_names::matches(pattern, name));
                 Ok(Java::Set(matching.map(Java::ObjectName).collect()))
@@ -104,7 +104,12 @@ impl BeanServer<'_> {
             }
     }
 
-    fn metrics(&self) -> Vec<metric_beans::Bean> {
+    /// Returns at least the metrics that match a name or a pattern.
+    fn metrics(&self, pattern: &str) -> Vec<metric_beans::Bean> {
+        // A client reads each pool with a call of its own.
+        if self.has_registered() && pattern.contains("type=ThreadPools") {
+            return metric_beans::of_pools(&self.call);
+        }
         let mut beans = metric_beans::of_jvm(&self.call);
         if self.has_registered() {
             beans.extend(metric_beans::of_cassandra(&self.call));
@@ -129,7 +134,8 @@ impl BeanServer<'_> {
         if self.has_service(bean) {
             return self.service_attribute(bean, name).ok_or_else(missing)?;
         }
-        let found = self.metrics().into_iter().find(|(own, _)| object_names::matches(bean, own));
+        let found =
+            self.metrics(bean).into_iter().find(|(own, _)| object_names::matches(bean, own));
         let found = found.filter(|_| !bean.contains(['*', '?']));
         let (_, attributes) = found.ok_or_else(|| Exception::new(&NO_SUCH_BEAN, bean))?;
         let value = attributes.into_iter().find_map(|(own, value)| (own == name).then_some(value));
@@ -142,7 +148,7 @@ impl BeanServer<'_> {
         if call.with_ports && call.version() < SimRelease::V4_0_17 {
             return None;
         }
-        let groups = |groups: Vec<(String, Vec<String>)>| {
+        let groups = |groups: Vec<(String, Vec<&str>)>| {
             Java::Map(groups.into_iter().map(|(key, nodes)| (key, Java::texts(nodes))).collect())
         };
         let gossiped = || call.cluster.view(call.node).into_iter();
@@ -169,7 +175,7 @@ impl BeanServer<'_> {
             (DETECTOR, "SimpleStates" | "SimpleStatesWithPort") => {
                 Java::text_map(gossiped().map(|seen| {
                     let state = if call.shows_up(seen) { "UP" } else { "DOWN" };
-                    (format!("/{}", call.address(seen.node)), state.to_owned())
+                    (format!("/{}", call.endpoint(seen.node)), state)
                 }))
             }
             (DETECTOR, "UpEndpointCount") => count(true),

@@ -16,6 +16,9 @@ pub(super) enum Java {
     List(Vec<Java>),
     Set(Vec<Java>),
     Map(Vec<(String, Java)>),
+    TextList(PackedTexts),
+    /// Keys and values take turns.
+    TextMap(PackedTexts),
     /// The keys are in ascending order.
     Composite(Vec<(&'static str, Java)>),
     CompositeArray(Vec<Java>),
@@ -33,12 +36,37 @@ impl Java {
         Self::Text(value.to_string())
     }
 
-    pub(super) fn texts(values: impl IntoIterator<Item = String>) -> Self {
-        Self::List(values.into_iter().map(Self::Text).collect())
+    pub(super) fn texts(values: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        let mut texts = PackedTexts::default();
+        for value in values {
+            texts.push(value.as_ref());
+        }
+        Self::TextList(texts)
     }
 
-    pub(super) fn text_map(pairs: impl IntoIterator<Item = (impl Into<String>, String)>) -> Self {
-        Self::Map(pairs.into_iter().map(|(key, value)| (key.into(), Self::Text(value))).collect())
+    pub(super) fn text_map(
+        pairs: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
+    ) -> Self {
+        let mut texts = PackedTexts::default();
+        for (key, value) in pairs {
+            texts.push(key.as_ref());
+            texts.push(value.as_ref());
+        }
+        Self::TextMap(texts)
+    }
+}
+
+/// Strings in one buffer, so that a view of the ring needs no allocation for each node.
+#[derive(Default)]
+pub(super) struct PackedTexts {
+    pub(super) joined: String,
+    pub(super) lengths: Vec<usize>,
+}
+
+impl PackedTexts {
+    fn push(&mut self, text: &str) {
+        self.joined.push_str(text);
+        self.lengths.push(text.len());
     }
 }
 

@@ -32,17 +32,16 @@ pub(super) fn of_jvm(call: &CallContext<'_>) -> Vec<Bean> {
     beans.map(|(keys, attributes)| (format!("java.lang:type={keys}"), attributes)).into()
 }
 
-pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
+fn metric(group: &str, name: &str, attributes: Vec<(&'static str, Java)>) -> Bean {
+    (format!("org.apache.cassandra.metrics:type={group},name={name}"), attributes)
+}
+
+fn gauge(value: usize) -> Vec<(&'static str, Java)> {
+    vec![("Value", Java::Int(value as i32))]
+}
+
+pub(super) fn of_pools(call: &CallContext<'_>) -> Vec<Bean> {
     let (state, mut beans) = (call.state(), Vec::new());
-    let mut add = |group: &str, name: &str, attributes| {
-        beans.push((format!("org.apache.cassandra.metrics:type={group},name={name}"), attributes));
-    };
-    let gauge = |value: usize| vec![("Value", Java::Int(value as i32))];
-    let counter = |count: u64| vec![("Count", Java::Long(count))];
-    add("Compaction", "PendingTasks", gauge(state.pending_compactions));
-    let tasks = Java::Map(vec![("orders".into(), Java::Int(state.pending_compactions as i32))]);
-    let busy = Vec::from_iter((state.pending_compactions > 0).then(|| ("shop".into(), tasks)));
-    add("Compaction", "PendingTasksByTableName", vec![("Value", Java::Map(busy))]);
     for pool in call.cluster.pools(call.node) {
         let path = match pool.as_str() {
             "MutationStage" | "ReadStage" => "request",
@@ -50,9 +49,21 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
             _ => "internal",
         };
         let group = format!("ThreadPools,path={path},scope={pool}");
-        add(&group, "ActiveTasks", gauge(state.active_tasks(&pool)));
-        add(&group, "PendingTasks", gauge(0));
+        beans.push(metric(&group, "ActiveTasks", gauge(state.active_tasks(&pool))));
+        beans.push(metric(&group, "PendingTasks", gauge(0)));
     }
+    beans
+}
+
+pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
+    let (state, mut beans) = (call.state(), Vec::new());
+    let counter = |count: u64| vec![("Count", Java::Long(count))];
+    beans.push(metric("Compaction", "PendingTasks", gauge(state.pending_compactions)));
+    let tasks = Java::Map(vec![("orders".into(), Java::Int(state.pending_compactions as i32))]);
+    let busy = Vec::from_iter((state.pending_compactions > 0).then(|| ("shop".into(), tasks)));
+    beans.push(metric("Compaction", "PendingTasksByTableName", vec![("Value", Java::Map(busy))]));
+    beans.extend(of_pools(call));
+    let mut add = |group: &str, name: &str, attributes| beans.push(metric(group, name, attributes));
     add("Storage", "Load", counter(call.member().load_bytes));
     add("Storage", "Exceptions", counter(0));
     for group in ["ClientRequest,scope=Read", "ClientRequest,scope=Write"] {

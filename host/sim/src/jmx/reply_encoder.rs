@@ -1,7 +1,7 @@
 //! Writes the reply to a remote call in Java's serialization. Stack traces and the types of
 //! composite values are left out.
 use super::java_classes::{self as classes, Class};
-use super::java_value::{Answer, Exception, Java};
+use super::java_value::{Answer, Exception, Java, PackedTexts};
 
 const NULL: u8 = 0x70;
 const REFERENCE: u8 = 0x71;
@@ -108,6 +108,27 @@ impl Encoder<'_> {
         self.bytes(first_bytes);
     }
 
+    fn begin_list(&mut self, count: usize) {
+        self.instance(&classes::ARRAY_LIST, &int(count));
+        self.block(&[&int(count)]);
+    }
+
+    fn begin_map(&mut self, count: usize) {
+        let buckets = capacity(count);
+        self.instance(&classes::HASH_MAP, &[LOAD_FACTOR, int(buckets / 4 * 3)].concat());
+        self.block(&[&int(buckets), &int(count)]);
+    }
+
+    fn texts(&mut self, texts: &PackedTexts) {
+        let mut rest = texts.joined.as_str();
+        for length in &texts.lengths {
+            let (text, after) = rest.split_at(*length);
+            self.string(text);
+            rest = after;
+        }
+        self.out.push(END);
+    }
+
     fn items(&mut self, items: &[Java]) {
         items.iter().for_each(|item| self.value(item));
         self.out.push(END);
@@ -131,9 +152,12 @@ impl Encoder<'_> {
             Java::Double(number) => self.instance(&classes::DOUBLE, &number.to_be_bytes()),
             Java::Text(text) => self.string(text),
             Java::List(items) => {
-                self.instance(&classes::ARRAY_LIST, &int(items.len()));
-                self.block(&[&int(items.len())]);
+                self.begin_list(items.len());
                 self.items(items);
+            }
+            Java::TextList(texts) => {
+                self.begin_list(texts.lengths.len());
+                self.texts(texts);
             }
             Java::Set(items) => {
                 self.instance(&classes::HASH_SET, &[]);
@@ -141,10 +165,12 @@ impl Encoder<'_> {
                 self.items(items);
             }
             Java::Map(entries) => {
-                let buckets = capacity(entries.len());
-                self.instance(&classes::HASH_MAP, &[LOAD_FACTOR, int(buckets / 4 * 3)].concat());
-                self.block(&[&int(buckets), &int(entries.len())]);
+                self.begin_map(entries.len());
                 self.entries(entries);
+            }
+            Java::TextMap(texts) => {
+                self.begin_map(texts.lengths.len() / 2);
+                self.texts(texts);
             }
             Java::Composite(entries) => {
                 self.instance(&classes::COMPOSITE, &[NULL]);
@@ -215,11 +241,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn packed_texts_encode_like_single_ones() {
+        let encode = |list: Java, map: Java| {
+            // The second number refers to its class by a handle, which counts all strings.
+            let value = Java::Set(vec![list, map, Java::Int(1), Java::Int(2)]);
+            let mut out = Vec::new();
+            write_reply(&mut out, &Ok(value));
+            out
+        };
+        let texts = ["a", "", "Zürich"];
+        let list = Java::List(texts.map(Java::text).into());
+        let map = Java::Map(vec![("key".into(), Java::text("value"))]);
+        let packed = encode(Java::texts(texts), Java::text_map([("key", "value")]));
+        assert_eq!(packed, encode(list, map));
+    }
+
+    #[test]
     fn replies_equal_those_of_a_real_node() {
         /// The header ends with an id that differs in every reply.
         const HEADER: usize = 22;
         let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/cassandra/samples/jmx");
-        let releases = vec![("5.0.4".into(), Java::texts(["127.0.1.1:7000".into()]))];
+        let releases = vec![("5.0.4".into(), Java::texts(["127.0.1.1:7000"]))];
         for (name, value) in [
             ("compactions", Java::Int(0)),
             ("data_center", Java::text("dc1")),

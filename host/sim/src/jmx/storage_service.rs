@@ -47,8 +47,8 @@ pub(super) fn attribute(call: &CallContext<'_>, name: &str) -> Option<Answer> {
         "CompactionThroughputMbPerSec" => Java::Int(state.compaction_throughput as i32),
         "Keyspaces" => Java::texts(call.replications().into_iter().map(|(name, _)| name)),
         _ => match ring_attribute(call, name)? {
-            Java::List(_) if is_starting => Java::List(Vec::new()),
-            Java::Map(_) if is_starting => Java::Map(Vec::new()),
+            Java::TextList(_) if is_starting => Java::List(Vec::new()),
+            Java::TextMap(_) if is_starting => Java::Map(Vec::new()),
             value => value,
         },
     }))
@@ -60,7 +60,7 @@ fn ring_attribute(call: &CallContext<'_>, name: &str) -> Option<Java> {
     // Gossip has more nodes than the ring: those that have no tokens yet, or no longer.
     let gossiped = || cluster.monitored(call.node).into_iter();
     let addresses = |is_wanted: &dyn Fn(&PeerView) -> bool| {
-        Java::texts(gossiped().filter(is_wanted).map(|seen| call.address(seen.node)))
+        Java::texts(gossiped().filter(is_wanted).map(|seen| call.endpoint(seen.node)))
     };
     Some(match name {
         "LiveNodes" | "LiveNodesWithPort" => addresses(&|seen| call.shows_up(*seen)),
@@ -71,18 +71,19 @@ fn ring_attribute(call: &CallContext<'_>, name: &str) -> Option<Java> {
         "EndpointToHostId" | "EndpointWithPortToHostId" | "HostIdMap" => {
             let has_id = |state: RingState| state != RingState::Announced && !state.has_departed();
             let nodes = gossiped().filter(|seen| has_id(ring_state(seen)));
-            Java::text_map(nodes.map(|seen| (call.address(seen.node), cluster.host_id(seen.node))))
+            Java::text_map(
+                nodes.map(|seen| (call.endpoint(seen.node), cluster.borrowed_host_id(seen.node))),
+            )
         }
         "LoadMap" | "LoadMapWithPort" => Java::text_map(
-            gossiped().map(|seen| (call.address(seen.node), cluster.members[seen.node].load())),
+            gossiped().map(|seen| (call.endpoint(seen.node), cluster.members[seen.node].load())),
         ),
         "TokenToEndpointMap" | "TokenToEndpointWithPortMap" => {
             let mut owners = vec![None; cluster.members.len()];
             for seen in cluster.listed(call.node) {
-                owners[seen.node] = Some(call.address(seen.node));
+                owners[seen.node] = Some(call.endpoint(seen.node));
             }
-            let entry =
-                |(token, node): (i64, usize)| Some((token.to_string(), owners[node].clone()?));
+            let entry = |(token, node): (i64, usize)| Some((token.to_string(), owners[node]?));
             Java::text_map(ring(&cluster.members).into_iter().filter_map(entry))
         }
         _ => return None,

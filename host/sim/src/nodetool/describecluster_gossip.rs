@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{CallContext, MEANINGLESS};
 use crate::cluster_state::ProcessPhase;
 use crate::ring::node_membership::RingState;
+use crate::seeded_rng::uuid_text;
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 
@@ -80,17 +81,16 @@ impl CallContext<'_> {
     }
 
     /// Returns the addresses with each schema version, and then the `UNREACHABLE` ones.
-    pub(crate) fn schema_versions(&self) -> Vec<(String, Vec<String>)> {
+    pub(crate) fn schema_versions(&self) -> Vec<(String, Vec<&str>)> {
         // Every node is asked: one that gossip still believes up but that doesn't answer is
         // unreachable.
-        let mut versions: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        let mut versions: BTreeMap<u128, Vec<&str>> = BTreeMap::new();
         let mut unreachable = Vec::new();
         for seen in self.cluster.monitored(self.node) {
-            let address = self.address(seen.node);
+            let address = self.endpoint(seen.node);
             if seen.node == self.node || (seen.up && self.cluster.is_live(seen.node)) {
-                let version = self
-                    .world
-                    .schema_version(seen.node, self.cluster.node(seen.node).schema_disagrees);
+                let version =
+                    self.world.schema_id(seen.node, self.cluster.node(seen.node).schema_disagrees);
                 versions.entry(version).or_default().push(address);
             } else {
                 unreachable.push(address);
@@ -98,15 +98,16 @@ impl CallContext<'_> {
         }
         let groups = versions
             .into_iter()
+            .map(|(id, nodes)| (uuid_text(id), nodes))
             .chain((!unreachable.is_empty()).then(|| ("UNREACHABLE".to_owned(), unreachable)));
         groups.collect()
     }
 
     /// Returns the endpoints with each release.
-    pub(crate) fn release_versions(&self) -> Vec<(String, Vec<String>)> {
-        let mut releases: BTreeMap<SimRelease, Vec<String>> = BTreeMap::new();
+    pub(crate) fn release_versions(&self) -> Vec<(String, Vec<&str>)> {
+        let mut releases: BTreeMap<SimRelease, Vec<&str>> = BTreeMap::new();
         for seen in self.cluster.monitored(self.node) {
-            let address = format!("{}:7000", self.cluster.members[seen.node].address);
+            let address = self.world.endpoints[seen.node][1].as_str();
             releases.entry(self.world.version_of(seen.node)).or_default().push(address);
         }
         releases.into_iter().map(|(release, nodes)| (release.in_gossip(), nodes)).collect()

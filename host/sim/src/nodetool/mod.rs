@@ -76,8 +76,12 @@ impl<'a> CallContext<'a> {
     }
 
     /// A node's address as this call prints it; the port is that of the storage protocol.
+    pub(crate) fn endpoint(&self, node: usize) -> &'a str {
+        &self.world.endpoints[node][usize::from(self.with_ports)]
+    }
+
     pub(crate) fn address(&self, node: usize) -> String {
-        self.world.endpoints[node][usize::from(self.with_ports)].clone()
+        self.endpoint(node).to_owned()
     }
 
     /// How much of the data of the asked keyspace each node owns; an error where that has no

@@ -6,7 +6,7 @@ use quorate_oracle::{HeldRange, Member, MemberMode, place_replicas};
 use super::node_membership::{ChangeStep, RingState};
 use super::row_ledger::RowLedger;
 use super::start_config::DiskWrite;
-use crate::cluster_state::{ClusterState, ProcessPhase};
+use crate::cluster_state::{ClusterState, Deadline, ProcessPhase};
 use crate::node_events::SimEvent;
 use crate::oracle_placement::{oracle_members, oracle_replication, token_of};
 use crate::roles::AUTH_KEYSPACE;
@@ -127,8 +127,7 @@ impl ClusterState {
     }
 
     pub(super) fn schedule(&mut self, at: Duration, node: usize, step: ChangeStep) {
-        self.nodes[node].ring.step = Some((at, step));
-        self.scheduled.insert(node);
+        self.set_deadline(at, node, Deadline::RingStep(step));
     }
 
     pub(super) fn schedule_eviction(&mut self, at: Duration, node: usize) {

@@ -1,12 +1,47 @@
-//! The ring's state as nodetool and the system tables show it.
-use std::collections::BTreeSet;
+//! The ring and its nodes as nodetool and the system tables show them.
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::node_membership::RingState;
 use super::start_config::BootstrapState;
+use crate::background_work::POOLS;
 use crate::cluster_state::{ClusterState, PeerView, ProcessPhase};
 use crate::sim_spec::SimRelease;
 
 impl ClusterState {
+    /// Returns the host id of a node's newest process.
+    pub(crate) fn host_id(&self, node: usize) -> String {
+        self.borrowed_host_id(node).into_owned()
+    }
+
+    /// Returns [`Self::host_id`], usually without a copy.
+    pub(crate) fn borrowed_host_id(&self, node: usize) -> Cow<'_, str> {
+        let own = self.members[node].host_id.as_str();
+        match self.nodes[node].started_empty {
+            // Its first half is another one.
+            true => Cow::Owned(format!("00000000-0000-4000{}", &own[18..])),
+            false => Cow::Borrowed(own),
+        }
+    }
+
+    /// A node's thread pools. Only its coordinator shows a repair: the other replicas of a real
+    /// repair are idle for most of its time.
+    pub(crate) fn pools(&self, node: usize) -> Vec<String> {
+        let repairs = self.repairs.iter().zip(1..);
+        let own =
+            repairs.filter(|(repair, _)| repair.coordinator == node && repair.ended.is_none());
+        own.map(|(_, number)| format!("Repair#{number}")).chain(POOLS.map(str::to_owned)).collect()
+    }
+
+    /// The number of members of the metadata service in each data center.
+    pub(crate) fn metadata_factors(&self) -> Vec<(String, usize)> {
+        let mut factors = BTreeMap::new();
+        for node in &self.metadata_members {
+            *factors.entry(self.members[*node].dc.clone()).or_default() += 1;
+        }
+        factors.into_iter().collect()
+    }
+
     /// Returns the rows of `status` and `ring`. These list tokens, so a replacement hides the
     /// node that it replaces.
     pub(crate) fn listed(&self, observer: usize) -> Vec<PeerView> {
