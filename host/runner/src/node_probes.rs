@@ -13,6 +13,10 @@ use quorate_schedule::{NodePreflight, ProbeFailure, ProbeFailureKind};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::task::JoinSet;
 
+/// The most nodes that are probed at once. If a jump host or this machine is overloaded, more would
+/// only use up each other's time limits.
+const MAX_CONCURRENT_PROBES: usize = 512;
+
 /// The options of a preflight.
 #[derive(Clone)]
 pub struct PreflightOptions {
@@ -55,10 +59,9 @@ pub async fn run_preflight(
         timeout: options.timeout,
     });
     let options = Arc::new(options);
-    let mut probes = JoinSet::new();
-    for (node, target) in targets {
+    let probe_node = move |(node, target): (NodeId, NodeHost)| {
         let (prober, request, options) = (prober.clone(), request.clone(), options.clone());
-        probes.spawn(async move {
+        async move {
             let probe = async {
                 let mut probe = prober.probe(&target, &request).await;
                 if let Ok(probe) = &mut probe
@@ -94,17 +97,24 @@ pub async fn run_preflight(
                 version,
                 read_path,
             }
-        });
-    }
-    let mut nodes = Vec::new();
-    while let Some(joined) = probes.join_next().await {
-        match joined {
-            Ok(checked) => nodes.push(checked),
-            Err(panic) => std::panic::resume_unwind(panic.into_panic()),
         }
-    }
+    };
+    let mut nodes = run_probes(targets.into_iter().map(probe_node)).await;
     nodes.sort_by_key(|checked| checked.node);
     nodes
+}
+
+/// Runs each probe in a task, and returns the results in the order in which they arrive.
+async fn run_probes<T: Send + 'static>(
+    mut waiting: impl Iterator<Item: Future<Output = T> + Send + 'static>,
+) -> Vec<T> {
+    let mut running = JoinSet::from_iter(waiting.by_ref().take(MAX_CONCURRENT_PROBES));
+    let mut results = Vec::new();
+    while let Some(joined) = running.join_next().await {
+        results.push(joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())));
+        running.extend(waiting.next());
+    }
+    results
 }
 
 /// Classifies a transport error. Strips the node's own address from the message, so that the same
@@ -138,6 +148,19 @@ fn classify_error(error: &TransportError) -> ProbeFailure {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::time::{Instant, sleep};
+
+    #[tokio::test(start_paused = true)]
+    async fn probe_beyond_the_limit_takes_the_first_free_place() {
+        let began = Instant::now();
+        let probes = (0..=MAX_CONCURRENT_PROBES).map(|index| async move {
+            let waited = began.elapsed().as_secs();
+            sleep(Duration::from_secs(if index == 7 { 1 } else { 60 })).await;
+            waited
+        });
+        let waits = run_probes(probes).await;
+        assert_eq!(waits, [vec![0; MAX_CONCURRENT_PROBES], vec![1]].concat());
+    }
 
     #[test]
     fn same_fault_on_two_nodes_has_same_message() {
