@@ -13,9 +13,9 @@ use crate::{
 };
 use quorate_contract::CommandRole;
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
-use quorate_ports::{Cluster, LoginTransport, NodeKey, NodetoolCheck};
+use quorate_ports::{Cluster, LoginTransport, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
-use quorate_runner::{PreflightOptions, run_preflight};
+use quorate_runner::{PreflightOptions, run_preflight, try_nodetool};
 use quorate_schedule::{
     Impact, Policy, PreflightIssue, PreflightReport, ServiceIssueKind, preflight_issues,
 };
@@ -214,15 +214,14 @@ impl PreflightContext<'_> {
     /// Refuses the job if nodetool fails on all these nodes. The ring of a saved cluster is read
     /// without nodetool, so a broken one has not shown yet.
     async fn require_one_nodetool(&self, samples: Vec<NodeId>) -> Result<(), EngineError> {
-        let Some(jmx) = self.cluster.jmx() else { return Ok(()) };
         let mut first_error = None;
         for node in samples {
-            match jmx.check_nodetool(&self.hosts[node.index()], NodetoolCheck::Works).await {
-                Ok(()) => return Ok(()),
-                Err(error) => first_error = first_error.or(Some(error)),
-            }
+            let target = &self.hosts[node.index()];
+            let Err(failure) = try_nodetool(&**self.cluster, target).await else { return Ok(()) };
+            let what = format!("{}: {}", target.host, failure.message);
+            first_error.get_or_insert(EngineError::not_started(what).hint(failure.hint));
         }
-        first_error.map_or(Ok(()), |error| Err(EngineError::not_started(&error).hint(error.hint)))
+        first_error.map_or(Ok(()), Err)
     }
 
     /// Probes the nodes' shells, if the job may hurt them.

@@ -43,7 +43,7 @@ pub use locate::gossip_addresses::{
 pub use locate::locator::{new_host_keys, node_facts};
 pub use locate::node_identity::query_mismatch;
 pub use node_probes::lease_holders::{lease_holders, other_lease_holders};
-pub use node_probes::{PreflightOptions, run_preflight};
+pub use node_probes::{PreflightOptions, nodetool_check::try_nodetool, run_preflight};
 pub use notice_delivery::{Notifier, NotifierEvent, Undelivered};
 pub use observe::health_check::HealthCheck;
 pub use observe::node_queries::NodeQueries;

@@ -1,7 +1,7 @@
-//! The preflight: probes all targets concurrently before anything is done to them, and returns the
+//! The preflight: probes the targets concurrently before anything is done to them, and returns the
 //! facts per node.
 pub(crate) mod lease_holders;
-mod nodetool_check;
+pub(crate) mod nodetool_check;
 pub(crate) mod process_sample;
 pub(crate) mod service_check;
 
@@ -78,7 +78,7 @@ pub async fn run_preflight(
             };
             let nodetool = async {
                 match options.nodetool_nodes.contains(&node) {
-                    true => nodetool_check::check_for_job(&*options.cluster, &target).await,
+                    true => nodetool_check::try_nodetool(&*options.cluster, &target).await,
                     false => Ok(()),
                 }
             };

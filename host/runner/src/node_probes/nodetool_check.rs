@@ -6,10 +6,10 @@ use quorate_schedule::{ReadPath, VersionFailure};
 
 /// Checks that a job can run nodetool on a node. One that is stopped, starting or frozen passes,
 /// because the job's polls deal with it.
-pub(super) async fn check_for_job(
-    cluster: &dyn Cluster,
-    target: &NodeHost,
-) -> Result<(), VersionFailure> {
+///
+/// # Errors
+/// nodetool fails on a node that answers, or reaches another Cassandra.
+pub async fn try_nodetool(cluster: &dyn Cluster, target: &NodeHost) -> Result<(), VersionFailure> {
     // Without JMX, every poll runs nodetool.
     let Some(jmx) = cluster.jmx() else { return Ok(()) };
     match jmx.check(target).await {

@@ -31,16 +31,13 @@ impl KnownIdentity {
         is_named || self.accepted.as_ref().is_some_and(|accepted| is_same_node(accepted, shown))
     }
 
-    pub(crate) fn accept(&mut self, mut shown: OwnState) {
-        // One token is enough to recognise the node, and 3,000 nodes may have 256 each.
-        shown.tokens = Vec::from_iter(shown.tokens.first().cloned());
-        self.accepted = Some(shown);
+    pub(crate) fn accept(&mut self, shown: OwnState) {
+        self.accepted = Some(with_one_token(shown));
     }
 
     /// Records nodetool's answer, and forgets the session that was accepted before.
-    pub(super) fn report(&mut self, mut reported: OwnState) {
-        reported.tokens = Vec::from_iter(reported.tokens.first().cloned());
-        (self.reported, self.accepted) = (Some(reported), None);
+    pub(super) fn report(&mut self, reported: OwnState) {
+        (self.reported, self.accepted) = (Some(with_one_token(reported)), None);
     }
 
     /// Records nodetool's answer, or sets it aside if it must first be compared with a session.
@@ -50,7 +47,7 @@ impl KnownIdentity {
         if is_expected && !reported.host_id.is_counter() && !self.has_session() {
             self.report(reported.clone());
         } else {
-            self.pending_report = Some(reported.clone());
+            self.pending_report = Some(with_one_token(reported.clone()));
         }
     }
 
@@ -65,8 +62,7 @@ impl KnownIdentity {
     /// Records the result of a read. Without a session, it came from nodetool.
     pub(crate) fn note_read(&mut self, own: &OwnState) {
         if !self.has_session() {
-            let tokens = Vec::from_iter(own.tokens.first().cloned());
-            self.fallback = Some(OwnState { tokens, ..own.clone() });
+            self.fallback = Some(with_one_token(own.clone()));
         }
     }
 
@@ -87,6 +83,11 @@ impl KnownIdentity {
     pub(super) fn has_report(&self) -> bool {
         self.reported.is_some()
     }
+}
+
+/// Drops all tokens but one, which is enough to recognise the node. 3,000 nodes may have 256 each.
+fn with_one_token(state: OwnState) -> OwnState {
+    OwnState { tokens: Vec::from_iter(state.tokens.first().cloned()), ..state }
 }
 
 /// Compares nodetool's answer, which has no cluster name, with a session's. Host ids that are
