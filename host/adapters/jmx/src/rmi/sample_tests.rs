@@ -8,11 +8,12 @@ use std::{fs, path::Path};
 
 const RELEASES: [&str; 6] = ["3.0.31", "3.11.17", "4.0.17", "4.1.9", "5.0.4", "6.0-alpha2"];
 
-/// Decodes a file byte by byte, and checks that the reply ends exactly with it.
+/// Decodes a file byte by byte. The reply must end exactly with it, and be the same if read whole.
 fn decode(path: &str) -> Outcome {
     let bytes =
         fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests").join(path)).unwrap();
     assert!(matches!(decode_in_pieces(&bytes[..bytes.len() - 1], usize::MAX), Ok(None)), "{path}");
+    crate::fuzzing::reply(&bytes);
     decode_in_pieces(&bytes, 1).unwrap().unwrap()
 }
 

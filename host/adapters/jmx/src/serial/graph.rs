@@ -1,5 +1,5 @@
 //! The arena of one parsed stream. Objects refer to each other by index, and may form cycles.
-use std::{iter::successors, ops::Range, sync::Arc};
+use std::{fmt, iter::successors, ops::Range, sync::Arc};
 
 /// A primitive value, or an index into a list of the [`Graph`].
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -39,7 +39,7 @@ pub(crate) struct Object {
 }
 
 /// Everything that a stream contained.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Graph {
     /// All texts. Headers from the stream may stand between them.
     pub(super) text_buffer: Arc<String>,
@@ -49,6 +49,22 @@ pub(crate) struct Graph {
     /// The values at the top level.
     pub(crate) roots: Vec<Item>,
     pub(crate) size_bytes: usize,
+}
+
+/// Shows each text instead of the buffer, whose layout depends on how the bytes arrived.
+impl fmt::Debug for Graph {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { text_buffer, texts, classes, objects, roots, size_bytes } = self;
+        let texts = Vec::from_iter(texts.iter().map(|range| &text_buffer[range.clone()]));
+        formatter
+            .debug_struct("Graph")
+            .field("texts", &texts)
+            .field("classes", classes)
+            .field("objects", objects)
+            .field("roots", roots)
+            .field("size_bytes", size_bytes)
+            .finish()
+    }
 }
 
 impl Graph {
