@@ -77,17 +77,17 @@ impl Connector {
         hosts.entry(host.into()).or_default().clone()
     }
 
-    /// Runs a read, on a new session if the old one has ended. `is_running` says that nodetool has
-    /// just reached the node.
+    /// Runs a read, on a new session if the old one has ended. `nodetool_delay` is given if
+    /// nodetool has just reached the node: its answer was that late, and a first login may be too.
     pub(super) async fn run<T>(
         &self,
         node: &NodeHost,
         read: &BeanRead<'_, T>,
-        is_running: bool,
+        nodetool_delay: Option<Duration>,
     ) -> Result<T, Failure> {
         let (host, mut pauses) = (self.host(&node.host), RETRY_PAUSES_MS.into_iter());
         loop {
-            let failure = match self.session(node, &host, is_running).await {
+            let failure = match self.session(node, &host, nodetool_delay).await {
                 Err(failure) => failure,
                 Ok(beans) => {
                     let failure = match read(beans.clone()).await {
@@ -154,7 +154,7 @@ impl Connector {
         &self,
         node: &NodeHost,
         host: &HostState,
-        is_running: bool,
+        nodetool_delay: Option<Duration>,
     ) -> Result<Arc<NodeBeans>, Failure> {
         let asked_at = Instant::now();
         let mut last_failure = host.opening.lock().await;
@@ -165,11 +165,11 @@ impl Connector {
             return Ok(beans);
         }
         if let Some((_, failure)) =
-            last_failure.as_ref().filter(|(time, _)| *time > asked_at && !is_running)
+            last_failure.as_ref().filter(|(time, _)| *time > asked_at && nodetool_delay.is_none())
         {
             return Err(failure.clone());
         }
-        let found = Box::pin(self.identify(node, host, is_running)).await;
+        let found = Box::pin(self.identify(node, host, nodetool_delay)).await;
         if let Err(failure) = &found
             && failure.is_shared()
         {
@@ -192,12 +192,12 @@ impl Connector {
         &self,
         node: &NodeHost,
         host: &HostState,
-        is_running: bool,
+        nodetool_delay: Option<Duration>,
     ) -> Result<Candidate, Failure> {
         let mut unknown = Vec::new();
-        let found = self.search(node, host, is_running, &mut unknown).await;
+        let found = self.search(node, host, nodetool_delay, &mut unknown).await;
         // A Cassandra that is starting beside an unknown one is probably the node.
-        let is_starting = matches!(found, Err(Failure::Starting)) && !is_running;
+        let is_starting = matches!(found, Err(Failure::Starting)) && nodetool_delay.is_none();
         if found.is_ok() || unknown.is_empty() || is_starting {
             return found;
         }
@@ -210,7 +210,10 @@ impl Connector {
             return Ok(found);
         }
         // The node may have come up while nodetool ran.
-        match self.search(node, host, true, &mut Vec::new()).await {
+        match self
+            .search(node, host, nodetool_delay.or(Some(Duration::ZERO)), &mut Vec::new())
+            .await
+        {
             Err(Failure::PortClosed) => Err(Failure::other_cassandra(self.options.port)),
             found => found,
         }
@@ -222,16 +225,16 @@ impl Connector {
         &self,
         node: &NodeHost,
         host: &HostState,
-        is_running: bool,
+        nodetool_delay: Option<Duration>,
         unknown: &mut Vec<Candidate>,
     ) -> Result<Candidate, Failure> {
+        let (is_running, delay) = (nodetool_delay.is_some(), nodetool_delay.unwrap_or_default());
         let names = self.options.dialer.candidate_hosts(&node.host, Vec::new(), false);
         let known = host.record().address.clone();
         let addresses = match &known {
             Some(address) => vec![address.clone()],
             None => self.allowed_addresses(node, &names, is_running).await?,
         };
-        let delay = if is_running { host.record().nodetool_delay } else { Duration::ZERO };
         let limit = match (&known, is_running) {
             (Some(_), _) => self.options.timeout,
             (None, true) => PATIENT_PROBE_TIMEOUT + delay,

@@ -41,8 +41,6 @@ pub(crate) struct HostRecord {
     pub(super) has_sought_target: bool,
     /// Whether a port gave no answer although nodetool did, and no session has opened since.
     pub(super) has_silent_port: bool,
-    /// The time by which nodetool's last answer was late. A first login may be as late.
-    pub(super) nodetool_delay: Duration,
     evidence: Evidence,
     unavailable: Option<(JmxUnavailable, Instant)>,
     last_fallback: Option<Instant>,

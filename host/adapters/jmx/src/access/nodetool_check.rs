@@ -7,6 +7,7 @@ use super::{
 };
 use quorate_ports::{ClusterError, ClusterErrorKind, NodeHost, NodetoolCheck, OwnState};
 use quorate_ring::NodeMatch;
+use std::time::Duration;
 
 /// Implements [`quorate_ports::Jmx::check_nodetool`].
 pub(crate) async fn run(
@@ -31,7 +32,7 @@ pub(crate) async fn run(
     if has_passed() {
         return Ok(());
     }
-    let mut shown = match connector.run(node, &read, false).await {
+    let mut shown = match connector.run(node, &read, None).await {
         Err(Failure::Node(error)) if must_work => return Err(as_failure(error)),
         answer => answer.ok(),
     };
@@ -59,7 +60,7 @@ pub(crate) async fn run(
         Err(error) => {
             let is_fault = must_work
                 || shown.is_some_and(|own| own.serving)
-                    && connector.run(node, &read, false).await.is_ok_and(|own| own.serving);
+                    && connector.run(node, &read, None).await.is_ok_and(|own| own.serving);
             return if is_fault { Err(as_failure(error)) } else { Ok(()) };
         }
     };
@@ -67,7 +68,7 @@ pub(crate) async fn run(
     let differs = |shown: &OwnState| !is_same_process(&reported, shown);
     if shown.as_ref().is_some_and(differs) {
         // The node may have been drained or restarted meanwhile.
-        shown = connector.run(node, &read, true).await.ok();
+        shown = connector.run(node, &read, Some(Duration::ZERO)).await.ok();
     }
     // A session that has just ended may have supplied the ring.
     let was_other = host.record().identity.contradicts(&reported);

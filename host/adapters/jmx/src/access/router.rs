@@ -84,7 +84,7 @@ impl Router {
         node: &NodeHost,
         read: &BeanRead<'_, T>,
     ) -> Result<T, JmxError> {
-        let failure = match self.connector.run(node, read, false).await {
+        let failure = match self.connector.run(node, read, None).await {
             Ok(answer) => return Ok(answer),
             Err(failure) => failure,
         };
@@ -145,7 +145,7 @@ impl Router {
         by_nodetool: &NodetoolRead<'_, T>,
     ) -> Result<Route<T>, ClusterError> {
         let host = self.connector.host(&node.host);
-        let failure = match self.connector.run(node, by_jmx, false).await {
+        let failure = match self.connector.run(node, by_jmx, None).await {
             Ok(answer) => return Ok(Route::Answer(answer)),
             Err(Failure::Unavailable(reason)) => return Ok(Route::Fallback(reason, None)),
             Err(Failure::Unreadable(reason)) => {
@@ -167,10 +167,11 @@ impl Router {
         })?;
         host.record().forget_evidence();
         let delay = asked_at.elapsed().saturating_sub(USUAL_NODETOOL_TIME);
-        host.record().nodetool_delay = delay.min(self.connector.options.timeout / 2);
-        // The node runs, so it may listen at another address than before.
+        let delay = delay.min(self.connector.options.timeout / 2);
+        // The node runs, so it may listen at another address or port than before.
+        host.record().nodetool_target = None;
         let address = host.record().address.take();
-        let route = match self.connector.run(node, by_jmx, true).await {
+        let route = match self.connector.run(node, by_jmx, Some(delay)).await {
             Ok(newer) => Route::Answer(newer),
             Err(Failure::Node(_)) => Route::Answer(answer),
             // nodetool answers some reads earlier in a start.
@@ -195,7 +196,12 @@ impl Router {
     async fn is_starting(&self, node: &NodeHost) -> bool {
         let has_started =
             self.connector.nodetool.own_state(node).await.is_ok_and(|own| own.serving);
-        !has_started || self.connector.run(node, &|beans| self.own_state(beans), true).await.is_ok()
+        !has_started
+            || self
+                .connector
+                .run(node, &|beans| self.own_state(beans), Some(Duration::ZERO))
+                .await
+                .is_ok()
     }
 
     /// Returns the node's error if nodetool need not be asked.

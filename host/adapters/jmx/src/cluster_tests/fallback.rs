@@ -95,6 +95,17 @@ async fn plain_password_goes_only_where_nodetool_connects() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn plain_password_follows_a_changed_nodetool_target() {
+    let test = with_password("right");
+    assert_eq!(test.version("db1").await, "5.0.4");
+    test.node.server.stop();
+    test.outside.server.restart();
+    test.nodetool.set_target(Some(("10.0.0.1", 7199)));
+    assert_eq!(test.version("db1").await, "5.0.4");
+    assert_eq!(test.outside.server.logins(), 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn given_port_gets_a_plain_password_only_on_loopback() {
     let test = Fixture::with(|options| {
         options.login = Some(login("right"));
