@@ -37,6 +37,10 @@ async fn broken_nodetool_refuses_only_jobs_that_need_it() {
     env.expect_cli("restart -c prod", 3, "disk on fire").await;
     env.expect_cli("repair -c prod", 3, "disk on fire").await;
     env.expect_line("repair", 3, "disk on fire").await;
+    // A node that does not answer is no proof that nodetool works.
+    env.sim.sshd_down(1).await;
+    env.expect_cli("repair -c prod --host @1", 3, "disk on fire").await;
+    env.sim.sshd_up(1).await.unwrap();
     for node in 0..3 {
         env.sim.break_nodetool(node, Some(NodetoolFault::MissingFromPath)).unwrap();
     }

@@ -217,7 +217,11 @@ impl PreflightContext<'_> {
         let mut first_error = None;
         for node in samples {
             let target = &self.hosts[node.index()];
-            let Err(failure) = try_nodetool(&**self.cluster, target).await else { return Ok(()) };
+            let failure = match try_nodetool(&**self.cluster, target).await {
+                Ok(true) => return Ok(()),
+                Ok(false) => continue,
+                Err(failure) => failure,
+            };
             let what = format!("{}: {}", target.host, failure.message);
             first_error.get_or_insert(EngineError::not_started(what).hint(failure.hint));
         }

@@ -78,7 +78,9 @@ pub async fn run_preflight(
             };
             let nodetool = async {
                 match options.nodetool_nodes.contains(&node) {
-                    true => nodetool_check::try_nodetool(&*options.cluster, &target).await,
+                    true => {
+                        nodetool_check::try_nodetool(&*options.cluster, &target).await.map(drop)
+                    }
                     false => Ok(()),
                 }
             };

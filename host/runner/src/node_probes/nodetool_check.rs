@@ -5,21 +5,24 @@ use quorate_ports::{
 use quorate_schedule::{ReadPath, VersionFailure};
 
 /// Checks that a job can run nodetool on a node. One that is stopped, starting or frozen passes,
-/// because the job's polls deal with it.
+/// because the job's polls deal with it. The result is then `false`, since nothing was proved.
 ///
 /// # Errors
 /// nodetool fails on a node that answers, or reaches another Cassandra.
-pub async fn try_nodetool(cluster: &dyn Cluster, target: &NodeHost) -> Result<(), VersionFailure> {
+pub async fn try_nodetool(
+    cluster: &dyn Cluster,
+    target: &NodeHost,
+) -> Result<bool, VersionFailure> {
     // Without JMX, every poll runs nodetool.
-    let Some(jmx) = cluster.jmx() else { return Ok(()) };
+    let Some(jmx) = cluster.jmx() else { return Ok(true) };
     match jmx.check(target).await {
-        Ok(()) => check_beside_jmx(jmx, target).await,
+        Ok(()) => check_beside_jmx(jmx, target).await.map(|()| true),
         // This read runs nodetool, or fails with `--jmx require`.
         Err(JmxError::Unavailable(_)) => match cluster.version(target).await {
             Err(error) if !error.is_transient() => Err(to_failure(error, target)),
-            Ok(_) | Err(_) => Ok(()),
+            answer => Ok(answer.is_ok()),
         },
-        Err(JmxError::Node(_)) => Ok(()),
+        Err(JmxError::Node(_)) => Ok(false),
     }
 }
 
