@@ -4,13 +4,13 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
-# C* roles: none
+# C* roles: irreversible
 # C* group: data
 # C* position: 70
-# C* example: -c prod --days 30 --dry-run
-# C* example: -c prod --days 30
-# C* argument: {"option": "--days", "name": "DAYS", "description": "Delete snapshots older than this many days", "default": "7"}
-# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'", "roles": ["identifier"]}
+# C* example: -c prod --older-than 30d --dry-run
+# C* example: -c prod --older-than 30d
+# C* argument: {"option": "--days", "shown-as": "--older-than", "name": "DAYS", "value-name": "TIME", "description": "Delete snapshots older than this; a plain number means days", "default": "7d", "roles": ["identifier"]}
+# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "value-name": "PATTERNS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'", "roles": ["identifier"]}
 # C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no", "roles": ["only-reads"]}
 # C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)", "roles": ["conf-dir"]}
 
@@ -24,7 +24,7 @@ newline='
 ages() {
   [ -d "$1snapshots" ] || return 0
   find "$1snapshots/" -mindepth 1 -maxdepth 1 -type d ! -name "*$newline*" \( \
-    -mmin +$((DAYS * 1440)) -exec printf 'old%s\n' {} + -o -exec printf 'new%s\n' {} + \)
+    -mmin "+$minutes" -exec printf 'old%s\n' {} + -o -exec printf 'new%s\n' {} + \)
 }
 
 # Prints the names that are old in every table: nodetool clears a name in all tables at once.
@@ -56,11 +56,12 @@ is_kept() (
   return 1
 )
 
-check_number --days "$DAYS"
+case $DAYS in *[0-9]) age=${DAYS}d ;; *) age=$DAYS ;; esac
+minutes=$(minutes_of --older-than "$age")
 check_choice --dry-run "$DRY_RUN"
 tags=$(old_tags)
 if [ -z "$tags" ]; then
-  echo "no snapshot is older than $DAYS days"
+  echo "no snapshot is older than $age"
   exit
 fi
 printf '%s\n' "$tags" | while IFS= read -r tag; do

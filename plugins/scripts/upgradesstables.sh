@@ -4,14 +4,14 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
-# C* roles: none
+# C* roles: irreversible
 # C* group: sstables
 # C* position: 30
 # C* example: -c prod
-# C* example: -c prod --keyspace-name shop --include-all
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "roles": ["identifier", "keyspaces"]}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
-# C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
+# C* example: -c prod --table shop --include-all
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this keyspace or table", "value-name": "KS[.TABLE]", "repeated": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "hidden": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--jobs", "shown-as": "--sstable-jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
 # C* argument: {"option": "--include-all", "name": "INCLUDE_ALL", "description": "Also rewrite SSTables that have the current format", "default": "no"}
 
 . ./shared/common.sh
@@ -32,7 +32,7 @@ releases() {
 }
 
 check_tables
-check_number --jobs "$JOBS"
+check_number --sstable-jobs "$JOBS"
 check_choice --include-all "$INCLUDE_ALL"
 wait_for_tasks ' Upgrade sstables '
 running=$(releases)

@@ -18,6 +18,7 @@ mod component_cql;
 mod component_source;
 mod configure;
 mod configure_dry_run;
+mod consent;
 mod cql;
 mod cql_logins;
 mod cql_verbs;

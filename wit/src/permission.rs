@@ -92,7 +92,7 @@ impl Permission {
                 "take names from a server's operators who have no --allow-shell"
             }
             Self::SkipConfirmation => {
-                "count as read-only, so that the shell runs it without a question"
+                "count as read-only, so that neither the shell nor a protected cluster asks"
             }
             Self::ExceptionFlags => {
                 "take its own flags as your consent to an unsafe change of the ring"

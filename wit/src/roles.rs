@@ -9,11 +9,19 @@ use serde::{Deserialize, Serialize};
 pub enum CommandRole {
     /// It reboots its nodes' machines, so the host refuses the machine that it runs on.
     RebootsMachine,
+    /// It leaves its nodes down. The host marks each as in maintenance before its run, and verifies
+    /// that the other nodes see it down.
+    BeginsMaintenance,
+    /// It may start a node that is in maintenance. The host removes the mark after a run succeeds.
+    EndsMaintenance,
     /// It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
     /// grant `report-backups`.
     Backup,
     /// It changes nothing, so the shell asks no question. Needs the grant `skip-confirmation`.
     OnlyReads,
+    /// Its work cannot be undone, unless an argument says that it only reads. A protected cluster
+    /// asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
+    Irreversible,
 }
 
 /// The meaning of an argument to the host.
@@ -80,4 +88,9 @@ pub enum ArgumentRole {
     PurgesData,
     /// The flag with which the command deletes machines.
     DeletesMachines,
+    /// The reason in a maintenance mark, and never a program or a path. On a server, any text then
+    /// needs no `--allow-shell`. Needs the grant `operator-arguments`.
+    MaintenanceReason,
+    /// The duration after which a maintenance is overdue.
+    MaintenanceTime,
 }

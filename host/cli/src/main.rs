@@ -6,19 +6,25 @@ mod args;
 mod clock;
 mod command_catalog;
 mod command_line;
+mod consent;
 mod control;
 mod error_output;
 mod error_report;
 mod exit_code;
+mod flag_names;
 mod flags_to_spec;
 mod help;
+#[cfg(test)]
+mod hint_tests;
 mod invoked_name;
 mod last_job_check;
 mod logging;
 mod manifest_flags;
+mod positional_flags;
 #[cfg(test)]
 mod released_tests;
 mod remote;
+mod set_hint;
 mod shell;
 mod terminal_client;
 mod ui;

@@ -6,6 +6,7 @@ mod cluster_edit;
 mod clusters;
 pub(crate) mod commands;
 pub(crate) mod connection_settings;
+mod consent;
 mod cql_requests;
 pub(crate) mod dispatch;
 mod endpoints;

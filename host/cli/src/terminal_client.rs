@@ -3,6 +3,7 @@
 use crate::{
     args::{DisplayArgs, OutputFormat},
     clock::{clock, now},
+    consent,
     control::{
         detach::{Detacher, HandoverStatus, Handovers, Predecessor, logout_warnings},
         job_access::LocalJobs,
@@ -31,18 +32,14 @@ use quorate_store::Home;
 use quorate_views::{detached_json, not_started_json};
 use std::{
     env,
-    io::{self, IsTerminal, Read},
+    io::{self, Read},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    time::Duration,
 };
-
-/// How long the operator has to cancel after a warning.
-const COUNTDOWN: Duration = Duration::from_secs(5);
 
 /// Passwords given on the command line.
 #[derive(Clone, Debug, Default)]
@@ -231,19 +228,16 @@ impl Client for TerminalClient {
 
     /// Gives the operator of a terminal a moment to cancel.
     fn confirm_outage<'a>(&'a self, warnings: &'a [String]) -> BoxFuture<'a, bool> {
-        Box::pin(async move {
-            // No countdown if a program reads the output.
-            if !std::io::stdout().is_terminal() || self.show.output == OutputFormat::Json {
-                return true;
-            }
-            warnings.iter().for_each(|text| print_line(&format!("warning: {text}")));
-            print_line(&format!(
-                "beginning in {} seconds; press Ctrl-C to cancel",
-                COUNTDOWN.as_secs()
-            ));
-            let mut signals = SignalReceiver::new();
-            tokio::time::timeout(COUNTDOWN, signals.next()).await.is_err()
-        })
+        Box::pin(consent::count_down(self.show.output, warnings))
+    }
+
+    fn ask_consent(
+        &self,
+        cluster: &str,
+        details: &[String],
+        refusal: EngineError,
+    ) -> Result<(), EngineError> {
+        consent::ask_instead_of(refusal, cluster, details)
     }
 
     fn on_record(&self, view: &JobView, record: &JournalEntry) {

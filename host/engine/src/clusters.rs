@@ -7,3 +7,4 @@ pub(crate) mod job_ring;
 pub(crate) mod lifecycle;
 pub(crate) mod manage;
 pub(crate) mod named_cluster;
+pub(crate) mod protection;

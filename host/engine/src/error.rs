@@ -30,6 +30,8 @@ pub enum EngineErrorCode {
     LeaseHeld,
     /// Another process runs the job.
     JobBusy,
+    /// The protected cluster in [`EngineError::at`] needs the operator's consent.
+    ConsentNeeded,
     /// The store has no such job.
     NoSuchJob,
 }

@@ -5,6 +5,8 @@
 //! - `preflight` checks the lease and the nodes.
 //! - [`ClusterLauncher::create_job`] journals the job.
 //! - `execute` runs it.
+pub(crate) mod consent;
+
 use crate::{
     EngineError, EngineErrorKind, JobOutcome, NotStartedReason, Session,
     access::jmx_options::may_cql_vouch,
@@ -93,7 +95,7 @@ impl Session {
         // A wrong seed explains the preflight's errors, so its own error comes first.
         let (confirmed, checked) = tokio::join!(confirm_seeds(&access, seeds), preflights);
         confirmed.and(checked)?;
-        confirm_outages(&request, self, &prepared).await?;
+        consent::obtain(&request, self, &prepared).await?;
         self.caller.on_launch(prepared.len());
         let launcher = ClusterLauncher {
             provider,
@@ -176,28 +178,6 @@ async fn run_preflight(
     prepared.warnings.extend(warnings?);
     prepared.warnings.extend(unchecked_joins::check(session, created, &context).await?);
     Ok(())
-}
-
-/// Handles jobs whose guarantee no order of nodes can keep: refuses them with `--strict`, and
-/// otherwise asks the client to confirm.
-async fn confirm_outages(
-    request: &LaunchRequest,
-    session: &Session,
-    prepared: &[PreparedJob],
-) -> Result<(), EngineError> {
-    if !prepared.iter().any(|job| job.causes_outage) {
-        return Ok(());
-    }
-    let costly = prepared.iter().filter(|job| job.causes_outage);
-    let warnings: Vec<String> = costly.flat_map(|job| &job.warnings).cloned().collect();
-    if request.spec.guarantee.strict {
-        return Err(EngineError::not_started(format!("--strict: {}", warnings.join("; ")))
-            .hint("raise the replication factor, lower --keep, or pass --accept-outage KEYSPACE"));
-    }
-    match session.caller.confirm_outage(&warnings).await {
-        true => Ok(()),
-        false => Err(EngineError::not_started("cancelled; nothing was changed")),
-    }
 }
 
 /// The number of further nodes that may serve as seeds when a cluster is read again.
@@ -323,8 +303,8 @@ impl ClusterLauncher<'_> {
                 if old.created.topology.is_same_cluster(&new.created.topology) =>
             {
                 run_preflight(self.request, self.session, self.access, &mut new).await?;
-                if new.causes_outage && !old.causes_outage {
-                    confirm_outages(self.request, self.session, std::slice::from_ref(&new)).await?;
+                if consent::has_new_danger(self.request, &old, &new) {
+                    consent::obtain(self.request, self.session, std::slice::from_ref(&new)).await?;
                 }
                 Ok(new)
             }

@@ -80,7 +80,9 @@ impl Problem {
 
     /// Converts an error of a check that connects to nothing.
     pub(crate) fn rejected(error: EngineError) -> Self {
-        Self { status: StatusCode::UNPROCESSABLE_ENTITY, code: "invalid-request", ..error.into() }
+        let lacks_consent = error.code == EngineErrorCode::ConsentNeeded;
+        let code = if lacks_consent { "consent-needed" } else { "invalid-request" };
+        Self { status: StatusCode::UNPROCESSABLE_ENTITY, code, ..error.into() }
     }
 
     pub(crate) fn to_json(&self) -> rest::Problem {

@@ -49,7 +49,8 @@ fn unmet_need(
         (!SHARED.contains(&role) && holders.count() > 1, "be the only one with that role"),
         (OF_FLAGS.contains(&role) && !is_flag, "be a flag"),
         (role == OnlyReads && !is_switch, "be a flag, or have the default yes or no"),
-        (needs_text && !is_text, "be a text"),
+        (needs_text && !is_text && role != MaintenanceTime, "be a text"),
+        (role == MaintenanceTime && argument.kind != ArgumentKind::Duration, "be a duration"),
         (is_read && (argument.repeated || argument.tunable), "not be `repeated` or `tunable`"),
         (is_read && has_other_role, "have no other role"),
         // Otherwise the command would drain a node, and then be denied the stop.
@@ -83,6 +84,16 @@ pub(crate) fn check_values(argument: &Argument) -> Result<(), String> {
         return Err(format!(
             "may have at most {MAX_CHOICES} `choices`, each of 1 to 64 letters, digits, _, - and ."
         ));
+    }
+    let classed =
+        Vec::from_iter(argument.reading_values.iter().chain(&argument.irreversible_values));
+    let is_single_text = *kind == ArgumentKind::Text && !argument.repeated && !argument.tunable;
+    if classed.iter().any(|value| is_operators || !is_single_text || !is_word(value)) {
+        return Err(
+            "has `reading-values` or `irreversible-values`, so it must be one plain word, \
+                    and not `tunable`"
+                .into(),
+        );
     }
     let mut defaults = argument.default.iter().chain(&argument.scheduled_default);
     if !choices.is_empty() && defaults.any(|default| !choices.contains(default)) {
@@ -124,6 +135,7 @@ mod tests {
         for (argument, why) in [
             (json!({"roles": ["store"]}), "the only one"),
             (json!({"roles": ["no-auth"]}), "be a flag"),
+            (json!({"roles": ["maintenance-time"]}), "be a duration"),
             (json!({"roles": ["identifier"], "kind": "file"}), "be a text"),
             (json!({"roles": ["service"]}), "be a `program`"),
             (json!({"roles": ["conf-dir", "identifier"]}), "no other role"),
@@ -131,6 +143,8 @@ mod tests {
             (json!({"roles": ["admin-password"]}), "be `secret`"),
             (json!({"choices": ["sh"], "program": true}), "only a plain text"),
             (json!({"choices": ["a b"]}), "letters"),
+            (json!({"reading-values": ["list"], "tunable": true}), "one plain word"),
+            (json!({"irreversible-values": ["purge"], "repeated": true}), "one plain word"),
             (json!({"choices": ["a"], "default": "b"}), "not among"),
             (json!({"scheduled-default": "shop", "roles": ["accept-loss"]}), "only the operator"),
             (json!({"scheduled-default": "/a", "kind": "file"}), "only the operator"),

@@ -2,11 +2,12 @@
 use super::{
     cql::CqlArgs, nodetool::NodetoolArgs, notify::NotifyArgs, order::OrderArgs, ssh::SshArgs,
 };
+use crate::flag_names::has_long;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
 use quorate_spec::{
     BUNDLED_PROVIDERS, HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, NO_REPAIR_ALARM,
-    POOL_SETTING, SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue,
-    find_setting,
+    POOL_SETTING, PROTECT_SETTING, SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind,
+    SettingValue, find_setting,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -33,6 +34,9 @@ fn originals() -> Command {
     let command = command.arg(no_alarm.value_delimiter(',').action(clap::ArgAction::Append));
     let help = "Pool of a server's cluster; its leader runs the tasks [default: default]";
     let command = command.arg(flag(POOL_SETTING, "NAME", help).help_heading(None));
+    let help = "Ask before a job stops nodes or cannot be undone; --unset protect ends that";
+    let protect = Arg::new(PROTECT_SETTING).long(PROTECT_SETTING).help(help).help_heading(None);
+    let command = command.arg(protect.action(clap::ArgAction::SetTrue));
     let healing = [
         flag(HEAL_SETTING, "RULE=MODE", "Let a server propose or act, such as start-stopped=act"),
         flag(HEAL_WAIT_SETTING, "NAME=TIME", "Change a wait of --heal, such as replace-dead=1h"),
@@ -59,8 +63,10 @@ fn originals() -> Command {
 
 /// Copies a flag without its default and its relations, which the saved settings may satisfy.
 fn copy_flag(key: &'static str, from: &Arg) -> Arg {
+    let long = from.get_long().unwrap_or(key);
     let mut arg = Arg::new(key)
-        .long(key)
+        .long(long.to_owned())
+        .aliases((long != key).then_some(key))
         .short(from.get_short())
         .action(from.get_action().clone())
         .help(from.get_help().cloned().unwrap_or_default())
@@ -88,7 +94,7 @@ impl Args for SettingFlags {
         let originals = originals();
         let copies = SETTINGS.iter().filter_map(|setting| {
             let mut all = originals.get_arguments();
-            Some(copy_flag(setting.key, all.find(|arg| arg.get_long() == Some(setting.key))?))
+            Some(copy_flag(setting.key, all.find(|arg| has_long(arg, setting.key))?))
         });
         let refused = SECRET_FLAGS.map(|(flag, _)| Arg::new(flag).long(flag).hide(true));
         command.args(copies).args(refused)
@@ -204,7 +210,7 @@ mod tests {
     fn every_setting_has_a_flag() {
         let command = SettingFlags::augment_args(Command::new("add"));
         for Setting { key, .. } in SETTINGS {
-            assert!(command.get_arguments().any(|arg| arg.get_long() == Some(key)), "{key}");
+            assert!(command.get_arguments().any(|arg| has_long(arg, key)), "{key}");
         }
     }
 }

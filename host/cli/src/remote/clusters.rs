@@ -131,9 +131,10 @@ fn print_table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [S
 fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
     let row = |cluster: &Received<Cluster>| {
         let labels = cluster.labels.iter().flatten().map(|(key, value)| format!("{key}={value}"));
+        let is_protected = cluster.settings[quorate_spec::PROTECT_SETTING] == true;
         [
             cluster.name.clone(),
-            ring_text(cluster),
+            ring_text(cluster) + if is_protected { ", protected" } else { "" },
             labels.collect::<Vec<_>>().join(","),
             cell(&cluster.health),
             suspension_text(cluster).unwrap_or_default(),

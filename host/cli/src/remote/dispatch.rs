@@ -42,8 +42,9 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
     if let Some(call) = CommandCall::from_matches(&commands, &matches)? {
         let call = call.with_report_output();
         let (target, request) = requests::for_command(client, &call)?;
+        super::consent::warn_of_outage(&call).await?;
         return match call.is_plan {
-            true => inspection::plan(client, &target, &request, &call.show),
+            true => inspection::plan(client, &target, &request, call.is_dry_run, &call.show),
             false => run_tasks::launch(client, &target, &request, call.show).await,
         };
     }

@@ -1,7 +1,9 @@
 //! The verbs that follow tasks on a server: any command, `continue` and `watch`.
 use super::{
-    api_client::{ApiClient, with_query},
+    api_client::{ApiClient, ApiError, with_query},
+    consent::send_with_consent,
     instructions,
+    received::Received,
     requests::{ClusterTarget, refused_flags},
     task::{Task, WAITING_STATES, task_path},
     task_display::{submit_and_follow, watch_tasks},
@@ -14,15 +16,10 @@ use crate::{
 use quorate_engine::{ContinueRequest, EngineError};
 use quorate_fleet::{ContinueOptions, TaskRequest};
 use quorate_rest::{self as rest, NewTask, Tasks};
-use serde::Serialize;
 
-/// Posts a request that queues tasks, and returns them.
-fn enqueue(
-    client: &ApiClient,
-    path: &str,
-    body: &impl Serialize,
-) -> Result<Vec<Task>, EngineError> {
-    let answer = client.post::<Tasks>(path, body).map_err(|failure| match failure.code {
+/// Reads the answer to a request that queues tasks.
+fn queued_tasks(answer: Result<Received<Tasks>, ApiError>) -> Result<Vec<Task>, EngineError> {
+    let answer = answer.map_err(|failure| match failure.code {
         Some(_) => failure.into(),
         // The request may have arrived although its answer has not.
         None => EngineError::lost(failure.error.message)
@@ -49,7 +46,8 @@ pub(super) async fn launch(
     }
     let sender = client.clone();
     let submit = move || {
-        let tasks = enqueue(&sender, "/tasks", &body)?.into_iter();
+        let send = |request| sender.post("/tasks", &NewTask { request, ..body.clone() });
+        let tasks = queued_tasks(send_with_consent(&body.request, send))?.into_iter();
         Ok(tasks.map(|task| History { task, records: Vec::new() }).collect())
     };
     submit_and_follow(client, show, submit).await
@@ -130,7 +128,7 @@ pub(super) async fn continue_task(
     let path = task_path(task.id(), &format!("/continue?fail_fast={}", !show.detach));
     let sender = client.clone();
     let submit = move || {
-        let task = enqueue(&sender, &path, &options)?.remove(0);
+        let task = queued_tasks(sender.post(&path, &options))?.remove(0);
         Ok(vec![History { task, ..history }])
     };
     submit_and_follow(client, show, submit).await

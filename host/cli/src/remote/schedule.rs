@@ -1,6 +1,8 @@
 //! `schedule`: saves, lists, runs and removes the server's schedules.
 use super::{
     api_client::{ApiClient, encoded, with_query},
+    consent::send_with_consent,
+    inspection::check_schedule,
     listing::{cell, print_as, print_text, time_cell, titled_table},
     received::Received,
 };
@@ -101,13 +103,17 @@ fn add(
     let (overlap, paused) = (overlap.into(), old.is_some_and(|old| old.definition.paused));
     let spec =
         ScheduleSpec { cluster, request, cron, zone, grace, overlap, jitter, deadline, paused };
-    let saved = client.put::<Schedule>(&path, &[precondition(etag.as_deref())], &spec)?;
+    let saved = send_with_consent(&spec.request, |request| {
+        let spec = ScheduleSpec { request, ..spec.clone() };
+        client.put::<Schedule>(&path, &[precondition(etag.as_deref())], &spec)
+    })?;
     print_text(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved.line)));
     print_text(&next_runs_text(&saved));
     // The deadline is compared with a crontab's times, so they must be those of the schedule.
     if let Some(warning) = cron_warning(&saved).or_else(|| deadline_warning(&spec, now())) {
         eprint_line(&warning);
     }
+    check_schedule(client, &spec.cluster, &spec.request);
     print_text(&format!("to try it now, run `quorate schedule run {name}`"));
     Ok(())
 }

@@ -4,7 +4,7 @@ use super::line::CQL_VERB;
 use crate::{command_catalog::CommandCatalog, manifest_flags::arg_id};
 use clap::ArgMatches;
 use quorate_contract::ClusterChange;
-use quorate_spec::{CommandRoles, NO_CLUSTER, is_read_only_cql};
+use quorate_spec::{Consequence, NO_CLUSTER, is_read_only_cql};
 
 /// A way in which a line names clusters.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,8 +88,10 @@ impl<'a> Call<'a> {
     /// Returns `true` if the command declares that it only reads with these flags. Without the
     /// grant for that, it cannot be loaded.
     fn is_reading_command(&self, commands: &CommandCatalog) -> bool {
-        let roles = commands.find(self.path[0]).map(CommandRoles::of);
-        roles.is_some_and(|roles| roles.only_reads(|flag| self.is_on(&arg_id(flag))))
+        let value = |name: &str| self.texts(&arg_id(name)).pop();
+        let command = commands.find(self.path[0]);
+        command
+            .is_some_and(|command| Consequence::before_plan(command, value) == Consequence::Reads)
     }
 
     /// Returns the effect. `statement` is that of `cql`. For `schedule add`, the caller adds the
@@ -173,6 +175,7 @@ mod tests {
         let commands = bundled();
         for (line, subject) in [
             ("restart", Subject::Cluster("used".into())),
+            ("backups purge --tag t", Subject::Cluster("used".into())),
             ("future", Subject::Cluster("used".into())),
             ("flush -cenv=prod", Subject::Cluster("env=prod".into())),
             ("par --cluster=a true", Subject::Cluster("a".into())),
@@ -204,6 +207,8 @@ mod tests {
             "configure --dry-run",
             "clear-snapshots --dry-run",
             "backup --list",
+            "backups list",
+            "backups purge --keep-last 1 --dry-run",
             "machines list",
             "cluster show a",
         ] {

@@ -6,7 +6,7 @@ use super::{
     preparation::{PreparedLine, prepare},
     servers::{ALL, Selection},
 };
-use crate::{error_output::ExitStatus, exit_code::more_severe, ui::prompt::ask_line};
+use crate::{consent::ask_for_name, error_output::ExitStatus, exit_code::more_severe};
 use quorate_engine::EngineError;
 use rustix::process::Signal;
 use std::{
@@ -182,14 +182,7 @@ impl Execution<'_> {
             tell("");
         }
         for name in names.iter().filter(|_| matches!(self.confirmation, Confirmation::Typed)) {
-            let answer = ask_line(&format!("To continue, type the cluster's name ({name}): "));
-            match answer.as_deref().map(str::trim) {
-                Some(answer) if answer == *name => {}
-                Some("") | None => return Err(EngineError::not_started("cancelled")),
-                Some(_) => {
-                    return Err(EngineError::not_started(format!("you did not type {name}")));
-                }
-            }
+            ask_for_name(name)?;
         }
         Ok(())
     }
@@ -200,8 +193,11 @@ impl Execution<'_> {
         label: Option<&str>,
         output: &Output<'_>,
     ) -> Result<u8, EngineError> {
-        let (line, mut command) =
-            (self.line, children::command(&prepared.selection, &prepared.words));
+        let words = prepared.words_with_consent(&match self.confirmation {
+            Confirmation::Typed => Vec::from_iter(prepared.production.clusters.iter().cloned()),
+            Confirmation::Given(names) => names.clone(),
+        });
+        let (line, mut command) = (self.line, children::command(&prepared.selection, &words));
         if self.is_script {
             command.env("TERM", "dumb");
         }

@@ -38,6 +38,8 @@ pub(super) struct PreparedLine {
     pub(super) production: ProductionChange,
     /// The arguments that print its plan; `None` if the verb has no plan.
     pub(super) plan: Option<Vec<String>>,
+    /// The place in `words` for the job's `--confirm`, and its name in this command.
+    consent_flag: Option<(usize, String)>,
 }
 
 fn os_words(words: &[String]) -> Vec<OsString> {
@@ -88,6 +90,7 @@ pub(super) fn prepare(
         is_change: false,
         production: ProductionChange::default(),
         plan: None,
+        consent_flag: None,
     };
     if verb == "help" {
         return Ok(prepared);
@@ -132,10 +135,17 @@ pub(super) fn prepare(
         probe()?;
     }
     let Effect::Change(mut subjects) = effect else { return Ok(prepared) };
+    if call.is_command(&commands) {
+        prepared.find_consent_flag(command, 0);
+    }
     if call.path == ["schedule", "add"] {
         let commands = lookup.commands()?;
         let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
         let scheduled = parse(&tree, &commands, &call.texts("command"))?;
+        let name = scheduled.as_ref().and_then(ArgMatches::subcommand_name);
+        if let Some(command) = name.and_then(|name| tree.find_subcommand(name)) {
+            prepared.find_consent_flag(command, 1);
+        }
         subjects.extend(scheduled.iter().flat_map(|it| Call::new(it).targets(selected.as_deref())));
     }
     prepared.production = ProductionChange::find(&lookup, subjects)?;
@@ -147,6 +157,23 @@ pub(super) fn prepare(
 }
 
 impl PreparedLine {
+    /// Notes the flag of a command whose words follow `depth` separators.
+    fn find_consent_flag(&mut self, command: &Command, depth: usize) {
+        let mut separators = (0..self.words.len()).filter(|index| self.words[*index] == "--");
+        let end = separators.nth(depth).unwrap_or(self.words.len());
+        let flag = command.get_arguments().find(|arg| arg.get_id() == "confirm");
+        self.consent_flag = flag.and_then(|arg| arg.get_long()).map(|long| (end, long.to_owned()));
+    }
+
+    /// Returns the child's arguments, with which it does not ask for these clusters again.
+    pub(super) fn words_with_consent(&self, clusters: &[String]) -> Vec<String> {
+        let mut words = self.words.clone();
+        if let Some((index, long)) = self.consent_flag.as_ref().filter(|_| !clusters.is_empty()) {
+            words.insert(*index, format!("--{long}={}", clusters.join(",")));
+        }
+        words
+    }
+
     /// Adds a plain statement of what a verb without a plan will do.
     fn describe(&mut self, line: &Line, command: &Command) {
         let typed = Vec::from_iter(line.words.iter().map(|word| shell_quote(word))).join(" ");

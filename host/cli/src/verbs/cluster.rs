@@ -65,6 +65,9 @@ pub(crate) fn change(
             EngineError::usage("--arg: expected COMMAND.NAME=VALUE")
                 .hint("for example: --arg repair.intensity=0.5")
         })?;
+        let mut known =
+            commands.iter().filter(|it| it.name == command).flat_map(|it| &it.arguments);
+        let name = known.find(|own| own.is_spelled(name)).map_or(name, |own| own.name.as_str());
         let saved = values.arguments.entry(command.into()).or_default();
         let value = match (saved.remove(name), text.parse()) {
             (_, Ok(is_on)) if is_flag(&commands, command, name) => SettingValue::Switch(is_on),
@@ -135,7 +138,8 @@ fn list(manager: &ClusterManager, output: OutputFormat) -> Result<u8, EngineErro
     let row = |cluster: &SavedCluster| {
         let labels = cluster.spec.labels.iter().map(|(key, value)| format!("{key}={value}"));
         let (labels, path) = (labels.collect::<Vec<_>>().join(","), cluster.path.display());
-        [cluster.name.clone(), ring_text(cluster), labels, path.to_string()]
+        let mark = if cluster.spec.is_protected() { ", protected" } else { "" };
+        [cluster.name.clone(), ring_text(cluster) + mark, labels, path.to_string()]
     };
     match output {
         OutputFormat::Json => {

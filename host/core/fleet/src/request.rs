@@ -6,8 +6,8 @@ use crate::refusal::Refusal;
 use quorate_ring::parse::replication_from_flag;
 use quorate_schedule::{Impact, Windows};
 use quorate_spec::{
-    ArgumentValue, ClusterSelection, ClusterSpec, JMX_SETTINGS, Spec, Targets, check_job_id,
-    find_setting, parse_duration, parse_failure_budget, parse_max_out,
+    ArgumentValue, ClusterSelection, ClusterSpec, FlagSpellings, JMX_SETTINGS, Spec, Targets,
+    check_job_id, find_setting, parse_duration, parse_failure_budget, parse_max_out,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -61,10 +61,16 @@ pub struct TaskRequest {
     /// The words after `--`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub words: Vec<String>,
+    /// As `--node`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub host: Vec<String>,
+    /// As `--dc`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dc_filter: Vec<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub rack: Vec<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub except: Vec<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub without: Vec<String>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -93,6 +99,7 @@ pub struct TaskRequest {
     pub allow_long_down: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     pub keep: Vec<String>,
+    /// As `--quorum-keyspace`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub keyspace: Vec<String>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -119,6 +126,9 @@ pub struct TaskRequest {
     pub round_pause: Option<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub force: bool,
+    /// The protected clusters on which the job may stop nodes, or do what cannot be undone.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub confirm: Vec<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub steal_lease: Option<String>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -184,6 +194,9 @@ fn check_host(text: &str) -> Result<String, &'static str> {
 fn check_optional(key: &str) -> Result<String, String> {
     match find_setting(key).is_none() || OPTIONAL_SETTINGS.contains(&key) {
         true => Ok(key.to_owned()),
+        false if key == quorate_spec::PROTECT_SETTING => {
+            Err("a request cannot turn the protection off; give consent with --confirm".into())
+        }
         false => {
             Err(format!("{key} belongs to the cluster's login, which a request cannot change"))
         }
@@ -214,7 +227,13 @@ impl TaskRequest {
         check_job_id(&self.command).map_err(|why| Refusal::invalid("command", why))?;
         parse_all("strategy", self.strategy.as_slice(), check_job_id)?;
         let hosts = parse_all("host", &self.host, check_host)?;
-        let targets = Targets { hosts, data_centers: self.dc_filter.clone(), ..Targets::default() };
+        let targets = Targets {
+            hosts,
+            data_centers: self.dc_filter.clone(),
+            racks: self.rack.clone(),
+            except: parse_all("except", &self.except, check_host)?,
+            ..Targets::default()
+        };
         let mut spec = Spec::new(&self.command, targets);
         spec.cluster = Some(self.selection(cluster)?);
         for (name, input) in &self.arguments {
@@ -227,6 +246,7 @@ impl TaskRequest {
             spec.arguments.insert(name.clone(), value);
         }
         spec.words.clone_from(&self.words);
+        spec.confirm.clone_from(&self.confirm);
         self.set_order(&mut spec)?;
         self.set_guarantee(&mut spec)?;
         let limits = &mut spec.limits;
@@ -267,7 +287,7 @@ impl TaskRequest {
             name: cluster.into(),
             overrides: given.iter().filter(|it| it.1).map(|it| it.0.to_owned()).collect(),
             without: self.without.iter().cloned().collect(),
-            conf_dir: None,
+            ..ClusterSelection::default()
         })
     }
 
@@ -308,12 +328,22 @@ impl TaskRequest {
         Ok(())
     }
 
-    /// Returns the command line of this request, without the cluster.
+    /// Returns `true` if none of quorate's flags leaves out a node.
+    pub fn selects_all_nodes(&self) -> bool {
+        [&self.host, &self.dc_filter, &self.rack, &self.except].into_iter().all(Vec::is_empty)
+    }
+
+    /// Returns the command line of this request, without the cluster, in released spellings.
     pub fn command_line(&self) -> String {
+        self.command_line_for(None)
+    }
+
+    /// Like [`Self::command_line`], with the command's spellings if they are known.
+    pub fn command_line_for(&self, spellings: Option<&FlagSpellings>) -> String {
         let Ok(mut spec) = self.to_spec("") else { return self.command.clone() };
         spec.guarantee.strict = false;
         let without = spec.cluster.take().into_iter().flat_map(|it| it.without);
-        let mut words = spec.to_words();
+        let mut words = spec.to_words_for(spellings.unwrap_or(&FlagSpellings::released()));
         words.splice(1..1, without.flat_map(|key| ["--without".to_owned(), key]));
         let quoted: Vec<String> = words.iter().map(|it| quorate_spec::shell_quote(it)).collect();
         quoted.join(" ")

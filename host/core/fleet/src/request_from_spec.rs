@@ -39,13 +39,23 @@ impl TaskRequest {
             disabled_gates,
             limits,
             force,
+            confirm,
             lease: LeaseOptions { steal, accept_missing },
             hosts_variables,
             job,
             output_directory,
             notify,
         } = spec;
-        let Targets { seeds, hosts, host_file, inventory, inventory_group, data_centers } = targets;
+        let Targets {
+            seeds,
+            hosts,
+            host_file,
+            inventory,
+            inventory_group,
+            data_centers,
+            racks,
+            except,
+        } = targets;
         let LimitSettings {
             timeout_ms,
             stable_ms,
@@ -56,7 +66,7 @@ impl TaskRequest {
         let local = [
             ("`par`", local_command_line.is_some() || !is_default(site)),
             ("--seed-host", !seeds.is_empty()),
-            ("--host-file", host_file.is_some()),
+            ("--node-file", host_file.is_some()),
             ("--inventory", inventory.is_some() || inventory_group.is_some()),
             ("--host-map and --resolve-hostnames", !is_default(addressing)),
             ("SSH and sudo options", !is_default(login)),
@@ -95,6 +105,8 @@ impl TaskRequest {
             words: words.clone(),
             host: hosts.clone(),
             dc_filter: data_centers.clone(),
+            rack: racks.clone(),
+            except: except.clone(),
             without: selection.without.iter().cloned().collect(),
             impact: *impact,
             gate: texts(gates),
@@ -103,6 +115,7 @@ impl TaskRequest {
             stable: given("stable", *stable_ms, usual.stable_ms),
             round_pause: limits.given_round_pause_ms().map(duration_text),
             force: *force,
+            confirm: confirm.clone(),
             steal_lease: steal.clone(),
             accept_missing_leases: *accept_missing,
             ..Self::default()

@@ -23,6 +23,7 @@ mod failure_remedy;
 mod held_nodes;
 mod host_call_records;
 mod jmx_call;
+mod job_consequence;
 mod job_view;
 mod large_values;
 mod node_hosts;
@@ -35,6 +36,7 @@ mod run_results;
 mod scopes;
 mod stream_state;
 mod sudo_service_correction;
+mod work_clock;
 
 pub use action::{ActionId, BootId, Exit, Nonce};
 pub use action_secrets::ActionSecrets;
@@ -52,6 +54,7 @@ pub use host_call_records::{
     JobCall, MachineCall, PeerRead, PeerScript, ProgressCount,
 };
 pub use jmx_call::{AttributeResult, JmxAnswer, JmxCall, JmxRefusal, JmxRequest};
+pub use job_consequence::consequence_of;
 pub use job_view::{ActionView, FoldError, JobMessage, JobView};
 pub use large_values::{Blob, RecordValue};
 pub use node_hosts::{Roster, update_hosts};
@@ -71,3 +74,4 @@ pub use run_results::{JobValues, RunResults};
 pub use scopes::{Scope, ScopeError, Scopes};
 pub use stream_state::StreamState;
 pub use sudo_service_correction::Correction;
+pub use work_clock::WorkClock;

@@ -144,6 +144,24 @@ impl Guard {
         })
     }
 
+    /// Finds a keyspace with a range that has no live replica left if up to `limit` of these nodes
+    /// stop together. Keyspaces whose outage is accepted do not count.
+    pub fn find_full_outage(
+        &self,
+        topology: &Topology,
+        nodes: &BTreeSet<NodeId>,
+        limit: usize,
+    ) -> Option<&KeyspaceName> {
+        let is_live = |id: &&NodeId| topology.node(**id).status.is_up_normal();
+        self.sets.ids().find_map(|set| {
+            let live = || self.sets.members(set).iter().filter(is_live);
+            let is_lost =
+                live().all(|id| nodes.contains(id)) && (1..=limit).contains(&live().count());
+            let group = self.sets.group(set);
+            group.keyspaces.first().filter(|_| is_lost && !group.is_outage_accepted)
+        })
+    }
+
     /// Returns the node, then every member of its replica sets. May repeat nodes.
     pub(crate) fn neighbourhood(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
         let members = self.sets.containing(node).iter().flat_map(|set| self.sets.members(*set));

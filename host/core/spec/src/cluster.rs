@@ -2,8 +2,8 @@
 use crate::{
     Spec, Targets, check_job_id,
     cluster_settings::{
-        JMX_SETTINGS, NO_REPAIR_ALARM, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind,
-        SettingValue, find_setting,
+        JMX_SETTINGS, NO_REPAIR_ALARM, PROTECT_SETTING, SETTINGS, SHARED_ARGUMENTS, Setting,
+        SettingKind, SettingValue, find_setting,
     },
     roles::CommandRoles,
 };
@@ -46,6 +46,9 @@ pub struct ClusterSelection {
     /// The saved `conf-dir`. The host's checks need it, even if the command has no such argument.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub conf_dir: Option<String>,
+    /// The command's store is the saved one, and was not typed. The engine sets it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uses_saved_store: bool,
 }
 
 impl ClusterSelection {
@@ -144,6 +147,11 @@ impl ClusterSpec {
     /// Returns the values of a setting; none if it is not saved.
     pub fn texts(&self, key: &str) -> Vec<String> {
         self.settings.get(key).map(SettingValue::texts).unwrap_or_default()
+    }
+
+    /// Returns `true` if jobs that stop nodes or cannot be undone need the operator's consent.
+    pub fn is_protected(&self) -> bool {
+        self.is_set(PROTECT_SETTING)
     }
 
     /// Returns the keyspaces and tables whose repair is never due.
@@ -263,7 +271,7 @@ mod tests {
             name: "p".into(),
             overrides: set(overrides),
             without: set(without),
-            conf_dir: None,
+            ..ClusterSelection::default()
         };
         Spec { cluster: Some(selection), ..Spec::new("restart", Targets::default()) }
     }
@@ -373,7 +381,7 @@ mod tests {
             spec.nodetool.jmx.mode = stored;
             saved.refresh_credentials(&mut spec).unwrap();
             assert_eq!(spec.nodetool.jmx.mode, expected);
-            assert_eq!(spec.to_command_line().contains("--jmx auto"), !typed.is_empty());
+            assert_eq!(spec.to_words().join(" ").contains("--jmx auto"), !typed.is_empty());
         }
     }
 

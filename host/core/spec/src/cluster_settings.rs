@@ -102,6 +102,9 @@ pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
 /// The setting that names the keyspaces and tables whose repair is never due.
 pub const NO_REPAIR_ALARM: &str = "no-repair-alarm";
 
+/// The setting with which a cluster asks for consent. No request can override it.
+pub const PROTECT_SETTING: &str = "protect";
+
 /// The setting that names the pool of a server's cluster.
 pub const POOL_SETTING: &str = "pool";
 
@@ -363,6 +366,7 @@ pub const SETTINGS: &[Setting] = {
         setting(HEAL_COMMAND_SETTING, List, |_, v| {
             each(v, |entry| parse_heal_command(entry).map(drop))
         }),
+        setting(PROTECT_SETTING, Switch, |_, _| Ok(())),
         setting(NO_REPAIR_ALARM, List, |_, v| each(v, check_table_pattern)),
     ]
 };

@@ -7,6 +7,7 @@
 
 mod cluster;
 mod cluster_settings;
+mod consequence;
 mod cql;
 mod cql_plugin_rules;
 mod cql_secrets;
@@ -15,6 +16,8 @@ mod cql_tables;
 mod cql_tokens;
 mod duration;
 mod execution_site;
+mod flag_spellings;
+mod follow_up_line;
 mod healing;
 mod healing_of_cluster;
 mod jmx;
@@ -32,9 +35,10 @@ mod validation;
 
 pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name, is_production};
 pub use cluster_settings::{
-    JMX_SETTINGS, NO_REPAIR_ALARM, POOL_SETTING, SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting,
-    SettingKind, SettingValue, WINDOW_SETTINGS, find_setting,
+    JMX_SETTINGS, NO_REPAIR_ALARM, POOL_SETTING, PROTECT_SETTING, SECRET_FLAGS, SETTINGS,
+    SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS, find_setting,
 };
+pub use consequence::Consequence;
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use cql_plugin_rules::{check_plugin_cql, split_at_secret_handle};
 pub use cql_secrets::{cql_has_secret, redact_cql};
@@ -46,6 +50,7 @@ pub use cql_statements::{
 pub use cql_tables::cql_tables;
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;
+pub use flag_spellings::{FlagSpellings, RESPELLED_FLAGS, released_spelling};
 pub use healing::{
     HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealMode, HealRule, HealSettings,
 };
@@ -156,6 +161,10 @@ pub struct Spec {
     /// The operator accepts what would otherwise be refused (`--force`).
     #[serde(default, skip_serializing_if = "is_default")]
     pub force: bool,
+    /// The protected clusters for which the operator consents (`--confirm`). Consent is for one
+    /// request, so neither a journal nor [`Spec::to_command_line`] repeats it.
+    #[serde(skip)]
+    pub confirm: Vec<String>,
     /// Options for the cluster lease.
     #[serde(default, skip_serializing_if = "is_default")]
     pub lease: LeaseOptions,
@@ -203,6 +212,7 @@ impl Spec {
             disabled_gates: Vec::new(),
             limits: LimitSettings::default(),
             force: false,
+            confirm: Vec::new(),
             lease: LeaseOptions::default(),
             hosts_variables: None,
             job: None,

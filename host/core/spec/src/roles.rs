@@ -2,6 +2,7 @@
 //! host about a kind of command or flag reads them.
 pub mod legacy_names;
 
+use crate::flag_spellings::FlagSpellings;
 use quorate_contract::{Argument, ArgumentRole, ClusterChange, CommandRole, Manifest, Permission};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,9 +34,15 @@ pub struct CommandRoles {
     /// The roles of each argument that has any.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     arguments: BTreeMap<String, BTreeSet<ArgumentRole>>,
+    /// The role that the command has if an argument has a value, by argument and then by value.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    values: BTreeMap<String, BTreeMap<String, CommandRole>>,
     /// See [`Manifest::heal_through`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heal_through: Option<String>,
+    /// The spellings of its flags.
+    #[serde(skip_serializing_if = "FlagSpellings::is_default")]
+    pub spellings: FlagSpellings,
 }
 
 impl CommandRoles {
@@ -49,15 +56,18 @@ impl CommandRoles {
                 .arguments
                 .retain(|name, _| manifest.arguments.iter().any(|own| own.name == *name));
             roles.heal_through = manifest.heal_through.clone().or(roles.heal_through);
+            roles.spellings = FlagSpellings::of(manifest);
             return roles;
         }
         let with_roles = manifest.arguments.iter().filter(|argument| !argument.roles.is_empty());
         Self {
             is_declared: true,
+            spellings: FlagSpellings::of(manifest),
             command: manifest.roles.iter().flatten().copied().collect(),
             arguments: with_roles
                 .map(|argument| (argument.name.clone(), argument.roles.iter().copied().collect()))
                 .collect(),
+            values: manifest.arguments.iter().filter_map(roles_of_values).collect(),
             heal_through: manifest.heal_through.clone(),
         }
     }
@@ -70,8 +80,10 @@ impl CommandRoles {
     fn from_names(command: &str, is_deletion: bool) -> Self {
         Self {
             is_declared: false,
+            spellings: FlagSpellings::released(),
             command: legacy_names::command_role(command).into_iter().collect(),
             arguments: legacy_names::argument_roles(is_deletion),
+            values: BTreeMap::new(),
             heal_through: legacy_names::heal_through(command).map(str::to_owned),
         }
     }
@@ -108,7 +120,9 @@ impl CommandRoles {
 
     /// Returns the flag with this role for a message, or the usual one if the command has none.
     pub fn flag(&self, role: ArgumentRole) -> String {
-        format!("--{}", self.argument(role).unwrap_or_else(|| legacy_names::usual_name(role)))
+        let name = self.arguments(role).min_by_key(|name| self.spellings.is_hidden(name));
+        let name = name.unwrap_or_else(|| legacy_names::usual_name(role));
+        format!("--{}", self.spellings.own_flag(name))
     }
 
     /// Returns `true` if the argument has a role that does not count, for want of `roles` in its
@@ -126,7 +140,7 @@ impl CommandRoles {
 
     /// Replaces the usual flags in a hint of the host with those that this command has for them.
     pub fn with_own_flags(&self, hint: &str) -> String {
-        rename_flags(hint, |usual| self.own_name(usual))
+        rename_flags(hint, |usual| Some(self.spellings.own_flag(self.own_name(usual)?)))
     }
 
     /// Returns `true` if the command backs up all data of its targets with the given arguments.
@@ -136,9 +150,12 @@ impl CommandRoles {
             && !limits.into_iter().flat_map(|role| self.arguments(role)).any(is_given)
     }
 
-    /// Returns `true` if the command changes nothing with the flags that are on.
-    pub fn only_reads(&self, is_on: impl Fn(&str) -> bool) -> bool {
-        self.has(CommandRole::OnlyReads) || self.arguments(ArgumentRole::OnlyReads).any(is_on)
+    /// Returns each argument and value that gives the command this role.
+    pub(crate) fn values_with(&self, role: CommandRole) -> impl Iterator<Item = (&str, &str)> {
+        self.values.iter().flat_map(move |(name, values)| {
+            let found = values.iter().filter(move |(_, own)| **own == role);
+            found.map(move |(value, _)| (name.as_str(), value.as_str()))
+        })
     }
 
     /// Returns `true` if giving this argument overrides a safety check.
@@ -163,14 +180,19 @@ impl CommandRoles {
     /// Lists the declarations that rest on a grant, as the consent screen shows them.
     pub fn scope(&self, permission: Permission) -> BTreeSet<String> {
         use ArgumentRole::{Identifier, NewMachines, OnlyReads, ReplicationFactor};
-        let flags = |role| self.arguments(role).map(|name| format!("--{name}"));
+        let flags =
+            |role| self.arguments(role).map(|name| format!("--{}", self.spellings.own_flag(name)));
         if !self.is_declared {
             BTreeSet::new()
         } else if permission == Permission::OperatorArguments {
-            [Identifier, ReplicationFactor, NewMachines].into_iter().flat_map(flags).collect()
+            let roles =
+                [Identifier, ReplicationFactor, NewMachines, ArgumentRole::MaintenanceReason];
+            roles.into_iter().flat_map(flags).collect()
         } else if permission == Permission::SkipConfirmation {
             let always = self.has(CommandRole::OnlyReads).then(|| "any arguments".to_owned());
-            flags(OnlyReads).chain(always).collect()
+            let values = self.values_with(CommandRole::OnlyReads);
+            let values = values.map(|(name, value)| format!("{name} {value}"));
+            flags(OnlyReads).chain(values).chain(always).collect()
         } else if permission == Permission::ExceptionFlags {
             let explained =
                 |(role, effect)| flags(role).map(move |flag| format!("{flag} ({effect})"));
@@ -179,6 +201,14 @@ impl CommandRoles {
             BTreeSet::new()
         }
     }
+}
+
+fn roles_of_values(argument: &Argument) -> Option<(String, BTreeMap<String, CommandRole>)> {
+    let with = |role| move |value: &String| (value.clone(), role);
+    let reading = argument.reading_values.iter().map(with(CommandRole::OnlyReads));
+    let irreversible = argument.irreversible_values.iter().map(with(CommandRole::Irreversible));
+    let roles = BTreeMap::from_iter(reading.chain(irreversible));
+    (!roles.is_empty()).then(|| (argument.name.clone(), roles))
 }
 
 /// Replaces each `--NAME` in a message for which `new_name` has a name. Text in backticks stays,
@@ -202,15 +232,17 @@ pub fn remove_ungranted_roles(manifest: &mut Manifest) -> bool {
     let before = CommandRoles::of(manifest);
     let by_name = legacy_names::command_role(&manifest.name);
     if let Some(roles) = &mut manifest.roles {
-        roles.retain(|role| *role == CommandRole::RebootsMachine || Some(*role) == by_name);
+        let without_grant = [CommandRole::RebootsMachine, CommandRole::Irreversible];
+        roles.retain(|role| without_grant.contains(role) || Some(*role) == by_name);
     }
     for argument in &mut manifest.arguments {
+        argument.reading_values.clear();
         for role in std::mem::take(&mut argument.roles) {
             let is_exception = EXCEPTIONS.iter().any(|(exception, _)| *exception == role);
             match role {
                 _ if legacy_names::has_role(&argument.name, role) => argument.roles.push(role),
                 _ if is_exception => argument.needs_approval = true,
-                Identifier | NewMachines | ReplicationFactor => {}
+                Identifier | NewMachines | ReplicationFactor | ArgumentRole::MaintenanceReason => {}
                 OnlyReads => argument.roles.push(NarrowsScope),
                 _ => argument.roles.push(role),
             }

@@ -43,9 +43,10 @@ impl PlanView<'_> {
         let _ = writeln!(
             text,
             "cluster  {}, {}",
-            created.topology.cluster,
+            created.cluster_label(),
             counted(created.targets.len(), "target")
         );
+        let _ = writeln!(text, "effect   {}", created.consequence().text());
         text.push_str(&settings_text(created));
         text.push_str(&self.new_hosts_text());
         if created.policy.cluster_change().is_none() {
@@ -221,6 +222,7 @@ impl PlanView<'_> {
             "command": created.command.name,
             "cluster": created.topology.cluster.as_str(),
             "targets": created.targets.len(),
+            "effect": created.consequence(),
             "keeps": guarantee_text(created),
             "strategy": strategy_name(created),
             "stages": self.stages_json(),

@@ -35,6 +35,11 @@ impl AppliedDescription {
             read.map_err(|CatalogError { message, at, hints }| {
                 EngineError::usage(message).at(at).hints(hints)
             })?;
+        if cluster.is_protected() {
+            return Err(EngineError::usage("protect: only a cluster that exists can be protected")
+                .at(path.display())
+                .hint("remove the key, and run `quorate cluster set NAME --protect` afterwards"));
+        }
         let own = spec.cluster.replace(ClusterSelection { overrides, ..Default::default() });
         cluster.apply(spec, |_| true).map_err(|why| EngineError::usage(why).at(path.display()))?;
         spec.cluster = own;

@@ -5,7 +5,9 @@ use quorate_catalog::clusters::{ClusterFile, ClusterStore, KnownNode, KnownRing}
 use quorate_contract::Manifest;
 use quorate_ring::{ClusterName, ExpectedNode, HostId, MemberIdentity, RingIdentity, Topology};
 use quorate_schedule::pick_observers;
-use quorate_spec::{ClusterSpec, NO_REPAIR_ALARM, Setting, Spec, WINDOW_SETTINGS, find_setting};
+use quorate_spec::{
+    ClusterSpec, NO_REPAIR_ALARM, PROTECT_SETTING, Setting, Spec, WINDOW_SETTINGS, find_setting,
+};
 use quorate_store::Home;
 use std::collections::BTreeSet;
 
@@ -161,6 +163,10 @@ impl NamedCluster {
             return Err(EngineError::usage(format!("--without: unknown setting '{key}'"))
                 .hint(format!("`quorate cluster show {name}` lists the settings")));
         }
+        if saved.is_protected() && selection.without.contains(PROTECT_SETTING) {
+            return Err(EngineError::usage("--without cannot turn the protection off")
+                .hint(format!("to consent to this job, use --confirm {name} instead")));
+        }
         Ok(Some(Self { uses_saved_seeds: selection.uses_saved_seeds(), ..cluster }))
     }
 
@@ -230,6 +236,12 @@ impl NamedCluster {
     pub(crate) fn service(&self, spec: &Spec) -> Option<String> {
         let is_ignored = spec.cluster.as_ref().is_some_and(|it| it.without.contains("service"));
         self.saved.settings.get("service").filter(|_| !is_ignored)?.texts().pop()
+    }
+
+    /// Returns the store that is saved for a command, whose flag for it is `argument`.
+    pub(crate) fn backup_store(&self, command: &str, argument: &str) -> Option<String> {
+        let own = self.saved.arguments.get(command).and_then(|saved| saved.get(argument));
+        own.or(self.saved.settings.get("store"))?.texts().pop()
     }
 
     /// Returns the saved `no-repair-alarm`, unless `spec` ignores it.

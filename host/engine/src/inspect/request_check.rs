@@ -1,6 +1,6 @@
 //! Checks a request without connecting to its cluster, for a client that runs it later.
 use crate::{
-    EngineError, Session, clusters::named_cluster::explain_saved_flags,
+    EngineError, Session, clusters::named_cluster::explain_saved_flags, launch::consent,
     prepare::launch_request::LaunchRequest,
 };
 use quorate_schedule::Gate;
@@ -21,12 +21,13 @@ impl Session {
     /// Makes the checks of [`Session::launch`] that need no connection.
     ///
     /// # Errors
-    /// The spec is invalid, or a file that it names cannot be read.
+    /// The spec is invalid or lacks consent, or a file that it names cannot be read.
     pub async fn check_request(&self, spec: Spec) -> Result<CheckedRequest, EngineError> {
-        let LaunchRequest { needs_lease, affects_clients, spec, command, stages, .. } =
-            LaunchRequest::new(&self.for_next_request(), spec.clone())
-                .await
-                .map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))?;
+        let request = LaunchRequest::new(&self.for_next_request(), spec.clone())
+            .await
+            .map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))?;
+        consent::check_given(&request)?;
+        let LaunchRequest { needs_lease, affects_clients, spec, command, stages, .. } = request;
         let declared =
             command.manifest().gates.iter().chain(stages.iter().flat_map(|it| &it.gates));
         let declared: Vec<Gate> = declared.flat_map(|name| name.parse()).collect();

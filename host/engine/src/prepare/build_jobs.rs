@@ -15,16 +15,15 @@ use crate::{
     prepare::past_durations::past_durations,
     prepare::{cluster_changes, ring_changes, ringless_jobs},
     prepare::{
-        cluster_discovery::{
-            ClusterReader, TargetCluster, check_data_centers, check_host_ids_are_unique,
-        },
-        command_arguments, gate_selection,
+        cluster_discovery::{ClusterReader, TargetCluster, check_host_ids_are_unique, rings_of},
+        command_arguments, full_outage, gate_selection,
         host_variables::NodeVariables,
         launch_request::LaunchRequest,
+        node_filter::{NodeFilter, empty_selection_error},
         policy::{self, ClusterPolicy},
         secret_arguments,
         strategy_facts::read_strategy_facts,
-        targets::{default_host, filter_data_centers, resolve_targets},
+        targets::{default_host, resolve_targets},
         upload_arguments,
     },
 };
@@ -54,6 +53,8 @@ pub(crate) struct PreparedJob {
     pub(crate) variables: NodeVariables,
     /// A keyspace loses its consistency level in any order of nodes, so the client has to confirm.
     pub(crate) causes_outage: bool,
+    /// The warning that all replicas of a range may be down together.
+    pub(crate) full_outage: Option<String>,
     /// The lease holders that this job preempts.
     pub(crate) preempted: Vec<PreemptedHolder>,
     /// The host from which the topology was read.
@@ -69,7 +70,9 @@ pub(crate) async fn prepare_jobs(
     access: &ClusterAccess,
 ) -> Result<Vec<PreparedJob>, EngineError> {
     let (seeds, named) = (&request.seeds, &request.named_hosts);
-    let prepared = prepare_jobs_from(request, session, access, seeds, named).await?;
+    let (clusters, filter) = read_selection(request, session, access, seeds, named).await?;
+    filter.check_names(&rings_of(&clusters))?;
+    let prepared = prepare_clusters(request, session, access, clusters, &filter).await?;
     check_unused_hosts(request, session, &prepared)?;
     let rings = prepared.iter().map(|job| &job.created.topology);
     check_host_ids_are_unique(rings, request.variables.hosts())?;
@@ -111,7 +114,8 @@ fn check_unused_hosts(
     Ok(())
 }
 
-/// Prepares jobs from these seeds and named hosts instead of the request's.
+/// Prepares jobs from these seeds and named hosts instead of the request's. The names in the
+/// filter are not checked again, since they may belong to the request's other clusters.
 pub(crate) async fn prepare_jobs_from(
     request: &LaunchRequest,
     session: &Session,
@@ -119,6 +123,17 @@ pub(crate) async fn prepare_jobs_from(
     seeds: &[String],
     named: &[String],
 ) -> Result<Vec<PreparedJob>, EngineError> {
+    let (clusters, filter) = read_selection(request, session, access, seeds, named).await?;
+    prepare_clusters(request, session, access, clusters, &filter).await
+}
+
+async fn read_selection(
+    request: &LaunchRequest,
+    session: &Session,
+    access: &ClusterAccess,
+    seeds: &[String],
+    named: &[String],
+) -> Result<(Vec<TargetCluster>, NodeFilter), EngineError> {
     let given = request.spec.guarantee.replications();
     let reader = ClusterReader {
         caller: &session.caller,
@@ -138,19 +153,30 @@ pub(crate) async fn prepare_jobs_from(
         }
         Some(ClusterChange::Delete) | None => reader.read_clusters(seeds, named).await?,
     };
-    check_data_centers(&clusters, &request.spec.targets.data_centers)?;
+    let filter = NodeFilter::resolve(&request.spec.targets, &*access.logins, &request.host_map);
+    Ok((clusters, filter.await?))
+}
+
+async fn prepare_clusters(
+    request: &LaunchRequest,
+    session: &Session,
+    access: &ClusterAccess,
+    clusters: Vec<TargetCluster>,
+    filter: &NodeFilter,
+) -> Result<Vec<PreparedJob>, EngineError> {
     let changes_ring = |stage: &Stage| stage.change.is_some() || stage.cluster_change.is_some();
     if clusters.len() > 1 && request.stages.iter().any(changes_ring) {
         let what =
             format!("`{}` changes the topology of one cluster at a time", request.spec.command);
         return Err(EngineError::usage(what).hint("name hosts of one cluster only"));
     }
+    let no_match = empty_selection_error(&rings_of(&clusters));
     let mut prepared = Vec::new();
     for found in clusters {
-        prepared.extend(prepare_job(request, session, access, found).await?);
+        prepared.extend(prepare_job(request, session, access, found, filter).await?);
     }
     if prepared.is_empty() {
-        return Err(EngineError::not_started("no node matches the selection"));
+        return Err(no_match);
     }
     enforce_id(request, session, &mut prepared).await?;
     Ok(prepared)
@@ -162,12 +188,14 @@ async fn prepare_job(
     session: &Session,
     access: &ClusterAccess,
     TargetCluster { discovered: mut found, named_hosts }: TargetCluster,
+    filter: &NodeFilter,
 ) -> Result<Option<PreparedJob>, EngineError> {
     let mut new_hosts = request.new_hosts.clone();
     // A plan that asks for machines is made again, with a new host for each.
     let (ResolvedHosts { hosts, targets, mut warnings }, nodes, plan) = loop {
         ring_changes::add_new_hosts(&mut found.topology, &new_hosts, &request.stages)?;
-        let resolved = resolve_hosts(request, access, &found.topology, &named_hosts).await?;
+        let resolved =
+            resolve_hosts(request, access, &found.topology, &named_hosts, filter).await?;
         if resolved.targets.is_empty() && !found.topology.nodes.is_empty() {
             return Ok(None);
         }
@@ -213,7 +241,9 @@ async fn prepare_job(
         warnings.extend(request.restart_warning());
         warnings.extend(findings(&found.topology, &guard, &policy));
     }
-    if policy.unguarded && policy.observes() {
+    let full_outage = full_outage::describe(&found.topology, &guard, &policy, &targets);
+    warnings.extend(full_outage.clone());
+    if policy.unguarded && policy.observes() && full_outage.is_none() {
         warnings.extend(shared_ranges_warning(&found.topology, &guard, &targets));
     }
     let command = JobCommand {
@@ -261,6 +291,7 @@ async fn prepare_job(
         strategy,
         variables,
         causes_outage,
+        full_outage,
         preempted: Vec::new(),
         seed,
         named_hosts,
@@ -279,6 +310,7 @@ async fn resolve_hosts(
     access: &ClusterAccess,
     topology: &Topology,
     named: &[String],
+    filter: &NodeFilter,
 ) -> Result<ResolvedHosts, EngineError> {
     let mut hosts: Vec<NodeHost> = topology.nodes.iter().map(default_host).collect();
     let mut warnings = Vec::new();
@@ -296,7 +328,8 @@ async fn resolve_hosts(
         targets = resolve_targets(&*access.logins, topology, named, &request.host_map, &mut hosts)
             .await?;
     }
-    filter_data_centers(topology, &request.spec.targets.data_centers, &mut targets);
+    filter.apply(topology, &mut targets);
+    warnings.extend(filter.warnings(topology, &targets));
     targets.extend(&topology.new_hosts);
     access.cluster.expect_topology(topology, &hosts);
     warnings.extend(
@@ -357,6 +390,7 @@ fn shared_ranges_warning(
 /// CQL password files that are pipes, since those can be read only once.
 fn spec_to_store(spec: &Spec, manifest: &Manifest) -> Result<Spec, EngineError> {
     let mut stored = spec.clone();
+    stored.confirm.clear();
     if let Some(JmxPassword::File(path)) = &stored.nodetool.password
         && !path.is_file()
     {

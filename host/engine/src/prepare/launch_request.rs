@@ -24,7 +24,7 @@ use crate::{
 use quorate_contract::{ArgumentRole, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_nodetool::NodetoolCall;
 use quorate_ports::{CommandHost, JobId};
-use quorate_spec::{CommandRoles, ExecutionSite, Spec};
+use quorate_spec::{CommandRoles, Consequence, ExecutionSite, Spec};
 use serde_json::Value;
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
@@ -34,7 +34,7 @@ const RESTART_WORDS: [&str; 3] = ["reboot", "restart", "shutdown"];
 /// A validated spec, with the command and the files that it names already loaded.
 pub(crate) struct LaunchRequest {
     pub(crate) spec: Spec,
-    pub(super) cluster: Option<NamedCluster>,
+    pub(crate) cluster: Option<NamedCluster>,
     /// The hosts to query for the topology.
     pub(crate) seeds: Vec<String>,
     /// The hosts to run on; empty means all.
@@ -53,8 +53,12 @@ pub(crate) struct LaunchRequest {
     pub(crate) needs_lease: bool,
     /// The job will affect clients, as far as the arguments decide that.
     pub(crate) affects_clients: bool,
+    /// The job's class, as far as the arguments decide it.
+    pub(crate) consequence: Consequence,
     /// The command's stages, as far as the arguments decide them.
     pub(crate) stages: Vec<Stage>,
+    /// The job is only checked, so another job's lease does not refuse it.
+    pub(crate) is_dry_run: bool,
 }
 
 impl LaunchRequest {
@@ -89,7 +93,9 @@ impl LaunchRequest {
             uploads: quorate_runner::Uploads::default(),
             needs_lease: false,
             affects_clients: false,
+            consequence: Consequence::Reads,
             stages: Vec::new(),
+            is_dry_run: false,
             roles: CommandRoles::of(command.manifest()),
             command,
             cluster,
@@ -111,6 +117,7 @@ impl LaunchRequest {
         let draft = request.draft_policy(session, &request.stages).await?;
         request.needs_lease = draft.needs_lease();
         request.affects_clients = draft.affects_clients();
+        request.consequence = request.declared_consequence(session, &draft);
         // A saved maintenance window does not delay a question such as `status`.
         if let Some(cluster) = request.cluster.as_ref().filter(|_| draft.affects_clients()) {
             cluster.apply_windows(&mut request.spec)?;
@@ -121,6 +128,18 @@ impl LaunchRequest {
         request.nodetool_call =
             nodetool_jmx_options::build_call(caller, &request.spec.nodetool, &request.spec.site)?;
         Ok(request)
+    }
+
+    /// Classes the draft. `--impact` lowers the class only of the operator's own commands: a
+    /// restart stops its node whatever the flag says.
+    fn declared_consequence(&self, session: &Session, draft: &PolicyDraft) -> Consequence {
+        let (manifest, mut declared) = (self.command.manifest(), draft.policy.clone());
+        if policy::heaviest_impact(manifest, &self.stages) == Impact::Down
+            && !session.components.is_user_defined(&manifest.name)
+        {
+            declared.impact = quorate_schedule::Impact::Down;
+        }
+        quorate_journal::consequence_of(&self.roles, &self.arguments, &declared)
     }
 
     /// Returns `true` if the job runs on its new hosts alone, and reads no ring.
@@ -141,11 +160,13 @@ impl LaunchRequest {
             return Ok(());
         }
         let what = format!(
-            "--keyspace only limits the quorum check: `{name}` would still work on all keyspaces"
+            "--quorum-keyspace (or --keyspace) only limits the quorum check: `{name}` would still \
+             work on all keyspaces"
         );
-        Err(EngineError::usage(what).hint(match own.first() {
-            Some(flag) => format!("use --{flag} to work on one keyspace"),
-            None => "remove --keyspace".into(),
+        let mut shown = self.command.manifest().arguments.iter().filter(|flag| !flag.hidden);
+        Err(EngineError::usage(what).hint(match shown.find(|flag| own.contains(&&*flag.name)) {
+            Some(flag) => format!("use --{} to work on one keyspace", flag.shown_name()),
+            None => "remove that flag".into(),
         }))
     }
 

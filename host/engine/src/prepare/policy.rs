@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// The part of a policy that the spec and the manifest decide alone, without a topology.
 pub(crate) struct PolicyDraft {
-    policy: Policy,
+    pub(super) policy: Policy,
     component: Option<StrategyComponent>,
     host: Option<Arc<dyn StrategyHost>>,
 }
@@ -132,7 +132,7 @@ pub(crate) async fn draft_policy(
     Ok(PolicyDraft { policy: with_stages(base, spec, manifest, stages)?, component, host })
 }
 
-fn heaviest_impact(manifest: &Manifest, stages: &[Stage]) -> Impact {
+pub(super) fn heaviest_impact(manifest: &Manifest, stages: &[Stage]) -> Impact {
     let impacts = stages.iter().map(|stage| stage.impact.unwrap_or(manifest.impact));
     impacts.fold(Impact::None, Impact::max)
 }
@@ -305,7 +305,7 @@ pub(crate) fn build_guarantee(
         known("--rf", keyspace.name.as_str())?;
     }
     for name in &requested.keyspaces {
-        known("--keyspace", name)?;
+        known("--quorum-keyspace", name)?;
         guarantee.only_keyspaces.insert(KeyspaceName::new(name));
     }
     for name in &requested.accept_outage {

@@ -178,10 +178,22 @@ pub trait Client: Send + Sync {
         None
     }
 
-    /// Asks whether a job may start although a keyspace loses its consistency level in any order of
-    /// nodes.
+    /// Asks whether a job may start although a keyspace may lose its consistency level.
     fn confirm_outage<'a>(&'a self, _warnings: &'a [String]) -> BoxFuture<'a, bool> {
         Box::pin(ready(true))
+    }
+
+    /// Asks for consent to a job on a protected cluster, and shows these details first.
+    ///
+    /// # Errors
+    /// The operator declines. If there is nobody to ask, the error is `refusal`.
+    fn ask_consent(
+        &self,
+        _cluster: &str,
+        _details: &[String],
+        refusal: EngineError,
+    ) -> Result<(), EngineError> {
+        Err(refusal)
     }
 
     /// Checks the final plan of a job, before the job is created.

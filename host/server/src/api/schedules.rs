@@ -41,11 +41,18 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let dialect = call.state.fleet().cron_dialect_for(&name, &spec.cron);
     spec.validate(dialect, call.state.now())?;
     let cluster = { call.state.fleet().cluster_for(&call.token, &spec.cluster).cloned() }?;
+    // A schedule from before the protection can be resumed or moved without consent.
+    let mut request = spec.request.clone();
+    let is_same =
+        |old: Schedule| old.spec.cluster == spec.cluster && old.spec.request == spec.request;
+    if schedule_of(&call).is_ok_and(is_same) {
+        request.confirm.push(cluster.name.clone());
+    }
     // Pausing must work while a plugin or a file is missing, and needs no right to a shell.
     let only_pauses = |old: &Schedule| spec == ScheduleSpec { paused: true, ..old.spec.clone() };
     let (needs, roles) = match schedule_of(&call).ok().filter(only_pauses) {
         Some(old) => (old.needs, old.roles),
-        None => match specs::check(&call.state, &call.token, &cluster, &spec.request).await {
+        None => match specs::check(&call.state, &call.token, &cluster, &request).await {
             Ok(needs) => {
                 let command = specs::manifest(&call.state, &spec.request).await?;
                 call.token.check_may_schedule(&spec.request.declared_risks(&command))?;

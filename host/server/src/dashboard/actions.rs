@@ -178,7 +178,8 @@ async fn show_plan(it: &Submission<'_>) -> Result<Page, Problem> {
     let (cluster, command) = run_page::selection(&it.context).await?;
     let planned = async {
         let request = command_form::read_request(&command, &it.form)?;
-        let call = api_request("POST", &["clusters", &cluster.name, "plan"], "?verbose=true");
+        let call =
+            api_request("POST", &["clusters", &cluster.name, "plan"], "?verbose=true&checks=true");
         let report = it.ask(call, &request).await?;
         let server = it.head.headers.get(header::ORIGIN).and_then(|value| value.to_str().ok());
         plan::render(&it.context, (&cluster, &command), request, &report, server)
@@ -189,11 +190,15 @@ async fn show_plan(it: &Submission<'_>) -> Result<Page, Problem> {
 
 /// Returns the request whose plan the user has seen.
 fn planned_request(it: &Submission<'_>) -> Result<PlannedRequest, Problem> {
-    let planned = PlannedRequest::decode(it.form.text("planned"))?;
+    let mut planned = PlannedRequest::decode(it.form.text("planned"))?;
     let fleet = it.context.state.fleet();
     let cluster = fleet.cluster_for(&it.user.token, &planned.cluster)?;
-    if is_production(&cluster.spec.labels) && it.form.trimmed("confirm") != Some(&cluster.name) {
-        let why = format!("{} is a production cluster", cluster.name);
+    let (typed, is_production) = (it.form.trimmed("confirm"), is_production(&cluster.spec.labels));
+    if typed == Some(&cluster.name) {
+        planned.request.confirm.push(cluster.name.clone());
+    } else if is_production || typed.is_some() && cluster.spec.is_protected() {
+        let kind = if is_production { "production" } else { "protected" };
+        let why = format!("{} is a {kind} cluster", cluster.name);
         return Err(Refusal::invalid("confirmation", why).with_hint("type its name").into());
     }
     Ok(planned)

@@ -201,6 +201,10 @@ impl Attempt {
         let (session, cluster) = self.open_session(stop).await?;
         let mut spec = specs::build(state, None, &cluster, &task.request).await?;
         spec.job = Some(job.0.clone());
+        // The consent was to save the schedule, to let the rule act, or to accept the finding.
+        if task.schedule.is_some() || state.fleet().healing.finding_of_task(&task.id).is_some() {
+            spec.confirm.push(cluster.name.clone());
+        }
         if task.schedule.is_some() {
             let command = specs::manifest(state, &task.request).await?;
             spec.arguments.extend(task.request.scheduled_defaults(&cluster.spec, &command));

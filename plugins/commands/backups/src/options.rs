@@ -4,7 +4,7 @@ use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::{Paths, check_tag};
 use quorate_sdk::{
     Args, Argument,
-    ArgumentKind::{Flag, Integer, Text},
+    ArgumentKind::{Duration, Flag, Integer, Text},
     ArgumentRole, Failure, argument,
 };
 
@@ -22,25 +22,44 @@ pub(crate) fn arguments() -> Vec<Argument> {
     let keep =
         |name, help| Argument { conflicts: vec!["tag".into()], ..argument(name, Integer, help) };
     let on_host =
-        argument("on-host", Text, "Use this machine and read no ring: ADDRESS [ssh=HOST]");
+        argument("on-host", Text, "Use this machine and read no ring: ADDRESS [ssh=HOST]")
+            .shown_as("machine")
+            .with_value_name("HOST");
+    let period = |name, in_days: &str, help| Argument {
+        conflicts: vec!["tag".into(), in_days.into()],
+        ..argument(name, Duration, help)
+    };
     let [store, bandwidth] = StoreOptions::arguments("50M");
     vec![
-        Argument { required: true, positional: true, ..action },
+        Argument {
+            required: true,
+            positional: true,
+            reading_values: vec!["list".into(), "show".into()],
+            irreversible_values: vec!["purge".into()],
+            ..action
+        },
         store,
         tag,
         argument("schema", Flag, "show: print the schema as CQL"),
         argument("quick", Flag, "verify: check only that each file exists with its size"),
         bandwidth,
         keep("keep-last", "purge: keep the newest N backups"),
-        keep("keep-days", "purge: keep the backups of the last N days"),
-        keep("keep-incomplete-days", "purge: keep unfinished backups for N days [default: 7]"),
+        period("keep-within", "keep-days", "purge: keep the backups up to this age, such as 30d"),
+        period(
+            "keep-incomplete",
+            "keep-incomplete-days",
+            "purge: keep unfinished backups for this long [default: 7d]",
+        ),
+        keep("keep-days", "purge: keep the backups of the last N days").hidden(),
+        keep("keep-incomplete-days", "purge: keep unfinished backups for N days").hidden(),
         argument("all-rings", Flag, "purge: include other rings with this cluster_name"),
         Argument {
             needs_approval: true,
             ..argument("allow-last", Flag, "purge: let a server remove the last complete backup")
         },
         Paths::argument(),
-        argument("dry-run", Flag, "purge: only print what would be removed"),
+        argument("dry-run", Flag, "purge: only print what would be removed")
+            .with_role(ArgumentRole::OnlyReads),
         argument(
             "cluster-name",
             Text,
@@ -135,16 +154,39 @@ fn read_retention(args: &Args) -> Result<PurgeTarget<'_>, Failure> {
         }
         value => Ok(value.map(i64::unsigned_abs)),
     };
-    let (last, days) = (number("keep-last", 1)?, number("keep-days", 1)?);
-    if last.is_none() && days.is_none() {
-        return Err(Failure::usage("purge needs --keep-last N, --keep-days N or --tag TAG"));
+    // The minimum catches `30` meant as days, and `6m` meant as months.
+    let period_ms = |flag: &str, in_days: &str| match args.duration_ms(flag)? {
+        Some(..DAY_MS) => {
+            let why = format!("--{flag} must be at least 1d: write days with a d, such as 30d");
+            Err(Failure::usage(why).for_argument(flag))
+        }
+        given => Ok(given.max(number(in_days, 1)?.map(|days| days.saturating_mul(DAY_MS)))),
+    };
+    let (last, within_ms) = (number("keep-last", 1)?, period_ms("keep-within", "keep-days")?);
+    if last.is_none() && within_ms.is_none() {
+        return Err(Failure::usage("purge needs --keep-last N, --keep-within TIME or --tag TAG"));
     }
-    let incomplete_days = number("keep-incomplete-days", 1)?;
     Ok(PurgeTarget::Expired(Retention {
         last: usize::try_from(last.unwrap_or(1)).unwrap_or(usize::MAX),
-        within_ms: days.unwrap_or(0).saturating_mul(DAY_MS),
-        incomplete_ms: incomplete_days
-            .unwrap_or(DEFAULT_KEEP_INCOMPLETE_DAYS)
-            .saturating_mul(DAY_MS),
+        within_ms: within_ms.unwrap_or(0),
+        incomplete_ms: period_ms("keep-incomplete", "keep-incomplete-days")?
+            .unwrap_or(DEFAULT_KEEP_INCOMPLETE_DAYS * DAY_MS),
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::args;
+
+    #[test]
+    fn period_equals_the_days_and_is_at_least_one() {
+        let within_ms = |flag, value: u64| match read_retention(&args([(flag, value.into())])) {
+            Ok(PurgeTarget::Expired(retention)) => Some(retention.within_ms),
+            Ok(PurgeTarget::Tag(_)) | Err(_) => None,
+        };
+        assert_eq!(within_ms("keep-days", 30), Some(30 * DAY_MS));
+        assert_eq!(within_ms("keep-within", 30 * DAY_MS), Some(30 * DAY_MS));
+        assert_eq!(within_ms("keep-within", 30_000), None);
+    }
 }

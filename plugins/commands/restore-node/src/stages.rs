@@ -34,15 +34,15 @@ pub fn manifest() -> Manifest {
         programs: vec!["service".into()],
         permissions: vec![Permission::ReportBackups, Permission::ReportRepairs],
         help: help(),
-        roles: Some(Vec::new()),
+        roles: Some(vec![quorate_sdk::CommandRole::Irreversible]),
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }
 
 fn help() -> CommandHelp {
     let examples = [
-        "-c prod --host 10.0.0.3 --tag nightly-2rwq63lq --dry-run",
-        "-c prod --host 10.0.0.3 --tag nightly-2rwq63lq",
+        "-c prod --node 10.0.0.3 --tag nightly-2rwq63lq --dry-run",
+        "-c prod --node 10.0.0.3 --tag nightly-2rwq63lq",
     ];
     CommandHelp::new(HelpGroup::Clusters, 110, &examples)
 }
@@ -64,7 +64,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Paths::check(&args)?;
     embedded::check_plan(context)?;
     if context.targets.len() > 1 {
-        return Err(Failure::usage("restore-node restores one node: name it with --host"));
+        return Err(Failure::usage("restore-node restores one node: name it with --node"));
     }
     if let Some(up) =
         context.nodes.iter().find(|it| context.targets.contains(&it.key) && it.is_up())

@@ -38,7 +38,7 @@ pub fn manifest() -> Manifest {
         excluding("download", stream),
         argument("roles", Flag, "With --stream: also restore the roles and their permissions"),
         argument("source-dc", Text, "With --stream: load only the nodes of this data center")
-            .with_value_name("NAME")
+            .with_value_name("DC")
             .with_role(ArgumentRole::Identifier),
         argument("accept-incomplete", Flag, "With --stream: accept a backup that lacks nodes"),
         argument("loader", Text, "With --stream: sstableloader, or jmx (the default with a login)")
@@ -53,8 +53,11 @@ pub fn manifest() -> Manifest {
             .with_value_name("NAME"),
     ];
     Manifest {
-        arguments: [own, Transfer::arguments("Keyspace to restore (required without --stream)")]
-            .concat(),
+        arguments: [
+            own,
+            Transfer::arguments("Keyspace or table to restore (required without --stream)"),
+        ]
+        .concat(),
         lighter_stages: ["check", "download", "schema", "tables", "statements", "load", "clear"]
             .map(Into::into)
             .into(),
@@ -62,7 +65,7 @@ pub fn manifest() -> Manifest {
         permissions: vec![Permission::NodetoolFiles, Permission::ReportBackups],
         help: help(),
         no_canary: Some("a restore is complete only with all nodes".into()),
-        roles: Some(Vec::new()),
+        roles: Some(vec![quorate_sdk::CommandRole::Irreversible]),
         ..quorate_sdk::manifest(
             "restore",
             env!("CARGO_PKG_VERSION"),
@@ -74,7 +77,7 @@ pub fn manifest() -> Manifest {
 
 fn help() -> CommandHelp {
     let examples = [
-        "-c prod --tag nightly-2rwq63lq --keyspace-name shop",
+        "-c prod --tag nightly-2rwq63lq --table shop",
         "-c staging --from-cluster shop --tag nightly-2rwq63lq --stream",
     ];
     CommandHelp::new(HelpGroup::Data, 50, &examples)
@@ -119,7 +122,7 @@ impl<'a> RestoreOptions<'a> {
             }
         };
         if transfer.keyspaces.is_empty() && stream.is_none() {
-            return Err(Failure::usage("restore needs --keyspace-name"));
+            return Err(Failure::usage("restore needs --table KS[.TABLE]"));
         }
         if let Some(own) =
             transfer.keyspaces.iter().find(|name| NODE_STATE_KEYSPACES.contains(&name.as_str()))
@@ -143,16 +146,13 @@ impl<'a> RestoreOptions<'a> {
     pub(crate) fn ring_refusal(&self) -> Failure {
         let advice = match self.source {
             Source::Store(_) => {
-                let tables = self.transfer.tables.iter().filter_map(|name| name.split_once('.'));
-                let tables =
-                    Vec::from_iter(tables.map(|(_, name)| format!(" --table {name}"))).concat();
                 let from = self.from_cluster.map(|name| name.replace('\'', r"'\''"));
                 let from = from.map(|name| format!(" --from-cluster '{name}'")).unwrap_or_default();
                 format!(
-                    "run `quorate restore --stream --tag {}{}{tables}{from}` with the same cluster \
+                    "run `quorate restore --stream --tag {}{}{from}` with the same cluster \
                      and store",
                     self.tag,
-                    keyspace_flags(&self.transfer)
+                    table_flags(self.transfer.names())
                 )
             }
             Source::Command(_) => "load the files with sstableloader (--other-ring restores only \
@@ -165,14 +165,17 @@ impl<'a> RestoreOptions<'a> {
     }
 }
 
-fn keyspace_flags(transfer: &Transfer) -> String {
-    transfer.keyspaces.iter().flat_map(|name| [" --keyspace-name ", name]).collect()
+fn table_flags(names: &[String]) -> String {
+    names.iter().flat_map(|name| [" --table ", name]).collect()
 }
 
 /// Names the repair that must follow. Too many keyspaces for one line become the whole cluster.
 fn repair_note(transfer: &Transfer) -> ResultNote {
-    let flags =
-        if transfer.keyspaces.len() <= 10 { keyspace_flags(transfer) } else { String::new() };
+    let flags = if transfer.keyspaces.len() <= 10 {
+        table_flags(&transfer.keyspaces)
+    } else {
+        String::new()
+    };
     ResultNote::next_step(format!("run `quorate repair{flags}` on this cluster"))
 }
 

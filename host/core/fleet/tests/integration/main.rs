@@ -5,6 +5,7 @@ mod approvals;
 mod arguments;
 mod check_alarms;
 mod check_in;
+mod consequences;
 mod coverage;
 mod cron;
 mod dead_nodes;

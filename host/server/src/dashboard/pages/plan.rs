@@ -12,7 +12,7 @@ use maud::{Markup, html};
 use quorate_contract::Manifest;
 use quorate_fleet::{ArgumentInput, Cluster, Role, TaskRequest, takes_file};
 use quorate_rest as rest;
-use quorate_spec::{is_production, shell_quote};
+use quorate_spec::{Consequence, is_production, shell_quote};
 use quorate_views::{counted, parse_date_time};
 use serde_json::Value;
 use std::net::IpAddr;
@@ -42,7 +42,8 @@ fn command_line(
             *input = ArgumentInput::List(input.texts().iter().map(name).collect());
         }
     }
-    let (name, line) = (&command.name, request.command_line());
+    let spellings = quorate_spec::FlagSpellings::of(command);
+    let (name, line) = (&command.name, request.command_line_for(Some(&spellings)));
     let server = server.map(|url| format!(" --server {}", shell_quote(url))).unwrap_or_default();
     format!("quorate{server} {name} -c {cluster}{}", line.strip_prefix(name).unwrap_or_default())
 }
@@ -104,15 +105,31 @@ fn stage(stage: &Value) -> Markup {
     }
 }
 
-/// Renders the fields that both forms have.
-fn common_fields(context: &PageContext, cluster: &Cluster, planned: &str, id: &str) -> Markup {
+/// Returns the badge of a command or of a plan.
+pub(super) fn consequence_badge(class: Consequence) -> Badge {
+    let tone = match class {
+        Consequence::Reads => Tone::Idle,
+        Consequence::AddsLoad => Tone::Info,
+        Consequence::StopsNodes => Tone::Warn,
+        Consequence::Irreversible => Tone::Bad,
+    };
+    Badge(tone, class.text())
+}
+
+/// Renders the fields that both forms have. `asks` is the kind of cluster that wants its name.
+fn common_fields(
+    context: &PageContext,
+    (cluster, asks): (&Cluster, Option<&str>),
+    planned: &str,
+    id: &str,
+) -> Markup {
     html! {
         (context.form_token_field())
         input type="hidden" name="planned" value=(planned);
-        @if is_production(&cluster.spec.labels) {
+        @if let Some(kind) = asks {
             .field {
                 label for=(id) {
-                    "This is a production cluster. Type " code { (cluster.name) } " to confirm"
+                    "This is a " (kind) " cluster. Type " code { (cluster.name) } " to confirm"
                 }
                 input id=(id) name="confirm" required autocomplete="off" autocapitalize="off"
                     spellcheck="false";
@@ -149,15 +166,24 @@ pub(in crate::dashboard) fn render(
     let flags = [request.weakening_flags(&cluster.spec), request.declared_risks(command)];
     let weakening = flags.concat().join(", ");
     let needs_approval = !weakening.is_empty() && context.rights.role != Role::Admin;
+    let class: Consequence =
+        serde_json::from_value(plan["effect"].clone()).map_err(|_| Problem::internal())?;
+    // A lower `--impact` does not spare a restart the question.
+    let is_lowered = request.impact.is_some() && command.impact == quorate_contract::Impact::Down;
+    let needs_consent = cluster.spec.is_protected() && (class.needs_consent() || is_lowered);
+    let asks = is_production(&cluster.spec.labels).then_some("production");
+    let asks = asks.or(needs_consent.then_some("protected"));
     let (digest, key) = (report.digest.clone().unwrap_or_default(), random_text()?);
     let planned = PlannedRequest { cluster: cluster.name.clone(), request, digest, key }.encode();
     let targets = counted(plan["targets"].as_u64().unwrap_or(0) as usize, "node");
     // All nodes are targets of a topology change, but few of them join or leave.
     let changes_ring = list(&plan["stages"]).iter().any(|it| it["change"].is_string());
-    let schedule = schedule_form(common_fields(context, cluster, &planned, "confirm-schedule"));
+    let schedule =
+        schedule_form(common_fields(context, (cluster, asks), &planned, "confirm-schedule"));
     let body = html! {
         .body {
             dl.facts {
+                div { dt { "Effect" } dd #effect { (consequence_badge(class)) } }
                 div { dt { "Targets" } dd { (targets) } }
                 div { dt { "Strategy" } dd { (text(&plan["strategy"])) } }
                 div.long { dt { "Protects" } dd { (text(&plan["keeps"])) } }
@@ -171,8 +197,15 @@ pub(in crate::dashboard) fn render(
             @for warning in list(&plan["warnings"]) {
                 (notice(Tone::Warn, sentence(text(warning))))
             }
+            @if let Some(problem) = list(&plan["checks"]["problems"]).first() {
+                (notice(Tone::Bad, html! {
+                    b { "This job would fail now. " } (sentence(text(&problem["text"])))
+                }))
+            }
             @for it in list(&plan["stages"]) { (stage(it)) }
             p.muted { "The real order may differ: each node begins as soon as it is safe." }
+            h3 { "Checks" }
+            pre.output #checks tabindex="0" { (text(&plan["checks"]["text"])) }
             details {
                 summary { "The whole plan as text" }
                 pre.output tabindex="0" {
@@ -190,7 +223,7 @@ pub(in crate::dashboard) fn render(
             }
             #stale hidden { (notice(Tone::Info, "The form has changed. Show the plan again.")) }
             form #start method="post" action="/jobs" data-quick {
-                (common_fields(context, cluster, &planned, "confirm-run"))
+                (common_fields(context, (cluster, asks), &planned, "confirm-run"))
             }
             .buttons {
                 button.primary #run form="start" {
@@ -202,5 +235,5 @@ pub(in crate::dashboard) fn render(
             }
         }
     };
-    Ok(card("plan-card", "Plan", html! { span.muted { "Nothing has run yet" } }, body))
+    Ok(card("plan-card", "Plan", html! { span.muted { "Nothing was changed" } }, body))
 }

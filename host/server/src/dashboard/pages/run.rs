@@ -1,4 +1,5 @@
 //! The page that runs a command: first the choice of a cluster and a command, then its form.
+use super::plan::consequence_badge;
 use crate::{
     dashboard::{
         command_form::{fill_form, links_to_fields, render_fields},
@@ -9,9 +10,12 @@ use crate::{
     problem::Problem,
 };
 use maud::{Markup, html};
-use quorate_contract::{ArgumentRole, Impact, Manifest, Permission};
+use quorate_contract::Manifest;
 use quorate_fleet::{Cluster, Refusal};
-use quorate_spec::CommandRoles;
+use quorate_spec::Consequence;
+
+const INTRODUCTION: &str =
+    "You will see its plan before anything runs. With your options, it may get another badge.";
 
 /// Returns the commands that the user may run, by name.
 async fn commands(context: &PageContext) -> Result<Vec<Manifest>, Problem> {
@@ -42,17 +46,7 @@ pub(in crate::dashboard) async fn selection(
 }
 
 fn impact_badge(command: &Manifest) -> Badge {
-    // Only a plan has the stages. Released plugins declare no permissions, but have these flags.
-    let roles = CommandRoles::of(command);
-    let changes_ring = command.permissions.contains(&Permission::ChangeRing)
-        || roles.argument(ArgumentRole::AlsoDead).is_some()
-        || roles.argument(ArgumentRole::AllowRackChange).is_some();
-    match command.impact {
-        Impact::Load if changes_ring => Badge(Tone::Warn, "changes the topology"),
-        Impact::None => Badge(Tone::Idle, "nodes keep serving"),
-        Impact::Load => Badge(Tone::Info, "adds load"),
-        Impact::Down => Badge(Tone::Warn, "may stop nodes"),
-    }
+    consequence_badge(Consequence::before_plan(command, |_| None))
 }
 
 pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
@@ -75,7 +69,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
         Input { name: "cluster", label: "Cluster", value, is_required: true, ..Input::default() };
     let body = html! {
         .heading {
-            div { h1 { "Run a command" } p.muted { "You will see its plan before anything runs." } }
+            div { h1 { "Run a command" } p.muted { (INTRODUCTION) } }
         }
         @if clusters.len() == 1 {
             .card { (empty("No clusters yet", "An admin adds one with `quorate cluster add`.")) }

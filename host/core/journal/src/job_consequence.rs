@@ -1,0 +1,23 @@
+//! Applies the rule for consent to parsed arguments and to jobs.
+use crate::record::JobDefinition;
+use quorate_schedule::Policy;
+use quorate_spec::{CommandRoles, Consequence};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Classes the plan of a command with these parsed arguments.
+pub fn consequence_of(
+    roles: &CommandRoles,
+    arguments: &BTreeMap<String, Value>,
+    policy: &Policy,
+) -> Consequence {
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    Consequence::of(roles, |name| arguments.get(name).map(text), policy)
+}
+
+impl JobDefinition {
+    /// Returns the most that the job does to its cluster.
+    pub fn consequence(&self) -> Consequence {
+        consequence_of(&self.command.roles(), &self.command.arguments, &self.policy)
+    }
+}
