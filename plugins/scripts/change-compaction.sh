@@ -7,13 +7,13 @@
 # C* roles: none
 # C* group: sstables
 # C* position: 40
-# C* example: -c prod --keyspace-name shop --table orders --compaction-parameters-json '{"class": "LeveledCompactionStrategy"}' --jmxterm-jar-location /opt/jmxterm.jar
-# C* example: -c prod --keyspace-name shop --table orders --canary --compaction-parameters-json "$(cat twcs.json)" --jmxterm-jar-location /opt/jmxterm.jar
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace of the table", "required": true, "roles": ["identifier", "keyspaces"]}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Table to change", "required": true, "roles": ["identifier"]}
-# C* argument: {"option": "--compaction-parameters-json", "name": "PARAMETERS", "description": "Options, such as {\"class\":\"LeveledCompactionStrategy\"}", "required": true}
+# C* example: -c prod --table shop.orders --compaction-parameters-json '{"class": "LeveledCompactionStrategy"}' --jmxterm-jar-location /opt/jmxterm.jar
+# C* example: -c prod --table shop.orders --canary --compaction-parameters-json "$(cat twcs.json)" --jmxterm-jar-location /opt/jmxterm.jar
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Table to change", "value-name": "KS.TABLE", "required": true, "repeated": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "hidden": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--compaction-parameters-json", "name": "PARAMETERS", "value-name": "JSON", "description": "Options, such as {\"class\":\"LeveledCompactionStrategy\"}", "required": true}
 # C* argument: {"option": "--jmxterm-jar-location", "name": "JMXTERM_JAR", "description": "Path of the jmxterm jar on the nodes", "required": true}
-# C* argument: {"option": "--major-compaction-flags", "name": "FLAGS", "description": "Flags for nodetool compact, such as -s"}
+# C* argument: {"option": "--major-compaction-flags", "name": "FLAGS", "value-name": "FLAGS", "description": "Flags for nodetool compact, such as -s"}
 # C* argument: {"option": "--stop-compactions", "name": "STOP", "description": "First stop the compactions of all tables", "default": "yes"}
 
 . ./shared/common.sh
@@ -40,6 +40,10 @@ jmx() {
   printf '%s\n' "$open" "$1" | java -jar "$JMXTERM_JAR" -n -e
 }
 
+bean_of() {
+  echo "org.apache.cassandra.db:columnfamily=${1#*.},keyspace=${1%.*},type=ColumnFamilies"
+}
+
 # Prints the class that options name, without its package.
 class_of() {
   printf '%s\n' "$1" | sed -nE 's/.*"class" *: *"([^"]*\.)?([^".]+)".*/\2/p'
@@ -47,6 +51,9 @@ class_of() {
 
 check_tables
 [ -n "$TABLE" ] || fail "--table is empty"
+for name in $chosen; do
+  case $name in *.*) ;; *) fail "--table $name names a whole keyspace: name each table as KS.TABLE" ;; esac
+done
 check_choice --stop-compactions "$STOP"
 wanted=$(printf '%s' "$PARAMETERS" | tr -d ' \t\r\n')
 class=$(class_of "$wanted")
@@ -55,18 +62,23 @@ pair='"[A-Za-z0-9_]+":"[A-Za-z0-9_.,+-]*"'
   fail '--compaction-parameters-json takes a JSON object with a "class", and every value in quotes'
 [ -r "$JMXTERM_JAR" ] || fail "$(id -un) can't read $JMXTERM_JAR"
 open=$(opening "$@")
-bean="org.apache.cassandra.db:columnfamily=$TABLE,keyspace=$KEYSPACE,type=ColumnFamilies"
 
-before=$(jmx "get -s -b $bean CompactionParametersJson")
-[ -n "$(class_of "$before")" ] || fail "jmxterm shows no compaction options for $KEYSPACE.$TABLE; nothing was changed"
-printf 'before: %s\n' "$before"
+for name in $chosen; do
+  before=$(jmx "get -s -b $(bean_of "$name") CompactionParametersJson") || explain_failure
+  [ -n "$(class_of "$before")" ] || fail "jmxterm shows no compaction options for $name; nothing was changed"
+  printf '%s before: %s\n' "$name" "$before"
+done
 [ "$STOP" = no ] || tool stop COMPACTION
-jmx "set -b $bean CompactionParametersJson $wanted"
-now=$(jmx "get -s -b $bean CompactionParametersJson")
-[ "$(class_of "$now")" = "$class" ] || fail "$KEYSPACE.$TABLE did not accept the new options; it has $now"
-printf 'now: %s\n' "$now"
+for name in $chosen; do
+  jmx "set -b $(bean_of "$name") CompactionParametersJson $wanted"
+  now=$(jmx "get -s -b $(bean_of "$name") CompactionParametersJson")
+  [ "$(class_of "$now")" = "$class" ] || fail "$name did not accept the new options; it has $now"
+  printf '%s now: %s\n' "$name" "$now"
+done
 
 set -f
 compact $FLAGS
 echo "A restart or an ALTER of the table undoes this change. When all nodes are done, run:"
-echo "ALTER TABLE \"$KEYSPACE\".\"$TABLE\" WITH compaction = $(echo "$wanted" | tr '"' "'");"
+for name in $chosen; do
+  echo "ALTER TABLE \"${name%.*}\".\"${name#*.}\" WITH compaction = $(echo "$wanted" | tr '"' "'");"
+done

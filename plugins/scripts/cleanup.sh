@@ -9,10 +9,10 @@
 # C* group: data
 # C* position: 90
 # C* example: -c prod
-# C* example: -c prod --keyspace-name shop --dc-filter dc1
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "roles": ["identifier", "keyspaces"]}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
-# C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
+# C* example: -c prod --table shop --dc dc1
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this keyspace or table", "value-name": "KS[.TABLE]", "repeated": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "hidden": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--jobs", "shown-as": "--sstable-jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
 
 . ./shared/common.sh
 . ./shared/join_record.sh
@@ -40,7 +40,7 @@ warn_of_unchecked_join() {
 }
 
 check_tables
-check_number --jobs "$JOBS"
+check_number --sstable-jobs "$JOBS"
 wait_for_tasks ' Cleanup '
 # Before 4.1.1 a cleanup deletes what is being streamed to the node (CASSANDRA-16418). A node that
 # is shown as down may be in the middle of its replacement.

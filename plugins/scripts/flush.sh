@@ -8,9 +8,9 @@
 # C* group: sstables
 # C* position: 20
 # C* example: -c prod
-# C* example: -c prod --keyspace-name shop
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "roles": ["identifier", "keyspaces"]}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace", "roles": ["identifier"]}
+# C* example: -c prod --table shop
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Only this keyspace or table", "value-name": "KS[.TABLE]", "repeated": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "hidden": true, "roles": ["identifier", "keyspaces"]}
 
 . ./shared/common.sh
 

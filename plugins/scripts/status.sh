@@ -8,11 +8,18 @@
 # C* group: check
 # C* position: 50
 # C* example: -c prod
-# C* example: -c prod --keyspace-name shop
+# C* example: -c prod --table shop
 # C* no-canary: it changes nothing
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Show how much each node owns of this keyspace", "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Show how much each node owns of this keyspace", "value-name": "KS[.TABLE]", "repeated": true, "roles": ["identifier", "keyspaces"]}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace", "hidden": true, "roles": ["identifier", "keyspaces"]}
 
 . ./shared/common.sh
 
-check_name --keyspace-name "$KEYSPACE"
-tool status ${KEYSPACE:+-- "$KEYSPACE"}
+parse_tables
+# nodetool sees only the keyspace of a table.
+case $chosen in *.*) check_names_exist ;; esac
+[ -n "$chosen" ] || tool status
+for keyspace in $keyspaces; do
+  [ "$keyspace" = "$keyspaces" ] || echo "Keyspace: $keyspace"
+  tool status -- "$keyspace" || explain_failure
+done

@@ -42,7 +42,7 @@ async fn dead_member_needs_consent_and_a_repair() {
     let forced = format!("{ASSASSINATE} {consent}");
     env.expect_line(&forced, 3, "@3 is up").await;
     env.kill_node(3).await;
-    env.expect_line(ASSASSINATE, 3, &consent).await;
+    env.expect_line(ASSASSINATE, 3, &format!("--confirm-host-id {}", env.sim.host_id(3))).await;
     env.sim.survive_assassinations(3, 1);
     env.expect_line(&forced, 0, "assassinated @3; now run `quorate repair`").await;
     assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));

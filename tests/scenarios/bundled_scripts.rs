@@ -30,12 +30,13 @@ async fn status_and_flush_reach_every_node() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(node_stdout(&env, &status, 2).matches("\nUN ").count(), 3);
-    env.run_job_on_seed("flush", &ORDERS[2..])
-        .await
-        .code(1)
-        .assert_stdout("--table needs --keyspace-name");
+    let typo = env.run_job_on_seed("flush", &["--table", "shop", "--table", "system_aut"]).await;
+    typo.code(1).assert_stdout("did you mean system_auth?");
     env.run_job("flush", &ORDERS).await.code(0);
     assert_ran_once(&env, &[0, 1, 2], "flush -- shop orders");
+    env.run_job_on_seed("flush", &["--table", "system_auth", "--table", "shop"]).await.code(0);
+    let calls = env.sim.calls_of(0, "flush");
+    assert_eq!(calls[1..], [["flush", "--", "shop"], ["flush", "--", "system_auth"]]);
     env.shutdown().await;
 }
 

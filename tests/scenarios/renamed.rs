@@ -70,7 +70,7 @@ async fn repair_and_backup_get_the_same_approvals_and_history() {
     assert!(grants[0].contains("operator-arguments") && grants[1].contains("skip-confirmation"));
     let secret = server.run("token create ann --role operator").await.code(0).out;
     let as_ann = async |line: &str| server.run_with("QUORATE_TOKEN", &secret, line).await;
-    as_ann("x-repair -c prod --keyspace shop").await.assert_stderr("use --x-keyspace-name");
+    as_ann("x-repair -c prod --keyspace shop").await.assert_stderr("use --x-table");
     let repair = "x-repair -c prod --x-keyspace-name shop --x-segments 1 --intensity 1";
     as_ann(&format!("schedule add mend --cron '0 3 29 2 *' --zone UTC -- {repair}")).await.code(0);
     as_ann("schedule run mend").await.code(0);

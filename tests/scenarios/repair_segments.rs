@@ -156,7 +156,7 @@ async fn partial_repairs_state_their_share() {
 async fn repair_of_a_dead_node_names_its_start() {
     let env = TestEnv::new(1, 3, 1).await;
     env.kill_node(2).await;
-    env.expect_line("repair --node @2", 3, "quorate restart --host").await;
+    env.expect_line("repair --node @2", 3, "quorate restart --node").await;
     env.expect_line("repair --node @0", 1, "the replica @2 is down").await;
     env.shutdown().await;
 }

@@ -42,6 +42,10 @@ async fn partial_jobs_add_up_and_outlive_cleanup() {
     let env = prod().await;
     let [first, second, third] = [0, 1, 2].map(|node| env.sim.nodes()[node].address);
     run(&env, &format!("{REPAIR} --host {first}")).await.code(0);
+    let one = run(&env, "repairs status -c prod --table shop.items").await.code(0);
+    assert!(one.out.contains("items") && !one.out.contains("system_auth"), "{}", one.out);
+    let typo = run(&env, "repairs status -c prod --table shop.itmes").await.code(2);
+    typo.assert_stderr("did you mean shop.items?");
     let output = run(&env, "repairs status -c prod --keyspace-name shop").await.code(0);
     let output =
         output.assert_stdout("% of the ring is repaired").assert_stdout("knows no complete");
@@ -94,10 +98,7 @@ async fn missing_cql_and_wrong_flags_are_reported() {
     run(&env, "repairs status -c prod").await.code(0);
     run(&env, without_cql).await.code(1).assert_stdout("shop.items").assert_stdout("are those of");
     let output = run(&env, "repairs status -c prod --keyspace-name shpo").await.code(2);
-    output.assert_stderr("there is no keyspace 'shpo'");
-    run(&env, "repairs status -c prod --keyspace shop")
-        .await
-        .code(2)
-        .assert_stderr("--keyspace-name");
+    output.assert_stderr("there is no keyspace 'shpo'; did you mean shop?");
+    run(&env, "repairs status -c prod --keyspace shop").await.code(2).assert_stderr("use --table");
     env.shutdown().await;
 }

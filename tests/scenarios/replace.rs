@@ -97,7 +97,7 @@ async fn scrub_survives_kills() {
 async fn scrub_is_retried_after_each_failure() {
     const RETRY: &str = "continue last --retry-failed";
     let env = TestEnv::with_spares(V4_1_9, 0).await;
-    env.expect_line("scrub --mode replace", 2, "needs --node instead of --host").await;
+    env.expect_line("scrub --mode replace", 2, "needs exactly one --node").await;
     let (command, stderr) = ("reloadseeds".into(), "no".into());
     env.sim.break_nodetool(1, Some(NodetoolFault::Refuses { command, code: 2, stderr })).unwrap();
     let line =

@@ -248,7 +248,7 @@ async fn policy_applies_to_scripts() {
 async fn user_command_shadows_bundled_without_its_trust() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let ours = env.run_job("flush", &["--stop-after", "1"]).await.code(4).job_id();
-    env.run_job("flush", &["--keyspace", "shop"]).await.code(2).assert_stderr("--keyspace-name");
+    env.run_job("flush", &["--keyspace", "shop"]).await.code(2).assert_stderr("use --table");
     // A directory that can't be read may hold a script of this name.
     let unreadable = env.home.path().join(".cstar");
     fs::write(&unreadable, "").unwrap();

@@ -67,6 +67,7 @@ async fn bundled_script_clears_only_old_snapshot() {
         assert_eq!(node_stdout(&env, &dry, 0), "would clear old\n");
         env.run_job("clear-snapshots", &["--keep-tags", "yearly,o*"]).await.code(0);
         env.run_job("clear-snapshots", &["--days", "11"]).await.code(0);
+        env.run_job("clear-snapshots", &["--older-than", "9d48h"]).await.code(0);
         assert_snapshots(&env, &["fresh", "old"]);
         env.run_job("clear-snapshots", &[]).await.code(0);
         assert_eq!(cleared(&env), ["old"]);
@@ -107,5 +108,9 @@ async fn snapshot_needs_tag_and_4_1_for_ttl() {
     env.run_job("snapshot", &words).await.code(0);
     assert_eq!(env.sim.calls_of(0, "snapshot"), [["snapshot", "-t", "brief", "--ttl", "3d"]]);
     assert_snapshots(&env, &["brief"]);
+    env.run_job("clear-snapshots", &["--older-than", "6m"]).await.code(1).assert_stdout("minutes");
+    let words = ["--tag", "one", "--ttl", "1h30m", "--table", "shop.orders"];
+    env.run_job("snapshot", &words).await.code(0);
+    assert_eq!(env.sim.calls_of(0, "snapshot")[1][3..], ["--ttl", "90m", "-kt", "shop.orders"]);
     env.shutdown().await;
 }

@@ -32,8 +32,9 @@ pub fn manifest() -> Manifest {
 /// Plans the script's one pass over the targets.
 ///
 /// # Errors
-/// None; the contract asks for a result.
-pub fn plan(_: &PlanContext) -> Result<PlanDocument, Failure> {
+/// The header needs an option that is not given.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    logic::check_arguments(script().1, &Args::new(context.arguments.clone()))?;
     Ok(logic::plan(script().1))
 }
 

@@ -1,5 +1,5 @@
 //! Builds the manifest of a script command and runs the script.
-use quorate_script_header::{Head, needs_stable_ring};
+use quorate_script_header::{Head, needs_one_of, needs_stable_ring};
 use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, PlanDocument, Script, Stage};
 
 /// Returns the manifest from a script's header.
@@ -19,6 +19,25 @@ pub(crate) fn plan(text: &[u8]) -> PlanDocument {
     PlanDocument { stages: Vec::from_iter(needs_stable_ring(text).then(stage)) }
 }
 
+/// Refuses a job without any of the options of the header's `needs-one-of`.
+pub(crate) fn check_arguments(text: &[u8], args: &Args) -> Result<(), Failure> {
+    let names = needs_one_of(text);
+    match names.first() {
+        Some(first) if names.iter().all(|name| matches!(value_of(args, name), Ok(None))) => {
+            Err(Failure::usage(format!("this command needs --{first}")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns an argument's text. A repeated argument has one value on each line.
+fn value_of(args: &Args, name: &str) -> Result<Option<String>, Failure> {
+    match args.texts(name) {
+        Ok(values) => Ok((!values.is_empty()).then(|| values.join("\n"))),
+        Err(_) => Ok(args.text(name)?.map(String::from)),
+    }
+}
+
 /// Runs a script on one node, with its arguments in its environment.
 ///
 /// # Errors
@@ -35,7 +54,9 @@ pub(crate) fn run<H: Host + Script>(
     let limit = node.context().timeout_ms;
     let mut call = node.script(text, head.nodetool).timeout_ms(limit).titled(name);
     for variable in &head.variables {
-        let value = variable.value(|argument| args.text(argument))?;
+        let given = variable.arguments.iter().find_map(|name| value_of(args, name).transpose());
+        let given = given.transpose()?;
+        let value = variable.value(|_| Ok::<_, Failure>(given.as_deref()))?;
         call = call.env(&variable.name, value);
     }
     let finished = call.finish()?;
@@ -101,6 +122,25 @@ echo "$DAYS"
         assert!(plan(cleanup).stages[0].needs_stable_ring);
         assert!(plan(TEXT).stages.is_empty());
         assert!(Head::parse("x", b"# C* needs-stable-ring: ture\n").is_err());
+    }
+
+    #[test]
+    fn repeated_argument_has_a_line_for_each_value() {
+        let (flush, host) = (
+            include_bytes!("../../scripts/flush.sh"),
+            Scripted::new([("script [] {quorate:nodetool}", ok())]),
+        );
+        run(&host.node("UN"), &args([("table", json!(["a", "b.y"]))]), "flush", flush).unwrap();
+        assert_eq!(host.requests()[0].options.env["TABLE"], "a\nb.y");
+    }
+
+    #[test]
+    fn compact_needs_either_spelling_of_its_data() {
+        let check = |given| check_arguments(include_bytes!("../../scripts/compact.sh"), &given);
+        assert_eq!(check(args([])), Err(Failure::usage("this command needs --table")));
+        check(args([("table", json!(["shop"]))])).unwrap();
+        check(args([("keyspace-name", json!("shop"))])).unwrap();
+        assert!(Head::parse("x", b"# C* needs-one-of: --tabel\n").is_err());
     }
 
     #[test]

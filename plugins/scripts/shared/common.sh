@@ -48,20 +48,22 @@ ask() (
   tool "$@"
 )
 
-# Runs nodetool on what --keyspace-name and --table name.
-on_tables() {
-  tool "$@" ${KEYSPACE:+-- "$KEYSPACE"} ${TABLE:+"$TABLE"}
-}
+. ./../lib/lifecycle/src/near_names.sh
+. ./shared/tables.sh
 
-# check_name FLAG VALUE: the value is empty, or a name of CQL.
-check_name() {
-  case $2 in *[!A-Za-z0-9_]*) fail "$1 takes one name of letters, digits and _, not '$2'" ;; esac
-}
-
-check_tables() {
-  check_name --keyspace-name "$KEYSPACE"
-  check_name --table "$TABLE"
-  [ -z "$TABLE" ] || [ -n "$KEYSPACE" ] || fail "--table needs --keyspace-name"
+# minutes_of FLAG VALUE: prints a time with quorate's units in minutes, rounded up.
+minutes_of() {
+  VALUE=$2 LC_ALL=C awk 'BEGIN {
+    if ((rest = ENVIRON["VALUE"]) == "") exit 1
+    split("d 86400000 h 3600000 m 60000 s 1000 ms 1", units, " ")
+    for (at = 1; at < 10; at += 2) {
+      if (rest !~ "^[0-9]+([.][0-9]*)?" units[at] "([0-9]|$)") continue
+      ms += rest * units[at + 1]
+      sub(/^[0-9.]+[a-z]+/, "", rest)
+    }
+    if (rest != "") exit 1
+    printf "%.0f\n", int((ms + 59999) / 60000)
+  }' || fail "$1 takes a time such as 12h or 3d, not '$2'"
 }
 
 # check_number FLAG VALUE. A shell would read 010 as eight.
@@ -120,7 +122,7 @@ rewrite() {
 # some, so only the tasks count that ran when nodetool failed.
 compact() {
   on_tables compact "$@" && return
-  if has_task "[Cc]ompaction +$KEYSPACE +${TABLE:+$TABLE }"; then
+  if has_task "[Cc]ompaction +($(echo "$chosen" | sed 's/[.]/ +/' | paste -s -d '|' -)) "; then
     wait_for_tasks "$(printf '%s\n' "$tasks" | awk '{ print $1 }')"
   fi
   exit 1

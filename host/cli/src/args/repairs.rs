@@ -17,8 +17,11 @@ pub(crate) enum RepairsVerb {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RepairStatusArgs {
-    /// Show only this keyspace; may be repeated
-    #[arg(long, value_name = "KEYSPACE", value_delimiter = ',')]
+    /// Show only this keyspace or table; may be repeated
+    #[arg(long, value_name = "KS[.TABLE]")]
+    pub(crate) table: Vec<String>,
+    /// Show only this keyspace
+    #[arg(long, hide = true, value_name = "KEYSPACE", value_delimiter = ',')]
     pub(crate) keyspace_name: Vec<String>,
     /// Exit with 1 already when a table is due, at 80% of its gc_grace_seconds
     #[arg(long)]

@@ -133,7 +133,7 @@ fn any_text_flag_takes_a_jvm_option() {
 fn renamed_command_has_the_same_hints() {
     for (name, line, hint) in [
         ("shrink", "quorate decommission", "did you mean `mine`?"),
-        ("remove-dc", "quorate plan mine --dc a", "did you mean --from?"),
+        ("remove-dc", "quorate plan mine --source-dc a", "did you mean --dc?"),
         ("repair", "quorate mine status", "`quorate repairs status`"),
         ("create", "quorate mine prod", "write --name prod"),
         ("grow", "quorate mine --new-machines 3 dc=a", "put the value in quotes"),

@@ -193,7 +193,7 @@ fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
     suggest(&format!("restart -c {name} --strategy one --stop-after 2"));
     suggest(&format!("configure -c {name} --set concurrent_reads=64 --dry-run"));
     suggest(&format!("configure -c {name} --set concurrent_reads=64 --canary"));
-    suggest(&format!("repair -c {name} --keyspace-name shop --segments 1"));
+    suggest(&format!("repair -c {name} --table shop --segments 1"));
     suggest("jobs");
     say(&format!("  ssh -F {config} {seed} nodetool status"));
     rehearsal(sim, &program, &name)?.iter().for_each(|line| say(line));

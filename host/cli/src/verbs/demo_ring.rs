@@ -50,9 +50,9 @@ pub(super) fn rehearsal(sim: &Sim, program: &str, name: &str) -> Result<Vec<Stri
         kill(&victim),
         run(
             "assassinate",
-            &format!("{} --accept-data-loss {host_id} --yes-through assassinate", dead(&victim)),
+            &format!("{} --confirm-host-id {host_id} --yes-through assassinate", dead(&victim)),
         ),
-        run("repair", "--keyspace-name shop --segments 1"),
+        run("repair", "--table shop --segments 1"),
     ])
 }
 

@@ -17,8 +17,10 @@ pub(crate) fn check_flags(args: &RepairStatusArgs) -> Result<(), EngineError> {
     reject_job_only_flags(&args.look, "table")?;
     match flags_to_spec::for_survey(&args.look).0.guarantee.keyspaces.is_empty() {
         true => Ok(()),
-        false => Err(EngineError::usage("--keyspace only applies to the quorum check")
-            .hint("to show one keyspace, use --keyspace-name")),
+        false => Err(EngineError::usage(
+            "--quorum-keyspace (or --keyspace) only applies to the quorum check",
+        )
+        .hint("to show one keyspace, use --table KS[.TABLE]")),
     }
 }
 
@@ -34,7 +36,8 @@ pub(crate) async fn repairs(RepairsVerb::Status(args): RepairsVerb) -> Result<u8
     let limit = if args.fail_when_due { RepairState::Due } else { RepairState::Overdue };
     let mut code = 0;
     for (index, cluster) in survey.clusters().enumerate() {
-        let status = session.repair_status(&survey, index, &args.keyspace_name).await?;
+        let status =
+            session.repair_status(&survey, index, &args.keyspace_name, &args.table).await?;
         let name = cluster.topology.cluster.as_str();
         print_line(&match args.output {
             OutputFormat::Text if index > 0 => format!("\n{}", status.text(name)),

@@ -172,7 +172,7 @@ fn schedules() -> [(&'static str, Value); 2] {
         "cluster": CLUSTERS[0].0,
         "request": {
             "command": "repair",
-            "arguments": { "keyspace-name": "shop", "segments": "1" },
+            "arguments": { "table": "shop", "segments": "1" },
         },
         "cron": "0 2 * * SUN",
         "zone": "UTC",

@@ -5,6 +5,7 @@ use super::{
 };
 use crate::{EngineError, Session};
 use quorate_journal::coverage::ClusterHistory;
+use quorate_lifecycle::TableChoice;
 use quorate_ring::{RingIdentity, Topology};
 use quorate_views::RepairStatus;
 
@@ -44,28 +45,43 @@ impl Session {
         Ok(self.database.histories().edit_history(ring, Box::new(edit)).await?)
     }
 
-    /// Reads the tables of the survey's cluster at `index`, and judges those of `keyspaces`, or all
-    /// if it is empty. Call [`update_histories`](Self::update_histories) first.
+    /// Reads the tables of the survey's cluster at `index`, and judges those that the values of
+    /// `--keyspace-name` and `--table` choose.
+    /// Call [`update_histories`](Self::update_histories) first.
     ///
     /// # Errors
-    /// A keyspace does not exist, the host map cannot be applied, or the store is unusable.
+    /// A name does not exist, the host map cannot be applied, or the store is unusable.
     pub async fn repair_status(
         &self,
         survey: &ClusterSurvey,
         index: usize,
         keyspaces: &[String],
+        names: &[String],
     ) -> Result<RepairStatus, EngineError> {
         let topology = &survey.clusters[index].discovered.topology;
-        let names = Vec::from_iter(topology.keyspaces.iter().map(|it| it.name.as_str()));
-        if let Some(name) = keyspaces.iter().find(|name| !names.contains(&name.as_str())) {
-            let what = format!("--keyspace-name: there is no keyspace '{}'", name.escape_debug());
-            return Err(EngineError::usage(what).hint(format!("keyspaces: {}", names.join(", "))));
-        }
+        let choice =
+            TableChoice::parse(keyspaces, names).map_err(|why| EngineError::usage(why.message))?;
         let tables = read_tables(&*survey.cluster, topology, &survey.hosts(topology).await?).await;
         let history = self.save_tables(topology, tables).await?;
         let mut status =
             RepairStatus::new(&history, &survey.no_repair_alarm, self.clock.wall_now());
-        status.tables.retain(|table| keyspaces.is_empty() || keyspaces.contains(&table.keyspace));
+        let mut known =
+            Vec::from_iter(topology.keyspaces.iter().map(|one| one.name.as_str().to_owned()));
+        known.extend(status.tables.iter().map(|row| format!("{}.{}", row.keyspace, row.table)));
+        // Without CQL, the row `*` stands for every table that has no row of its own.
+        let mut with_other_tables = Vec::new();
+        for name in choice.names() {
+            let Err(why) = TableChoice::check_exists(&name, &known) else { continue };
+            let keyspace = name.split('.').next().unwrap_or_default();
+            if !known.contains(&format!("{keyspace}.*")) {
+                return Err(EngineError::usage(why.message));
+            }
+            with_other_tables.push(keyspace.to_owned());
+        }
+        status.tables.retain(|row| {
+            choice.includes(&row.keyspace, &row.table)
+                || row.table == "*" && with_other_tables.contains(&row.keyspace)
+        });
         Ok(status)
     }
 }

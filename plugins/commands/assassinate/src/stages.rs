@@ -18,10 +18,11 @@ const MAX_RETRIES: u32 = 5;
 #[derive(Arguments)]
 struct AssassinateOptions {
     /// Address of the endpoint.
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NODE")]
     node: String,
-    /// For a node that still owns data: its host id, as confirmation.
+    /// For a node that still owns data, which is then lost: its host id.
     #[argument(role = Identifier, role = AcceptDataLoss)]
+    #[argument(shown_as = "confirm-host-id", value_name = "ID")]
     accept_data_loss: Option<String>,
 }
 
@@ -135,7 +136,7 @@ fn dead_member<'a>(
     let Some(member) = nodes::find(all, name) else {
         let fix = match (Endpoint::parse(name).ip(), consent) {
             (Some(_), None) => return Ok(None),
-            (Some(_), Some(_)) => "check the address, or leave out --accept-data-loss",
+            (Some(_), Some(_)) => "check the address, or leave out --confirm-host-id",
             (None, _) => "give the IP address that `nodetool gossipinfo` shows",
         };
         return Err(
@@ -149,7 +150,7 @@ fn dead_member<'a>(
     } else if consent.is_none_or(|consent| !consent.eq_ignore_ascii_case(id)) {
         format!(
             "{address} still owns data, and assassinate streams none of it: use `quorate \
-             remove-node`, or if that fails, add --accept-data-loss {id}"
+             remove-node`, or if that fails, add --confirm-host-id {id}"
         )
     } else {
         return Ok(Some(member));

@@ -29,10 +29,10 @@ fn run(stage: &str, calls: &[Call]) -> Result<Outcome, String> {
 fn member_needs_its_host_id_as_consent() {
     for (node, consent, expected) in [
         ("n1", Some("id1"), "to remove a live node"),
-        ("n2", None, "add --accept-data-loss id2"),
-        ("n2", Some("id1"), "add --accept-data-loss id2"),
+        ("n2", None, "add --confirm-host-id id2"),
+        ("n2", Some("id1"), "add --confirm-host-id id2"),
         ("db9'", None, "that `nodetool gossipinfo` shows"),
-        ("192.0.2.9", Some("id2"), "leave out --accept-data-loss"),
+        ("192.0.2.9", Some("id2"), "leave out --confirm-host-id"),
         ("n2", Some("id2"), "check cleanup block-old assassinate verify"),
         ("192.0.2.9", None, "check assassinate survey retry verify"),
     ] {

@@ -4,7 +4,7 @@ use quorate_backup_store::{
     Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
     StartRecord, Store, to_json_line,
 };
-use quorate_lifecycle::{DirectorySettings, Line, Release, beans::BeanReader};
+use quorate_lifecycle::{DirectorySettings, Line, Release, TableChoice, beans::BeanReader};
 use quorate_membership::{nodes::is_member, text::bytes};
 use quorate_node_data::{
     BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
@@ -43,8 +43,8 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
              tables: {why}"
         ));
     });
-    if let Some(name) = schema.as_ref().ok().and_then(|schema| unknown_name(scope, schema)) {
-        return Err(Failure::usage(format!("the cluster has no keyspace or table {name}")));
+    if let Ok(schema) = &schema {
+        check_names(scope, schema)?;
     }
     let start = StartRecord {
         format: STORE_FORMAT,
@@ -88,14 +88,14 @@ fn check_ring<H: Host + Script + Files>(store: &Store<'_, H>, known: usize) -> R
     Err(Failure::new("ring", format!("{why}: start a new backup")))
 }
 
-/// Returns a keyspace or table of the scope that the schema lacks. It has none of Cassandra's own.
-fn unknown_name<'a>(scope: &'a Transfer, schema: &[SchemaObject]) -> Option<&'a String> {
-    let exists = |name: &str| {
-        let (keyspace, table) = name.split_once('.').unwrap_or((name, name));
-        schema.iter().any(|object| object.keyspace == keyspace && object.name == table)
-    };
-    let mut names = scope.keyspaces.iter().chain(&scope.tables);
-    names.find(|name| !name.starts_with("system") && !exists(name))
+/// Refuses a keyspace or table of the scope that the schema lacks. It has none of Cassandra's own.
+pub(crate) fn check_names(scope: &Transfer, schema: &[SchemaObject]) -> Result<(), Failure> {
+    let known = Vec::from_iter(schema.iter().map(|object| match object.kind.as_str() {
+        "keyspace" => object.keyspace.clone(),
+        _ => format!("{}.{}", object.keyspace, object.name),
+    }));
+    let mut names = scope.names().iter().filter(|name| !name.starts_with("system"));
+    names.try_for_each(|name| TableChoice::check_exists(name, &known))
 }
 
 fn read_schema<H: Host + Cql>(node: &Node<H>) -> Result<Vec<SchemaObject>, Failure> {
@@ -238,10 +238,13 @@ mod tests {
         let unknown = |keyspace: &str, table: &str| {
             let tables = vec![format!("{keyspace}.{table}")];
             let scope = Transfer { keyspaces: vec![keyspace.into()], tables, nodes: 1 };
-            unknown_name(&scope, &schema).cloned()
+            check_names(&scope, &schema).err().map(|failure| failure.message)
         };
         assert_eq!([unknown("shop", "orders"), unknown("system_auth", "roles")], [None, None]);
-        assert_eq!(unknown("shopp", "orders").as_deref(), Some("shopp"));
-        assert_eq!(unknown("shop", "order").as_deref(), Some("shop.order"));
+        for (keyspace, table) in [("shopp", "orders"), ("shop", "order")] {
+            let expected =
+                format!("there is no table '{keyspace}.{table}'; did you mean shop.orders?");
+            assert_eq!(unknown(keyspace, table), Some(expected));
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The list of complete backups that each node keeps for `--list`.
+//! The list of complete backups that each node keeps for `--list-uploads`.
 //!
 //! The operator's commands can only copy to and from the store, so the store itself cannot be
 //! listed. A line names no node, so that equal lists are folded into one output.
@@ -7,14 +7,14 @@ use quorate_sdk::{Call, Failure, Host, Node, Nodetool, OnLost, Outcome, Script};
 
 /// Adds an uploaded backup to the node's list. A failure only warns: the backup is complete.
 pub(crate) fn add<H: Host + Script>(node: &Node<H>, backup: &BackupManifest, scope: &Transfer) {
-    let names = if scope.tables.is_empty() { &scope.keyspaces } else { &scope.tables };
+    let names = scope.names();
     let content = if names.is_empty() { "all keyspaces".into() } else { names.join(", ") };
     let seconds = (backup.origin.time_ms / 1000).to_string();
     let added = list_name(node, || Ok(backup.origin.identity.clone())).and_then(|name| {
         call(node, &["add", &name, &seconds, &backup.tag, &content]).internal().check()
     });
     if let Err(failure) = added {
-        node.warn(&format!("`backup --list` will not show {}: {failure}", backup.tag));
+        node.warn(&format!("`backup --list-uploads` will not show {}: {failure}", backup.tag));
     }
 }
 

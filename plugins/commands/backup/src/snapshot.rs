@@ -18,7 +18,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
     }
 
     pub(crate) fn ask_origin(&self) -> Result<Origin, Failure> {
-        let advice = "back it up later with --host, or skip it with --ignore-down-nodes";
+        let advice = "back it up later with --node, or skip it with --ignore-down-nodes";
         Origin::ask_or_advise(self.node, advice)
     }
 
@@ -61,7 +61,8 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
             self.node.nodetool(words.into_iter().chain(selection)).check()?;
         }
         // A keyspace may have no table, so only named tables must be in the snapshot.
-        let wanted = scope.tables.join(" ").replace('.', "/");
+        let tables = scope.tables.iter().filter(|name| name.contains('.'));
+        let wanted = Vec::from_iter(tables.map(|name| name.replace('.', "/"))).join(" ");
         let is_whole = Release::of(self.node.facts())
             .is_ok_and(|release| release.has_whole_snapshot_manifest());
         let call = self.step("note_snapshot").env("WHOLE_MANIFEST", is_whole.to_string());
@@ -105,12 +106,26 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
 
 /// Returns the last arguments of each `nodetool snapshot`. One call takes keyspaces or tables.
 fn selections(scope: &Transfer, extra: &[&str]) -> Vec<Vec<String>> {
-    let is_new = |name: &&&str| !scope.keyspaces.iter().any(|it| it == *name);
-    let extra = Vec::from_iter(extra.iter().filter(is_new).map(|name| name.to_string()));
-    match (&scope.keyspaces[..], &scope.tables[..]) {
-        ([], _) => vec![Vec::new()],
-        (keyspaces, []) => vec![[keyspaces, &extra].concat()],
-        (_, tables) if extra.is_empty() => vec![vec!["-kt".into(), tables.join(",")]],
-        (_, tables) => vec![vec!["-kt".into(), tables.join(",")], extra],
+    if scope.keyspaces.is_empty() {
+        return vec![Vec::new()];
+    }
+    let (tables, mut whole): (Vec<_>, Vec<_>) =
+        scope.names().iter().cloned().partition(|name| name.contains('.'));
+    let extra = extra.iter().map(|name| name.to_string());
+    whole.extend(extra.filter(|name| !scope.keyspaces.contains(name)));
+    let tables = (!tables.is_empty()).then(|| vec!["-kt".into(), tables.join(",")]);
+    tables.into_iter().chain((!whole.is_empty()).then_some(whole)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::args;
+
+    #[test]
+    fn tables_and_whole_keyspaces_get_a_call_each() {
+        let given = args([("table", serde_json::json!(["b.y", "c", "a.x"]))]);
+        let calls = selections(&Transfer::read(&given).unwrap(), &["system_schema"]);
+        assert_eq!(calls, [["-kt", "a.x,b.y"], ["c", "system_schema"]]);
     }
 }

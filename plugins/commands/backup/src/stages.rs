@@ -44,11 +44,12 @@ pub fn manifest() -> Manifest {
         excluding(
             &["upload", "tool", "keyspace-name", "table"],
             argument("list", Flag, "List the backups of --upload; for --store, see `backups`")
+                .shown_as("list-uploads")
                 .with_role(ArgumentRole::OnlyReads),
         ),
     ];
     Manifest {
-        arguments: [own, Transfer::arguments("Back up only this keyspace")].concat(),
+        arguments: [own, Transfer::arguments("Back up only this keyspace or table")].concat(),
         lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"].map(Into::into).into(),
         programs: vec!["medusa".into()],
         optional_cql: true,
@@ -68,7 +69,7 @@ pub fn manifest() -> Manifest {
 fn help() -> CommandHelp {
     let examples = [
         "-c prod --store s3://backups/cassandra --label nightly",
-        "-c prod --store file:///mnt/backups --keyspace-name shop --bandwidth off",
+        "-c prod --store file:///mnt/backups --table shop --bandwidth off",
     ];
     let hint =
         |word: &str| UsageHint::new(&[word], format!("did you mean `quorate backups {word}`?"));

@@ -120,7 +120,7 @@ fn plan_limits_uploads_and_rejects_bad_arguments() {
         json!({"upload": "rsync -a / store:/"}),
         json!({"tool": "tar"}),
         json!({"upload": "x", "label": "../a"}),
-        json!({"upload": "x", "table": ["carts"]}),
+        json!({"upload": "x", "table": ["shop."]}),
         json!({"upload": "x", "transfers": 0}),
     ] {
         assert_eq!(planned(wrong).unwrap_err().code, "usage");

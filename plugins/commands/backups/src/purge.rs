@@ -110,7 +110,7 @@ pub(crate) fn clear_snapshots<H: Host + Script + Files + Nodetool + Backups>(
     args: &Args,
 ) {
     let node = store.node();
-    // The machine of `--on-host` is no node.
+    // The machine of `--machine` is no node.
     if !node.context().new_hosts.is_empty() {
         return;
     }

@@ -33,7 +33,7 @@ fn help() -> CommandHelp {
     let examples = [
         "list -c prod --store s3://backups/cassandra",
         "verify -c prod --tag nightly-2rwq63lq",
-        "purge -c prod --keep-last 7 --keep-days 30",
+        "purge -c prod --keep-last 7 --keep-within 30d",
     ];
     CommandHelp::new(HelpGroup::Data, 40, &examples)
 }
@@ -41,7 +41,7 @@ fn help() -> CommandHelp {
 /// Returns the keys of the nodes that divide the work, or `None` for all targets. Any node reaches
 /// the whole store, so those that are down get no share.
 fn working_nodes(context: &PlanContext) -> Result<Option<Vec<String>>, Failure> {
-    // The host of `--on-host` is not in a ring, so only its key selects it.
+    // The host of `--machine` is not in a ring, so only its key selects it.
     if !context.new_hosts.is_empty() {
         return Ok(Some(context.new_hosts.clone()));
     }
@@ -50,7 +50,7 @@ fn working_nodes(context: &PlanContext) -> Result<Option<Vec<String>>, Failure> 
     let up = Vec::from_iter(up.map(|node| node.key.clone()));
     match up.len() {
         count if count == targets.len() => Ok(None),
-        0 => Err(Failure::new("refused", "no target is up: name a machine with --on-host")),
+        0 => Err(Failure::new("refused", "no target is up: name a machine with --machine")),
         _ => Ok(Some(up)),
     }
 }

@@ -55,7 +55,7 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples = ["-c prod --canary", "-c prod --dc-filter dc1 -j 2"];
+    let examples = ["-c prod --canary", "-c prod --dc dc1 -j 2"];
     CommandHelp::new(HelpGroup::Nodes, 20, &examples)
 }
 

@@ -13,7 +13,7 @@ use quorate_sdk::{
 #[derive(Arguments)]
 struct RemoveOptions {
     /// Dead node to remove (address or host id).
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NODE")]
     node: String,
     /// Do not repair afterwards; reads may miss rows until you do.
     no_repair: bool,

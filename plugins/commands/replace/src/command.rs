@@ -17,11 +17,13 @@ pub fn manifest() -> Manifest {
         ..argument
     };
     let except = argument("except", Text, "With --all: keep this node (address or host id)")
+        .with_value_name("NODE")
         .with_role(ArgumentRole::Identifier);
     let unrepaired =
         argument("no-repair-first", Flag, "With --all: do not repair old nodes; may lose writes");
     let mut arguments = vec![
         argument("node", Text, "The dead node: its address or host id")
+            .with_value_name("NODE")
             .with_role(ArgumentRole::Identifier)
             .with_role(ArgumentRole::DeadNode),
         excluding(
@@ -31,13 +33,15 @@ pub fn manifest() -> Manifest {
         excluding(
             &["node"],
             argument("only-dc", Text, "With --all: only this data center")
-                .with_value_name("NAME")
+                .shown_as("dc")
+                .with_value_name("DC")
                 .with_role(ArgumentRole::Identifier),
         ),
         excluding(
             &["node"],
             argument("only-rack", Text, "With --all: only this rack")
-                .with_value_name("NAME")
+                .shown_as("rack")
+                .with_value_name("RACK")
                 .with_role(ArgumentRole::Identifier),
         ),
         excluding(&["node"], Argument { repeated: true, ..except }),

@@ -248,8 +248,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
     /// fill them.
     fn choose_files(&self) -> Result<(), Failure> {
         let (keyspaces, tables) = (&self.options.transfer.keyspaces, &self.options.transfer.tables);
-        let wanted = if tables.is_empty() { keyspaces } else { tables };
-        let wanted = wanted.join(" ").replace('.', "/");
+        let wanted = self.options.transfer.names().join(" ").replace('.', "/");
         self.step("choose_files").env("WANTED", &wanted).check()?;
         if tables.is_empty() {
             return Ok(());
@@ -296,10 +295,15 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
                 self.node.warn(&warning);
             }
         }
-        if unsaved.is_empty() || !self.options.transfer.tables.is_empty() {
+        // Only in a keyspace that is chosen as a whole does the operator expect every table.
+        let chosen = self.options.transfer.names();
+        let is_expected =
+            |table: &&str| chosen.iter().any(|name| table.split('/').next() == Some(name.as_str()));
+        let unsaved = Vec::from_iter(unsaved.lines().filter(is_expected));
+        if unsaved.is_empty() {
             return Ok(Outcome::done("every table exists"));
         }
-        let unsaved = unsaved.trim_end().replace('/', ".").replace('\n', ", ");
+        let unsaved = unsaved.join(", ").replace('/', ".");
         let advice =
             format!("do not truncate these tables, which are not in the backup: {unsaved}");
         self.node.warn(&advice);

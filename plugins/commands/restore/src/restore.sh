@@ -39,10 +39,16 @@ is_empty_auth() {
     grep -qF ' system/' "$list" && ! grep -q ' system/.*/manifest\.json$' "$list"
 }
 
+# fail_unsaved NAME LIST: refuses a KEYSPACE or KEYSPACE/TABLE that this list of files lacks.
+fail_unsaved() {
+    set -- "$(echo "$1" | tr / .)" "$2"
+    fail "the backup does not contain $1$(cut -d ' ' -f 3 "$2" | cut -d / -f 1,2 | tr / . | near_names "$1")"
+}
+
 # WANTED holds words KEYSPACE or KEYSPACE/TABLE.
 choose_files() {
     for name in $WANTED; do
-        grep -F " $name/" "$list" || is_empty_auth "$name" || fail "the backup does not contain $name"
+        grep -F " $name/" "$list" || is_empty_auth "$name" || fail_unsaved "$name" "$list"
     done >"$work/chosen"
     cut -d ' ' -f 3 "$work/chosen" | cut -d / -f 1,2 | sort -u >"$work/tables"
     need_room "$1" "$(kibibytes <"$work/chosen")"

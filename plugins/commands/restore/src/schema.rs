@@ -61,6 +61,7 @@ pub(crate) fn create_indexes<H: Host + Script + Files + Cql + CqlChange>(
         SaiIndex::parse(&object.statements).is_some_and(|index| {
             (keyspaces.is_empty() || keyspaces.contains(&object.keyspace))
                 && (tables.is_empty()
+                    || tables.contains(&object.keyspace)
                     || tables.contains(&format!("{}.{}", object.keyspace, index.table)))
         })
     });
@@ -154,7 +155,9 @@ fn select<'a>(
 ) -> Vec<&'a SchemaObject> {
     let is_chosen = |table: &SchemaObject| {
         (keyspaces.is_empty() || keyspaces.contains(&table.keyspace))
-            && (tables.is_empty() || tables.contains(&full_name(table)))
+            && (tables.is_empty()
+                || tables.contains(&table.keyspace)
+                || tables.contains(&full_name(table)))
     };
     let is_missing = |object: &SchemaObject| !live.contains(&full_name(object));
     let new_tables =

@@ -140,8 +140,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
     }
 
     fn check(&self, parts: &[Part]) -> Result<Outcome, Failure> {
-        let scope = &self.options.transfer;
-        let names = if scope.tables.is_empty() { &scope.keyspaces } else { &scope.tables };
+        let names = self.options.transfer.names();
         let mut names = Vec::from_iter(names.iter().map(|name| name.replace('.', "/")));
         let (wanted, unwanted) = match (names.is_empty(), self.stream.has_roles) {
             (true, true) => (".".into(), format!("^{INTERNAL_KEYSPACES}/")),

@@ -10,7 +10,7 @@ choose_sstables() {
     download_part "$scratch/part"
     without_table_ids <"$scratch/part/objects.txt" >"$scratch/entries"
     for name in $NAMED; do
-        grep -qF " $name/" "$scratch/entries" || fail "the backup does not contain $name"
+        grep -qF " $name/" "$scratch/entries" || fail_unsaved "$name" "$scratch/entries"
     done
     # The loaders send no index files.
     awk '$3 ~ ENVIRON["WANTED"] && $3 !~ ENVIRON["UNWANTED"] && $3 ~ /-/ && $3 !~ /\/\.|-SAI\+|-SI_/' \

@@ -22,7 +22,8 @@ pub fn manifest() -> Manifest {
                 "interpreter",
                 ArgumentKind::Text,
                 "Interpreter for --script (default: its #! line)",
-            ),
+            )
+            .with_value_name("PROGRAM"),
             Argument {
                 repeated: true,
                 trailing: true,

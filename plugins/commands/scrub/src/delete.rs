@@ -151,7 +151,7 @@ fn quarantine_and_repair<H: SegmentHost + ServiceControl + Files>(
         }
         _ => check_sources(node, options)?,
     }
-    if !*may_lack_data && !options.all_sstables {
+    if !*may_lack_data && !options.flags.all_sstables {
         // A compaction may have taken the file while the job stood before this stage.
         table.query("names")?;
     }

@@ -4,31 +4,67 @@ use crate::{
     options::ScrubOptions,
     table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
-use quorate_lifecycle::StartLimit;
+use quorate_lifecycle::{StartLimit, TableChoice};
 use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
-    Args, Failure, Files, Finished, Host, Node, Nodetool, OnLost, Outcome, Replicas, ResultNote,
-    Script, ServiceControl,
+    Args, Failure, Files, Finished, Host, NODETOOL_CALL, Node, Nodetool, OnLost, Outcome, Replicas,
+    ResultNote, Script, ServiceControl,
 };
 
 /// The pause between polls of a scrub, which may last for days.
 const POLL_MS: u64 = 60_000;
 
-pub(crate) fn online<H: Host + Nodetool + Replicas>(
+pub(crate) fn online<H: Host + Nodetool + Replicas + Script>(
     node: &Node<H>,
     options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
+    let keyspaces = options.choice.keyspaces();
+    if keyspaces.len() > 1 {
+        // nodetool may reach a wrong name only after days.
+        check_names(node, options)?;
+    }
+    for keyspace in &keyspaces {
+        scrub_keyspace(node, options, keyspace)
+            .map_err(|failure| explain(node, options, failure))?;
+    }
+    Ok(scrubbed_outcome(node, options))
+}
+
+/// Refuses a chosen name that the running Cassandra lacks, with the code `usage`.
+fn check_names(node: &Node<impl Host + Script>, options: &ScrubOptions) -> Result<(), Failure> {
+    let call = node.script(include_str!("names.sh"), [NODETOOL_CALL]).titled("list the tables");
+    let listed = call.on_lost(OnLost::Again).internal().check()?.stdout.text()?;
+    let known = Vec::from_iter(listed.lines().map(String::from));
+    options.choice.names().iter().try_for_each(|name| TableChoice::check_exists(name, &known))
+}
+
+/// Replaces a failure with the mistyped name that has caused it, if there is one.
+pub(crate) fn explain(
+    node: &Node<impl Host + Script>,
+    options: &ScrubOptions,
+    failure: Failure,
+) -> Failure {
+    let mistake = (failure.code == "exit").then(|| check_names(node, options).err()).flatten();
+    mistake.filter(|mistake| mistake.code == "usage").unwrap_or(failure)
+}
+
+fn scrub_keyspace<H: Host + Nodetool + Replicas>(
+    node: &Node<H>,
+    options: &ScrubOptions,
+    keyspace: &str,
+) -> Result<(), Failure> {
     // The flag affects only damaged counters. A serving node that dropped one would overwrite its
     // value on all replicas at the next write, so Cassandra has to fail instead.
-    let keeps_counters = options.skip_corrupted && is_replicated(node, options)?;
+    let keeps_counters = options.flags.skip_corrupted && is_replicated(node, keyspace)?;
     wait_for_scrubs(node)?;
     node.progress("scrubbing");
-    let jobs = options.jobs.unwrap_or(1).to_string();
+    let jobs = options.flags.jobs.unwrap_or(1).to_string();
     let mut words = vec!["scrub"];
-    words.extend((options.skip_corrupted && !keeps_counters).then_some("-s"));
-    words.extend(["-j", &jobs, options.keyspace_name(), options.table()]);
+    words.extend((options.flags.skip_corrupted && !keeps_counters).then_some("-s"));
+    words.extend(["-j", &jobs, keyspace]);
+    words.extend(options.choice.tables_of(keyspace).iter().map(String::as_str));
     let Err(failure) = node.nodetool(words).check().and_then(require_no_skipped_sstable) else {
-        return Ok(scrubbed_outcome(node, options));
+        return Ok(());
     };
     let failure = match keeps_counters {
         true => failure.because("only --mode offline can drop damaged counters that have replicas"),
@@ -59,7 +95,9 @@ pub(crate) fn needs_repair<H: Host + Nodetool + Replicas + Script + Files>(
     table: &TableFiles<'_, H>,
     options: &ScrubOptions,
 ) -> Result<bool, Failure> {
-    if !options.skip_corrupted || !is_replicated(node, options)? || table.query("counters")? == "no"
+    if !options.flags.skip_corrupted
+        || !is_replicated(node, options.keyspace_name())?
+        || table.query("counters")? == "no"
     {
         return Ok(false);
     }
@@ -68,12 +106,9 @@ pub(crate) fn needs_repair<H: Host + Nodetool + Replicas + Script + Files>(
     checked.map(|()| true).map_err(|failure| failure.because(why))
 }
 
-fn is_replicated(
-    node: &Node<impl Host + Replicas>,
-    options: &ScrubOptions,
-) -> Result<bool, Failure> {
+fn is_replicated(node: &Node<impl Host + Replicas>, keyspace: &str) -> Result<bool, Failure> {
     let keyspaces = node.host().keyspaces()?;
-    Ok(keyspaces.iter().any(|it| it.name == options.keyspace_name() && it.replicas > 1))
+    Ok(keyspaces.iter().any(|it| it.name == keyspace && it.replicas > 1))
 }
 
 pub(crate) fn offline<H: SegmentHost + ServiceControl + Files>(
@@ -110,10 +145,11 @@ fn scrub_and_start<H: Host + ServiceControl + Script + Files>(
     options: &ScrubOptions,
 ) -> Result<(), Failure> {
     node.progress("scrubbing");
-    let flags = [(!options.validate).then_some("-n"), options.skip_corrupted.then_some("-s")];
+    let flags =
+        [(!options.flags.validate).then_some("-n"), options.flags.skip_corrupted.then_some("-s")];
     let flags = Vec::from_iter(flags.into_iter().flatten()).join(" ");
     let scrub = table.call("scrub").env("FLAGS", flags).titled("sstablescrub");
-    let scrub = options.heap.iter().fold(scrub, |call, heap| call.env("SCRUB_HEAP", heap));
+    let scrub = options.flags.heap.iter().fold(scrub, |call, heap| call.env("SCRUB_HEAP", heap));
     let failure = scrub.check().and_then(require_no_skipped_sstable).err();
     if let Some(failure) = failure.clone().filter(|_| table.query("idle").is_err()) {
         let state = "Cassandra stays stopped, because sstablescrub may still be running";
@@ -143,12 +179,12 @@ fn scrubbed_outcome(node: &Node<impl Host>, options: &ScrubOptions) -> Outcome {
         1 => format!(" --node {}", node.facts().address),
         _ => String::new(),
     };
-    node.note(ResultNote::next_step(format!(
-        "run `quorate repair{scope} --keyspace-name {} --table {}`",
-        options.keyspace_name(),
-        options.table()
-    )));
-    let table = options.qualified_table();
+    let names = options.choice.names();
+    // Too many names for one line become the whole cluster.
+    let flags: String = names.iter().flat_map(|name| [" --table ", name]).collect();
+    let flags = if names.len() <= 5 { flags.as_str() } else { "" };
+    node.note(ResultNote::next_step(format!("run `quorate repair{scope}{flags}`")));
+    let table = names.join(", ");
     Outcome::done(format!(
         "scrubbed {table}; repair the table, then clear the snapshot pre-scrub-*"
     ))

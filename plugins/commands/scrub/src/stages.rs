@@ -7,11 +7,11 @@ use crate::{
 };
 use quorate_bootstrap::BootstrapHost;
 use quorate_lifecycle::Paths;
-use quorate_membership::flags;
+use quorate_membership::{flags, nodes};
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
-    Args, Arguments, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
-    PlanContext, PlanDocument, ServiceControl, Stage, Stages,
+    Args, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
+    PlanContext, PlanDocument, Select, ServiceControl, Stage, Stages,
 };
 use quorate_service::Service;
 
@@ -37,8 +37,8 @@ pub fn manifest() -> Manifest {
 
 fn help() -> CommandHelp {
     let examples = [
-        "-c prod --keyspace-name shop --table orders",
-        "-c prod --keyspace-name shop --table orders --mode offline",
+        "-c prod --table shop.orders",
+        "-c prod --table shop.orders --node 10.0.0.3 --mode offline",
     ];
     CommandHelp::new(HelpGroup::Data, 80, &examples)
 }
@@ -53,9 +53,12 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Service::read(&args)?;
     Paths::check(&args)?;
     embedded::check_plan(context)?;
-    if !options.sstable.is_empty() && context.targets.len() > 1 {
+    let select = chosen_nodes(context, &options)?;
+    if !options.flags.sstable.is_empty()
+        && select.keys.as_ref().unwrap_or(&context.targets).len() > 1
+    {
         return Err(Failure::usage(
-            "--sstable needs exactly one --host: the same name means a different file on each node",
+            "--sstable needs exactly one --node: the same name means a different file on each node",
         )
         .for_argument("sstable"));
     }
@@ -64,7 +67,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ScrubMode::Online => {
             vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "Run nodetool scrub") }]
         }
-        ScrubMode::Offline if options.skip_corrupted => {
+        ScrubMode::Offline if options.flags.skip_corrupted => {
             let summary = "Drain, stop, sstablescrub, start, repair counters; until then, even \
                            QUORUM reads may miss rows";
             vec![check, repairing_stage("offline", summary)]
@@ -72,9 +75,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ScrubMode::Offline => {
             vec![check, Stage::new("offline", "Drain, stop, sstablescrub, start")]
         }
-        ScrubMode::Replace => replace::stages(context, options.node()?)?,
+        ScrubMode::Replace => {
+            return Ok(PlanDocument { stages: replace::stages(context, options.node()?)? });
+        }
         ScrubMode::Delete => {
-            let revived = match options.all_sstables {
+            let revived = match options.flags.all_sstables {
                 true => "",
                 false => "; deleted rows come back if their tombstones were only in these files",
             };
@@ -93,7 +98,22 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             vec![check, delete]
         }
     };
-    Ok(PlanDocument { stages })
+    let narrow = |stage| Stage { select: select.clone(), ..stage };
+    Ok(PlanDocument { stages: stages.into_iter().map(narrow).collect() })
+}
+
+/// Selects the nodes of `--node`, or all targets. The flag cannot be the host's, since the mode
+/// `replace` also edits the seed lists of the other nodes.
+fn chosen_nodes(context: &PlanContext, options: &ScrubOptions) -> Result<Select, Failure> {
+    if options.flags.node.is_empty() || context.nodes.is_empty() {
+        return Ok(Select::default());
+    }
+    let chosen = nodes::resolve_all(&context.nodes, "node", &options.flags.node)?;
+    if let Some(node) = chosen.iter().find(|node| !context.targets.contains(&node.key)) {
+        let why = "is not a target: remove the other flags that choose nodes";
+        return Err(Failure::usage(format!("--node {} {why}", node.address)).for_argument("node"));
+    }
+    Ok(nodes::select(chosen))
 }
 
 /// Returns a stage whose nodes are closed to clients until a repair, which needs all replicas.
@@ -141,7 +161,7 @@ pub fn run<H: BootstrapHost + SegmentHost + ServiceControl>(
         (ScrubMode::Offline, ScrubStage::Check) => {
             let table = TableFiles::find(node, args, &options)?;
             rewrite::needs_repair(node, &table, &options)?;
-            table.query("tool")?;
+            table.query("tool").map_err(|failure| rewrite::explain(node, &options, failure))?;
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("found the table and sstablescrub"))
         }
@@ -149,7 +169,7 @@ pub fn run<H: BootstrapHost + SegmentHost + ServiceControl>(
         (ScrubMode::Delete, ScrubStage::Check) => {
             delete::check_sources(node, &options)?;
             let table = TableFiles::find(node, args, &options)?;
-            table.query("names")?;
+            table.query("names").map_err(|failure| rewrite::explain(node, &options, failure))?;
             Service::read(args)?.check(node)?;
             delete::can_start_closed(node, &table, &options)?;
             Ok(Outcome::done("found the files, and all other nodes are up"))

@@ -29,7 +29,7 @@ impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
         let directories = paths.directory_settings(node)?.sstables()?;
         let limits = StartLimits::new(node, &paths);
         let chosen =
-            if options.all_sstables { "all".into() } else { options.sstables()?.join(" ") };
+            if options.flags.all_sstables { "all".into() } else { options.sstables()?.join(" ") };
         let variables = [
             ("KEYSPACE", options.keyspace_name().to_owned()),
             ("TABLE", options.table().to_owned()),

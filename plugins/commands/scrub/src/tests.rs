@@ -97,6 +97,10 @@ fn replicas(count: u32) -> Calls {
     vec![("keyspaces", Reply::Json(json!([{"name": "shop", "replicas": count}])))]
 }
 
+fn listed(tables: &str) -> Calls {
+    vec![("script [] {quorate:nodetool}", printed(tables))]
+}
+
 fn counters(answer: &str) -> Calls {
     vec![("script [] counters /d", printed(answer))]
 }
@@ -223,7 +227,7 @@ fn waits_for_online_scrub_after_lost_nodetool() {
     let scrub = |reply| vec![stats(""), ("nodetool scrub -j 1 shop orders", reply)];
     run_stage("online", 1, &[scrub(ok())]).unwrap();
     let aborted = scrub(printed("Aborted scrubbing for at least one table in keyspace shop"));
-    run_stage("online", 1, &[aborted, vec![stats("")]]).unwrap_err();
+    run_stage("online", 1, &[aborted, vec![stats("")], listed("shop.orders")]).unwrap_err();
     let waits = vec![stats("5f1e Scrub shop orders 1 9 bytes"), ("sleep 60000", ok()), stats("")];
     assert_eq!(run_stage("online", 1, &[scrub(lost()), waits]).unwrap_err().code, "lost");
 }
@@ -322,7 +326,7 @@ fn serving_node_drops_no_replicated_counter() {
         [(3, "nodetool scrub -j 1 shop orders"), (1, "nodetool scrub -s -j 1 shop orders")]
     {
         let calls = vec![idle(), (line, exit(2, "corrupt")), idle()];
-        let host = Scripted::new([replicas(count), calls].concat());
+        let host = Scripted::new([replicas(count), calls, listed("shop.orders")].concat());
         let failure = run(&host.node_in("online", "UN"), &args).unwrap_err();
         assert_eq!(failure.message.contains("--mode offline"), count > 1, "{failure}");
         host.assert_finished();
@@ -385,6 +389,52 @@ fn read_only_configuration_closes_cql_after_the_start() {
         vec![("nodetool enablebinary", ok())],
     ];
     run_stage("delete", 1, &[checks.concat(), restart.concat(), repair, opening.concat()]).unwrap();
+}
+
+#[test]
+fn node_narrows_every_stage_of_each_mode() {
+    let nodes = ["n1", "n2"].map(|key| NodeFacts { key: key.into(), ..facts("UN") });
+    for (mode, sstables) in [("online", None), ("offline", None), ("delete", Some(["nb-1-big"]))] {
+        let context = PlanContext {
+            arguments: arguments(json!({"mode": mode, "node": ["n2"], "sstable": sstables})),
+            nodes: nodes.to_vec(),
+            targets: vec!["n1".into(), "n2".into()],
+            ..PlanContext::default()
+        };
+        for stage in plan(&context).unwrap().stages {
+            assert_eq!(stage.select.keys.unwrap(), ["n2"], "{mode}");
+        }
+    }
+}
+
+#[test]
+fn only_mode_online_takes_several_tables() {
+    let is_planned = |mode, names: &[&str]| {
+        let arguments = arguments(json!({"mode": mode, "keyspace-name": null, "table": names}));
+        plan(&PlanContext { arguments, ..PlanContext::default() }).is_ok()
+    };
+    assert!(is_planned("online", &["a", "b.y"]) && is_planned("offline", &["a.x"]));
+    assert!(!is_planned("offline", &["a"]) && !is_planned("offline", &["a.x", "a.y"]));
+    assert!(!is_planned("online", &[]));
+}
+
+#[test]
+fn failed_online_scrub_names_a_near_table() {
+    let idle = || ("nodetool compactionstats", ok());
+    let scrub = vec![idle(), ("nodetool scrub -j 1 shop orders", exit(1, "Unknown")), idle()];
+    let failure = run_stage("online", 1, &[scrub, listed("shop.order\n")]).unwrap_err();
+    assert!(failure.message.ends_with("did you mean shop.order?"), "{failure}");
+}
+
+#[test]
+fn online_scrub_calls_nodetool_for_each_keyspace() {
+    let scrub = |call| vec![("nodetool compactionstats", ok()), (call, ok())];
+    let [shop, system] = ["nodetool scrub -j 1 shop a b", "nodetool scrub -j 1 system"].map(scrub);
+    let host = Scripted::new([listed("shop.a\nshop.b\nsystem.local\n"), shop, system].concat());
+    let names = ["shop.a", "system", "shop.b"];
+    let given = arguments(json!({"mode": "online", "keyspace-name": null, "table": names}));
+    run(&host.node_in("online", "UN"), &Args::new(given)).unwrap();
+    host.assert_finished();
 }
 
 #[test]

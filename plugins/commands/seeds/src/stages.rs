@@ -13,7 +13,7 @@ use quorate_sdk::{
 #[derive(Arguments)]
 struct SeedsOptions {
     /// Make exactly these nodes the seeds (address or host id).
-    #[argument(role = Identifier, role = ChoosesSeeds)]
+    #[argument(role = Identifier, role = ChoosesSeeds, value_name = "NODE")]
     seed: Vec<String>,
     /// Seeds in each data center (default: one per rack, up to 3).
     #[argument(conflicts = "seed", role = ChoosesSeeds)]

@@ -13,7 +13,7 @@ use quorate_service::Service;
 #[derive(Arguments)]
 struct ShrinkOptions {
     /// Node to decommission (address or host id).
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "NODE")]
     node: Vec<String>,
     /// Free space that other nodes need, in percent of the leaving load.
     #[argument(default = "100")]

@@ -71,6 +71,7 @@ impl<'a> UpgradeOptions<'a> {
                 Text,
                 "Then set storage_compatibility_mode to UPGRADING or NONE",
             )
+            .with_value_name("MODE")
             .with_role(ArgumentRole::Identifier),
             argument("sstables", Flag, "Then rewrite SSTables in the new format (irreversible)"),
             preset("sstable-jobs", Integer, "2", "SSTables to rewrite at once per node"),

@@ -62,8 +62,7 @@ impl Backup {
 
     /// Names the keyspaces or tables that the backup has.
     pub fn content(&self) -> String {
-        let StartRecord { keyspaces, tables, .. } = &self.start;
-        let names = if tables.is_empty() { keyspaces } else { tables };
+        let names = self.start.names();
         if names.is_empty() { "all keyspaces".into() } else { names.join(", ") }
     }
 }

@@ -21,7 +21,7 @@ pub struct StartRecord {
     pub started_ms: u64,
     /// The keyspaces; empty for all.
     pub keyspaces: Vec<String>,
-    /// The tables, as `KEYSPACE.TABLE`; empty for all of the keyspaces.
+    /// The tables, as `KEYSPACE.TABLE` or a whole `KEYSPACE`; empty for all of the keyspaces.
     pub tables: Vec<String>,
     /// The number of nodes that owned data.
     pub members: u32,
@@ -32,10 +32,16 @@ pub struct StartRecord {
 impl StartRecord {
     /// Returns `true` if this backup has every table that `other` has.
     pub fn has_tables_of(&self, other: &Self) -> bool {
-        let includes = |all: &[String], some: &[String]| {
-            all.is_empty() || !some.is_empty() && some.iter().all(|name| all.contains(name))
+        let (all, some) = (self.names(), other.names());
+        let is_included = |name: &String| {
+            all.iter().any(|own| own == name || name.split('.').next() == Some(own.as_str()))
         };
-        includes(&self.keyspaces, &other.keyspaces) && includes(&self.tables, &other.tables)
+        all.is_empty() || !some.is_empty() && some.iter().all(is_included)
+    }
+
+    /// Returns the saved `KEYSPACE`s and `KEYSPACE.TABLE`s; none for all data.
+    pub fn names(&self) -> &[String] {
+        if self.tables.is_empty() { &self.keyspaces } else { &self.tables }
     }
 }
 
@@ -167,6 +173,18 @@ impl FinishRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn whole_keyspace_beside_a_table_includes_its_tables() {
+        let record = |tables: &[&str]| StartRecord {
+            keyspaces: vec!["a".into(), "b".into()],
+            tables: tables.iter().map(|&name| name.into()).collect(),
+            ..StartRecord::default()
+        };
+        let (whole, mixed, single) = (record(&[]), record(&["a", "b.y"]), record(&["a.x", "b.y"]));
+        assert!(whole.has_tables_of(&mixed) && mixed.has_tables_of(&single));
+        assert!(!mixed.has_tables_of(&whole) && !single.has_tables_of(&mixed));
+    }
     use quorate_sdk::testing::facts;
 
     fn coverage(stored: &[&str]) -> Coverage {

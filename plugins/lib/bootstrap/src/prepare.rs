@@ -22,6 +22,7 @@ pub fn arguments() -> Vec<Argument> {
     use ArgumentKind::{File, Text};
     let file = "File with a line per host: ADDRESS [dc=NAME] [rack=NAME] [ssh=DESTINATION]";
     let line = argument("new-host", Text, "One such line, instead of a file")
+        .with_value_name("HOST")
         .with_role(ArgumentRole::NewHost);
     let mut all = vec![
         Argument { new_hosts: true, ..argument("new-hosts", File, file) },
@@ -34,8 +35,11 @@ pub fn arguments() -> Vec<Argument> {
     }));
     all.push(argument("keep-config", ArgumentKind::Flag, "Keep each host's own configuration"));
     let ignore = "Only warn if this check fails: clock, config, disk, java, network or version";
-    let ignore =
-        Argument { repeated: true, needs_approval: true, ..argument("ignore-check", Text, ignore) };
+    let ignore = Argument {
+        repeated: true,
+        needs_approval: true,
+        ..argument("ignore-check", Text, ignore).with_value_name("CHECK")
+    };
     all.extend([ignore, Service::argument(), Paths::argument()]);
     all
 }

@@ -20,12 +20,18 @@ pub fn full_manifest() -> Manifest {
     let from = "Data center to copy configuration and data from (default: the only one)";
     let finish = "Fill and open this data center, whose nodes an earlier job has added";
     let conflicts = ["new-hosts", "new-host", "new-machines", "set"].map(Into::into).into();
-    let mut arguments =
-        vec![argument("from", ArgumentKind::Text, from).with_role(ArgumentRole::Identifier)];
+    let mut arguments = vec![
+        argument("from", ArgumentKind::Text, from)
+            .shown_as("source-dc")
+            .with_value_name("DC")
+            .with_role(ArgumentRole::Identifier),
+    ];
     arguments.extend(options::arguments());
     arguments.push(Argument {
         conflicts,
-        ..argument("finish", ArgumentKind::Text, finish).with_role(ArgumentRole::Identifier)
+        ..argument("finish", ArgumentKind::Text, finish)
+            .with_value_name("DC")
+            .with_role(ArgumentRole::Identifier)
     });
     planning::manifest("add-dc", "Add a data center", arguments, &stages::LIGHTER, help())
 }

@@ -79,7 +79,7 @@ fn conversion_steps(keyspace: &Replication, factor: usize, members: &[&NodeFacts
     match keyspace.simple_factor() == Some(factor) && keeps_placement(factor, members) {
         true => format!("Run `{statement}`, which moves no data"),
         false => format!(
-            "Run `{statement}`, then at once `quorate repair --keyspace-name {}`. Replicas move, \
+            "Run `{statement}`, then at once `quorate repair --table {}`. Replicas move, \
              so reads can miss rows until that repair ends",
             keyspace.keyspace
         ),
@@ -165,7 +165,7 @@ pub(crate) fn with_removed(
         let wider = staying().fold(keyspace.clone(), |all, it| all.with(it.0, lost.min(*it.1)));
         return Err(format!(
             "has no replica outside {leaving}. Drop it, or run `{}` and `quorate repair \
-             --keyspace-name {name}`",
+             --table {name}`",
             wider.statement()
         ));
     }

@@ -36,7 +36,7 @@ pub(crate) fn manifest(
 
 /// Returns the hint for the flags with which other tools name a data center.
 pub(crate) fn from_hint() -> UsageHint {
-    UsageHint::new(&["--dc", "--datacenter", "--data-center"], "did you mean --from?")
+    UsageHint::new(&["--source-dc", "--datacenter", "--data-center"], "did you mean --dc?")
 }
 
 /// Returns the nodes that were in the ring before the job.
@@ -69,7 +69,7 @@ pub(crate) fn check_exists(flag: &str, center: &str, nodes: &[&NodeFacts]) -> Re
         return Ok(());
     }
     let choices = centers.join(", ");
-    Err(Failure::usage(format!("--{flag} {center}: no such data center; choose from: {choices}"))
+    Err(Failure::usage(format!("there is no data center {center}; choose from: {choices}"))
         .for_argument(flag))
 }
 

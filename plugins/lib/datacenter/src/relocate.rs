@@ -31,7 +31,7 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples = ["-c prod --from dc1 --new-hosts dc2.txt --clients-are-local"];
+    let examples = ["-c prod --dc dc1 --new-hosts dc2.txt --clients-are-local"];
     CommandHelp {
         hints: vec![machines::quoting_hint(), planning::from_hint()],
         ..CommandHelp::new(HelpGroup::Clusters, 90, &examples)

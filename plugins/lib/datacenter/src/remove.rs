@@ -32,7 +32,7 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples = ["-c prod --from dc1 --dry-run", "-c prod --from dc1 --delete-machines"];
+    let examples = ["-c prod --dc dc1 --dry-run", "-c prod --dc dc1 --delete-machines"];
     CommandHelp {
         hints: vec![planning::from_hint()],
         ..CommandHelp::new(HelpGroup::Clusters, 100, &examples)

@@ -47,7 +47,7 @@ impl<'a> Installer<'a> {
             argument("tarball", ArgumentKind::Upload, "Upload and install this .tar.gz"),
             argument("tarball-url", Text, "Download this .tar.gz on the nodes (needs --sha256)")
                 .with_value_name("URL"),
-            argument("sha256", Text, "SHA-256 checksum of the tarball"),
+            argument("sha256", Text, "SHA-256 checksum of the tarball").with_value_name("DIGEST"),
             Argument { default: Some(DEFAULT_LINK.into()), ..link },
             argument(
                 "fetch-script",

@@ -18,6 +18,7 @@ pub mod settings;
 mod snapshots;
 mod start;
 mod start_limits;
+mod table_choice;
 
 pub use names::{check_keyspace, check_table, check_tag};
 pub use paths::{Directories, DirectorySettings, Paths, free_bytes};
@@ -31,6 +32,7 @@ pub use schema_snapshot::with_schema_snapshot;
 pub use snapshots::clear_snapshot;
 pub use start::{Started, start_limit_ms, try_start};
 pub use start_limits::{StartLimit, StartLimits, require_no_start_limit, without_start_limits};
+pub use table_choice::TableChoice;
 
 quorate_sdk::instantiate![
     DirectorySettings::with_working_directory::<Real>,

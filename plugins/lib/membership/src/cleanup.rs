@@ -19,7 +19,7 @@ pub const STAGE: &str = "cleanup";
 
 /// Describes `--no-cleanup` of a command that takes a node out of the ring.
 pub fn departure_flag() -> Argument {
-    let help = "Do not clean up the other nodes first; deleted rows may return";
+    let help = "Do not clean up the nodes that receive its data; deleted rows may return";
     argument("no-cleanup", ArgumentKind::Flag, help)
 }
 

@@ -12,6 +12,7 @@ pub fn also_dead() -> Argument {
     Argument {
         repeated: true,
         ..argument("also-dead", ArgumentKind::Text, help)
+            .with_value_name("NODE")
             .with_role(ArgumentRole::Identifier)
             .with_role(ArgumentRole::AlsoDead)
     }
@@ -23,6 +24,7 @@ pub fn accept_loss() -> Argument {
     Argument {
         repeated: true,
         ..argument("accept-loss", ArgumentKind::Text, help)
+            .with_value_name("KEYSPACE")
             .with_role(ArgumentRole::Identifier)
             .with_role(ArgumentRole::AcceptLoss)
     }
@@ -34,6 +36,7 @@ pub fn accept_fewer_replicas() -> Argument {
     Argument {
         repeated: true,
         ..argument("accept-fewer-replicas", ArgumentKind::Text, help)
+            .with_value_name("KEYSPACE")
             .with_role(ArgumentRole::Identifier)
             .with_role(ArgumentRole::AcceptFewerReplicas)
     }

@@ -26,7 +26,9 @@ pub fn new_machines_flag() -> Argument {
     Argument {
         repeated: true,
         conflicts: vec!["new-hosts".into(), "new-host".into()],
-        ..argument("new-machines", ArgumentKind::Text, help).with_role(ArgumentRole::NewMachines)
+        ..argument("new-machines", ArgumentKind::Text, help)
+            .with_value_name("GROUP")
+            .with_role(ArgumentRole::NewMachines)
     }
 }
 

@@ -86,8 +86,8 @@ pub fn require_all_targets(context: &PlanContext) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::usage(
-        "this command needs all nodes of the cluster: use --cluster or --seed-host, without --host \
-         or a filter",
+        "this command needs all nodes of the cluster: use --cluster or --seed-host, without a flag \
+         that leaves nodes out",
     ))
 }
 

@@ -1,8 +1,11 @@
 //! Scripts that work in data directories.
 use quorate_sdk::{Call, Failure, Host, Node, OnLost, Script};
 
-const PRELUDE: &str =
-    concat!(include_str!("prelude.sh"), include_str!("../../lifecycle/src/volumes.sh"));
+const PRELUDE: &str = concat!(
+    include_str!("prelude.sh"),
+    include_str!("../../lifecycle/src/volumes.sh"),
+    include_str!("../../lifecycle/src/near_names.sh")
+);
 
 /// Calls the shell function `name` of a script, with the functions of `prelude.sh` at hand. The
 /// function must be safe to run twice, since a step that is lost runs again. It must not stop

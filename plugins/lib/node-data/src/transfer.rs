@@ -1,15 +1,16 @@
 //! The arguments that say which tables travel, and on how many nodes at a time.
-use quorate_lifecycle::{Paths, check_keyspace, check_table};
-use quorate_sdk::{Args, Argument, ArgumentKind, ArgumentRole, Failure, argument};
+use quorate_lifecycle::{Paths, TableChoice};
+use quorate_sdk::{Args, Argument, ArgumentKind, Failure, argument};
 
 const NODES: i64 = 2;
 
-/// `--keyspace-name`, `--table` and `--transfers`.
+/// `--table` and `--transfers`.
 #[derive(Clone, Debug)]
 pub struct Transfer {
     /// The keyspaces, sorted, each once.
     pub keyspaces: Vec<String>,
-    /// Tables of the one keyspace as `KEYSPACE.TABLE`; empty for all tables.
+    /// Empty for all tables of the keyspaces. Otherwise all that is chosen: `KEYSPACE.TABLE`, or
+    /// `KEYSPACE` for a whole one.
     pub tables: Vec<String>,
     /// Most nodes that transfer at a time.
     pub nodes: u32,
@@ -17,17 +18,9 @@ pub struct Transfer {
 
 impl Transfer {
     /// What `--help` says of these arguments, and of `--conf-dir`.
-    pub fn arguments(keyspace_help: &str) -> Vec<Argument> {
-        let list =
-            |name, help| Argument { repeated: true, ..argument(name, ArgumentKind::Text, help) };
-        vec![
-            list("keyspace-name", keyspace_help)
-                .with_role(ArgumentRole::Identifier)
-                .with_role(ArgumentRole::Keyspaces),
-            list("table", "Only this table (needs exactly one --keyspace-name)")
-                .with_value_name("NAME")
-                .with_role(ArgumentRole::Identifier)
-                .with_role(ArgumentRole::NarrowsScope),
+    pub fn arguments(table_help: &str) -> Vec<Argument> {
+        let mut all = TableChoice::arguments(table_help);
+        all.extend([
             Argument {
                 default: Some(NODES.to_string()),
                 ..argument(
@@ -37,7 +30,13 @@ impl Transfer {
                 )
             },
             Paths::argument(),
-        ]
+        ]);
+        all
+    }
+
+    /// Returns the chosen `KEYSPACE`s and `KEYSPACE.TABLE`s; none for all data.
+    pub fn names(&self) -> &[String] {
+        if self.tables.is_empty() { &self.keyspaces } else { &self.tables }
     }
 
     /// Checks the operator's command in the argument `name`. Between double quotes, the operator's
@@ -60,31 +59,16 @@ impl Transfer {
     /// Reads the arguments.
     ///
     /// # Errors
-    /// A name or a number makes no sense, or tables lack their one keyspace (code `usage`).
+    /// A name or a number makes no sense (code `usage`).
     pub fn read(args: &Args) -> Result<Self, Failure> {
         Paths::check(args)?;
-        let keyspaces = names(args.texts("keyspace-name")?, check_keyspace)?;
-        let tables = names(args.texts("table")?, check_table)?;
-        if !tables.is_empty() && keyspaces.len() != 1 {
-            return Err(
-                Failure::usage("--table needs exactly one --keyspace-name").for_argument("table")
-            );
-        }
-        let tables = tables.iter().map(|table| format!("{}.{table}", keyspaces[0])).collect();
+        let choice = TableChoice::read(args)?;
+        let (keyspaces, names) = (choice.keyspaces(), choice.names());
+        let tables = if names == keyspaces { Vec::new() } else { names };
         match u32::try_from(args.integer("transfers")?.unwrap_or(NODES)) {
             Ok(nodes @ 1..) => Ok(Self { keyspaces, tables, nodes }),
             _ => Err(Failure::usage("--transfers takes a number of nodes, 1 or more")
                 .for_argument("transfers")),
         }
     }
-}
-
-fn names(
-    mut names: Vec<String>,
-    check: fn(&str) -> Result<(), Failure>,
-) -> Result<Vec<String>, Failure> {
-    names.iter().try_for_each(|name| check(name))?;
-    names.sort();
-    names.dedup();
-    Ok(names)
 }

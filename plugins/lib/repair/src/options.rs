@@ -1,5 +1,5 @@
 //! The command's arguments.
-use quorate_lifecycle::{check_keyspace, check_table};
+use quorate_lifecycle::{TableChoice, check_keyspace, check_table};
 use quorate_sdk::{Args, ArgumentKind, Arguments, Claim, Failure};
 use serde_json::Value;
 use std::{collections::BTreeMap, time::Duration};
@@ -7,14 +7,16 @@ use std::{collections::BTreeMap, time::Duration};
 /// What is repaired; the same for the whole job.
 #[derive(Arguments)]
 pub(crate) struct RepairScope {
-    /// Keyspace to repair (default: all replicated ones).
-    #[argument(role = Identifier, role = Keyspaces)]
+    /// Only this keyspace.
+    // After `checked`: every keyspace that is chosen as a whole or in part.
+    #[argument(hidden, role = Identifier, role = Keyspaces)]
     pub(crate) keyspace_name: Vec<String>,
-    /// Only this table (needs exactly one --keyspace-name).
-    #[argument(role = Identifier, value_name = "NAME")]
+    /// Keyspace or table to repair (default: all replicated ones).
+    // After `checked`: the tables that are named singly, as `KEYSPACE.TABLE`.
+    #[argument(role = Identifier, role = Keyspaces, value_name = "KS[.TABLE]")]
     pub(crate) table: Vec<String>,
-    /// Leave out this TABLE or KEYSPACE.TABLE.
-    #[argument(conflicts = "table", role = Identifier, value_name = "NAME")]
+    /// Leave out this table, unless --table names it.
+    #[argument(role = Identifier, value_name = "[KS.]TABLE")]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).
     #[argument(scheduled_default = "true")]
@@ -22,10 +24,10 @@ pub(crate) struct RepairScope {
     /// Repair those tables too; overrides --skip-twcs.
     include_twcs: bool,
     /// Repair only among the replicas in this data center.
-    #[argument(role = Identifier, value_name = "NAME")]
+    #[argument(role = Identifier, shown_as = "dc", value_name = "DC")]
     pub(crate) in_dc: Option<String>,
     /// Approximate amount of data in a segment, such as 500M (default: 1G).
-    #[argument(role = Identifier)]
+    #[argument(role = Identifier, value_name = "SIZE")]
     pub(crate) segment_size: Option<String>,
     /// Approximate number of segments per node and keyspace, whatever their size.
     pub(crate) segments: Option<u32>,
@@ -44,24 +46,18 @@ pub(crate) struct RepairScope {
 
 impl RepairScope {
     pub(crate) fn checked(args: &Args) -> Result<Self, Failure> {
-        let scope = Self::read(args)?;
-        scope.keyspace_name.iter().try_for_each(|name| check_keyspace(name))?;
-        scope.table.iter().try_for_each(|name| check_table(name))?;
-        if !scope.table.is_empty() && scope.keyspace_name.len() != 1 {
-            return Err(
-                Failure::usage("--table needs exactly one --keyspace-name").for_argument("table")
-            );
-        }
+        let mut scope = Self::read(args)?;
+        let choice = TableChoice::parse(&scope.keyspace_name, &scope.table)?;
+        (scope.keyspace_name, scope.table) = (choice.keyspaces(), choice.names());
+        scope.table.retain(|name| name.contains('.'));
         for name in &scope.exclude_table {
             let (keyspace, table) = name.split_once('.').unzip();
             keyspace.map_or(Ok(()), check_keyspace).and(check_table(table.unwrap_or(name)))?;
         }
         if scope.incremental && scope.in_dc.is_some() {
             let why = "Cassandra marks data as repaired only if all replicas take part";
-            return Err(Failure::usage(format!(
-                "--incremental cannot be used with --in-dc: {why}"
-            ))
-            .for_argument("incremental"));
+            return Err(Failure::usage(format!("--incremental cannot be used with --dc: {why}"))
+                .for_argument("incremental"));
         }
         scope.segment_bytes()?;
         if scope.segments.is_some_and(|count| !(1..=10_000).contains(&count)) {
@@ -73,7 +69,20 @@ impl RepairScope {
 
     /// Returns `true` if TWCS tables are left out. A table that `--table` names never is.
     pub(crate) fn skips_twcs(&self) -> bool {
-        self.skip_twcs && !self.include_twcs && self.table.is_empty()
+        self.skip_twcs && !self.include_twcs && self.has_whole_keyspace()
+    }
+
+    /// Returns the tables of a keyspace that are named singly.
+    pub(crate) fn tables_of(&self, keyspace: &str) -> Vec<String> {
+        let own =
+            self.table.iter().filter_map(|name| name.strip_prefix(keyspace)?.strip_prefix('.'));
+        own.map(String::from).collect()
+    }
+
+    /// Returns `false` if only single tables are chosen, from which nothing is left out.
+    pub(crate) fn has_whole_keyspace(&self) -> bool {
+        self.table.is_empty()
+            || self.keyspace_name.iter().any(|name| self.tables_of(name).is_empty())
     }
 
     pub(crate) fn segment_bytes(&self) -> Result<u64, Failure> {
@@ -92,7 +101,7 @@ impl RepairScope {
 #[derive(Arguments)]
 pub(crate) struct RepairPace {
     /// Fraction of time spent repairing, 0.01 to 1; the rest is pauses.
-    #[argument(default = "0.9", tunable, role = Identifier)]
+    #[argument(default = "0.9", tunable, role = Identifier, value_name = "SHARE")]
     intensity: String,
     /// Wait while a replica has more than N pending compactions.
     #[argument(default = "20", tunable)]
@@ -107,7 +116,7 @@ pub(crate) struct RepairPace {
     #[argument(default = "3h", tunable)]
     hung_after: Duration,
     /// How replicas validate: parallel, dc (one per DC), sequential.
-    #[argument(default = "parallel", tunable, role = Identifier)]
+    #[argument(default = "parallel", tunable, role = Identifier, value_name = "MODE")]
     parallelism: String,
     /// Tables to repair at once, 1 to 4.
     #[argument(default = "1", tunable)]

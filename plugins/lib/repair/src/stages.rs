@@ -26,6 +26,7 @@ pub fn full_manifest() -> Manifest {
     let summary = "Repair all data, in small token ranges";
     let node =
         argument("node", ArgumentKind::Text, "Repair all ranges of one node (address or id)")
+            .with_value_name("NODE")
             .with_role(ArgumentRole::Identifier);
     Manifest {
         arguments: [vec![node], RepairScope::describe(), RepairPace::describe()].concat(),
@@ -47,7 +48,7 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples = ["-c prod", "-c prod --keyspace-name shop --intensity 0.5 --detach"];
+    let examples = ["-c prod", "-c prod --table shop --intensity 0.5 --detach"];
     CommandHelp {
         hints: vec![UsageHint::new(&["status"], "did you mean `quorate repairs status`?")],
         ..CommandHelp::new(HelpGroup::Data, 10, &examples)
@@ -92,13 +93,13 @@ fn one_node_stage(
         usage("is not in the ring: give an address or host id that `nodetool status` shows")
     })?;
     if !context.targets.contains(&node.key) {
-        return Err(usage("is not a target: remove --host and the filters"));
+        return Err(usage("is not a target: remove the other flags that choose nodes"));
     }
     if scope.in_dc.as_ref().is_some_and(|center| *center != node.data_center) {
-        return Err(usage("is not in the data center of --in-dc"));
+        return Err(usage("is not in the data center of --dc"));
     }
     if !node.is_up() {
-        let why = format!("{0} is down: start it with `quorate restart --host {0}`", node.address);
+        let why = format!("{0} is down: start it with `quorate restart --node {0}`", node.address);
         return Err(Failure::new("refused", why));
     }
     Ok(Stage {
@@ -118,15 +119,13 @@ fn primary_ranges_stage(context: &PlanContext, scope: &RepairScope) -> Result<St
     let mut note = coverage::whole_ring();
     let summary = match (targets, nodes.len(), &scope.in_dc) {
         (0, _, Some(center)) if !context.nodes.is_empty() => {
-            return Err(Failure::usage(format!(
-                "--in-dc {center}: no target is in this data center"
-            ))
-            .for_argument("in-dc"));
+            return Err(Failure::usage(format!("--dc {center}: no target is in this data center"))
+                .for_argument("in-dc"));
         }
         (some, all, _) if some < all => {
             note = ResultNote::partial(format!(
                 "only the primary ranges of {some} of {all} nodes (--node repairs a whole node, \
-                 and --in-dc a data center)"
+                 and --dc a data center)"
             ));
             format!(
                 "Repair the primary ranges of only {some} of {all} nodes: the other ranges stay \
@@ -198,7 +197,7 @@ fn check_replicas_are_up(
         return Ok(());
     };
     let why = format!(
-        "the replica {0} is down: start it with `quorate restart --host {0}`, or replace it",
+        "the replica {0} is down: start it with `quorate restart --node {0}`, or replace it",
         dead.address
     );
     Err(Failure::new("refused", why))

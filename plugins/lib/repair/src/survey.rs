@@ -6,6 +6,7 @@ use crate::{
     table_facts::{Table, TableFacts},
     tokens::{ring_share, total_width},
 };
+use quorate_lifecycle::TableChoice;
 use quorate_sdk::{
     Cql, Failure, Host, Keyspace, Node, Range, RepairQuery, Replicas, ResultNote, Script,
 };
@@ -23,7 +24,7 @@ pub(crate) const TINY_BYTES: f64 = (16 << 20) as f64;
 pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) -> KeyspaceWork {
     let query = RepairQuery {
         keyspace: keyspace.into(),
-        tables: scope.table.clone(),
+        tables: scope.tables_of(keyspace),
         data_center: scope.in_dc.clone(),
         incremental: scope.incremental,
         ..RepairQuery::default()
@@ -69,11 +70,25 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
     pub(crate) fn check_table_names(&self) -> Result<(), Failure> {
         let is_selected =
             |table: &&Table| self.keyspaces.iter().any(|it| it.name == table.keyspace);
-        let tables = self.scope.table.iter().filter(|_| self.node.context().target_index == 0);
-        let excluded = self.scope.exclude_table.iter().map(|name| ("--exclude-table", name));
-        for (flag, name) in excluded.chain(tables.map(|name| ("--table", name))) {
+        let is_first = self.node.context().target_index == 0;
+        if is_first && !self.scope.table.is_empty() {
+            let all = self.facts.all()?.iter();
+            let known =
+                Vec::from_iter(all.map(|table| format!("{}.{}", table.keyspace, table.name)));
+            self.scope.table.iter().try_for_each(|name| TableChoice::check_exists(name, &known))?;
+        }
+        if !self.scope.has_whole_keyspace() {
+            // Either flag may be saved with the cluster, so this is no error.
+            if is_first && !self.scope.exclude_table.is_empty() {
+                let names = self.scope.table.join(", ");
+                self.node.warn(&format!("--exclude-table has no effect: --table chooses {names}"));
+            }
+            return Ok(());
+        }
+        for name in &self.scope.exclude_table {
             if !self.facts.all()?.iter().filter(is_selected).any(|table| is_named(table, name)) {
-                let what = format!("{flag} {name}: the selected keyspaces have no such table");
+                let what =
+                    format!("--exclude-table {name}: the selected keyspaces have no such table");
                 return Err(Failure::usage(what));
             }
         }
@@ -102,7 +117,7 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
 
     fn exclude_tables(&self, all: &mut Vec<KeyspaceWork>) -> Result<(), Failure> {
         let (names, skips_twcs) = (&self.scope.exclude_table, self.scope.skips_twcs());
-        if names.is_empty() && !skips_twcs {
+        if names.is_empty() && !skips_twcs || !self.scope.has_whole_keyspace() {
             return Ok(());
         }
         let tables = self.facts.all()?;
@@ -121,7 +136,7 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
         all.retain_mut(|work| {
             let own = tables.iter().filter(|table| includes(work, table));
             let (excluded, kept): (Vec<_>, Vec<_>) = own.partition(is_excluded);
-            if excluded.is_empty() {
+            if excluded.is_empty() || !work.query.tables.is_empty() {
                 return true;
             }
             let names = |tables: Vec<&Table>| tables.iter().map(|it| it.name.clone()).collect();

@@ -71,12 +71,15 @@ fn twcs_without_cql_needs_5_0_or_warns() {
 
 #[test]
 fn check_rejects_unknown_tables() {
-    for given in [
-        json!({"segments": null, "exclude-table": ["other.log"]}),
-        json!({"segments": null, "keyspace-name": ["shop"], "table": ["by_day", "order"]}),
+    for (given, expected) in [
+        (json!({"segments": null, "exclude-table": ["other.log"]}), "have no such table"),
+        (
+            json!({"segments": null, "keyspace-name": ["shop"], "table": ["by_day", "order"]}),
+            "no table 'shop.order'; did you mean shop.orders?",
+        ),
     ] {
         let (end, _) = run_calls(("check", 1), facts("UN"), given, &[vec![keyspaces()], schema()]);
-        assert!(end.unwrap_err().message.ends_with("have no such table"));
+        assert!(end.unwrap_err().message.ends_with(expected));
     }
 }
 

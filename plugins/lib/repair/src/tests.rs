@@ -248,7 +248,7 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
         json!({"intensity": "0"}),
         json!({"intensity": "NaN"}),
         json!({"segments": 0}),
-        json!({"table": ["a"]}),
+        json!({"table": ["a", "a.b"]}),
         json!({"exclude-table": ["a.b.c"]}),
         json!({"exclude-table": ["-pr"]}),
         json!({"segment-size": "0M"}),
@@ -260,6 +260,18 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
     ] {
         assert_eq!(planned(wrong, ["5.0.4"; 2]).unwrap_err().code, "usage");
     }
+}
+
+#[test]
+fn each_keyspace_gets_only_its_own_tables() {
+    let scope = |names: &[&str]| {
+        let given = json!({"table": names, "skip-twcs": true});
+        RepairScope::checked(&Args::new(arguments(given))).unwrap()
+    };
+    let mixed = scope(&["a.x", "ab.y", "c"]);
+    let tables = ["a", "ab", "c"].map(|name| plain_work(name, &[], &mixed).query.tables.join(" "));
+    assert_eq!(tables, ["x", "y", ""]);
+    assert!(mixed.skips_twcs() && !scope(&["a.x"]).skips_twcs());
 }
 
 fn progress_lines(count: usize, part: RunPart) -> Vec<String> {

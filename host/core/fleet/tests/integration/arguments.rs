@@ -33,6 +33,7 @@ const WITHOUT_APPROVAL: &str = "\
     from-cluster full heap hung-after ignore-clients ignore-mounts ignore-startup-check in-dc \
     include-all include-twcs incremental install install-script intensity interpreter into \
     jmxterm-jar-location job-threads jobs json jvm keep-config keep-days keep-incomplete-days \
+    keep-incomplete keep-within rack \
     keep-last keep-seeds keep-tags keyspace-name label link list loader major-compaction-flags \
     max-pending-compactions max-segments max-wait mode name new-host new-hosts new-machine \
     new-machines no-auth no-cleanup no-drain no-repair node num-tokens on-host only-dc only-rack \
@@ -86,17 +87,18 @@ fn every_argument_is_classified_for_approvals() {
 #[test]
 fn only_reviewed_arguments_take_a_word() {
     let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
-                 bandwidth except exclude-table finish from heap in-dc intensity keep-tags \
-                 keyspace-name label node only-dc only-rack parallelism seed \
+                 bandwidth days except exclude-table finish from heap in-dc intensity keep-tags \
+                 keyspace-name label node only-dc only-rack parallelism rack seed \
                  segment-size source-dc sstable storage-mode table tag to ttl";
     assert_eq!(open_to("reboot"), names);
+    assert_eq!(open_to("shop.orders"), names);
     assert_eq!(open_to("2001:db8::1"), names);
     let added_by = |value| {
         let open = open_to(value);
         let added = open.split(' ').filter(|name| !names.split(' ').any(|it| it == *name));
         Vec::from_iter(added).join(" ")
     };
-    assert_eq!(added_by("4"), "days jobs new-machines");
+    assert_eq!(added_by("4"), "jobs new-machines");
     assert_eq!(open_to("3 dc=dc2 zones=a,b,c"), "new-machines");
     assert_eq!(open_to("shop=2"), "replication");
     for value in ["3 dc=$(a)", "3 zones=../a", "3 ssh=a", "a;b=2"] {

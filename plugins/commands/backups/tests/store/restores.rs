@@ -62,7 +62,7 @@ fn old_replaced_and_new_nodes_all_name_stream() {
     for change in ["printf 1 >start", "sed -i 's/: a/: b/' info", "sed -i s/-5/-6/ info"] {
         site.sh(change);
         let message = site.restored_rows("backup-1").unwrap_err().message;
-        let command = "`quorate restore --stream --tag backup-1 --keyspace-name shop`";
+        let command = "`quorate restore --stream --tag backup-1 --table shop`";
         assert!(message.contains(command) && !message.contains("--other"), "{message}");
     }
 }

@@ -47,7 +47,8 @@ fn narrow(
         names.extend((!names.contains(&name)).then_some(name));
     }
     if !names.contains(&wanted) {
-        let message = format!("--{flag} {wanted:?} matches no node; choose {}", names.join(", "));
+        let shown = flag.trim_start_matches("only-");
+        let message = format!("--{shown} {wanted:?} matches no node; choose {}", names.join(", "));
         return Err(Failure::usage(message).for_argument(flag));
     }
     nodes.retain(|node| name_of(node) == wanted);
@@ -95,7 +96,7 @@ pub(super) fn require_match(old: &[&NodeFacts], new: &[&NodeFacts]) -> Result<()
         "" => Ok(()),
         racks => Err(Failure::usage(format!(
             "--all needs one new host for each node, in the same rack: {racks}. To replace only a \
-             part, use --only-dc, --only-rack or --except"
+             part, use --dc, --rack or --except"
         ))
         .for_argument("all")),
     }

@@ -73,7 +73,7 @@ fn check_old_nodes(old: &[&NodeFacts], racks: usize, per_node: usize) -> Result<
     if old.len() > max_nodes {
         return Err(Failure::usage(format!(
             "--all would replace {} nodes, but the {MAX_STAGES} stages of a job allow {max_nodes}: \
-             replace one part at a time with --only-dc, --only-rack or --except",
+             replace one part at a time with --dc, --rack or --except",
             old.len()
         ))
         .for_argument("all"));

@@ -42,7 +42,7 @@ fn refuses_hosts_in_other_racks() {
 fn largest_plan_fits_the_stage_limit() {
     let flags = json!({"new-machine": true, "delete-machines": true});
     assert_eq!(plan(&[["UN"; 199], ["--"; 199]].concat(), flags.clone()).unwrap().len(), 1000);
-    assert!(plan(&["UN"; 200], flags).unwrap_err().contains("--only-dc, --only-rack"));
+    assert!(plan(&["UN"; 200], flags).unwrap_err().contains("--dc, --rack"));
 }
 
 #[test]

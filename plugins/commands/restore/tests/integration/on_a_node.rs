@@ -269,13 +269,22 @@ fn backup_that_left_system_auth_out_is_refused() {
 }
 
 #[test]
+fn qualified_table_is_restored_and_a_typo_is_named() {
+    let machine = backed_up("5.0.4");
+    let given = |name| json!({"keyspace-name": [], "table": [name]});
+    let failure = restore(&machine, given("shop.crts")).unwrap_err();
+    assert!(failure.contains("shop.crts; did you mean shop.carts?"), "{failure}");
+    restore(&machine, given("shop.carts")).unwrap();
+}
+
+#[test]
 fn backup_and_restore_say_that_a_node_is_down() {
     let machine = backed_up("5.0.4");
     machine.sh("rm up");
     assert_refused(&machine, "check", "the node is down (start Cassandra");
     let backup = command_backup::run(&machine.node("snapshot"), &args([("upload", json!(":"))]));
     let message = backup.unwrap_err().message;
-    assert!(message.starts_with("the node is down") && message.contains("--host"), "{message}");
+    assert!(message.starts_with("the node is down") && message.contains("--node"), "{message}");
 }
 
 #[test]

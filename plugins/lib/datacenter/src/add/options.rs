@@ -9,12 +9,13 @@ use quorate_sdk::{
 
 pub(crate) fn arguments() -> Vec<Argument> {
     let local = "Confirm that all clients name their data center and use LOCAL_ levels";
-    let factor = "KEYSPACE=N: replicas in the new data center, 0 for none (default: as in --from)";
+    let factor = "Replicas in the new data center, 0 for none (default: as in the source)";
     let mut all = vec![
         argument("clients-are-local", ArgumentKind::Flag, local),
         Argument {
             repeated: true,
             ..argument("replication", ArgumentKind::Text, factor)
+                .with_value_name("KEYSPACE=N")
                 .with_role(ArgumentRole::ReplicationFactor)
         },
     ];
@@ -83,7 +84,7 @@ impl Addition {
             (_, []) => return Err(Failure::usage(format!("{center} is the only data center"))),
             (Some(source), _) | (None, &[source]) => source.to_owned(),
             (None, all) => {
-                let message = format!("--from is missing; choose from: {}", all.join(", "));
+                let message = format!("--source-dc is missing; choose from: {}", all.join(", "));
                 return Err(Failure::usage(message).for_argument("from"));
             }
         };

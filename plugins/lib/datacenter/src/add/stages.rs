@@ -29,7 +29,7 @@ pub(crate) fn plan(
 ) -> Result<Vec<Stage>, Failure> {
     let of = |name: &str| nodes::select(context.nodes.iter().filter(|it| it.data_center == name));
     let (new, old) = (of(center), of(source));
-    let undo = format!("To undo, run `quorate remove-dc --from {center}`.");
+    let undo = format!("To undo, run `quorate remove-dc --dc {center}`.");
     let mut stages = Vec::new();
     if args.text("finish")?.is_none() {
         let hosts = nodes::select(join_order(&context.nodes, &context.new_hosts));
@@ -54,7 +54,7 @@ pub(crate) fn plan(
     let partial = format!(
         "{center} may lack data, and accepts no clients: do not open it. Reads without a LOCAL_ \
          level can miss rows. If this job cannot continue, run `quorate add-dc --finish \
-         {center}` with the same --from and --replication. {undo}"
+         {center}` with the same --source-dc and --replication. {undo}"
     );
     let opening = format!(
         "{center} was rebuilt and repaired. Nodes that this stage has not finished accept no \

@@ -213,7 +213,7 @@ impl<'a, H: DataCenterHost + PeerFiles> AddSteps<'a, H> {
         let center = &self.addition.center;
         let restart_hint = format!(
             "When all nodes are up, cancel this job and run `quorate add-dc --finish {center}` \
-             with the same --from and --replication"
+             with the same --source-dc and --replication"
         );
         RepairPass { cluster: self.cluster, center, step: "filled", restart_hint }
     }

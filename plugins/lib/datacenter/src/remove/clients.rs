@@ -21,7 +21,7 @@ pub(crate) struct ClientOptions {
     #[argument(default = "10m", tunable)]
     quiet_time: Duration,
     /// Clients that may still be connected: none, idle or all.
-    #[argument(default = "none", tunable, role = Identifier, needs_approval)]
+    #[argument(default = "none", tunable, role = Identifier, needs_approval, value_name = "WHICH")]
     allow_clients: String,
 }
 

@@ -24,9 +24,12 @@ pub(crate) const LIGHTER: [&str; 9] = [
 
 pub(crate) fn arguments() -> Vec<Argument> {
     let from = argument("from", ArgumentKind::Text, "Data center that leaves the cluster")
+        .shown_as("dc")
+        .with_value_name("DC")
         .with_role(ArgumentRole::Identifier);
     let fewer = "Let this keyspace keep fewer replicas than the leaving data center has";
     let fewer = argument("accept-fewer-replicas", ArgumentKind::Text, fewer)
+        .with_value_name("KEYSPACE")
         .with_role(ArgumentRole::Identifier)
         .with_role(ArgumentRole::AcceptFewerReplicas);
     let mut all = vec![Argument { required: true, ..from }];
@@ -42,7 +45,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
 }
 
 pub(crate) fn leaving_center(args: &Args) -> Result<&str, Failure> {
-    args.text("from")?.ok_or_else(|| Failure::usage("--from is missing").for_argument("from"))
+    args.text("from")?.ok_or_else(|| Failure::usage("--dc is missing").for_argument("from"))
 }
 
 /// The data center that a job removes.
@@ -92,7 +95,7 @@ impl<'a> Removal<'a> {
         );
         let dropped = format!(
             "{center} misses the writes of each keyspace that was altered: do not open it. If this \
-             job cannot continue, run `quorate remove-dc --from {center}` again."
+             job cannot continue, run `quorate remove-dc --dc {center}` again."
         );
         let still_running = "Nodes that have left may still run: stop and disable their service.";
         let left = format!("{center} has left, but system_auth may still list it. {still_running}");

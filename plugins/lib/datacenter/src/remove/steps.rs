@@ -121,7 +121,7 @@ impl<'a, H: DataCenterHost> RemoveSteps<'a, H> {
     fn repair(&self) -> RepairPass<'_, H> {
         let Self { cluster, center, .. } = *self;
         let restart_hint = format!(
-            "When all nodes are up, cancel this job and run `quorate remove-dc --from {center}`"
+            "When all nodes are up, cancel this job and run `quorate remove-dc --dc {center}`"
         );
         RepairPass { cluster, center, step: "saved", restart_hint }
     }
@@ -138,7 +138,7 @@ impl<'a, H: DataCenterHost> RemoveSteps<'a, H> {
             let (name, statement) = (&late.keyspace, wanted.statement());
             let message = format!(
                 "keyspace {name} was created or altered after the repair began. Run `quorate \
-                 repair --keyspace-name {name}`, then `{statement}`, and retry"
+                 repair --table {name}`, then `{statement}`, and retry"
             );
             return Err(Failure::new("changed", message));
         }

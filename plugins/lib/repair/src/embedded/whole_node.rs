@@ -91,7 +91,7 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
     ) -> Result<String, Failure> {
         let (node, host) = (self.node, self.node.host());
         let mut scope = scope(&node.context().arguments)?;
-        scope.table.extend(table.map(|table| table.name.clone()));
+        scope.table.extend(table.map(|table| format!("{}.{}", table.keyspace, table.name)));
         let ring = self.await_ring()?;
         let keyspaces = match table {
             Some(table) => vec![table.keyspace.clone()],
