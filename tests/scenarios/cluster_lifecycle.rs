@@ -97,7 +97,7 @@ async fn create_refuses_bad_flags_and_descriptions() {
         ("", "needs --name"),
         ("--name ../a", "--name: expected"),
         ("--name a -c prod", "takes no -c"),
-        ("--name a --host @0", "takes no --host"),
+        ("--name a --host @0", "takes no --node"),
         ("--name a --provider aws", "ec2, netns, nova or the path"),
         ("--name a --provider-setting a=b", "needs --provider"),
         (&format!("--name a --provider {open}"), "writable by other users"),
@@ -106,7 +106,7 @@ async fn create_refuses_bad_flags_and_descriptions() {
     }
     env.expect_cli("create prod", 2, "write --name prod").await;
     env.expect_cli("create --new-machines 3 zones=a,b,c", 2, "in quotes").await;
-    env.expect_cli("remove-dc --dc dc1", 2, "did you mean --from?").await;
+    env.expect_cli("remove-dc --source-dc dc1", 2, "did you mean --dc?").await;
     for (text, line) in [
         ("num-tokens = 0\nDC hosts = ['@0']", 2),
         ("[cassandra]\ncluster_name = 'x'\nDC hosts = ['@0']", 3),

@@ -151,9 +151,9 @@ async fn argument_errors_precede_prompts_and_ring_read() {
         ("doctor --rf shop=3 --rf shop=2", "keyspace shop is given twice"),
         ("topology -r", "--resolve-hostnames only applies to jobs"),
         ("topology --ranges shop --output svg", "--ranges cannot be used with --output svg"),
-        (&format!("{run} --host a:b"), "--host: invalid host \"a:b\""),
-        ("topology --host a:b", "--host: invalid host \"a:b\""),
-        (&format!("{run} --host-file /no/such"), "--host-file: /no/such: No such file"),
+        (&format!("{run} --host a:b"), "--node: invalid host \"a:b\""),
+        ("topology --host a:b", "--node: invalid host \"a:b\""),
+        (&format!("{run} --host-file /no/such"), "--node-file: /no/such: No such file"),
         (&format!("{run} --output-directory /dev/null/x"), "/dev/null is not a directory"),
         (
             "par --local-nodetool --sudo --command true",

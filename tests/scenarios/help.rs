@@ -19,8 +19,9 @@ async fn help_is_short_and_names_the_rest() {
 async fn usage_errors_say_what_to_type() {
     let env = TestEnv::new(1, 1, 1).await;
     for (line, text) in [
-        ("repair --dc dc1", "did you mean --in-dc?"),
-        ("restart --dc dc1", "did you mean --dc-filter?"),
+        ("repair --datacenter dc1", "did you mean --dc?"),
+        ("restart --exclude a", "did you mean --except?"),
+        ("restart --yes", "--confirm CLUSTER answers the question"),
         ("doctor --user ann", "did you mean --ssh-username?"),
         ("set last --intensity 0.5", "quorate set JOB intensity=VALUE"),
         ("continue last -c prod", "a job remembers its cluster"),

@@ -157,7 +157,7 @@ async fn nodetool_accepts_any_command_line() {
         case.run_with_nodetool("sudo -u cassandra nodetool", &PLAN, FIRST, &words).await.code(2);
     output
         .assert_stderr("may run as another user or in a container")
-        .assert_stderr("--jmx-passwordfile PATH");
+        .assert_stderr("--jmx-remote-password-file PATH");
 }
 
 /// Covers SSH, a command's actions, the preflight and `doctor`, and again after `continue`.

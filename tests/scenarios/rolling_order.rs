@@ -62,6 +62,29 @@ async fn dc_filter_selects_or_lists_data_centers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rack_and_except_narrow_jobs_and_verbs() {
+    let env = TestEnv::new(2, 2, 1).await;
+    let run = "run --impact none --command true";
+    let output = env.expect_line(&format!("{run} --rack rack1"), 0, "2 nodes done").await;
+    let printed = format!("{}{}", output.out, output.err);
+    assert!(printed.contains("rack rack1 has nodes in dc1 and dc2; add --dc"), "{printed}");
+    for (flags, code, text) in [
+        ("--rack rack1 --dc dc2", 0, "1 node done"),
+        ("--node @0,@1,@2 --except @0,@2", 0, "1 node done"),
+        ("--rack rack1,rack9 --dc dc2", 3, "racks in dc2: rack1, rack2"),
+        ("--except 127.0.0.254", 3, "@0 (dc1 rack1)"),
+        ("--node @0 --rack rack2", 3, "no node matches the selection"),
+    ] {
+        env.expect_line(&format!("{run} {flags}"), code, text).await;
+    }
+    let health = format!("health --seed-host @0 {} --output json", env.access_flags());
+    let output = env.expect_cli(&format!("{health} --dc dc1 --except @0"), 0, "@1").await;
+    let report: serde_json::Value = serde_json::from_str(&output.out).unwrap();
+    assert_eq!(report["nodes"].as_array().unwrap().len(), 1, "{report}");
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn named_hosts_are_the_only_targets() {
     let env = TestEnv::new(1, 3, 1).await;
     let (config, nodes) = (env.sim.ssh_config().display().to_string(), env.sim.nodes());

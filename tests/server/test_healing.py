@@ -148,7 +148,7 @@ def test_operator_declines_and_accepts(world: World) -> None:
     node.stop()
     finding = world.finding(node, state="open")
     shown = world.cli("findings", "show", finding["id"])
-    for text in ("no Cassandra process", f"restart -c c0000 --host {node.address}", "is set to propose"):
+    for text in ("no Cassandra process", f"restart -c c0000 --node {node.address}", "is set to propose"):
         assert text in shown, shown
     assert 'quorate_findings{cluster="c0000",rule="start-stopped",state="open"} 1' in world.metrics()
     world.cli("findings", "decline", finding["id"])

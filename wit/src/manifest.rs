@@ -32,6 +32,10 @@ pub struct Manifest {
     /// the guard does not check a stage with the impact `none`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub lighter_stages: Vec<String>,
+    /// The names of the stages that change nothing, anywhere. A dry run runs those with which its
+    /// plan begins. Each needs the impact `none`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub dry_run_stages: Vec<String>,
     /// Conditions that must hold, besides the host's own, before a node counts as healthy again.
     /// Each has the syntax of `--gate`: `new-process`. The host refuses to run a command with an
     /// unknown gate.
@@ -141,6 +145,13 @@ pub enum Impact {
 pub struct Argument {
     /// The argument's name: `--NAME` on the command line, and the key in `RunContext::arguments`.
     pub name: String,
+    /// The flag that help and printed command lines show instead of the name, without dashes.
+    /// `--NAME` still works, and the name stays the key of the value.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub shown_as: Option<String>,
+    /// Help, completion and forms leave the argument out. It still works.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub hidden: bool,
     /// The type of the value.
     pub kind: ArgumentKind,
     /// The argument must be given.
@@ -189,6 +200,13 @@ pub struct Argument {
     /// The only values that a text takes; empty for any. On a server they need no `--allow-shell`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<String>,
+    /// The values of a single text with which the command changes nothing, such as `list`. Needs
+    /// the grant `skip-confirmation`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reading_values: Vec<String>,
+    /// The values of a single text with which the command has the role `irreversible`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub irreversible_values: Vec<String>,
     /// The default in the jobs of a server's schedule; `true` for a flag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheduled_default: Option<String>,
@@ -198,6 +216,30 @@ pub struct Argument {
 }
 
 impl Argument {
+    /// Returns the flag that users see, without dashes.
+    pub fn shown_name(&self) -> &str {
+        self.shown_as.as_deref().unwrap_or(&self.name)
+    }
+
+    /// Returns `true` if `--SPELLING` means this argument.
+    pub fn is_spelled(&self, spelling: &str) -> bool {
+        self.name == spelling || self.shown_name() == spelling
+    }
+
+    /// Shows the argument as `--FLAG`, and makes its name a hidden spelling.
+    #[must_use]
+    pub fn shown_as(mut self, flag: &str) -> Self {
+        self.shown_as = Some(flag.into());
+        self
+    }
+
+    /// Leaves the argument out of help, completion and forms.
+    #[must_use]
+    pub fn hidden(mut self) -> Self {
+        self.hidden = true;
+        self
+    }
+
     /// Adds a role.
     #[must_use]
     pub fn with_role(mut self, role: ArgumentRole) -> Self {

@@ -1,9 +1,9 @@
 //! Converts parsed flags into a `Spec`. Passwords from the command line are returned separately.
 use crate::{
     args::{
-        AddressingArgs, CqlArgs, HostArgs, JobArgs, KeepArgs, LeaseArgs, LimitArgs, NodetoolArgs,
-        NodetoolCallArgs, NotifyArgs, OrderArgs, PasswordArgs, ProviderArgs, SshArgs, SurveyArgs,
-        VariablesArgs,
+        AddressingArgs, CqlArgs, HostArgs, JobArgs, KeepArgs, LeaseArgs, LimitArgs, NodeFilterArgs,
+        NodetoolArgs, NodetoolCallArgs, NotifyArgs, OrderArgs, PasswordArgs, ProviderArgs, SshArgs,
+        SurveyArgs, VariablesArgs,
     },
     manifest_flags,
     terminal_client::Passwords,
@@ -43,7 +43,7 @@ pub(crate) fn from_matches(
     }
     let mut spec = new_spec(&manifest.name, hosts);
     spec.provider = parse_group::<ProviderArgs>(matches)?.into_settings()?;
-    spec.targets.data_centers.clone_from(&order.dc_filter);
+    parse_group::<NodeFilterArgs>(matches)?.apply(&mut spec.targets);
     spec.addressing = reach(parse_group(matches)?);
     spec.login = login(ssh);
     spec.nodetool = NodetoolSettings {
@@ -68,6 +68,7 @@ pub(crate) fn from_matches(
     };
     spec.limits.set_round_pause(order.round_pause);
     spec.force = order.force;
+    spec.confirm.clone_from(&order.confirm);
     spec.lease = parse_group::<LeaseArgs>(matches)?.into();
     spec.order = OrderSettings {
         dcs_in_parallel: (order.dc_parallel || order.dc_serial).then_some(order.dc_parallel),
@@ -95,7 +96,13 @@ pub(crate) fn from_matches(
 /// Copies the given values of the command's own arguments into `spec`.
 fn read_command_arguments(spec: &mut Spec, manifest: &Manifest, matches: &ArgMatches) {
     for argument in &manifest.arguments {
-        let id = manifest_flags::arg_id(&argument.name);
+        // A cluster saves an argument under its name.
+        if let (Some(cluster), Some(shown)) = (&mut spec.cluster, &argument.shown_as)
+            && cluster.without.remove(shown)
+        {
+            cluster.without.insert(argument.name.clone());
+        }
+        let id = crate::positional_flags::given_id(matches, manifest_flags::arg_id(&argument.name));
         if matches.value_source(&id) != Some(ValueSource::CommandLine) {
             continue;
         }
@@ -132,7 +139,7 @@ fn new_spec(command: &str, hosts: HostArgs) -> Spec {
         host_file: hosts.host_file,
         inventory: hosts.inventory,
         inventory_group: hosts.inventory_group,
-        data_centers: Vec::new(),
+        ..Targets::default()
     };
     Spec { cluster: hosts.cluster.into_selection(), ..Spec::new(command, targets) }
 }
@@ -283,6 +290,10 @@ mod tests {
             roles: Vec::new(),
             choices: Vec::new(),
             scheduled_default: None,
+            reading_values: Vec::new(),
+            irreversible_values: Vec::new(),
+            shown_as: None,
+            hidden: false,
             trailing: name == "argv",
             conflicts: Vec::new(),
         };
@@ -310,6 +321,7 @@ mod tests {
             optional_ring: false,
             roles: None,
             heal_through: None,
+            dry_run_stages: Vec::new(),
             settings: Vec::new(),
             help: Default::default(),
             no_canary: None,
@@ -372,6 +384,7 @@ mod tests {
             "run --seed-host a --provider /p --provider-setting a=b,c=d --provider-setting e= --provider-tag t",
             "run --seed-host a --jmx require --jmx-ca /ca --jmx-cert /c --jmx-key /k --jmx-verify full",
             "run -c prod --jmx auto",
+            "run -c prod --node a,b --dc dc1 --rack r1,r2 --except b --except c",
             "par 'ssh {} reboot' --seed-host a --local-nodetool",
             "par --seed-host a -- ssh {} reboot",
         ];
@@ -380,9 +393,11 @@ mod tests {
             let words = shlex::split(line).unwrap();
             let (spec, given) = parsed(&words);
             let (again, _) = parsed(&spec.to_words());
-            assert_eq!(again, spec, "{}", spec.to_command_line());
-            let typed = shlex::split(&spec.to_command_line()).unwrap();
-            assert_eq!(typed[1..], spec.to_words());
+            assert_eq!(again, spec, "{line}");
+            let spellings = quorate_spec::FlagSpellings::of(&manifest());
+            let typed = shlex::split(&spec.to_command_line(&spellings)).unwrap();
+            assert_eq!(typed[1..], spec.to_words_for(&spellings));
+            assert_eq!(parsed(&typed[1..]).0, spec, "{line}");
             let json = serde_json::to_string(&spec).unwrap();
             assert_eq!(serde_json::from_str::<Spec>(&json).unwrap(), spec, "{json}");
             all.extend(given);

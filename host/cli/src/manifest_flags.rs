@@ -1,13 +1,14 @@
 //! Builds the clap subcommand of a command from its manifest.
 use crate::args::{
     AddressingArgs, CqlArgs, DetachArgs, DisplayArgs, DryRunArgs, HostArgs, IgnoredCommandArgs,
-    JobArgs, LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs, OrderArgs, ProviderArgs, SshArgs,
-    VariablesArgs, parse_duration,
+    JobArgs, LeaseArgs, LimitArgs, NodeFilterArgs, NodetoolArgs, NotifyArgs, OrderArgs,
+    ProviderArgs, SshArgs, VariablesArgs,
 };
+use crate::flag_names::is_reserved;
 use clap::{Arg, ArgAction, ArgGroup, Args, Command};
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
 use quorate_schedule::Policy;
-use quorate_spec::{CommandRoles, legacy_names};
+use quorate_spec::{CommandRoles, legacy_names, parse_long_duration};
 
 /// The heading of a command's own arguments.
 pub(crate) const OWN_HEADING: &str = "Command";
@@ -18,30 +19,11 @@ const KEYSPACES_ID: &str = "own keyspaces";
 /// The clap id of `create --file`.
 pub(crate) const DESCRIPTION_ID: &str = "cluster description";
 
-/// Flags that quorate got after the plugin contract was released. A new plugin may still have
-/// arguments with these names.
-const LATER_FLAGS: [&str; 15] = [
-    "canary",
-    "cluster",
-    "cql-password-from",
-    "dry-run",
-    "jmx",
-    "jmx-ca",
-    "jmx-cert",
-    "jmx-key",
-    "jmx-password-from",
-    "jmx-verify",
-    "provider",
-    "provider-setting",
-    "provider-tag",
-    "ssh-password-from",
-    "without",
-];
-
 /// Builds a command's subcommand: its own arguments and the flags that all commands have.
 pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let mut command = Command::new(manifest.name.clone()).version(manifest.version.clone());
-    command = AddressingArgs::augment_args(HostArgs::augment_args(command));
+    command = NodeFilterArgs::augment_args(HostArgs::augment_args(command));
+    command = AddressingArgs::augment_args(command);
     for argument in &manifest.arguments {
         command = command.arg(to_clap_arg(argument).help_heading(OWN_HEADING));
     }
@@ -66,15 +48,26 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     command = NotifyArgs::augment_args(command);
     // Otherwise the doc comment of an argument group would become the command's description.
     command = DisplayArgs::augment_args(command).about(manifest.summary.clone()).long_about(None);
+    // A new cluster is not protected, and a deletion has its own confirmation.
+    if manifest.cluster_change.is_some() {
+        command = hide(command, &["confirm"]);
+    }
     if manifest.no_canary.is_some() {
         command = hide(command, &["canary"]);
     }
     command = match manifest.cluster_change {
         Some(ClusterChange::Create) => for_new_cluster(command),
-        Some(ClusterChange::Delete) => hide(command, &["host", "dc_filter", "canary"]),
+        Some(ClusterChange::Delete) => {
+            hide(command, &["host", "dc_filter", "rack", "except", "canary"])
+        }
         None => command,
     };
-    manifest.arguments.iter().fold(command, rename_conflicting_flag)
+    for argument in &manifest.arguments {
+        for name in argument.shown_as.iter().chain([&argument.name]) {
+            command = rename_conflicting_flag(command, name, &arg_id(&argument.name));
+        }
+    }
+    command
 }
 
 /// Adds `--file`, and hides the flags that select existing nodes. The file may supply required
@@ -96,6 +89,8 @@ fn for_new_cluster(command: Command) -> Command {
         "inventory",
         "inventory_group",
         "dc_filter",
+        "rack",
+        "except",
         "canary",
     ];
     hide(without_required_arguments(command).arg(file), &hidden)
@@ -162,8 +157,8 @@ pub(crate) fn without_required_arguments(tree: Command) -> Command {
 
 /// Gives a command's argument priority over a quorate flag of the same name. cstar has no such
 /// flag, and its command lines must mean the same here. quorate's flag becomes `--quorate-NAME`.
-fn rename_conflicting_flag(mut command: Command, argument: &Argument) -> Command {
-    let (name, own_id) = (argument.name.as_str(), arg_id(&argument.name));
+/// If it chooses nodes, it is also hidden, so that the command offers one flag for that subject.
+fn rename_conflicting_flag(mut command: Command, name: &str, own_id: &str) -> Command {
     let find_id = |known: fn(&Arg, &str) -> bool| {
         let mut own = command.get_arguments().filter(|arg| *arg.get_id() != own_id);
         own.find(|arg| known(arg, name)).map(|arg| arg.get_id().clone())
@@ -172,6 +167,9 @@ fn rename_conflicting_flag(mut command: Command, argument: &Argument) -> Command
     let alias = find_id(|arg, name| aliases(arg).contains(&name));
     let short = find_id(|arg, name| arg.get_short().is_some_and(|short| name == short.to_string()));
     if let Some(long) = long {
+        if long == "host" || NodeFilterArgs::IDS.contains(&long.as_str()) {
+            command = hide(command, &[long.as_str()]);
+        }
         command = command.mut_arg(long, |arg| arg.long(format!("quorate-{name}")));
     }
     if let Some(alias) = alias {
@@ -199,25 +197,21 @@ fn aliases(arg: &Arg) -> Vec<&str> {
 /// author can still choose another. An installed command keeps its arguments, whatever flags a
 /// later quorate has.
 pub(crate) fn argument_conflict(manifest: &Manifest) -> Option<String> {
-    let own = subcommand(&Manifest { arguments: Vec::new(), ..manifest.clone() });
-    let taken = |name: &str| {
-        ["help", "version", "h", "V"].contains(&name)
-            || own.get_arguments().any(|arg| {
-                arg.get_id() == name || arg.get_long() == Some(name) || aliases(arg).contains(&name)
-            })
-    };
-    let is_later = |name: &str| LATER_FLAGS.contains(&name.replace('_', "-").as_str());
-    let argument = manifest.arguments.iter().find(|it| taken(&it.name) && !is_later(&it.name))?;
-    Some(format!("its argument --{0} has the name of one of quorate's own flags", argument.name))
+    let mut names = manifest.arguments.iter().flat_map(|own| [own.name.as_str(), own.shown_name()]);
+    let is_creation = manifest.cluster_change == Some(ClusterChange::Create);
+    let name = names.find(|name| is_reserved(name) || is_creation && *name == "file")?;
+    Some(format!("its argument --{name} has the name of one of quorate's own flags"))
 }
 
 fn to_clap_arg(argument: &Argument) -> Arg {
     let mut arg = Arg::new(arg_id(&argument.name))
         .help(argument.help.clone())
+        .hide(argument.hidden)
         .required(argument.required)
         .conflicts_with_all(argument.conflicts.iter().map(|name| arg_id(name)));
     if !argument.trailing && !argument.positional {
-        arg = arg.long(argument.name.clone());
+        arg = arg.long(argument.shown_name().to_owned());
+        arg = arg.aliases(argument.shown_as.is_some().then(|| argument.name.clone()));
     }
     // As in cstar, whose scripts may have `-d`.
     if let ([letter], false) = (argument.name.as_bytes(), argument.positional) {
@@ -244,7 +238,7 @@ fn to_clap_arg(argument: &Argument) -> Arg {
         ArgumentKind::Duration => {
             arg = arg
                 .value_name("TIME")
-                .value_parser(|text: &str| parse_duration(text).map(|_| text.to_owned()));
+                .value_parser(|text: &str| parse_long_duration(text).map(|_| text.to_owned()));
         }
         ArgumentKind::Integer => {
             arg = arg.value_name("N").value_parser(|text: &str| match text.parse::<i64>() {
@@ -318,7 +312,11 @@ mod tests {
 
     #[test]
     fn new_plugin_may_use_names_of_later_flags() {
-        for name in LATER_FLAGS.into_iter().chain(["c"]) {
+        let bundled = quorate_engine::bundled_manifests().unwrap().remove(0);
+        let shared = subcommand(&Manifest { arguments: Vec::new(), ..bundled });
+        let later =
+            shared.get_arguments().filter_map(Arg::get_long).filter(|name| !is_reserved(name));
+        for name in later.chain(["c", "canary", "cluster", "jmx", "node", "dc", "rack", "except"]) {
             let manifest = serde_json::json!({
                 "name": "clear", "version": "1.0.0", "summary": "s", "impact": "none",
                 "arguments": [{"name": name, "help": "h", "kind": "flag"}],

@@ -297,7 +297,7 @@ fn preflight_error(
         }
     }
     hints.push(
-        "run `quorate doctor` for a full report, or run a new job on the other nodes with --host",
+        "run `quorate doctor` for a full report, or run a new job on the other nodes with --node",
     );
     EngineError::not_started(what).causes(causes).hints(hints)
 }

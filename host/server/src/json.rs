@@ -115,7 +115,7 @@ pub(crate) fn schedule_json(schedule: &Schedule) -> rest::Schedule {
     rest::Schedule {
         name: schedule.name.clone(),
         definition: schedule.spec.clone().into(),
-        line: schedule.spec.request.command_line(),
+        line: schedule.command_line(),
         by: schedule.by.clone(),
         created: Timestamp::new(schedule.created_at),
         next_run: next.map(Timestamp::new),

@@ -36,6 +36,14 @@ type Argument struct {
 	Choices []string `json:"choices,omitempty"`
 	// The default in the jobs of a server's schedule; `true` for a flag.
 	ScheduledDefault string `json:"scheduled-default,omitempty"`
+	// ReadingValues are the values with which the command changes nothing.
+	ReadingValues []string `json:"reading-values,omitempty"`
+	// IrreversibleValues are the values with which the command cannot be undone.
+	IrreversibleValues []string `json:"irreversible-values,omitempty"`
+	// The flag that help shows instead of the name. The name still works, and stays the key.
+	ShownAs string `json:"shown-as,omitempty"`
+	// Help, completion and forms leave it out. It still works.
+	Hidden bool `json:"hidden,omitempty"`
 	// A heading below which `--help` only names the flag.
 	Heading string `json:"heading,omitempty"`
 	// The placeholder for the value in `--help`, such as `DIR`.
@@ -58,6 +66,8 @@ type Manifest struct {
 	MinimumHost     string   `json:"minimum-host,omitempty"`
 	// Names of the stages that may have less than the impact.
 	LighterStages []string `json:"lighter-stages,omitempty"`
+	// DryRunStages names the stages that change nothing, so that a dry run may run them.
+	DryRunStages []string `json:"dry-run-stages,omitempty"`
 	// Environment variables that it sets for its Programs.
 	Variables []string `json:"variables,omitempty"`
 	// `create` or `delete`, if the command creates or deletes a whole cluster.

@@ -109,9 +109,13 @@ def argument(
     needs_approval: bool = False,
     roles: Sequence[ArgumentRole] = (),
     choices: Sequence[str] = (),
+    reading_values: Sequence[str] = (),
+    irreversible_values: Sequence[str] = (),
     scheduled_default: str | None = None,
     heading: str | None = None,
     value_name: str | None = None,
+    shown_as: str | None = None,
+    hidden: bool = False,
 ) -> dict[str, Any]:
     """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
     `program` is a command line, whose first word `shell` may run. `quorate set` can change a
@@ -140,9 +144,13 @@ def argument(
         needs_approval=needs_approval or None,
         roles=_list(roles) or None,
         choices=_list(choices) or None,
+        reading_values=_list(reading_values) or None,
+        irreversible_values=_list(irreversible_values) or None,
         scheduled_default=scheduled_default,
         heading=heading,
         value_name=value_name,
+        shown_as=shown_as,
+        hidden=hidden or None,
     )
 
 
@@ -196,6 +204,7 @@ def command(
     heal_through: str | None = None,
     help: CommandHelp | None = None,
     no_canary: str | None = None,
+    dry_run_stages: Sequence[str] = (),
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -227,6 +236,7 @@ def command(
         cluster_parallel=cluster_parallel,
         dc_parallel=dc_parallel,
         lighter_stages=_list(lighter_stages) or None,
+        dry_run_stages=_list(dry_run_stages) or None,
         gates=_list(gates),
         programs=_list(programs),
         variables=_list(variables) or None,

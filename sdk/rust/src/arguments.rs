@@ -44,6 +44,7 @@ use std::time::Duration;
 /// `#[argument(choice = "a", choice = "b")]` lists the only values. `scheduled_default = "…"` is
 /// the default in a server's schedules, and `needs_approval` asks for a second operator there.
 /// `#[argument(heading = "Tuning", value_name = "DIR")]` lay the flag out in `--help`.
+/// `shown_as = "dc"` gives it another spelling there, and `hidden` leaves it out.
 pub trait Arguments: Sized {
     /// Describes the arguments for the manifest.
     fn describe() -> Vec<Argument>;

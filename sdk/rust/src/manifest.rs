@@ -33,6 +33,7 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         permissions: Vec::new(),
         roles: None,
         heal_through: None,
+        dry_run_stages: Vec::new(),
     }
 }
 
@@ -70,6 +71,10 @@ pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
         roles: Vec::new(),
         choices: Vec::new(),
         scheduled_default: None,
+        reading_values: Vec::new(),
+        irreversible_values: Vec::new(),
+        shown_as: None,
+        hidden: false,
         conflicts: Vec::new(),
     }
 }

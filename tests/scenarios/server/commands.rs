@@ -50,6 +50,8 @@ async fn output_and_exit_codes_equal_local_ones() {
         ("run -c prod --script /no/such/file", 2),
         ("run -c prod --host 127.0.0.254 --command true", 3),
         ("plan restart -c prod --strict", 0),
+        ("run -c prod --rack rack9 --command true", 3),
+        ("doctor -c prod --except 127.0.0.254", 3),
         ("topology -c prod", 0),
         ("restart --help", 0),
     ] {

@@ -63,7 +63,7 @@ pub(crate) fn for_cause(invocation: &Invocation, cause: FailureCause) -> String 
     match (cause, &invocation.user) {
         (FailureCause::Login, Some(user)) => format!(
             "check the JMX user {user} and its password: --jmx-username, --jmx-password-file (a \
-             local file), --jmx-passwordfile (a file on the nodes)"
+             local file), --jmx-remote-password-file (a file on the nodes)"
         ),
         (FailureCause::UnreadableFile, None) => {
             format!("to see the full error, run: {}", invocation.manual_command)
@@ -113,7 +113,7 @@ fn jmx_hint(cause: FailureCause) -> &'static str {
              pass an address with --jmx-args '-h ADDRESS' (not with --jmx require)"
         }
         FailureCause::UnreadableFile => {
-            "make sure that nodetool can read the password file: --jmx-passwordfile is a path \
+            "make sure that nodetool can read the password file: --jmx-remote-password-file is a path \
              where nodetool runs (inside the container, readable by its user), \
              --jmx-password-file is a local path"
         }

@@ -1,7 +1,7 @@
 //! Arguments of `cql` and `stress`.
 use super::{
-    AddressingArgs, CqlArgs, HostArgs, KeepArgs, NodetoolArgs, OutputFormat, SshArgs, SurveyArgs,
-    parse_duration,
+    AddressingArgs, CqlArgs, HostArgs, KeepArgs, NodeFilterArgs, NodetoolArgs, OutputFormat,
+    SshArgs, SurveyArgs, parse_duration,
 };
 use clap::Args;
 use std::path::PathBuf;
@@ -59,6 +59,8 @@ pub(crate) struct StatementArgs {
     pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) connection: ConnectionArgs,
+    #[command(flatten)]
+    pub(crate) filter: NodeFilterArgs,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -83,4 +85,6 @@ pub(crate) struct StressArgs {
     pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) connection: ConnectionArgs,
+    #[command(flatten)]
+    pub(crate) filter: NodeFilterArgs,
 }

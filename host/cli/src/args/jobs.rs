@@ -1,13 +1,12 @@
 //! Arguments of `show`, and of `jobs` and its subcommands.
-use super::{OutputFormat, parse_duration};
+use super::OutputFormat;
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
+use quorate_schedule::parse_duration_units;
 use quorate_views::{JOB_STATES, JobFilter, parse_date_time};
 use std::{num::NonZeroUsize, path::PathBuf};
 
 /// The states that only the tasks of a server have.
 const QUEUE_STATES: [&str; 3] = ["queued", "parked", "blocked"];
-
-const DAY_MS: u64 = 86_400_000;
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ShowArgs {
@@ -70,11 +69,8 @@ enum Since {
 
 /// Parses an age or a date. A number needs a unit: other flags take it for seconds, or for days.
 fn parse_since(text: &str) -> Result<Since, &'static str> {
-    let age = match text.strip_suffix('d') {
-        Some(days) => days.parse::<u64>().ok().and_then(|days| days.checked_mul(DAY_MS)),
-        None => parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic)),
-    };
-    age.map(Since::AgeMs)
+    parse_duration_units(text)
+        .map(Since::AgeMs)
         .or_else(|| parse_date_time(text).map(Since::UnixMs))
         .ok_or("expected an age (30m, 12h, 7d) or a UTC date (2026-01-02, '2026-01-02 03:00')")
 }
@@ -115,6 +111,8 @@ pub(crate) struct ImportArgs {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const DAY_MS: u64 = 86_400_000;
 
     #[test]
     fn since_takes_age_with_unit_or_date() {

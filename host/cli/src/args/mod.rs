@@ -15,6 +15,7 @@ mod job;
 mod jobs;
 mod lease;
 mod machines;
+mod node;
 mod nodetool;
 mod notify;
 mod order;
@@ -48,12 +49,13 @@ pub(crate) use findings::{
     CheckInVerb, FindingArg, FindingsArgs, FindingsVerb, JoinTokenArgs, JoinTokenVerb, ScriptArgs,
 };
 pub(crate) use host_access::{AddressingArgs, VariablesArgs};
-pub(crate) use hosts::HostArgs;
+pub(crate) use hosts::{HostArgs, NodeFilterArgs};
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};
 pub(crate) use job::JobArgs;
 pub(crate) use jobs::{ExportArgs, ImportArgs, JobsArgs, JobsVerb, ShowArgs};
 pub(crate) use lease::LeaseArgs;
 pub(crate) use machines::{MachinesArgs, MachinesVerb};
+pub(crate) use node::{NodeArgs, NodeLogArgs, NodeVerb};
 pub(crate) use nodetool::{NodetoolArgs, NodetoolCallArgs};
 pub(crate) use notify::NotifyArgs;
 pub(crate) use order::{KeepArgs, OrderArgs};
@@ -121,6 +123,8 @@ pub(crate) enum Verb {
     Doctor(Box<DoctorArgs>),
     /// Check the health of every node
     Health(Box<HealthArgs>),
+    /// Show, stop or start one node, or read its log
+    Node(NodeArgs),
     /// Show when each table was last repaired
     Repairs(RepairsArgs),
     /// Run CQL statements
@@ -131,7 +135,7 @@ pub(crate) enum Verb {
     Continue(Box<ContinueArgs>),
     /// Pause a job; work in progress finishes first
     Pause(JobArg),
-    /// Resume a paused job
+    /// Undo `pause`; a job that has ended needs `continue`
     Resume(JobArg),
     /// Stop a job; `continue` can run the rest later
     Stop(JobArg),

@@ -48,7 +48,12 @@ pub(crate) struct NodetoolCallArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["jmx_passwordfile", "jmx_password"])]
     pub(crate) jmx_password_file: Option<PathBuf>,
     /// JMX password file on the nodes, for nodetool's -pwf
-    #[arg(long, value_name = "PATH", conflicts_with = "jmx_password")]
+    #[arg(
+        long = "jmx-remote-password-file",
+        alias = "jmx-passwordfile",
+        value_name = "PATH",
+        conflicts_with = "jmx_password"
+    )]
     pub(crate) jmx_passwordfile: Option<String>,
     /// JMX password (unsafe: other local users can see it in `ps`)
     #[arg(long, value_name = "PASSWORD", value_parser = parse_secret)]

@@ -35,9 +35,6 @@ pub(crate) struct OrderArgs {
     pub(crate) dc_serial: bool,
     #[command(flatten)]
     pub(crate) shorthand: ShorthandArgs,
-    /// Only these data centers
-    #[arg(long, value_name = "DC", value_delimiter = ',')]
-    pub(crate) dc_filter: Vec<String>,
     /// Work on at most N nodes at a time
     #[arg(short = 'j', long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) max_concurrency: Option<u32>,
@@ -96,6 +93,9 @@ pub(crate) struct OrderArgs {
     /// Allow --strategy all, or a lower --impact, for a command that takes nodes down
     #[arg(long)]
     pub(crate) force: bool,
+    /// Consent to a job on this protected cluster, without a question
+    #[arg(long, value_name = "CLUSTER", value_delimiter = ',')]
+    pub(crate) confirm: Vec<String>,
 }
 
 impl OrderArgs {
@@ -138,8 +138,9 @@ pub(crate) struct KeepArgs {
     pub(crate) keep: Vec<KeepLevel>,
     /// Limit the quorum check to these keyspaces
     ///
-    /// This does not limit the work; see --keyspace-name.
-    #[arg(long, alias = "key-space", value_name = "KEYSPACE", value_delimiter = ',')]
+    /// This does not limit the work; see --table.
+    #[arg(long = "quorum-keyspace", aliases = ["keyspace", "key-space"], value_name = "KEYSPACE",
+          value_delimiter = ',')]
     pub(crate) keyspace: Vec<String>,
     /// Replication of a keyspace, for Cassandra before 4.0
     ///

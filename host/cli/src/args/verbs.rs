@@ -1,8 +1,8 @@
 //! Arguments of the built-in verbs that have no file of their own.
 use super::{
     AddressingArgs, CqlArgs, DetachArgs, DisplayArgs, HostArgs, IgnoredJobArgs, KeepArgs,
-    LeaseArgs, NodetoolArgs, NodetoolCallArgs, NotifyArgs, OutputFormat, PasswordArgs, SshArgs,
-    VariablesArgs,
+    LeaseArgs, NodeFilterArgs, NodetoolArgs, NodetoolCallArgs, NotifyArgs, OutputFormat,
+    PasswordArgs, SshArgs, VariablesArgs,
 };
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -86,6 +86,8 @@ pub(crate) struct DoctorArgs {
     pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) look: SurveyArgs,
+    #[command(flatten)]
+    pub(crate) filter: NodeFilterArgs,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -107,6 +109,8 @@ pub(crate) struct HealthArgs {
     pub(crate) interval: u64,
     #[command(flatten)]
     pub(crate) look: SurveyArgs,
+    #[command(flatten)]
+    pub(crate) filter: NodeFilterArgs,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -224,18 +228,13 @@ pub(crate) struct CleanupArgs {
     pub(crate) remembered: IgnoredJobArgs,
 }
 
-/// Parses an age (days, or a number with `d` or `h`) into milliseconds.
+/// Parses an age into milliseconds. A number without a unit means days, as in cstar.
 fn parse_age_ms(text: &str) -> Result<u64, String> {
-    let (digits, hours) = match (text.strip_suffix('d'), text.strip_suffix('h')) {
-        (Some(days), _) => (days, 24),
-        (None, Some(hours)) => (hours, 1),
-        (None, None) => (text, 24),
-    };
-    match digits.parse::<u64>() {
-        // A thousand years.
-        Ok(number @ 0..=9_000_000) => Ok(number * hours * 3_600_000),
-        _ => Err("expected a number of days, or a number with d or h, such as 12h".into()),
-    }
+    const MAX_AGE_MS: u64 = 9_000_000 * 86_400_000;
+    let text = text.parse::<u64>().map_or_else(|_| text.to_owned(), |days| format!("{days}d"));
+    quorate_schedule::parse_duration_units(&text)
+        .filter(|ms| *ms <= MAX_AGE_MS)
+        .ok_or_else(|| "expected a number of days, or a time such as 12h or 1d12h".into())
 }
 
 #[derive(Clone, Copy, Debug, Args)]
@@ -267,6 +266,7 @@ mod tests {
     fn age_defaults_to_days() {
         assert_eq!(parse_age_ms("7"), Ok(7 * 86_400_000));
         assert_eq!(parse_age_ms("7d"), Ok(7 * 86_400_000));
+        assert_eq!(parse_age_ms("1h30m"), Ok(5_400_000));
         assert_eq!(parse_age_ms("12h"), Ok(12 * 3_600_000));
         assert!(
             parse_age_ms("7w").is_err() && parse_age_ms("").is_err() && parse_age_ms("-1").is_err()

@@ -26,11 +26,17 @@ pub(super) const EXAMPLES: &[&str] = &[
     "doctor --seed-host 10.0.0.1 --sudo",
     "health -c prod",
     "health -c prod --watch",
+    "node show 10.0.0.3 -c prod",
+    "node stop 10.0.0.3 -c prod --reason 'disk swap' --for 2h",
+    "node start 10.0.0.3 -c prod",
+    "node show -c prod",
+    "node log 10.0.0.3 -c prod --warnings",
+    "node log 10.0.0.3 -c prod -n 200 --follow",
     "topology -c prod",
     "topology -c prod --ranges shop",
     "cql -c prod 'SELECT * FROM shop.orders' --limit 20",
     "cql -c prod -k shop -f schema.cql",
-    "cql -c prod --host 10.0.0.1 'SELECT * FROM system.local' --output json",
+    "cql -c prod --node 10.0.0.1 'SELECT * FROM system.local' --output json",
     "stress -c prod",
     "stress -c prod --rate 200 --duration 2h",
     "stress -c prod --remove",
@@ -41,8 +47,10 @@ pub(super) const EXAMPLES: &[&str] = &[
     "machines list -c prod",
     "machines list --job 2rwq --output json",
     "machines delete --job 2rwq",
+    "plan node stop 10.0.0.3 -c prod",
+    "plan node start 10.0.0.3 -c prod",
     "repairs status -c prod",
-    "repairs status -c prod --keyspace-name shop --output json",
+    "repairs status -c prod --table shop --output json",
     "jobs --since 7d --state failed",
     "jobs -c prod --command repair --limit 5",
     "jobs export last job.jsonl",
@@ -179,7 +187,7 @@ pub(crate) fn examples(verb: &str, command: &Command, manifests: &[Manifest]) ->
         let required: String = required.collect();
         lines = vec![
             format!("{verb} --seed-host 10.0.0.1{required}"),
-            format!("{verb} --seed-host 10.0.0.1{required} --dc-filter dc1 -j 1"),
+            format!("{verb} --seed-host 10.0.0.1{required} -j 1"),
         ];
     }
     lines.iter().map(|line| format!("quorate {line}")).collect()

@@ -1,7 +1,7 @@
 //! Reads the commands that a server has.
 use super::api_client::ApiClient;
 use crate::{
-    command_catalog::{CommandCatalog, LATER_VERBS, LOCAL_LATER_VERB, is_verb_name},
+    command_catalog::{CommandCatalog, LATER_VERBS, YIELDING_VERBS, is_verb_name},
     invoked_name::note_server_commands,
     ui::stdout_stderr::escape_controls,
 };
@@ -19,7 +19,7 @@ pub(crate) fn fetch_commands(client: &ApiClient) -> Result<CommandCatalog, Engin
             .hint("use the same version of quorate as the server")
     })?;
     let is_verb = |name: &str| is_verb_name(name) || LATER_VERBS.contains(&name);
-    manifests.retain(|it| !is_verb(&it.name) || it.name == LOCAL_LATER_VERB);
+    manifests.retain(|it| !is_verb(&it.name) || YIELDING_VERBS.contains(&it.name.as_str()));
     // Only a released server has no command with roles.
     if manifests.iter().all(|manifest| manifest.roles.is_none()) {
         add_bundled_help(&mut manifests)?;
@@ -38,12 +38,16 @@ fn add_bundled_help(manifests: &mut [Manifest]) -> Result<(), EngineError> {
         remote.help = bundled.help;
         let is_known = |name: &str| remote.arguments.iter().any(|argument| argument.name == name);
         let missing = bundled.arguments.iter().filter(|argument| !is_known(&argument.name));
-        for flag in missing.map(|argument| format!("--{}", argument.name)) {
+        for flag in missing.map(|argument| format!("--{}", argument.shown_name())) {
             remote.help.examples.retain(|example| !example.contains(&flag));
         }
+        let names = Vec::from_iter(remote.arguments.iter().map(|argument| argument.name.clone()));
         for argument in &mut remote.arguments {
             let own = bundled.arguments.iter().find(|own| own.name == argument.name);
             argument.heading = own.and_then(|own| own.heading.clone());
+            // Otherwise quorate's flag of that name would apply, with another meaning.
+            let shown = own.and_then(|own| own.shown_as.clone());
+            argument.shown_as = shown.filter(|shown| !names.contains(shown));
         }
     }
     Ok(())

@@ -6,7 +6,7 @@ use super::{
     task_stream::{Frame, MAX_SILENCE, read_frame},
 };
 use crate::{
-    args::{StatementArgs, StressArgs},
+    args::{NodeFilterArgs, StatementArgs, StressArgs},
     error_output,
     ui::stdout_stderr::eprint_line,
     verbs::{self, cql::caller_and_spec},
@@ -20,9 +20,9 @@ use std::{io::BufReader, thread};
 use tokio::{sync::mpsc, time::timeout};
 
 pub(super) async fn cql(client: &ApiClient, args: &StatementArgs) -> Result<u8, EngineError> {
-    let (caller, spec) = caller_and_spec(&args.connection);
+    let (caller, spec) = caller_and_spec(&args.connection, &args.filter);
     let request = verbs::cql::read_request(args, &caller)?;
-    let (_, path) = paths(client, &spec, "cql")?;
+    let (_, path) = paths(client, &spec, &args.filter, "cql")?;
     let broken = |why: String| match is_read_only_cql(&request.statements) {
         true => EngineError::unreadable(format!("cannot read the result: {why}")).hint("try again"),
         false => EngineError::lost(format!("the result is unknown: {why}"))
@@ -39,7 +39,8 @@ pub(super) async fn cql(client: &ApiClient, args: &StatementArgs) -> Result<u8, 
 
 pub(super) async fn stress(client: &ApiClient, args: &StressArgs) -> Result<u8, EngineError> {
     let request = verbs::stress::read_request(args)?;
-    let (resource, path) = paths(client, &caller_and_spec(&args.connection).1, "stress")?;
+    let (_, spec) = caller_and_spec(&args.connection, &args.filter);
+    let (resource, path) = paths(client, &spec, &args.filter, "stress")?;
     let broken = |why| EngineError::lost(format!("the result of the stress is unknown: {why}"));
     let stop = || {
         let (client, resource) = (client.clone(), resource.clone());
@@ -56,7 +57,12 @@ pub(super) async fn stress(client: &ApiClient, args: &StressArgs) -> Result<u8, 
 }
 
 /// Returns the verb's path on the one selected cluster, without and with its query.
-fn paths(client: &ApiClient, spec: &Spec, verb: &str) -> Result<(String, String), EngineError> {
+fn paths(
+    client: &ApiClient,
+    spec: &Spec,
+    filter: &NodeFilterArgs,
+    verb: &str,
+) -> Result<(String, String), EngineError> {
     let (target, request) = from_spec(spec)?;
     if !request.without.is_empty() {
         return Err(refused_flags("--without on this verb", false));
@@ -68,7 +74,8 @@ fn paths(client: &ApiClient, spec: &Spec, verb: &str) -> Result<(String, String)
     // A server that is down must not look like a request with an unknown result.
     client.get::<Token>("/me")?;
     let resource = format!("/clusters/{}/{verb}", encoded(name));
-    let path = with_query(&resource, request.host.into_iter().map(|host| ("host", host)));
+    let nodes = request.host.into_iter().map(|host| ("host", host));
+    let path = with_query(&resource, nodes.chain(filter.query()));
     Ok((resource, path))
 }
 

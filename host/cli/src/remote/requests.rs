@@ -19,7 +19,7 @@ const MAX_TEXT_BYTES: u64 = 8 << 20;
 
 /// The flags for which the cluster's settings are no substitute.
 const FLAGS_WITHOUT_SETTING: [&str; 5] = [
-    "--host-file",
+    "--node-file",
     "--plugin-limit",
     "--enforced-job-id",
     "--output-directory",

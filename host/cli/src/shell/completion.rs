@@ -33,6 +33,8 @@ pub(super) enum Names {
     Findings,
     Machines,
     Nodes(Owner),
+    DataCenters(Owner),
+    Racks(Owner),
     Keyspaces(Owner),
 }
 
@@ -134,7 +136,7 @@ fn candidates(tokens: &[Token], word: &str, source: &mut dyn NameSource) -> Vec<
 
 fn find_flag<'a>(command: &'a Command, word: &str) -> Option<&'a Arg> {
     command.get_arguments().find(|arg| match word.strip_prefix("--") {
-        Some(long) => arg.get_long() == Some(long),
+        Some(long) => crate::flag_names::has_long(arg, long),
         None => arg.get_short().is_some_and(|short| word == format!("-{short}")),
     })
 }
@@ -232,8 +234,12 @@ impl Arguments<'_> {
             ("machine", ["check-in", "forget"]) => Names::Machines,
             ("job" | "task", _) => Names::Jobs,
             ("node" | "host" | "seed_host", _) => Names::Nodes(owner),
+            _ if placeholder == "DC" => Names::DataCenters(owner),
+            _ if placeholder == "RACK" => Names::Racks(owner),
             _ if placeholder == "NODE" => Names::Nodes(owner),
-            _ if placeholder == "KEYSPACE" || takes_keyspace(command, arg) => {
+            _ if ["KEYSPACE", "KS[.TABLE]"].contains(&placeholder)
+                || takes_keyspace(command, arg) =>
+            {
                 Names::Keyspaces(owner)
             }
             _ => {
@@ -323,9 +329,14 @@ mod tests {
             ("findings reset -c ", "Clusters"),
             ("check-in forget ", "Machines"),
             ("restart --sudo --host a,", "Nodes(Selected)"),
+            ("restart --except ", "Nodes(Selected)"),
+            ("restart --dc ", "DataCenters(Selected)"),
+            ("health --rack a,", "Racks(Selected)"),
             ("skip k1 ", "Nodes(Job(\"k1\"))"),
             ("continue k1 --retry ", "Nodes(Job(\"k1\"))"),
             ("repair --cluster=x --keyspace-name ", "Keyspaces(Cluster(\"x\"))"),
+            ("repairs status -c x --table ", "Keyspaces(Cluster(\"x\"))"),
+            ("backup -c x --table ", "Keyspaces(Cluster(\"x\"))"),
             ("topology -c x --ranges=", "Keyspaces(Cluster(\"x\"))"),
         ] {
             assert_eq!(completed(line), [format!("{line}{expected}")]);

@@ -13,6 +13,7 @@ use clap::{Command, CommandFactory};
 use quorate_contract::Manifest;
 use quorate_engine::{EngineError, bundled_manifests};
 use std::{
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -150,6 +151,12 @@ impl<'a> NameQuery<'a> {
         }
     }
 
+    fn racks(&mut self, site: &Arc<Site>, owner: Owner) -> Option<Arc<Vec<(String, String)>>> {
+        let cluster = self.cluster(site, owner)?;
+        let suffix = format!(" racks {cluster}");
+        self.get(&self.known.others, site, &suffix, move |lookup| lookup.racks(&cluster))
+    }
+
     fn find(&mut self, site: Option<&str>, names: Names) -> Option<Vec<Candidate>> {
         let (known, site) = (self.known, &self.site(site)?);
         let found = match names {
@@ -172,6 +179,12 @@ impl<'a> NameQuery<'a> {
                 let suffix = format!(" nodes {cluster}");
                 self.get(&known.others, site, &suffix, move |lookup| lookup.nodes(&cluster))
             }
+            Names::DataCenters(owner) => {
+                return Some(grouped(self.racks(site, owner)?.iter().map(|(dc, rack)| (dc, rack))));
+            }
+            Names::Racks(owner) => {
+                return Some(grouped(self.racks(site, owner)?.iter().map(|(dc, rack)| (rack, dc))));
+            }
             Names::Keyspaces(owner) => {
                 let cluster = self.cluster(site, owner)?;
                 self.get(&known.others, site, &format!(" keyspaces {cluster}"), move |lookup| {
@@ -182,6 +195,15 @@ impl<'a> NameQuery<'a> {
         };
         found.map(|found| found.to_vec())
     }
+}
+
+/// Returns each first name once, described by the second names that it is paired with.
+fn grouped<'a>(pairs: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<Candidate> {
+    let mut groups = BTreeMap::<String, BTreeSet<&str>>::new();
+    for (name, other) in pairs {
+        groups.entry(name.clone()).or_default().insert(other);
+    }
+    groups.into_iter().map(|(name, others)| (name, Vec::from_iter(others).join(", "))).collect()
 }
 
 fn describe_cluster(cluster: &ClusterInfo) -> Candidate {

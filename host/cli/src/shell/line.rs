@@ -57,7 +57,7 @@ pub(super) fn verb_index(tokens: &[Token]) -> usize {
 pub(super) fn statement_index(tokens: &[Token], cql: &Command) -> Option<usize> {
     let takes_value = |word: &str| {
         let is_named = |arg: &&clap::Arg| {
-            arg.get_long().is_some_and(|long| word.strip_prefix("--") == Some(long))
+            word.strip_prefix("--").is_some_and(|long| crate::flag_names::has_long(arg, long))
                 || arg.get_short().is_some_and(|short| word == format!("-{short}"))
         };
         let found = cql.get_arguments().find(is_named);

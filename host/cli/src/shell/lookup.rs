@@ -220,14 +220,31 @@ impl Lookup {
         if let Some(client) = &self.client {
             return Ok(health(client, cluster)?.into_object().keyspaces);
         }
+        let keyspaces = self.newest_topology(cluster)?.into_iter().flat_map(|ring| ring.keyspaces);
+        Ok(keyspaces.map(|keyspace| keyspace.name.as_str().to_owned()).collect())
+    }
+
+    /// Returns the data center and the rack of each node, from the same sources as the keyspaces.
+    pub(super) fn racks(&self, cluster: &str) -> Result<Vec<(String, String)>, EngineError> {
+        if let Some(client) = &self.client {
+            let nodes = health(client, cluster)?.into_object().nodes.into_iter();
+            return Ok(nodes.filter_map(|node| node.data_center.zip(node.rack)).collect());
+        }
+        let nodes = self.newest_topology(cluster)?.into_iter().flat_map(|ring| ring.nodes);
+        Ok(nodes.map(|node| (node.data_center.to_string(), node.rack.to_string())).collect())
+    }
+
+    fn newest_topology(
+        &self,
+        cluster: &str,
+    ) -> Result<Option<quorate_ring::Topology>, EngineError> {
         self.runtime.block_on(async {
             let session = session()?;
             let jobs = newest_jobs(&session).await?;
             let found = jobs.iter().find(|it| it.saved_cluster.as_deref() == Some(cluster));
-            let Some(summary) = found else { return Ok(Vec::new()) };
+            let Some(summary) = found else { return Ok(None) };
             let view = JobView::fold(&session.store.read_from(&summary.job, 0, 1).await?)?;
-            let keyspaces = view.definition.topology.keyspaces.iter();
-            Ok(keyspaces.map(|keyspace| keyspace.name.as_str().to_owned()).collect())
+            Ok(Some(view.definition.topology.clone()))
         })
     }
 }

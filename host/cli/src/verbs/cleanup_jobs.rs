@@ -22,6 +22,9 @@ pub(crate) async fn cleanup(args: CleanupArgs) -> Result<u8, EngineError> {
     let removed = open_session(DisplayArgs::default(), passwords)?.cleanup(&options, each).await?;
     if removed == 0 {
         let age = match (args.max_job_age / 3_600_000) as usize {
+            _ if !args.max_job_age.is_multiple_of(3_600_000) => {
+                quorate_views::duration(args.max_job_age)
+            }
             hours if hours.is_multiple_of(24) => counted(hours / 24, "day"),
             hours => counted(hours, "hour"),
         };

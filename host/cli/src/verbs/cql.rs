@@ -1,6 +1,6 @@
 //! `cql`: runs statements on one node of a cluster, and prints their results.
 use crate::{
-    args::{ConnectionArgs, OutputFormat, StatementArgs},
+    args::{ConnectionArgs, NodeFilterArgs, OutputFormat, StatementArgs},
     flags_to_spec,
     terminal_client::{SurveyClient, home},
     ui::stdout_stderr::{eprint_line, print_line},
@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 /// Runs the statements. Returns the exit code.
 pub(crate) async fn cql(args: StatementArgs) -> Result<u8, EngineError> {
-    let (caller, spec) = caller_and_spec(&args.connection);
+    let (caller, spec) = caller_and_spec(&args.connection, &args.filter);
     let request = read_request(&args, &caller)?;
     let nodes = Coordinators::find(&caller, spec, home).await?;
     // A signal ends the process. Each result is printed as it arrives, which shows what has run.
@@ -25,8 +25,9 @@ pub(crate) async fn cql(args: StatementArgs) -> Result<u8, EngineError> {
     tokio::join!(request.run(&nodes, channel), print).0.map(|()| 0)
 }
 
-pub(crate) fn caller_and_spec(args: &ConnectionArgs) -> (Caller, Spec) {
-    let (spec, passwords) = flags_to_spec::for_survey(&args.clone().into());
+pub(crate) fn caller_and_spec(args: &ConnectionArgs, filter: &NodeFilterArgs) -> (Caller, Spec) {
+    let (mut spec, passwords) = flags_to_spec::for_survey(&args.clone().into());
+    filter.apply(&mut spec.targets);
     (Caller::new(SurveyClient::new(passwords)), spec)
 }
 

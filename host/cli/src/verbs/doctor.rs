@@ -14,7 +14,8 @@ use quorate_views::DoctorView;
 /// Prints the findings. Returns the exit code.
 pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, EngineError> {
     reject_job_only_flags(&args.look, "table")?;
-    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
+    let (mut spec, passwords) = flags_to_spec::for_survey(&args.look);
+    args.filter.apply(&mut spec.targets);
     let survey =
         ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     let mut fine = true;

@@ -20,7 +20,8 @@ use std::{io::IsTerminal, time::Duration};
 /// Prints the findings. Returns the exit code; with `--watch`, that of the last complete check.
 pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
     check_flags(&args)?;
-    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
+    let (mut spec, passwords) = flags_to_spec::for_survey(&args.look);
+    args.filter.apply(&mut spec.targets);
     let mut survey =
         ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     let first = check_clusters(&survey, &args).await?;

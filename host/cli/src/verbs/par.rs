@@ -92,7 +92,7 @@ pub(crate) fn move_line_first(program: ProgramName, mut words: Vec<OsString>) ->
     for at in verb + 1..end.unwrap_or(words.len()) {
         let word = words[at].to_string_lossy();
         if word.starts_with('-') {
-            hosts = word == "--seed-host" || word == "--host";
+            hosts = ["--seed-host", "--node", "--host"].contains(&&*word);
         } else if hosts && word.contains(char::is_whitespace) {
             let line = words.remove(at);
             words.insert(verb + 1, line);

@@ -13,7 +13,8 @@ use tokio::sync::{mpsc, watch};
 
 /// Runs the load. Returns the exit code.
 pub(crate) async fn stress(args: StressArgs) -> Result<u8, EngineError> {
-    let (request, (caller, spec)) = (read_request(&args)?, caller_and_spec(&args.connection));
+    let (request, (caller, spec)) =
+        (read_request(&args)?, caller_and_spec(&args.connection, &args.filter));
     let nodes = Coordinators::find(&caller, spec, home).await?;
     let (stop, stopped) = watch::channel(false);
     let (channel, outputs) = CqlChannel::new(stopped);

@@ -50,20 +50,32 @@ impl CheckAlarmChange {
 impl TaskRequest {
     /// Returns the part of the request that says what is checked, without its order and limits.
     pub(crate) fn to_check(&self) -> Self {
-        let Self { command, arguments, words, mut host, mut dc_filter, .. } = self.clone();
-        host.sort();
-        dc_filter.sort();
+        let Self { command, arguments, words, host, dc_filter, rack, except, .. } = self.clone();
+        let [host, dc_filter, rack, except] = [host, dc_filter, rack, except].map(|mut names| {
+            names.sort();
+            names
+        });
         // The command line and a REST client may write one value in different ways.
         let arguments = arguments.into_iter().filter_map(|(name, value)| match value {
             ArgumentInput::Flag(false) => None,
             ArgumentInput::Text(text) => Some((name, ArgumentInput::List(vec![text]))),
             ArgumentInput::Flag(true) | ArgumentInput::List(_) => Some((name, value)),
         });
-        Self { command, arguments: arguments.collect(), words, host, dc_filter, ..Self::default() }
+        Self {
+            command,
+            arguments: arguments.collect(),
+            words,
+            host,
+            dc_filter,
+            rack,
+            except,
+            ..Self::default()
+        }
     }
 
     /// Returns `true` if this check is `other`, or is the same on all nodes.
     pub(crate) fn covers_check(&self, other: &Self) -> bool {
-        self == other || *self == Self { host: Vec::new(), dc_filter: Vec::new(), ..other.clone() }
+        let Self { command, arguments, words, .. } = other.clone();
+        self == other || *self == Self { command, arguments, words, ..Self::default() }
     }
 }

@@ -17,8 +17,7 @@ fn makes_complete_backups(schedule: &Schedule, cluster: &Cluster) -> bool {
     let roles =
         || schedule.roles.clone().unwrap_or_else(|| CommandRoles::of_released(&request.command));
     schedule.spec.cluster == cluster.name
-        && request.host.is_empty()
-        && request.dc_filter.is_empty()
+        && request.selects_all_nodes()
         && roles().is_full_backup(is_given)
 }
 

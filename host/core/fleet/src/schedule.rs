@@ -151,6 +151,11 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Returns its command line, without the cluster.
+    pub fn command_line(&self) -> String {
+        self.spec.request.command_line_for(self.roles.as_ref().map(|roles| &roles.spellings))
+    }
+
     /// Returns the parsed cron line; `None` if this version no longer knows its zone.
     pub fn timing(&self) -> Option<Timing> {
         Timing::parse_in(self.dialect, &self.spec.cron, &self.spec.zone).ok()

@@ -230,5 +230,6 @@ fn scheduled_task(schedule: &Schedule, number: u64, now: u64) -> Task {
     let created_at = now.max(schedule.created_at);
     let task = Task::new(number, cluster, (request.clone(), schedule.needs), &by, created_at);
     let (is_by_admin, scheduled_by) = (schedule.is_by_admin, Some(schedule.by.clone()));
-    Task { schedule: Some(schedule.name.clone()), is_by_admin, scheduled_by, ..task }
+    let spellings = schedule.roles.as_ref().map(|roles| roles.spellings.clone());
+    Task { schedule: Some(schedule.name.clone()), spellings, is_by_admin, scheduled_by, ..task }
 }

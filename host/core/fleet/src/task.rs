@@ -215,6 +215,9 @@ pub struct Task {
     pub cluster: String,
     /// The request.
     pub request: TaskRequest,
+    /// The spellings of its command's flags; `None` if they are not known.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub spellings: Option<quorate_spec::FlagSpellings>,
     /// What it needs of the cluster.
     pub needs: Needs,
     /// The operator who asked for it, or `schedule:NAME`.
@@ -331,6 +334,11 @@ fn id_of(mut number: u64) -> String {
 }
 
 impl Task {
+    /// Returns its command line, without the cluster.
+    pub fn command_line(&self) -> String {
+        self.request.command_line_for(self.spellings.as_ref())
+    }
+
     pub(crate) fn new(
         number: u64,
         cluster: &str,
@@ -376,6 +384,7 @@ impl Task {
             parking: None,
             must_finish: false,
             held: None,
+            spellings: None,
             halt: None,
             deferral: None,
             failed_tries: 0,

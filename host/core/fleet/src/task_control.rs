@@ -105,7 +105,7 @@ impl Fleet {
                     revision.unwrap_or(1),
                     task.id,
                     approval.flags.join(", "),
-                    task.request.command_line()
+                    task.command_line()
                 );
                 let hint = format!(
                     "if you agree, run `{}`, or approve it in the dashboard",

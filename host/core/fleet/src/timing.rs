@@ -11,7 +11,7 @@ use jiff::{
     Timestamp,
     tz::{TimeZone, TimeZoneDatabase},
 };
-use quorate_spec::parse_duration;
+use quorate_schedule::parse_duration_units;
 use std::iter::successors;
 
 const DAY_MS: u64 = 86_400_000;
@@ -34,16 +34,12 @@ const FIELDS: [(&str, &str); 5] = [
 const CRON_HINT: &str = "write minute, hour, day, month and weekday, such as '30 2 * * SUN'; or \
                          @daily, @weekly or '@every 6h'";
 
-/// Parses a duration that may also be given in days, such as `8d`. A number needs a unit.
+/// Parses a duration of up to ten years, such as `8d`. A number needs a unit.
 ///
 /// # Errors
 /// A description of valid durations.
 pub fn parse_period(text: &str) -> Result<u64, String> {
-    let parsed = match text.strip_suffix('d') {
-        Some(days) => days.parse::<u16>().ok().map(|days| u64::from(days) * DAY_MS),
-        None => parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic)),
-    };
-    parsed
+    parse_duration_units(text)
         .filter(|ms| *ms <= 3_650 * DAY_MS)
         .ok_or_else(|| "expected a number with s, m, h or d, such as 90m or 8d".into())
 }

@@ -2,7 +2,7 @@
 //!
 //! To add a gate, add a variant of [`Gate`] and its match arms below: which queries it needs, when
 //! it holds, and which outcomes waive it. Flags, manifests, journals and rounds follow from these.
-use crate::{GateFailure, Gauge, GaugeExcess, Outcome, Round, SubjectState};
+use crate::{GateFailure, Gauge, GaugeExcess, Outcome, Round, SubjectState, parse_duration_units};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -200,10 +200,7 @@ fn parse(text: &str) -> Option<Gate> {
     let limit = match gauge {
         Gauge::Repairs | Gauge::Streams => limit.is_none().then_some(1)?,
         Gauge::Compactions | Gauge::Hints => number(limit?)?,
-        Gauge::Latency => match limit?.strip_suffix("ms") {
-            Some(ms) => number(ms)?,
-            None => number(limit?.strip_suffix('s')?)? * 1000,
-        },
+        Gauge::Latency => parse_duration_units(limit?).filter(|ms| *ms > 0)?,
     };
     Some(Gate::Below(gauge, limit))
 }

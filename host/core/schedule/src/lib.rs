@@ -7,6 +7,7 @@ extern crate alloc;
 
 mod conflict_graph;
 mod consistency;
+mod duration_units;
 mod fault_evidence;
 mod gate_failure;
 mod gates;
@@ -22,6 +23,7 @@ mod lease_reservation;
 mod lease_state;
 mod liveness_state;
 mod machine;
+mod maintenance;
 mod node_statuses;
 mod out_cause;
 mod outcome;
@@ -48,6 +50,7 @@ mod window_forecast;
 mod window_set;
 
 pub use consistency::{Consistency, UnknownConsistency};
+pub use duration_units::parse_duration_units;
 pub use fault_evidence::{
     ClusterEvidence, EvidenceRequest, FreeSpace, LoginResult, MachineFacts, MemberEvidence,
     NodeActivity, NodetoolResult, PowerState, SeedEntry, SuspectEvidence,
@@ -64,11 +67,12 @@ pub use instruction::{Instruction, IssuedInstruction, JobSetting};
 pub use job::{Job, JobError, NodeRun};
 pub use lease_reservation::{BorrowRefusal, LeaseNeed, Reservation};
 pub use lease_state::{
-    LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MissingLease, lease_nodes,
+    LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MAX_LEASE_NODES, MissingLease, lease_nodes,
     votes_to_prove_free,
 };
 pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};
+pub use maintenance::{MaintenanceMark, MarkEntry};
 pub use node_statuses::NodeStatuses;
 pub use out_cause::OutCause;
 pub use outcome::{FailureAdvice, Outcome, StopCause};

@@ -48,7 +48,7 @@ pub struct Guarantee {
     pub keyspaces: BTreeMap<KeyspaceName, Consistency>,
     /// The replication of keyspaces for which the cluster does not report it (`--rf`).
     pub replications: BTreeMap<KeyspaceName, Replication>,
-    /// If not empty, only these keyspaces are guarded (`--keyspace`).
+    /// If not empty, only these keyspaces are guarded (`--quorum-keyspace`).
     #[serde(rename = "only")]
     pub only_keyspaces: BTreeSet<KeyspaceName>,
     /// Keyspaces whose outage is accepted: it is neither named nor refused (`--accept-outage`).
@@ -177,6 +177,9 @@ pub struct Policy {
     /// Nodes may have closed CQL ports in the present stage.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub without_clients: bool,
+    /// A stage with the impact `down` leaves its nodes down, and confirms them as that.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub leaves_down: bool,
 }
 
 impl Default for Policy {
@@ -208,6 +211,7 @@ impl Default for Policy {
             needs_stable_ring: false,
             needs_checked_joins: false,
             without_clients: false,
+            leaves_down: false,
         }
     }
 }
@@ -259,6 +263,11 @@ impl Policy {
     /// Whether a node's gossip generation must be known before the node starts.
     pub(crate) fn needs_generation(&self) -> bool {
         self.observes() && self.all_gates().any(Gate::needs_generation)
+    }
+
+    /// Returns `true` if the present stage stops its nodes for a maintenance.
+    pub fn stops_for_maintenance(&self) -> bool {
+        self.leaves_down && self.impact == Impact::Down && self.change.is_none()
     }
 
     /// Whether the guard decides about starts.

@@ -207,7 +207,7 @@ fn probe_failure_issue(
             kind,
             format!("is unreachable, and down in gossip: {}", failure.message),
             "bring the machine back, or run a new job without it: use --ignore-down-nodes, or \
-             select other data centers with --dc-filter",
+             select other data centers with --dc",
         ),
         false => fatal(kind, &*failure.message, &*failure.hint),
     }

@@ -1,5 +1,5 @@
 //! Hints for errors that name a flag which nobody typed, because a named cluster saves its value.
-use crate::{Spec, cluster::ClusterSpec, cluster_settings::find_setting};
+use crate::{Spec, cluster::ClusterSpec, cluster_settings::find_setting, released_spelling};
 use std::collections::BTreeSet;
 
 /// The settings whose removal is no cure: quorate finds nodes, machines and its state through them.
@@ -17,13 +17,14 @@ impl ClusterSpec {
 
     fn saved_flag_hint(&self, request: &Spec, flag: &str) -> Option<String> {
         let (selection, command) = (request.cluster.as_ref()?, &request.command);
-        if request.arguments.contains_key(flag) || selection.without.contains(flag) {
+        let setting = released_spelling(flag);
+        if request.arguments.contains_key(flag) || selection.without.contains(setting) {
             return None;
         }
         let key = if self.arguments.get(command).is_some_and(|saved| saved.contains_key(flag)) {
             format!("arguments.{command}.{flag}")
-        } else if self.is_set(flag) && !selection.replaces(find_setting(flag)?) {
-            flag.to_owned()
+        } else if self.is_set(setting) && !selection.replaces(find_setting(setting)?) {
+            setting.to_owned()
         } else {
             return None;
         };

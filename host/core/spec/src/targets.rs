@@ -9,7 +9,7 @@ pub struct Targets {
     /// Nodes to query for the ring (`--seed-host`). If empty, the targets are queried.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seeds: Vec<String>,
-    /// Nodes to run on (`--host`).
+    /// Nodes to run on (`--node`).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<String>,
     /// A file with more of these, one on a line; `-`: standard input.
@@ -21,9 +21,15 @@ pub struct Targets {
     /// The group of the inventory to run on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inventory_group: Option<String>,
-    /// Only nodes of these data centers (`--dc-filter`), where any is named.
+    /// Only nodes of these data centers (`--dc`), where any is named.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub data_centers: Vec<String>,
+    /// Only nodes of these racks (`--rack`), where any is named.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub racks: Vec<String>,
+    /// Nodes to leave out (`--except`).
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub except: Vec<String>,
 }
 
 /// How nodes are addressed and named.

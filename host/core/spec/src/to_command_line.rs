@@ -1,29 +1,30 @@
 //! Prints a [`Spec`] as a command line.
 use crate::{
-    ArgumentValue, ExecutionSite, JmxMode, JmxPassword, KeepLevel, NotifySettings, PasswordSource,
-    Spec, WebAddress,
+    ArgumentValue, ExecutionSite, FlagSpellings, JmxMode, JmxPassword, KeepLevel, NotifySettings,
+    PasswordSource, Spec, WebAddress,
 };
 use quorate_ring::{Keyspace, Replication, parse::is_unprintable};
 use quorate_schedule::{FailureBudget, Impact, MaxOut};
 use std::path::Path;
 
-/// The words of a command line.
+/// The words of a command line, and the spellings for the flags that are added next.
 #[derive(Default)]
-struct LineBuilder(Vec<String>);
+struct LineBuilder(Vec<String>, FlagSpellings);
 
 impl LineBuilder {
     fn flag(&mut self, name: &str, given: bool) {
         if given {
-            self.0.push(name.into());
+            self.0.push(self.1.shared_flag(name));
         }
     }
 
     fn value(&mut self, name: &str, value: Option<String>) {
         if let Some(value) = value {
+            let name = self.1.shared_flag(name);
             // One that begins with a dash would be taken for a flag.
             match value.starts_with('-') {
                 true => self.0.push(format!("{name}={value}")),
-                false => self.0.extend([name.into(), value]),
+                false => self.0.extend([name, value]),
             }
         }
     }
@@ -131,12 +132,21 @@ impl Spec {
     }
 
     /// Returns the arguments, without the program's name, that request the same spec. Web addresses
-    /// appear in full, although they may be secret.
+    /// appear in full, although they may be secret. Flags have their released spellings.
     pub fn to_words(&self) -> Vec<String> {
-        self.words_with(|address| address.expose().to_owned())
+        self.to_words_for(&FlagSpellings::released())
     }
 
-    fn words_with(&self, address: fn(&WebAddress) -> String) -> Vec<String> {
+    /// Like [`Self::to_words`], with the spellings that the command's help shows.
+    pub fn to_words_for(&self, spellings: &FlagSpellings) -> Vec<String> {
+        self.words_with(spellings, |address| address.expose().to_owned())
+    }
+
+    fn words_with(
+        &self,
+        spellings: &FlagSpellings,
+        address: fn(&WebAddress) -> String,
+    ) -> Vec<String> {
         let mut line = LineBuilder::default();
         let local = match &self.site {
             ExecutionSite::Node => None,
@@ -146,12 +156,17 @@ impl Spec {
         // First, so that no flag takes it.
         line.0.extend(self.local_command_line.clone());
         for (name, given) in &self.arguments {
-            let name = format!("--{name}");
+            let is_positional = spellings.positional.as_ref() == Some(name);
+            let name = format!("--{}", spellings.own_flag(name));
             match given {
+                ArgumentValue::Texts(texts) if is_positional => {
+                    line.0.splice(1..1, texts.iter().cloned());
+                }
                 ArgumentValue::Flag(given) => line.flag(&name, *given),
                 ArgumentValue::Texts(texts) => line.values(&name, texts.iter().cloned()),
             }
         }
+        line.1 = spellings.clone();
         self.add_target_flags(&mut line);
         self.add_scheduling_flags(&mut line);
         self.add_login_flags(&mut line);
@@ -182,8 +197,8 @@ impl Spec {
     }
 
     /// Returns the equivalent command line for display. Web addresses show only scheme and host.
-    pub fn to_command_line(&self) -> String {
-        let words = self.words_with(WebAddress::to_string);
+    pub fn to_command_line(&self, spellings: &FlagSpellings) -> String {
+        let words = self.words_with(spellings, WebAddress::to_string);
         let words: Vec<String> = words.iter().map(|word| shell_quote(word)).collect();
         format!("quorate {}", words.join(" "))
     }
@@ -195,11 +210,13 @@ impl Spec {
             line.values("--without", cluster.without.iter().cloned());
         }
         line.list("--seed-host", &targets.seeds);
-        line.list("--host", &targets.hosts);
-        line.value("--host-file", targets.host_file.as_ref().map(path_text));
+        line.list("--node", &targets.hosts);
+        line.value("--node-file", targets.host_file.as_ref().map(path_text));
         line.value("--inventory", targets.inventory.as_ref().map(path_text));
         line.value("--inventory-group", targets.inventory_group.clone());
-        line.list("--dc-filter", &targets.data_centers);
+        line.list("--dc", &targets.data_centers);
+        line.list("--rack", &targets.racks);
+        line.list("--except", &targets.except);
         line.value("--host-map", reach.host_map.as_ref().map(path_text));
         line.flag("--resolve-hostnames", reach.resolve_hostnames);
     }
@@ -228,7 +245,7 @@ impl Spec {
         line.flag("--ignore-down-nodes", order.ignore_down_nodes);
         line.flag("--allow-long-down", order.allow_long_down);
         line.values("--keep", guarantee.keep.iter().map(keep_text));
-        line.values("--keyspace", guarantee.keyspaces.iter().cloned());
+        line.values("--quorum-keyspace", guarantee.keyspaces.iter().cloned());
         line.values("--rf", guarantee.replications.iter().map(replication_text));
         line.values("--accept-outage", guarantee.accept_outage.iter().cloned());
         line.value("--max-out", max_out_text(guarantee.max_out));
@@ -322,7 +339,7 @@ impl Spec {
                 line.value("--jmx-password-file", Some(path_text(file)))
             }
             Some(JmxPassword::OnNodes(file)) => {
-                line.value("--jmx-passwordfile", Some(file.clone()))
+                line.value("--jmx-remote-password-file", Some(file.clone()))
             }
         }
         line.value("--jmx-args", nodetool.args.clone());

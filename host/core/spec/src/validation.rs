@@ -47,7 +47,7 @@ impl Spec {
         {
             return Err(spec_error(
                 "no cluster or host given",
-                "pass -c NAME, --seed-host, --host, --host-file or --inventory",
+                "pass -c NAME, --seed-host, --node, --node-file or --inventory",
             ));
         }
         if targets.inventory_group.is_some() && targets.inventory.is_none() {

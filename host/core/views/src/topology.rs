@@ -182,7 +182,7 @@ impl TopologyView<'_> {
             Replication::Meta(_) => "the members of the metadata service are unknown",
             _ if guarantee.level_of(keyspace).is_some() => "it has no replicas",
             Replication::Everywhere => "replicated to every node",
-            _ if keyspace.is_guarded() => "not listed in --keyspace",
+            _ if keyspace.is_guarded() => "not listed in --quorum-keyspace",
             _ if keyspace.name.as_str() == "system_auth" => "too few replicas",
             _ => "clients do not depend on it",
         })

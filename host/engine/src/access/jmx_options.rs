@@ -37,7 +37,7 @@ impl JmxObstacle {
             Self::LocalNodetool => "--local-nodetool opens no SSH connection",
             Self::Wrapper => "--nodetool is a wrapper, so the JMX port is unknown",
             Self::WrapperWithLogin | Self::PasswordOnNodes => {
-                "quorate does not read --jmx-passwordfile from the nodes"
+                "quorate does not read --jmx-remote-password-file from the nodes"
             }
             Self::UnknownArguments => "--jmx-args has options that only nodetool knows",
             Self::MissingAuthority => "--jmx-args turns TLS on, but no CA certificate is given",

@@ -90,7 +90,7 @@ fn jmx_user(
             None => return Ok(None),
             Some(From::Prompt) => "--jmx-password",
             Some(From::File(_)) => "--jmx-password-file",
-            Some(From::OnNodes(_)) => "--jmx-passwordfile",
+            Some(From::OnNodes(_)) => "--jmx-remote-password-file",
             Some(From::Reference(_)) => "--jmx-password-from",
         };
         return Err(EngineError::usage(format!("{flag} needs --jmx-username")));
@@ -111,7 +111,7 @@ fn jmx_user(
             program.join(" ")
         );
         return Err(EngineError::usage(what)
-            .hint("use --jmx-passwordfile PATH with a file that this nodetool can read"));
+            .hint("use --jmx-remote-password-file PATH with a file that this nodetool can read"));
     }
     let is_inherited = caller.handover.inherited_secret(SecretRequest::JmxPassword(name)).is_some();
     let (secret, origin) = match spec.password.as_ref().filter(|_| !is_inherited) {
@@ -142,7 +142,7 @@ fn ask_password(caller: &Caller, name: &str) -> Result<Secret, EngineError> {
         EngineError::usage(format!(
             "cannot ask for the JMX password of {name}: no terminal"
         ))
-        .hint("pass --jmx-password-from SOURCE, --jmx-password-file FILE (local) or --jmx-passwordfile PATH (on the nodes)")
+        .hint("pass --jmx-password-from SOURCE, --jmx-password-file FILE (local) or --jmx-remote-password-file PATH (on the nodes)")
     })
 }
 
@@ -258,7 +258,7 @@ mod tests {
             (with(|a| a.password = Some(From::Prompt)), "--jmx-password needs"),
             (
                 with(|a| a.password = Some(From::OnNodes("/etc/pw".into()))),
-                "--jmx-passwordfile needs",
+                "--jmx-remote-password-file needs",
             ),
             (with(|a| a.user = Some("a b".into())), "\"a b\""),
             (with(|a| a.args = Some("-u x -pw s3cret".into())), "--jmx-args contains a password"),
@@ -309,7 +309,7 @@ mod tests {
             for change in given {
                 let error = of(line, change).unwrap_err().to_string();
                 assert!(
-                    error.contains("--jmx-passwordfile PATH") && error.contains(line),
+                    error.contains("--jmx-remote-password-file PATH") && error.contains(line),
                     "{error}"
                 );
                 assert!(!error.contains("s3cret"), "{error}");

@@ -86,10 +86,12 @@ fn refuse_targets(
     let flags = [
         ("-c", cluster.is_some()),
         ("--seed-host", !targets.seeds.is_empty()),
-        ("--host", !targets.hosts.is_empty()),
-        ("--host-file", targets.host_file.is_some()),
+        ("--node", !targets.hosts.is_empty()),
+        ("--node-file", targets.host_file.is_some()),
         ("--inventory", targets.inventory.is_some()),
-        ("--dc-filter", !targets.data_centers.is_empty()),
+        ("--dc", !targets.data_centers.is_empty()),
+        ("--rack", !targets.racks.is_empty()),
+        ("--except", !targets.except.is_empty()),
     ];
     let Some((flag, _)) = flags.iter().find(|(_, is_given)| *is_given) else { return Ok(()) };
     let hosts = manifest.arguments.iter().filter(|argument| argument.new_hosts);

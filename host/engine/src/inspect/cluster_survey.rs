@@ -1,6 +1,6 @@
 //! Reads clusters and checks their nodes for `topology`, `health` and `doctor`. Starts nothing.
 use crate::{
-    Caller, EngineError,
+    Caller, EngineError, EngineErrorCode,
     access::{
         nodetool_jmx_options,
         open_adapters::{ClusterAccess, QueryOptions, open_ssh},
@@ -8,10 +8,13 @@ use crate::{
     },
     clusters::named_cluster::{NamedCluster, explain_saved_flags},
     hosts::{ansible_inventory::connection_variables::LoginFlags, host_map::HostMap},
+    inspect::dead_ring::DeadRing,
     machines::{provider_in, ring_membership::unused_machines_note, use_pinned_keys},
+    maintenance::{down_nodes, read_marks},
     preflight::{PreflightContext, lease_check, open_file_limit::prepare_connections},
     prepare::{
-        cluster_discovery::{ClusterReader, TargetCluster},
+        cluster_discovery::{ClusterReader, TargetCluster, rings_of},
+        node_filter::{NodeFilter, empty_selection_error},
         policy::build_guarantee,
         targets::{default_host, named_hosts, resolve_targets, seed_hosts},
     },
@@ -25,7 +28,7 @@ use quorate_schedule::{
     ClusterHealth, Guard, Policy, PreflightIssue, PreflightReport, ReadPath, ServiceIssue,
     ServiceIssueKind, pick_observers, preflight_issues,
 };
-use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec};
+use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec, Targets, shell_quote};
 use quorate_store::Home;
 use quorate_views::{concurrent_activity, counted, findings, transient_findings};
 use std::{
@@ -45,6 +48,7 @@ pub struct ClusterSurvey {
     /// The way in which all nodes are read; `None` if JMX is tried.
     fixed_path: Option<ReadPath>,
     pub(crate) host_map: HostMap,
+    filter: NodeFilter,
     guarantee: GuaranteeSettings,
     pub(super) lease_dir: Option<String>,
     /// The `--service` of the named cluster.
@@ -56,6 +60,10 @@ pub struct ClusterSurvey {
     /// The provider of the named cluster.
     pub(super) provider: Option<Arc<dyn Provider>>,
     pub(crate) clusters: Vec<TargetCluster>,
+    /// Stands in for `clusters` after [`Self::read_even_if_down`], if no node shows the ring.
+    pub(super) dead_ring: Option<DeadRing>,
+    /// The flags that lead a suggested command to these clusters, each after a blank.
+    pub(super) hint_flags: String,
 }
 
 /// The findings of `doctor` for one cluster.
@@ -92,20 +100,44 @@ impl ClusterSurvey {
     /// A host cannot be read, or a ring cannot be parsed.
     pub async fn read(
         caller: &Caller,
-        mut spec: Spec,
+        spec: Spec,
         home: impl FnOnce() -> Result<Home, EngineError>,
     ) -> Result<Self, EngineError> {
+        Box::pin(Self::read_with(caller, spec, home, true)).await
+    }
+
+    /// Like [`Self::read`], for [`Self::node_reports`] and [`Self::node_log`]. If no node shows the
+    /// ring, the survey has no clusters, and those two use the remembered nodes.
+    ///
+    /// # Errors
+    /// A ring cannot be parsed, or the nodes cannot be selected without it.
+    pub async fn read_even_if_down(
+        caller: &Caller,
+        spec: Spec,
+        home: impl FnOnce() -> Result<Home, EngineError>,
+    ) -> Result<Self, EngineError> {
+        Box::pin(Self::read_with(caller, spec, home, false)).await
+    }
+
+    async fn read_with(
+        caller: &Caller,
+        mut spec: Spec,
+        home: impl FnOnce() -> Result<Home, EngineError>,
+        needs_ring: bool,
+    ) -> Result<Self, EngineError> {
+        // Before the saved settings are added, which a suggested command need not repeat.
+        let hint_flags = hint_flags(&spec);
         if spec.cluster.is_none() {
-            return Self::connect(caller, &spec, None).await;
+            return Self::open(caller, &spec, None, needs_ring).await;
         }
         let home = home()?;
         let cluster = NamedCluster::selected_by(caller, || Ok(home.clone()), &spec)?;
         cluster.iter().try_for_each(|cluster| cluster.apply_to_survey(&mut spec))?;
         use_pinned_keys(&home, &mut spec);
         let provider = provider_in(caller, &home, &spec)?;
-        let survey = Self::connect(caller, &spec, cluster.as_ref()).await;
+        let survey = Self::open(caller, &spec, cluster.as_ref(), needs_ring).await;
         let survey = survey.map_err(|error| explain_saved_flags(caller, &home, &spec, error))?;
-        Ok(Self { provider, ..survey })
+        Ok(Self { provider, hint_flags, ..survey })
     }
 
     /// Reads the clusters of a spec that already has the settings of `expected`.
@@ -114,9 +146,18 @@ impl ClusterSurvey {
         spec: &Spec,
         expected: Option<&NamedCluster>,
     ) -> Result<Self, EngineError> {
+        Self::open(caller, spec, expected, true).await
+    }
+
+    async fn open(
+        caller: &Caller,
+        spec: &Spec,
+        expected: Option<&NamedCluster>,
+        needs_ring: bool,
+    ) -> Result<Self, EngineError> {
         spec.validate()?;
-        if spec.addressing.resolve_hostnames || !spec.targets.data_centers.is_empty() {
-            let what = "--resolve-hostnames and --dc-filter only apply to jobs";
+        if spec.addressing.resolve_hostnames {
+            let what = "--resolve-hostnames only applies to jobs";
             return Err(EngineError::usage(what));
         }
         let login_flags = LoginFlags::from_login(&spec.login);
@@ -135,9 +176,19 @@ impl ClusterSurvey {
         let (given, map) = (&given, &host_map);
         let reader =
             ClusterReader { caller, logins: &logins, cluster: &*cluster, given, map, expected };
-        let clusters = reader.read_clusters(&seeds, &named).await?;
+        let read = reader.read_clusters(&seeds, &named).await;
         let (guarantee, lease_dir) = (spec.guarantee.clone(), spec.login.lease_dir.clone());
-        Ok(Self {
+        let filter = NodeFilter::resolve(&spec.targets, &*logins, &host_map).await?;
+        let needs_ring = needs_ring || !filter.is_empty();
+        let (clusters, dead_ring) = match read {
+            Err(error) if error.code == EngineErrorCode::NoRing && !needs_ring => {
+                (Vec::new(), Some(DeadRing::select(&reader, &seeds, &named, error).await?))
+            }
+            read => (read?, None),
+        };
+        filter.check_names(&rings_of(&clusters))?;
+        let mut survey = Self {
+            filter,
             caller: caller.clone(),
             logins,
             cluster,
@@ -150,8 +201,25 @@ impl ClusterSurvey {
             conf_dir: spec.cluster.as_ref().and_then(|cluster| cluster.conf_dir.clone()),
             no_repair_alarm: expected.map(|it| it.no_repair_alarm(spec)).unwrap_or_default(),
             provider: None,
+            dead_ring,
+            hint_flags: hint_flags(spec),
             clusters,
-        })
+        };
+        if !survey.filter.is_empty() {
+            survey.keep_selected_clusters().await?;
+        }
+        Ok(survey)
+    }
+
+    /// Drops the clusters in which the filter leaves no node. Fails if none remains.
+    async fn keep_selected_clusters(&mut self) -> Result<(), EngineError> {
+        let no_match = empty_selection_error(&rings_of(&self.clusters));
+        for index in (0..self.clusters.len()).rev() {
+            if self.selected_nodes(index).await?.1.is_empty() {
+                self.clusters.remove(index);
+            }
+        }
+        if self.clusters.is_empty() { Err(no_match) } else { Ok(()) }
     }
 
     /// Returns the clusters as they were read.
@@ -185,7 +253,7 @@ impl ClusterSurvey {
         Ok(hosts)
     }
 
-    /// Returns the hosts of the cluster at `index`, and its named nodes, or all if none is named.
+    /// Returns the hosts of the cluster at `index`, and the nodes that the spec chooses.
     pub(crate) async fn selected_nodes(
         &self,
         index: usize,
@@ -193,7 +261,7 @@ impl ClusterSurvey {
         let TargetCluster { discovered: Discovery { topology, .. }, named_hosts } =
             &self.clusters[index];
         let mut hosts = self.hosts(topology).await?;
-        let nodes = match named_hosts.is_empty() {
+        let mut nodes = match named_hosts.is_empty() {
             true => topology.ids().collect(),
             false => {
                 resolve_targets(&*self.logins, topology, named_hosts, &self.host_map, &mut hosts)
@@ -201,6 +269,7 @@ impl ClusterSurvey {
             }
         };
         self.cluster.expect_topology(topology, &hosts);
+        self.filter.apply(topology, &mut nodes);
         Ok((hosts, nodes))
     }
 
@@ -240,9 +309,26 @@ impl ClusterSurvey {
         prepare_connections(&self.caller, &*self.logins, queried.collect()).await?;
         let keys: Vec<NodeKey> = hosts.iter().map(|host| host.key.clone()).collect();
         let checkup = HealthCheck { max_latency_ms, quick, ..self.quick_checkup(topology, &hosts) };
-        let health = Arc::new(checkup).health(&nodes).await;
+        let marks = async {
+            match quick && down_nodes(topology).is_empty() {
+                true => Ok(BTreeMap::new()),
+                false => {
+                    read_marks(&self.logins, self.lease_dir.as_deref(), topology, &hosts).await
+                }
+            }
+        };
+        let (mut health, marks) = tokio::join!(Arc::new(checkup).health(&nodes), marks);
         let others = concurrent_activity(topology, &keys, &health.nodes, now);
         let mut notes = [transient_findings(topology), others, notes.clone()].concat();
+        match marks {
+            Ok(marks) => health.marks = marks,
+            Err(why) => notes.push(why),
+        }
+        let unwell = nodes.iter().filter(|id| !health.is_node_healthy(**id));
+        if let Some(id) = unwell.min_by_key(|id| topology.node(**id).status.is_up_normal()) {
+            let (node, flags) = (&keys[id.index()].0, &self.hint_flags);
+            notes.push(format!("to look for the cause, run `quorate node show {node}{flags}`"));
+        }
         if quick && self.cluster.cql().is_none() {
             notes.push("did not check whether nodes accept clients: that needs CQL, or a run without --quick and --watch".into());
         }
@@ -338,6 +424,16 @@ impl ClusterSurvey {
         let issues = preflight_issues(&preflight);
         Ok(DoctorReport { keys: context.keys(), preflight, issues, unsettled, notes })
     }
+}
+
+/// Returns the flags that select and reach the spec's cluster, each after a blank.
+fn hint_flags(spec: &Spec) -> String {
+    let Spec { cluster, targets, addressing, login, nodetool, cql, .. } = spec.clone();
+    let Targets { seeds, inventory, .. } = targets;
+    let bare = Spec::new("", Targets { seeds, inventory, ..Targets::default() });
+    let words = Spec { addressing, login, nodetool, cql, ..bare }.to_words().into_iter().skip(1);
+    let name = cluster.into_iter().flat_map(|cluster| ["-c".to_owned(), cluster.name]);
+    name.chain(words).flat_map(|word| [" ".to_owned(), shell_quote(&word)]).collect()
 }
 
 /// Turns the findings about the service that are no fault of a node into notes: what can't be

@@ -57,7 +57,11 @@ fn given_argument<'a>(
 ) -> Option<&'a ArgumentValue> {
     let roles = CommandRoles::of(manifest);
     let name = roles.argument(role)?;
-    manifest.arguments.iter().find(|argument| argument.name == name && !argument.positional)?;
+    let argument = manifest.arguments.iter().find(|argument| argument.name == name)?;
+    // A role that follows from a name has no grant, so the operator must have typed that name.
+    if argument.positional || argument.shown_as.is_some() && !roles.is_declared {
+        return None;
+    }
     spec.arguments.get(name)
 }
 

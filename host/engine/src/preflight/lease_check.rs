@@ -244,7 +244,7 @@ fn lease_held_error(
         ),
         Some(BorrowRefusal::OtherWork) => {
             "that job only waits, but one of its nodes has failed or may lack data: other jobs may \
-             only replace a dead node, or start dead nodes that --host names"
+             only replace a dead node, or start dead nodes that --node names"
                 .into()
         }
         Some(BorrowRefusal::IncompleteTarget(node)) => format!(

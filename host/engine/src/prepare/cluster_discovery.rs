@@ -1,13 +1,13 @@
 //! Reads the clusters that the given hosts belong to. Each cluster has its own topology, and
 //! nothing of one is used for another.
 use crate::{
-    Caller, EngineError,
+    Caller, EngineError, EngineErrorCode,
     clusters::named_cluster::NamedCluster,
     hosts::{
         host_map::{HostMap, NodeIdentifiers},
         reverse_dns::use_dns_names,
     },
-    prepare::targets::default_host,
+    prepare::{node_filter::known_nodes, targets::default_host},
 };
 use quorate_catalog::clusters::KnownNode;
 use quorate_ports::{Cluster, CqlNode, LoginTransport, NodeHost, NodeKey, ReplicationOverrides};
@@ -99,7 +99,7 @@ impl ClusterReader<'_> {
             };
             match found.iter_mut().find(is_its) {
                 Some(cluster) => cluster.discovered.skipped_seeds.push(error.seed_errors()),
-                None => return Err(unreadable_seed_error(seed, &found, &error)),
+                None => return Err(unreadable_seed_error(seed, &found, &error, self.expected)),
             }
         }
         let rings = found.iter().map(|cluster| &cluster.discovered.topology);
@@ -256,9 +256,17 @@ fn unreadable_seed_error(
     seed: &str,
     found: &[TargetCluster],
     error: &DiscoverError,
+    expected: Option<&NamedCluster>,
 ) -> EngineError {
     if found.is_empty() {
-        return EngineError::not_started(error).hint(error.hint());
+        let failure =
+            EngineError::not_started(error).with_code(EngineErrorCode::NoRing).hint(error.hint());
+        return match expected.filter(|cluster| cluster.uses_saved_seeds && cluster.ring.is_some()) {
+            Some(NamedCluster { name, .. }) => {
+                failure.hint(format!("`quorate node show -c {name}` says why nodes are down"))
+            }
+            None => failure,
+        };
     }
     let names: Vec<_> = found.iter().map(TargetCluster::name).collect();
     let what = format!("{}; {seed} is not a node of {}", error.seed_errors(), names.join(" or "));
@@ -279,8 +287,7 @@ async fn assign_hosts_to_clusters(
         let Some(cluster) = found.iter_mut().find(|cluster| cluster.contains(&known)) else {
             let clusters: Vec<_> = found.iter().map(TargetCluster::name).collect();
             let what = format!("{host} is not a node of {}", clusters.join(" or "));
-            return Err(EngineError::not_started(what)
-                .hint("use the addresses that `nodetool status` shows"));
+            return Err(EngineError::not_started(what).hint(known_nodes(&rings_of(found))));
         };
         cluster.named_hosts.push(host.clone());
     }
@@ -290,20 +297,7 @@ async fn assign_hosts_to_clusters(
     Ok(())
 }
 
-/// Checks that each named data center exists in some cluster.
-pub(crate) fn check_data_centers(
-    found: &[TargetCluster],
-    filter: &[String],
-) -> Result<(), EngineError> {
-    let rings = found.iter().map(|cluster| &cluster.discovered.topology);
-    let known: BTreeSet<_> =
-        rings.flat_map(|ring| ring.data_centers()).map(|dc| dc.as_str().to_owned()).collect();
-    match filter.iter().find(|name| !known.contains(*name)) {
-        None => Ok(()),
-        Some(name) => {
-            let names: Vec<_> = known.iter().map(String::as_str).collect();
-            Err(EngineError::not_started(format!("there is no data center {name}"))
-                .hint(format!("data centers: {}", names.join(", "))))
-        }
-    }
+/// Returns the topologies of the clusters.
+pub(crate) fn rings_of(found: &[TargetCluster]) -> Vec<&Topology> {
+    found.iter().map(|cluster| &cluster.discovered.topology).collect()
 }

@@ -6,7 +6,9 @@ use crate::{
     session::input_files::InputFiles,
 };
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, Manifest};
-use quorate_spec::{ArgumentValue, CommandRoles, ExecutionSite, Spec, parse_duration, shell_quote};
+use quorate_spec::{
+    ArgumentValue, CommandRoles, ExecutionSite, Spec, parse_long_duration, shell_quote,
+};
 use serde_json::Value;
 use std::{collections::BTreeMap, fs};
 
@@ -40,7 +42,11 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
     for (name, given) in &spec.arguments {
         let known = manifest.arguments.iter().find(|known| known.name == *name);
         let Some(argument) = known else {
-            return Err(EngineError::usage(format!("`{command}` has no argument {name}")));
+            let meant = manifest.arguments.iter().find(|known| known.is_spelled(name));
+            let hint = meant.map(|known| format!("the key of --{name} is {}", known.name));
+            return Err(
+                EngineError::usage(format!("`{command}` has no argument {name}")).hints(hint)
+            );
         };
         let invalid = match given {
             _ if argument.trailing => Some("must be given after `--`"),
@@ -62,8 +68,9 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
             && let Some(other) = manifest.arguments.iter().find(conflicts)
         {
             return Err(EngineError::usage(format!(
-                "--{name} cannot be used with --{}",
-                other.name
+                "--{} cannot be used with --{}",
+                argument.shown_name(),
+                other.shown_name()
             ))
             .for_argument(name));
         }
@@ -117,7 +124,7 @@ pub(crate) fn parse_command_arguments(
             match read.next() {
                 Some(value) => value?,
                 None => {
-                    let what = format!("`{}` needs --{}", manifest.name, argument.name);
+                    let what = format!("`{}` needs --{}", manifest.name, argument.shown_name());
                     return Err(EngineError::usage(what));
                 }
             }
@@ -137,7 +144,8 @@ const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 
 pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, EngineError> {
     let invalid = |why: String| {
-        EngineError::usage(format!("--{}: {why}", argument.name)).for_argument(&argument.name)
+        EngineError::usage(format!("--{}: {why}", argument.shown_name()))
+            .for_argument(&argument.name)
     };
     if !argument.choices.is_empty() && !argument.choices.iter().any(|choice| choice == text) {
         return Err(invalid(format!("{text:?} is not one of {}", argument.choices.join(", "))));
@@ -157,7 +165,7 @@ pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, Engi
             }
             Value::from(number)
         }
-        ArgumentKind::Duration => Value::from(parse_duration(text).map_err(invalid)?),
+        ArgumentKind::Duration => Value::from(parse_long_duration(text).map_err(invalid)?),
         ArgumentKind::Upload => upload_arguments::argument_value(text).map_err(invalid)?,
         ArgumentKind::File => Value::String(
             fs::read_to_string(text).map_err(|e| invalid(format!("cannot read {text}: {e}")))?,
@@ -259,7 +267,7 @@ pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
     words.extend(spec.local_command_line.iter().map(|line| shell_quote(line)));
     for argument in manifest.arguments.iter().filter(|argument| is_given(spec, argument)) {
         if !argument.positional {
-            words.push(format!("--{}", if argument.trailing { "" } else { &argument.name }));
+            words.push(format!("--{}", if argument.trailing { "" } else { argument.shown_name() }));
         }
         for text in given_texts(spec, argument).unwrap_or_default() {
             words.push(shortened_value(argument, text));

@@ -9,10 +9,11 @@ use crate::{
         destination::{inventory_destination, parse_destination},
         host_map::{HostMap, is_host_id},
     },
+    prepare::node_filter::known_nodes,
 };
 use quorate_journal::NodeHost;
 use quorate_ports::{LoginTransport, NodeKey};
-use quorate_ring::{DataCenter, NodeId, Topology};
+use quorate_ring::{NodeId, Topology};
 use quorate_spec::Targets;
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ pub(crate) fn default_host(node: &quorate_ring::Node) -> NodeHost {
     NodeHost { host: format!("{address}{suffix}"), key: NodeKey(address) }
 }
 
-/// Collects the hosts that `--host`, `--host-file` and the inventory name as targets.
+/// Collects the hosts that `--node`, `--node-file` and the inventory name as targets.
 pub(crate) fn named_hosts(
     caller: &Caller,
     targets: &Targets,
@@ -34,22 +35,22 @@ pub(crate) fn named_hosts(
     for host in &targets.hosts {
         named.push(
             parse_destination(host)
-                .map_err(|what| EngineError::usage(format!("--host: {what}")))?,
+                .map_err(|what| EngineError::usage(format!("--node: {what}")))?,
         );
     }
     if let Some(path) = &targets.host_file {
         let before = named.len();
-        for (number, line) in (1..).zip(caller.read_file("--host-file", path)?.lines()) {
+        for (number, line) in (1..).zip(caller.read_file("--node-file", path)?.lines()) {
             let host = line.split('#').next().unwrap_or_default().trim();
             if !host.is_empty() {
-                let location = format!("--host-file: {}:{number}", path.display());
+                let location = format!("--node-file: {}:{number}", path.display());
                 let wrong = |what| EngineError::usage(format!("{location}: {what}"));
                 named.push(parse_destination(host).map_err(wrong)?);
             }
         }
         if named.len() == before {
             let location = path.display();
-            return Err(EngineError::usage(format!("--host-file: {location} contains no host")));
+            return Err(EngineError::usage(format!("--node-file: {location} contains no host")));
         }
     }
     if let Some(path) = &targets.inventory
@@ -94,8 +95,7 @@ pub(crate) async fn resolve_targets(
         let identifiers = map.identify(logins, name).await?;
         let Some(node) = identifiers.find_node(topology) else {
             let what = format!("{identifiers} is not a node of {}", topology.cluster);
-            return Err(EngineError::not_started(what)
-                .hint("use the addresses that `nodetool status` shows"));
+            return Err(EngineError::not_started(what).hint(known_nodes(&[topology])));
         };
         if identifiers.is_ambiguous(topology) && !map.has_entry_for(node, hosts) {
             let what = format!("{identifiers} resolves to several nodes of {}", topology.cluster);
@@ -109,16 +109,4 @@ pub(crate) async fn resolve_targets(
         targets.insert(node);
     }
     Ok(targets)
-}
-
-/// Keeps the targets of the data centers that were named.
-pub(crate) fn filter_data_centers(
-    topology: &Topology,
-    filter: &[String],
-    targets: &mut BTreeSet<NodeId>,
-) {
-    if !filter.is_empty() {
-        let centers: BTreeSet<_> = filter.iter().map(DataCenter::new).collect();
-        targets.retain(|id| centers.contains(&topology.node(*id).data_center));
-    }
 }

@@ -10,7 +10,7 @@ use crate::{
     store::ReplyKey,
 };
 use quorate_engine::{Coordinators, CqlChannel, CqlOutput, CqlRequest, EngineError, StressRequest};
-use quorate_fleet::{Cluster, Record, Refusal, TaskRequest, Token};
+use quorate_fleet::{Cluster, Record, Refusal, Token};
 use quorate_rest as rest;
 use quorate_spec::{is_read_only_cql, redact_cql};
 use serde_json::{Value, json};
@@ -84,9 +84,8 @@ async fn start<F: Future<Output = Result<(), EngineError>> + Send + 'static>(
     stop: watch::Sender<bool>,
     run: impl FnOnce(Coordinators, CqlChannel) -> F,
 ) -> Result<Reply, Problem> {
-    let (state, host) = (call.state.clone(), call.query.texts("host"));
-    let spec = TaskRequest { command: "status".into(), host, ..TaskRequest::default() };
-    let spec = spec.to_spec(&cluster.name)?;
+    let state = call.state.clone();
+    let spec = call.query.node_selection().to_spec(&cluster.name)?;
     let (client, messages) = ServerClient::new(&state, &call.token.name, &cluster)?.collecting();
     if is_change {
         cluster.check_not_suspended(state.now())?;

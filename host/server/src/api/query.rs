@@ -40,6 +40,18 @@ pub(super) fn bad_query(name: &str, why: &str) -> Problem {
 }
 
 impl Query {
+    /// Returns a request that only chooses the nodes that the query names.
+    pub(super) fn node_selection(&self) -> quorate_fleet::TaskRequest {
+        quorate_fleet::TaskRequest {
+            command: "status".into(),
+            host: self.texts("host"),
+            dc_filter: self.texts("dc_filter"),
+            rack: self.texts("rack"),
+            except: self.texts("except"),
+            ..Default::default()
+        }
+    }
+
     /// Parses a query. No error quotes it, because a token may have been put there by mistake.
     pub(super) fn parse(text: &str, known: &[Parameter]) -> Result<Self, Problem> {
         let mut values: Vec<(&'static str, String)> = Vec::new();

@@ -63,10 +63,16 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
         clusters.push((cluster.name, needs?));
     }
     let rest::NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
-    let risks = request.declared_risks(&specs::manifest(&call.state, &request).await?);
+    let command = specs::manifest(&call.state, &request).await?;
+    let (risks, spellings) =
+        (request.declared_risks(&command), quorate_spec::FlagSpellings::of(&command));
     let submission = Submission { request, clusters, risks, fails_fast, plan_digest };
-    call.commit(move |fleet, token, now| Ok(enqueue(fleet.submit(token, submission, now)?, now)))
-        .await
+    call.commit(move |fleet, token, now| {
+        let mut tasks = fleet.submit(token, submission, now)?;
+        tasks.iter_mut().for_each(|task| task.spellings = Some(spellings.clone()));
+        Ok(enqueue(tasks, now))
+    })
+    .await
 }
 
 /// Adds to each task's JSON the summary of its job, if it has one.

@@ -44,6 +44,8 @@ const OPTION_GROUPS: [(&str, &[RequestOption]); 4] = [
     ("Nodes", &[
         ("host", Control::Words, "Only these nodes", "Addresses or host ids"),
         ("dc_filter", Control::Lines, "Only these data centers", "One per line"),
+        ("rack", Control::Lines, "Only these racks", "One per line; in each chosen data center"),
+        ("except", Control::Words, "Leave out these nodes", "Addresses or host ids"),
         ("stop_after", Control::Number, "Stop after this many nodes", "1 makes a canary; Continue does the rest"),
         ("ignore_down_nodes", Control::Switch, "Skip nodes that are down", "They still count as unavailable"),
     ]),
@@ -103,7 +105,20 @@ fn field_name(argument: &Argument) -> String {
 }
 
 fn argument_label(argument: &Argument) -> String {
-    if argument.trailing { argument.name.clone() } else { format!("--{}", argument.name) }
+    if argument.trailing { argument.name.clone() } else { format!("--{}", argument.shown_name()) }
+}
+
+/// Returns the flag of an option, without dashes.
+fn option_flag(key: &str) -> String {
+    let released = key.replace('_', "-");
+    let respelled = quorate_spec::RESPELLED_FLAGS.into_iter().find(|(_, old)| *old == released);
+    respelled.map_or(released, |(new, _)| new.into())
+}
+
+/// Returns `true` if the command has its own flag for this way to choose nodes.
+fn has_own_choice(command: &Manifest, key: &str) -> bool {
+    let flag = format!("--{}", option_flag(key));
+    quorate_spec::FlagSpellings::of(command).shared_flag(&flag) != flag
 }
 
 /// Links to the fields that an error blames, and to those that it mentions.
@@ -113,11 +128,14 @@ pub(super) fn links_to_fields(command: &Manifest, error: &TaskError) -> Markup {
     let subjects = Vec::from_iter(text.split(": ").take(2));
     let arguments = command.arguments.iter().map(|it| (field_name(it), argument_label(it)));
     let options = OPTION_GROUPS.iter().flat_map(|(_, options)| *options);
+    let options = options.filter(|option| !has_own_choice(command, option.0));
     let fields = arguments.chain(options.map(|it| (it.0.to_owned(), it.2.to_owned())));
     let is_named = |(name, label): &(String, String)| {
         let key = name.trim_start_matches("arg:").replace('_', "-");
         error.argument.as_ref().is_some_and(|argument| *name == format!("arg:{argument}"))
             || flags.contains(&&*format!("--{key}"))
+            || flags.contains(&label.as_str())
+            || flags.contains(&&*format!("--{}", option_flag(name)))
             || subjects.iter().any(|it| *it == key || it == label)
     };
     html! {
@@ -195,7 +213,8 @@ pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fie
     if read_request(command, &form)?.command_line() == request.command_line() {
         return Ok(form);
     }
-    let hint = format!("fill it in yourself, or run `quorate {}` with -c", request.command_line());
+    let line = request.command_line_for(Some(&quorate_spec::FlagSpellings::of(command)));
+    let hint = format!("fill it in yourself, or run `quorate {line}` with -c");
     Err(Refusal::invalid("form", "it cannot hold all options of that job").with_hint(hint).into())
 }
 
@@ -223,14 +242,16 @@ fn argument_field(
         && ["1", "yes"].iter().all(|value| needs_shell(roles, argument, value));
     let lacks_shell =
         is_restricted && (takes_file(argument) || argument.program || argument.trailing);
-    let conflicts = format!("Not together with --{}", argument.conflicts.join(", --"));
+    let others = argument.conflicts.iter().filter(|other| !roles.spellings.is_hidden(other));
+    let others = Vec::from_iter(others.map(|other| roles.spellings.own_flag(other)));
+    let conflicts = format!("Not together with --{}", others.join(", --"));
     let listed = format!("Any of {}", argument.choices.join(", "));
     let notes = [
         (true, argument.help.trim_end_matches('.')),
         (argument.kind == ArgumentKind::Duration, "Such as `90s` or `10m`"),
         (is_list && !argument.choices.is_empty(), &listed),
         (is_list, "One per line"),
-        (!argument.conflicts.is_empty(), &conflicts),
+        (!others.is_empty(), &conflicts),
         (argument.secret, "`file:NAME` of a secret on the server, never the secret itself"),
         (lacks_shell, "It needs a token with --allow-shell"),
         (is_restricted && !lacks_shell, "Most values need a token with --allow-shell"),
@@ -290,7 +311,11 @@ pub(super) fn render_fields(
         .arguments {
             @for argument in &command.arguments {
                 @let default = default_of(cluster, command, roles, argument);
-                (argument_field(roles, argument, &default, rights, form))
+                // An earlier job or the cluster may have a value for a hidden field.
+                @let is_saved = default != argument.default.as_deref().unwrap_or_default();
+                @if !argument.hidden || is_saved || form.is_set(&field_name(argument)) {
+                    (argument_field(roles, argument, &default, rights, form))
+                }
             }
             @if command.arguments.is_empty() {
                 p.muted { "This command has no arguments of its own." }
@@ -299,7 +324,11 @@ pub(super) fn render_fields(
         @for (title, options) in OPTION_GROUPS {
             details open[options.iter().any(|option| form.is_set(option.0))] {
                 summary { (title) }
-                @for option in options { (option_field(option, cluster, form)) }
+                @for option in options {
+                    @if !has_own_choice(command, option.0) || form.is_set(option.0) {
+                        (option_field(option, cluster, form))
+                    }
+                }
             }
         }
     }
@@ -330,6 +359,15 @@ mod tests {
 
     fn read(form: &str) -> Result<TaskRequest, Problem> {
         read_request(&manifest(), &Fields::parse(form.as_bytes()))
+    }
+
+    #[test]
+    fn node_fields_yield_to_own_flags() {
+        let request = read("rack=r+1&except=a,b").unwrap();
+        assert_eq!(json!([request.rack, request.except]), json!([["r 1"], ["a", "b"]]));
+        let mut command = manifest();
+        command.arguments[2].shown_as = Some("dc".into());
+        assert!(has_own_choice(&command, "dc_filter") && !has_own_choice(&command, "host"));
     }
 
     #[test]

@@ -47,7 +47,7 @@ fn check_alarm(alarm: &CheckAlarm, change: CheckAlarmChange) -> Event {
 }
 
 fn queued(task: &Task) -> Event {
-    let (id, line) = (&task.id, task.request.command_line());
+    let (id, line) = (&task.id, task.command_line());
     let mut details = json!(rest::TaskEvent {
         task: id.clone(),
         schedule: task.schedule.clone(),
@@ -249,7 +249,7 @@ impl Event {
                 plain("suspension-ended", Webhook, "the suspension has ended")
             }
             Record::ScheduleSaved(it) => {
-                let (name, line, cron) = (&it.name, it.spec.request.command_line(), &it.spec.cron);
+                let (name, line, cron) = (&it.name, it.command_line(), &it.spec.cron);
                 let paused = if it.spec.paused { " (paused)" } else { "" };
                 let text = format!("schedule {name} is saved{paused}: '{cron}' {line}");
                 event("schedule-saved", Log, text, json!({ "schedule": name }))

@@ -31,7 +31,8 @@ pub(crate) fn holds_of(fleet: &Fleet, finding: &Finding, now: u64) -> Vec<Hold> 
 
 /// Returns the command that repairs a finding, as an operator would type it after `quorate`.
 pub(crate) fn repair_line(finding: &Finding) -> Option<String> {
-    let line = finding.diagnosis.request.as_ref()?.command_line();
+    let diagnosis = &finding.diagnosis;
+    let line = diagnosis.request.as_ref()?.command_line_for(diagnosis.spellings.as_ref());
     let (command, flags) = line.split_once(' ').unwrap_or((&line, ""));
     Some(format!("{command} -c {} {flags}", finding.cluster).trim_end().to_owned())
 }

@@ -122,7 +122,7 @@ pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) ->
         id: task.id.clone(),
         cluster: task.cluster.clone(),
         command: task.request.command.clone(),
-        line: task.request.command_line(),
+        line: task.command_line(),
         request: json!(task.request),
         state: task.state().into(),
         result: task.result.map(rest::word),

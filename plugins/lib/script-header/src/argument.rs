@@ -8,8 +8,19 @@ use alloc::{
 use quorate_contract::{Argument, ArgumentKind};
 use serde_json::{Map, Value};
 
-const MEMBERS: [&str; 7] =
-    ["option", "name", "description", "required", "default", "roles", "choices"];
+const MEMBERS: [&str; 11] = [
+    "option",
+    "name",
+    "description",
+    "required",
+    "default",
+    "roles",
+    "choices",
+    "shown-as",
+    "repeated",
+    "value-name",
+    "hidden",
+];
 
 /// Bytes of a text for `--help`.
 const MAX_LINE: usize = 900;
@@ -109,7 +120,7 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         help: help_line(help, default.as_deref()),
         // cstar wants what is required, whatever its default.
         default: default.filter(|_| !required),
-        repeated: false,
+        repeated: members.get("repeated").is_some_and(is_true),
         trailing: false,
         secret: false,
         positional: false,
@@ -118,11 +129,22 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         new_hosts: false,
         needs_approval: false,
         heading: None,
-        value_name: None,
+        value_name: members
+            .get("value-name")
+            .map(|_| text("value-name"))
+            .transpose()?
+            .map(Into::into),
         roles: serde_json::from_value(list("roles")).map_err(|error| invalid("roles", error))?,
         choices: serde_json::from_value(list("choices"))
             .map_err(|error| invalid("choices", error))?,
         scheduled_default: None,
+        reading_values: Vec::new(),
+        irreversible_values: Vec::new(),
+        shown_as: match members.contains_key("shown-as") {
+            true => Some(option_name(text("shown-as")?).map_err(wrong)?.into()),
+            false => None,
+        },
+        hidden: members.get("hidden").is_some_and(is_true),
         conflicts: Vec::new(),
     };
     Ok(Given { line, variable: variable.into(), shown })

@@ -84,6 +84,11 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
             } else if is("value_name") {
                 let value: LitStr = meta.value()?.parse()?;
                 changes.push(quote! { argument.value_name = Some(#value.into()); });
+            } else if is("shown_as") {
+                let value: LitStr = meta.value()?.parse()?;
+                changes.push(quote! { argument.shown_as = Some(#value.into()); });
+            } else if is("hidden") {
+                changes.push(quote! { argument.hidden = true; });
             } else if is("file") {
                 changes.push(quote! { argument.kind = ::quorate_sdk::ArgumentKind::File; });
             } else if is("trailing") {
@@ -99,7 +104,7 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
             } else {
                 let known = "expected role, choice, scheduled_default, needs_approval, \
                              default, conflicts, file, new_hosts, program, secret, \
-                             trailing, tunable, heading or value_name";
+                             trailing, tunable, hidden, shown_as, heading or value_name";
                 return Err(meta.error(known));
             }
             Ok(())

@@ -125,10 +125,11 @@ async fn update_one(
 /// kept.
 fn check_new_arguments(new: &Manifest, before: Option<&PluginManifest>) -> Result<(), EngineError> {
     let had = |name: &str| match before {
-        Some(PluginManifest::Command(old)) => old.arguments.iter().any(|old| old.name == name),
+        Some(PluginManifest::Command(old)) => old.arguments.iter().any(|old| old.is_spelled(name)),
         _ => false,
     };
-    let arguments = new.arguments.iter().filter(|argument| !had(&argument.name));
+    let arguments =
+        new.arguments.iter().filter(|argument| !had(&argument.name) || !had(argument.shown_name()));
     let added = Manifest { arguments: arguments.cloned().collect(), ..new.clone() };
     match manifest_flags::argument_conflict(&added).or_else(|| invalid_example(new)) {
         None => Ok(()),

@@ -65,7 +65,8 @@ impl Fleet {
         let task = Task::new(number, &finding.cluster, (request, needs), &by, now);
         let link = FindingTask { id: task.id.clone(), accepted_by, result: None };
         // A later try would act on old evidence.
-        let task = Task { fails_fast: true, ..task };
+        let task =
+            Task { fails_fast: true, spellings: finding.diagnosis.spellings.clone(), ..task };
         vec![Record::TaskQueued(Box::new(task)), finding.record(FindingChange::Queued(link))]
     }
 

@@ -50,6 +50,7 @@ impl HealCommand {
             };
             request.arguments.insert(argument.into(), ArgumentInput::Text(value.clone()));
         }
+        diagnosis.spellings = Some(roles.spellings.clone());
         Some(request)
     }
 }

@@ -81,6 +81,9 @@ pub struct Diagnosis {
     pub evidence: Vec<String>,
     /// The command that repairs the fault; `None` if there is none yet.
     pub request: Option<TaskRequest>,
+    /// The spellings of its command's flags; `None` if they are not known.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub spellings: Option<quorate_spec::FlagSpellings>,
     /// The machine whose host keys must replace those of the dead node first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub needs_keys_of: Option<String>,

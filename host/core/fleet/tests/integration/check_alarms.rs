@@ -48,6 +48,8 @@ fn only_complete_clean_run_of_same_check_clears() {
         (&check, found("two"), &[Raised]),
         (&drift(json!("y")), DONE, &[]),
         (&narrow, DONE, &[]),
+        (&TaskRequest { rack: vec!["r1".into()], ..check.clone() }, DONE, &[]),
+        (&TaskRequest { except: vec!["n1".into()], ..check.clone() }, DONE, &[]),
         (&check, JobReport { is_partial: true, ..DONE }, &[]),
         (&check, JobReport { result: TaskResult::Failed, ..DONE }, &[]),
         (&narrow, JobReport { result: TaskResult::Failed, ..found("one") }, &[Raised]),

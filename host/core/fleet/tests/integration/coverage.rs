@@ -69,6 +69,19 @@ fn each_change_of_an_alarm_is_recorded_once() {
 }
 
 #[test]
+fn schedule_with_rack_or_except_is_no_complete_backup() {
+    let [whole, mut rack, mut except] = ["@daily"; 3].map(backup_schedule);
+    rack.request.rack.push("r1".into());
+    except.request.except.push("n1".into());
+    for (spec, is_complete) in [(whole, true), (rack, false), (except, false)] {
+        let mut fleet = fleet_of(&["a"]);
+        let saved = fleet.save_schedule(&admin(), "nightly", (spec, LIGHT, None), START).unwrap();
+        fleet.apply(&saved, START);
+        assert_eq!(fleet.backup_unscheduled_record("nightly", None).is_some(), is_complete);
+    }
+}
+
+#[test]
 fn reports_the_end_of_the_last_backup_schedule() {
     let mut fleet = fleet_of(&["a"]);
     let save = |fleet: &mut Fleet, name, host: &[&str]| {

@@ -174,6 +174,7 @@ fn rejects_invalid_lines_and_zones() {
 #[test]
 fn period_needs_a_unit() {
     assert_eq!((parse_period("8d"), parse_period("1.5h")), (Ok(8 * DAY), Ok(3 * HOUR / 2)));
+    assert_eq!(parse_period("1d12h"), Ok(36 * HOUR));
     for text in ["", "8", "d", "-1d", "1w", "3651d"] {
         assert!(parse_period(text).is_err(), "{text}");
     }

@@ -28,8 +28,8 @@ fn assert_doubt(outcome: Option<String>, text: &str) {
 #[test]
 fn each_rule_acts_after_its_wait() {
     for (evidence, wait, line) in [
-        (stopped(0, 1), 3 * MINUTE, "restart --host 10.0.0.1 --timeout 1800s"),
-        (wedged(0, 1), 5 * MINUTE, "restart --host 10.0.0.1 --timeout 1800s"),
+        (stopped(0, 1), 3 * MINUTE, "restart --node 10.0.0.1 --timeout 1800s"),
+        (wedged(0, 1), 5 * MINUTE, "restart --node 10.0.0.1 --timeout 1800s"),
         (dead(0, 1), 30 * MINUTE, "--new-host 10.0.0.9 --node 10.0.0.1"),
     ] {
         let mut world = World::new(1);
@@ -63,7 +63,7 @@ fn cluster_chooses_the_commands_of_its_rules() {
         }
     };
     let (line, _) = outcome("start-stopped=x-restart", stopped(0, 1)).unwrap();
-    assert!(line.contains("x-restart --host 10.0.0.1"), "{line}");
+    assert!(line.contains("x-restart --node 10.0.0.1"), "{line}");
     let (line, spares) = outcome("replace-dead=x-replace", dead(0, 1)).unwrap();
     assert!(line.contains("--x-new-host 10.0.0.9 --x-node 10.0.0.1"), "{line}");
     assert!(line.contains("--yes-through join") && spares == ["10.0.0.9"], "{line}");

@@ -24,7 +24,9 @@ fn every_field_survives_a_round_trip() {
     }));
     (full.timeout, full.stable) = (Some("600s".into()), Some("7s".into()));
     (full.round_pause, full.steal_lease) = (Some("250ms".into()), Some("job1".into()));
+    (full.rack, full.except) = (vec!["r1".into()], vec!["10.0.0.2".into()]);
     (full.force, full.accept_missing_leases) = (true, true);
+    full.confirm = vec!["a".into()];
     for request in [full, request("restart")] {
         let spec = request.to_spec("a").unwrap();
         assert!(spec.guarantee.strict);
@@ -47,7 +49,7 @@ fn refuses_each_local_flag() {
         ("par", |it| it.local_command_line = Some("id".into())),
         ("par", |it| it.site = from_json(json!({"here": {"directory": "/", "nodetool": false}}))),
         ("--seed-host", |it| it.targets.seeds.push("n1".into())),
-        ("--host-file", |it| it.targets.host_file = Some("f".into())),
+        ("--node-file", |it| it.targets.host_file = Some("f".into())),
         ("--inventory", |it| it.targets.inventory = Some("f".into())),
         ("--inventory", |it| it.targets.inventory_group = Some("g".into())),
         ("--host-map", |it| it.addressing.host_map = Some("f".into())),

@@ -211,6 +211,7 @@ fn gates_round_trip_and_reject_bad_limits() {
         assert_eq!(gate.to_string().parse(), Ok(gate));
     }
     assert_eq!("latency<2s".parse(), Ok(Gate::Below(Gauge::Latency, 2_000)));
+    assert_eq!("latency<1.5s".parse(), Ok(Gate::Below(Gauge::Latency, 1_500)));
     for text in ["latency<0ms", "latency<5", "hints", "hints<-1", "hints<0", "no-repair<2", "up<1"]
     {
         assert!(text.parse::<Gate>().is_err(), "{text}");

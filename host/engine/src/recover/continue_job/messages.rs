@@ -63,7 +63,7 @@ pub(super) fn recovery_error(view: &JobView, why: RecoveryError) -> EngineError 
                 there, and this version cannot replay its journal";
             let key = view.key(node);
             EngineError::unreadable(what).at(key).hint(format!(
-                "check {key}, then run a new job with --host for the remaining nodes (see \
+                "check {key}, then run a new job with --node for the remaining nodes (see \
                  `{show}`)"
             ))
         }

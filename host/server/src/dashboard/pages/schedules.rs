@@ -45,7 +45,7 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
                 td { (badge(schedule)) }
                 td.wide {
                     a.title href=(path(&["schedules", &schedule.name])) { (schedule.name) }
-                    small { (short_line(&spec.request.command_line())) }
+                    small { (short_line(&schedule.command_line())) }
                 }
                 td { (cluster_link(&spec.cluster)) }
                 td {
@@ -118,7 +118,7 @@ pub(super) fn render_list(context: &PageContext) -> Page {
 fn actions(schedule: &Schedule) -> Markup {
     let (name, spec) = (&schedule.name, &schedule.spec);
     let action = |id, label, verb| Action::new(id, label, path(&["schedules", name, verb]));
-    let line = spec.request.command_line();
+    let line = schedule.command_line();
     html! {
         @let question = format!("`{line}` will run on {}.", spec.cluster);
         (action("run", "Run now", "run").confirmed(question))
@@ -151,7 +151,7 @@ pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page
                 p.crumbs { a href="/schedules" { "Schedules" } " /" }
                 .title { h1 { (name) } (badge(&schedule)) }
                 p.muted {
-                    code.line { (spec.request.command_line()) } " on " (cluster_link(&spec.cluster))
+                    code.line { (schedule.command_line()) } " on " (cluster_link(&spec.cluster))
                     ", saved by " (schedule.by)
                 }
             }
