@@ -4,6 +4,7 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: none
 # C* group: sstables
 # C* position: 40
@@ -68,6 +69,7 @@ for name in $chosen; do
   [ -n "$(class_of "$before")" ] || fail "jmxterm shows no compaction options for $name; nothing was changed"
   printf '%s before: %s\n' "$name" "$before"
 done
+end_dry_run
 [ "$STOP" = no ] || tool stop COMPACTION
 for name in $chosen; do
   jmx "set -b $(bean_of "$name") CompactionParametersJson $wanted"

@@ -4,6 +4,7 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: none
 # C* needs-stable-ring: true
 # C* group: data
@@ -48,6 +49,7 @@ other=$(first_in '[^UN]')
 [ -z "$other" ] || fail "$other, but cleanup needs every node up and normal; nothing was removed"
 
 warn_of_unchecked_join
+end_dry_run
 watch_ring >/dev/null 2>&1 &
 watcher=$!
 trap 'kill "$watcher"' EXIT

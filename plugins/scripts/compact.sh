@@ -4,6 +4,7 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: none
 # C* needs-one-of: --table, --keyspace-name
 # C* group: sstables
@@ -49,4 +50,5 @@ if [ "$CHECK_SPACE" = yes ]; then
     printf "%s may need %.0f MiB, but only %.0f MiB are free", $1, sum[$1, $4] / 1024, $3 / 1024 }')
   [ -z "$short" ] || fail "the compaction of $short; skip this check with --check-space no"
 fi
+end_dry_run
 if [ "$SPLIT_OUTPUT" = yes ]; then compact -s; else compact; fi

@@ -4,6 +4,7 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: none
 # C* group: sstables
 # C* position: 20
@@ -15,4 +16,5 @@
 . ./shared/common.sh
 
 check_tables
+end_dry_run
 on_tables flush

@@ -4,6 +4,7 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: none
 # C* group: data
 # C* position: 60
@@ -25,6 +26,7 @@ if [ -n "$TTL" ]; then
   case ${TTL%[smhd]} in *[!0-9]*) TTL=${minutes}m ;; esac
   release_is_from 4 1 || fail "--ttl needs Cassandra 4.1 or later; no snapshot was taken"
 fi
+end_dry_run
 set -- snapshot -t "$TAG" ${TTL:+--ttl "$TTL"}
 # One call takes either tables or whole keyspaces.
 tables=$(echo "$chosen" | sed -n '/[.]/p' | paste -s -d , -)

@@ -4,6 +4,7 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: only-reads
 # C* group: check
 # C* position: 50
@@ -16,6 +17,7 @@
 . ./shared/common.sh
 
 parse_tables
+end_dry_run
 # nodetool sees only the keyspace of a table.
 case $chosen in *.*) check_names_exist ;; esac
 [ -n "$chosen" ] || tool status

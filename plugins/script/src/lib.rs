@@ -35,7 +35,7 @@ pub fn manifest() -> Manifest {
 /// The header needs an option that is not given.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     logic::check_arguments(script().1, &Args::new(context.arguments.clone()))?;
-    Ok(logic::plan(script().1))
+    Ok(if context.dry_run { logic::plan_dry_run() } else { logic::plan(script().1) })
 }
 
 /// Runs the script on a node.

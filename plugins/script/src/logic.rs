@@ -1,5 +1,5 @@
 //! Builds the manifest of a script command and runs the script.
-use quorate_script_header::{Head, needs_one_of, needs_stable_ring};
+use quorate_script_header::{DRY_RUN_STAGE, Head, needs_one_of, needs_stable_ring};
 use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, PlanDocument, Script, Stage};
 
 /// Returns the manifest from a script's header.
@@ -38,6 +38,11 @@ fn value_of(args: &Args, name: &str) -> Result<Option<String>, Failure> {
     }
 }
 
+/// Plans the checks of a script whose header has `dry-run: true`.
+pub(crate) fn plan_dry_run() -> PlanDocument {
+    PlanDocument { stages: vec![Stage::at_once(DRY_RUN_STAGE, "Run the command's own checks")] }
+}
+
 /// Runs a script on one node, with its arguments in its environment.
 ///
 /// # Errors
@@ -59,8 +64,15 @@ pub(crate) fn run<H: Host + Script>(
         let value = variable.value(|_| Ok::<_, Failure>(given.as_deref()))?;
         call = call.env(&variable.name, value);
     }
+    let is_dry_run = node.context().stage == DRY_RUN_STAGE;
+    if !head.manifest.dry_run_stages.is_empty() {
+        call = call.env("QUORATE_DRY_RUN", if is_dry_run { "yes" } else { "no" });
+    }
     let finished = call.finish()?;
     match finished.succeeded() {
+        true if is_dry_run => {
+            Ok(Outcome::done(finished.stdout.text()?.lines().last().unwrap_or("found no problem")))
+        }
         true => Ok(Outcome::done(finished.exit.to_string())),
         false => Err(Failure::new("exit", replace_script_path(&finished.describe(), name))),
     }
@@ -141,6 +153,22 @@ echo "$DAYS"
         check(args([("table", json!(["shop"]))])).unwrap();
         check(args([("keyspace-name", json!("shop"))])).unwrap();
         assert!(Head::parse("x", b"# C* needs-one-of: --tabel\n").is_err());
+    }
+
+    #[test]
+    fn only_a_declared_script_has_a_dry_run() {
+        assert!(manifest("clear", TEXT).dry_run_stages.is_empty());
+        let text = b"# C* dry-run: true\ntrue\n";
+        assert_eq!(manifest("a", text).dry_run_stages, [&*plan_dry_run().stages[0].name]);
+        for (stage, value) in [(DRY_RUN_STAGE, "yes"), ("main", "no")] {
+            let host = Scripted::new([("script [] ", ok())]);
+            let node = host.node("UN");
+            let mut context = node.context().clone();
+            context.stage = stage.into();
+            run(&Node::new(host.clone(), node.facts().clone(), context), &args([]), "a", text)
+                .unwrap();
+            assert_eq!(host.requests()[0].options.env["QUORATE_DRY_RUN"], value);
+        }
     }
 
     #[test]

@@ -50,6 +50,7 @@ ask() (
 
 . ./../lib/lifecycle/src/near_names.sh
 . ./shared/tables.sh
+. ./shared/dry_run.sh
 
 # minutes_of FLAG VALUE: prints a time with quorate's units in minutes, rounded up.
 minutes_of() {
@@ -103,6 +104,7 @@ has_task() {
 }
 
 wait_for_tasks() {
+  ! is_dry_run || return 0
   has_task "$1" || return 0
   printf 'waiting for these Cassandra tasks to finish:\n%s\n' "$tasks"
   while has_task "$1"; do sleep 10; done

@@ -1,4 +1,5 @@
 //! `demo`: a simulated cluster in this process, and a rolling restart of it.
+use super::demo_restore::restore_rehearsal;
 use super::demo_ring::{SPARES, quoted, rehearsal, row_verdict};
 use crate::{
     args::{DemoArgs, DisplayArgs, OutputFormat},
@@ -32,7 +33,7 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     spec.version = args.cassandra_version.into();
     spec.vnodes = args.vnodes.into();
     if !args.keep_running {
-        (spec.data_directories, spec.spares) = (0, 0);
+        (spec.data_directories, spec.spares, spec.stores_rows) = (0, 0, false);
     }
     // A successor process would find no cluster.
     detach::forbid_detach();
@@ -120,6 +121,7 @@ pub(super) fn demo_spec(mut spec: SimSpec, name: &str, rf: usize) -> SimSpec {
     spec.cql = Some(CqlSpec::default());
     // Without files of their own, the nodes' shells would find a real Cassandra of this machine.
     spec.data_directories = 2;
+    spec.stores_rows = true;
     spec.spares = SPARES;
     spec.keyspaces = KeyspaceSpec::stock();
     let factors: Vec<_> = spec.data_centers.iter().map(|dc| (dc.name.as_str(), rf)).collect();
@@ -196,6 +198,7 @@ fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
     suggest(&format!("repair -c {name} --table shop --segments 1"));
     suggest("jobs");
     say(&format!("  ssh -F {config} {seed} nodetool status"));
+    restore_rehearsal(sim, &program, &name)?.iter().for_each(|line| say(line));
     rehearsal(sim, &program, &name)?.iter().for_each(|line| say(line));
     match next_version(sim.spec().version) {
         Some(to) => {

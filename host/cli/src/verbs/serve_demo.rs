@@ -1,6 +1,7 @@
 //! The parts of `serve --demo`: a temporary home, simulated clusters and their schedules.
 use super::{
     demo::{demo_spec, invoked_path, verdict},
+    demo_restore::restore_rehearsal,
     demo_ring::{quoted, rehearsal, row_verdict},
 };
 use crate::{
@@ -54,7 +55,7 @@ const SUGGESTIONS: [&str; 16] = [
 pub(super) struct ServerDemo {
     clusters: Vec<Sim>,
     directory: TempDir,
-    /// The suggestions that change the ring of the first cluster.
+    /// The suggestions that restore the first cluster, and change its ring.
     rehearsal: Vec<String>,
 }
 
@@ -71,7 +72,9 @@ impl ServerDemo {
             let started = Sim::start(demo_spec(SimSpec::uniform(dcs, RACKS, 1), name, RACKS)).await;
             demo.clusters.push(started.map_err(EngineError::not_started)?);
         }
-        demo.rehearsal = rehearsal(&demo.clusters[0], &quoted(&invoked_path()), CLUSTERS[0].0)?;
+        let (sim, program, name) = (&demo.clusters[0], quoted(&invoked_path()), CLUSTERS[0].0);
+        demo.rehearsal = restore_rehearsal(sim, &program, name)?;
+        demo.rehearsal.extend(rehearsal(sim, &program, name)?);
         Ok(demo)
     }
 

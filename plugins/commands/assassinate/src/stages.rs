@@ -37,6 +37,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
+        dry_run_stages: vec!["check".into()],
         lighter_stages: ["check", cleanup::STAGE, start_block::STAGE, "survey", "verify"]
             .map(Into::into)
             .into(),

@@ -125,7 +125,7 @@ mod tests {
     #[test]
     fn tables_and_whole_keyspaces_get_a_call_each() {
         let given = args([("table", serde_json::json!(["b.y", "c", "a.x"]))]);
-        let calls = selections(&Transfer::read(&given).unwrap(), &["system_schema"]);
+        let calls = selections(&Transfer::read(&given).expect("valid names"), &["system_schema"]);
         assert_eq!(calls, [["-kt", "a.x,b.y"], ["c", "system_schema"]]);
     }
 }

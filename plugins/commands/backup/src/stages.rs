@@ -50,6 +50,7 @@ pub fn manifest() -> Manifest {
     ];
     Manifest {
         arguments: [own, Transfer::arguments("Back up only this keyspace or table")].concat(),
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"].map(Into::into).into(),
         programs: vec!["medusa".into()],
         optional_cql: true,
@@ -134,6 +135,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let max_concurrency = Some(Transfer::read(&args)?.nodes);
     let after_failure = AfterFailure::GoOn;
     let method = Method::read(&args)?;
+    if context.dry_run && !matches!(method, Method::Medusa) {
+        let summary = "Find and measure the data to back up";
+        return Ok(PlanDocument { stages: vec![Stage::at_once("preview", summary)] });
+    }
     let if_stopped = Some(format!(
         "nodes that have not uploaded keep the snapshot {}{}-JOB; once the job is cancelled, the \
          next backup clears it",

@@ -35,6 +35,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
+        dry_run_stages: vec!["check".into()],
         lighter_stages: ["check", cleanup::STAGE, "seeds", start_block::STAGE, "repair"]
             .map(Into::into)
             .into(),

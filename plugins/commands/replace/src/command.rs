@@ -68,6 +68,7 @@ pub fn manifest() -> Manifest {
     let at_provider = [machines::FIND, "power-off", machines::CREATE, "machine"];
     Manifest {
         arguments,
+        dry_run_stages: vec!["check".into()],
         lighter_stages: on_hosts.into_iter().chain(at_provider).map(Into::into).collect(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],

@@ -2,12 +2,14 @@
 use crate::{
     compatibility,
     formats::SstableReader,
+    preview,
     schema_report::{SchemaReport, check_differences, with_snapshot},
     stages::{RestoreOptions, Source},
     stream::StreamRestore,
 };
 use quorate_backup_store::{DOWNLOAD_SCRIPT, Store};
 use quorate_lifecycle::{DirectorySettings, Paths, Release};
+use quorate_membership::text;
 use quorate_node_data::{BackupManifest, FileList, Origin, answer, part_name, place, step};
 use quorate_sdk::{
     Args, Backups, Call, Cql, CqlChange, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
@@ -24,7 +26,9 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange + Ba
 ) -> Result<Outcome, Failure> {
     let options = RestoreOptions::read(args)?;
     run_stage(node, args).inspect_err(|failure| {
-        if let Source::Store(store) = &options.source {
+        if let Source::Store(store) = &options.source
+            && !preview::is_running(node)
+        {
             let cluster = options.from_cluster.unwrap_or(&node.context().cluster);
             store.open(node, cluster).report_damage_after(failure);
         }
@@ -54,6 +58,7 @@ fn run_stage<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         }
         Source::Command(_) => None,
     };
+    let store = store.map(|store| store.marking_damage(!preview::is_running(node)));
     if let Some((store, stream)) = store.as_ref().zip(options.stream.as_ref()) {
         return StreamRestore { store, options: &options, stream, paths, settings }.run();
     }
@@ -66,6 +71,7 @@ fn run_stage<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         settings,
     };
     match node.context().stage.as_str() {
+        "preview" => restore.preview(),
         "check" => restore.check(),
         "download" => restore.download(),
         "tables" => restore.check_tables(),
@@ -114,7 +120,12 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
         let script = concat!(include_str!("restore.sh"), include_str!("schemas.sh"));
         let call = match &self.store {
             Some(store) => {
-                let scripts = [script, DOWNLOAD_SCRIPT, include_str!("from_store.sh")];
+                let scripts = [
+                    script,
+                    DOWNLOAD_SCRIPT,
+                    include_str!("from_store.sh"),
+                    preview::script(self.node),
+                ];
                 store.step(&scripts.concat(), name, directories)
             }
             None => step(self.node, script, name, directories),
@@ -186,6 +197,15 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
 
     /// Refuses chosen SSTables that the node can't read. `import` would ignore them and end well.
     fn check_formats(&self, manifest: &BackupManifest, now: &Origin) -> Result<(), Failure> {
+        self.check_versions(manifest, now, || answer(self.step("chosen_versions")))
+    }
+
+    fn check_versions(
+        &self,
+        manifest: &BackupManifest,
+        now: &Origin,
+        read_versions: impl FnOnce() -> Result<String, Failure>,
+    ) -> Result<(), Failure> {
         compatibility::check_partitioner(manifest, &self.settings)?;
         let release = Release::parse(&now.release)?;
         let reader = if release.has_storage_mode() {
@@ -197,7 +217,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
         } else {
             SstableReader::new(release)
         };
-        let versions = answer(self.step("chosen_versions"))?;
+        let versions = read_versions()?;
         reader.check(&versions, &manifest.origin.release, manifest.storage_mode.as_deref())
     }
 
@@ -221,12 +241,44 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql> NodeRestore<'_, H> {
         Some(doubt)
     }
 
-    fn check(&self) -> Result<Outcome, Failure> {
+    /// Returns the node as it is now, if it can load files.
+    fn ready_origin(&self) -> Result<Origin, Failure> {
         let advice = "start Cassandra, or skip the node with --ignore-down-nodes";
         let now = Origin::ask_or_advise(self.node, advice)?;
         if Release::parse(&now.release)?.has_import() {
             compatibility::check_importable(&self.directories[0])?;
         }
+        Ok(now)
+    }
+
+    /// Makes the checks of [`Self::check`] that need no snapshot, and keeps no file.
+    fn preview(&self) -> Result<Outcome, Failure> {
+        let store = self.store.as_ref().ok_or_else(|| Failure::unknown_stage("preview"))?;
+        let (now, tag) = (self.ready_origin()?, self.options.tag);
+        let backup = store.find(tag)?;
+        let (parts, name) = (store.parts(&backup)?, part_name(&now.identity));
+        let Some(part) = parts.iter().find(|part| part.name == name) else {
+            if parts.len() >= backup.start.members as usize {
+                return Err(self.options.ring_refusal());
+            }
+            let why = format!(
+                "the backup {tag} has no part with this node's tokens (to load the other parts, \
+                 use --stream --accept-incomplete)"
+            );
+            return Err(Failure::new("absent", why));
+        };
+        let manifest = store.manifest(tag, part)?;
+        compatibility::check(&manifest, &part.files, &now, &self.options, self.options.other_ring)?;
+        let wanted = self.options.transfer.names().join(" ").replace('.', "/");
+        let call = self.step("preview_files").env("TAG", tag).env("PART", name);
+        let output = answer(call.env("WANTED", wanted))?;
+        self.check_versions(&manifest, &now, || Ok(preview::versions(&output).into()))?;
+        self.compare_rings(&manifest.origin, &now);
+        Ok(Outcome::done(text::sizes(&output)))
+    }
+
+    fn check(&self) -> Result<Outcome, Failure> {
+        let now = self.ready_origin()?;
         self.download_manifest(&now)?;
         let manifest = self.checked_manifest(&now, self.options.other_ring)?;
         let recorded = &manifest.origin;

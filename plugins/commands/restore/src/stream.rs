@@ -3,7 +3,7 @@
 use crate::{
     compatibility::check_partitioner,
     formats::SstableReader,
-    schema,
+    preview, schema,
     schema_report::{SchemaReport, check_differences, with_snapshot},
     stages::RestoreOptions,
     stream_options::StreamOptions,
@@ -25,6 +25,7 @@ const ROLES: &str = "system_auth";
 /// The stages in which a node works on its share of the backup.
 #[derive(Clone, Copy, PartialEq, Eq, Stages)]
 enum ShareStage {
+    Preview,
     Check,
     Tables,
     Load,
@@ -66,7 +67,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
             return Ok(Outcome::done("the other nodes load all parts of the backup"));
         }
         match self.store.node().stage()? {
-            ShareStage::Check => self.check(&parts),
+            ShareStage::Preview | ShareStage::Check => self.check(&parts),
             ShareStage::Tables => {
                 self.check_tables().and_then(|()| self.check_schemas(&backup, &parts[0]))
             }
@@ -75,7 +76,12 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
     }
 
     fn step(&self, name: &str, part: Option<&Part>) -> Result<Call<'_>, Failure> {
-        let scripts = [include_str!("restore.sh"), DOWNLOAD_SCRIPT, include_str!("stream.sh")];
+        let scripts = [
+            include_str!("restore.sh"),
+            DOWNLOAD_SCRIPT,
+            include_str!("stream.sh"),
+            preview::script(self.store.node()),
+        ];
         let words = [self.settings.data()?.swap_remove(0), NODETOOL_CALL.into()];
         let call = match part {
             Some(part) => {
@@ -162,15 +168,22 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
             }
             false => SstableReader::new(release.clone()),
         };
+        let (is_preview, mut outputs) = (preview::is_running(self.store.node()), String::new());
+        let step_name = if is_preview { "preview_sstables" } else { "choose_sstables" };
         for part in parts {
             if Release::parse(&part.release)?.line() > release.line() {
                 let why = format!("Cassandra {} is too new for {release}", part.release);
                 return Err(Failure::new("format", format!("the backup's {why}")));
             }
             check_partitioner(&self.store.manifest(self.options.tag, part)?, &self.settings)?;
-            let call = self.step("choose_sstables", Some(part))?.env("NAMED", names.join(" "));
+            let call = self.step(step_name, Some(part))?.env("NAMED", names.join(" "));
             let call = call.env("WANTED", &wanted).env("UNWANTED", &unwanted);
-            reader.check(&answer(call)?, &part.release, None)?;
+            let output = answer(call)?;
+            reader.check(preview::versions(&output), &part.release, None)?;
+            outputs.extend([output.as_str(), "\n"]);
+        }
+        if is_preview {
+            return Ok(Outcome::done(quorate_membership::text::sizes(&outputs)));
         }
         Ok(Outcome::done(format!("will load the data of {}", addresses(parts))))
     }

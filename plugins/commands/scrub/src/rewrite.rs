@@ -31,7 +31,10 @@ pub(crate) fn online<H: Host + Nodetool + Replicas + Script>(
 }
 
 /// Refuses a chosen name that the running Cassandra lacks, with the code `usage`.
-fn check_names(node: &Node<impl Host + Script>, options: &ScrubOptions) -> Result<(), Failure> {
+pub(crate) fn check_names(
+    node: &Node<impl Host + Script>,
+    options: &ScrubOptions,
+) -> Result<(), Failure> {
     let call = node.script(include_str!("names.sh"), [NODETOOL_CALL]).titled("list the tables");
     let listed = call.on_lost(OnLost::Again).internal().check()?.stdout.text()?;
     let known = Vec::from_iter(listed.lines().map(String::from));

@@ -26,6 +26,7 @@ pub fn manifest() -> Manifest {
             embedded::basic_arguments(),
         ]
         .concat(),
+        dry_run_stages: vec!["check".into()],
         lighter_stages: ["check", "online", "seeds", "seeds-again"].map(Into::into).into(),
         programs: vec!["service".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],
@@ -64,6 +65,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     }
     let check = Stage::at_once("check", "Check the table's files and the required tools");
     let stages = match options.mode()? {
+        ScrubMode::Online if context.dry_run => {
+            vec![Stage::at_once("check", "Check that the tables exist")]
+        }
         ScrubMode::Online => {
             vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "Run nodetool scrub") }]
         }
@@ -174,7 +178,9 @@ pub fn run<H: BootstrapHost + SegmentHost + ServiceControl>(
             delete::can_start_closed(node, &table, &options)?;
             Ok(Outcome::done("found the files, and all other nodes are up"))
         }
-        (ScrubMode::Online, ScrubStage::Check) => Err(Failure::unknown_stage("check")),
+        (ScrubMode::Online, ScrubStage::Check) => {
+            rewrite::check_names(node, &options).map(|()| Outcome::done("found the tables"))
+        }
         (ScrubMode::Replace, ScrubStage::Check)
         | (_, ScrubStage::Seeds | ScrubStage::Replace | ScrubStage::SeedsAgain) => {
             replace::run(node, args, options.node()?)

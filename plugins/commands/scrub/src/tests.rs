@@ -427,6 +427,15 @@ fn failed_online_scrub_names_a_near_table() {
 }
 
 #[test]
+fn dry_run_of_online_scrub_checks_the_names() {
+    let arguments = arguments(json!({"mode": "online"}));
+    let context = PlanContext { arguments, dry_run: true, ..PlanContext::default() };
+    let stage = plan(&context).unwrap().stages.remove(0).name;
+    let node = Scripted::new(listed("shop.carts")).node_in(&stage, "UN");
+    assert_eq!(run(&node, &Args::new(context.arguments)).unwrap_err().code, "usage");
+}
+
+#[test]
 fn online_scrub_calls_nodetool_for_each_keyspace() {
     let scrub = |call| vec![("nodetool compactionstats", ok()), (call, ok())];
     let [shop, system] = ["nodetool scrub -j 1 shop a b", "nodetool scrub -j 1 system"].map(scrub);

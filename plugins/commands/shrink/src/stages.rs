@@ -34,6 +34,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
+        dry_run_stages: vec!["check".into()],
         lighter_stages: [
             machines::FIND,
             "check",

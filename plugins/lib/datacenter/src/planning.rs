@@ -25,6 +25,8 @@ pub(crate) fn manifest(
     Manifest {
         arguments,
         dc_parallel: true,
+        // The stage `keyspaces` tries an ALTER.
+        dry_run_stages: vec!["nodes".into()],
         lighter_stages: ["nodes", "keyspaces"].iter().chain(lighter).map(|&it| it.into()).collect(),
         programs: vec!["service".into(), "systemctl".into()],
         permissions: vec![Permission::ChangeRing, Permission::ReportRepairs],

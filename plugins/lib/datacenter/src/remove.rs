@@ -28,7 +28,12 @@ pub fn full_manifest() -> Manifest {
 /// Returns [`full_manifest`] without roles and examples, for a plugin that adapts it. Roles would
 /// ask for grants, and examples may not fit its flags.
 pub fn manifest() -> Manifest {
-    Manifest { roles: None, help: CommandHelp::default(), ..full_manifest() }
+    Manifest {
+        roles: None,
+        dry_run_stages: Vec::new(),
+        help: CommandHelp::default(),
+        ..full_manifest()
+    }
 }
 
 fn help() -> CommandHelp {

@@ -32,6 +32,7 @@ pub fn full_manifest() -> Manifest {
         arguments: [vec![node], RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
         optional_cql: true,
+        dry_run_stages: vec!["check".into(), "preview".into()],
         permissions: vec![Permission::ReportRepairs],
         help: help(),
         roles: Some(Vec::new()),
@@ -44,6 +45,7 @@ pub fn full_manifest() -> Manifest {
 pub fn manifest() -> Manifest {
     let mut manifest = Manifest { roles: None, help: CommandHelp::default(), ..full_manifest() };
     manifest.arguments.iter_mut().for_each(|argument| argument.scheduled_default = None);
+    manifest.dry_run_stages.clear();
     manifest
 }
 
@@ -76,11 +78,13 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         repair.notes.push(ResultNote::partial(format!("only the replicas in {center} took part")));
     }
     let check = Stage::at_once("check", "Check that no other repair is running");
-    let stages = vec![
-        Stage { select: repair.select.clone(), all_ranges: repair.all_ranges, ..check },
-        Stage { claims: true, after_failure: AfterFailure::GoOn, ..repair },
-    ];
-    Ok(PlanDocument { stages })
+    let check = Stage { select: repair.select.clone(), all_ranges: repair.all_ranges, ..check };
+    let second = if context.dry_run {
+        Stage { select: repair.select, ..Stage::at_once("preview", "Measure the data to repair") }
+    } else {
+        Stage { claims: true, after_failure: AfterFailure::GoOn, ..repair }
+    };
+    Ok(PlanDocument { stages: vec![check, second] })
 }
 
 fn one_node_stage(
@@ -150,6 +154,10 @@ pub fn run(node: &Node<impl RepairHost>, args: &Args) -> Result<Outcome, Failure
     let is_whole_node = args.text("node")?.is_some();
     if node.context().stage == "check" {
         check(node, &scope, is_whole_node)
+    } else if node.context().stage == "preview" {
+        let keyspaces = node.host().keyspaces()?;
+        let selected = segments::select_keyspaces(&keyspaces, &scope.keyspace_name)?;
+        Survey::new(node, &scope, selected).describe().map(Outcome::done)
     } else {
         repair(node, &scope, is_whole_node)
     }

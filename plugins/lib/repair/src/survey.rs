@@ -7,6 +7,7 @@ use crate::{
     tokens::{ring_share, total_width},
 };
 use quorate_lifecycle::TableChoice;
+use quorate_membership::text;
 use quorate_sdk::{
     Cql, Failure, Host, Keyspace, Node, Range, RepairQuery, Replicas, ResultNote, Script,
 };
@@ -113,6 +114,26 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
             self.divide_by_size(&mut all, &peers)?;
         }
         Ok(all)
+    }
+
+    /// Lists the keyspaces to repair, each with the size of its chosen tables on the run's node.
+    pub(crate) fn describe(&self) -> Result<String, Failure> {
+        let work_of = |keyspace: &&Keyspace| plain_work(&keyspace.name, &[], self.scope);
+        let mut all = Vec::from_iter(self.keyspaces.iter().map(work_of));
+        self.exclude_tables(&mut all)?;
+        if all.is_empty() {
+            return Ok("no table is left to repair".into());
+        }
+        let sizes = self.facts.sizes(&[], all.iter().all(|work| work.query.tables.is_empty()));
+        if let Err(failure) = &sizes {
+            self.node.warn(&format!("cannot read the size of the data: {}", failure.message));
+        }
+        let entry = |work: &KeyspaceWork| {
+            let Ok(tables) = &sizes else { return work.query.keyspace.clone() };
+            let own = tables.iter().filter(|table| includes(work, table));
+            format!("{} {}", work.query.keyspace, text::bytes(own.map(|table| table.bytes).sum()))
+        };
+        Ok(Vec::from_iter(all.iter().map(entry)).join(", "))
     }
 
     fn exclude_tables(&self, all: &mut Vec<KeyspaceWork>) -> Result<(), Failure> {

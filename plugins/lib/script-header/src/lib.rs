@@ -22,7 +22,7 @@ mod lines;
 mod room;
 mod variable;
 
-pub use head::{Head, KEYS, needs_one_of, needs_stable_ring};
+pub use head::{DRY_RUN_STAGE, Head, KEYS, needs_one_of, needs_stable_ring};
 pub use lines::{Problem, directive_lines};
 pub use room::{Room, TEXT_BYTES, script_of, wrap};
 pub use variable::Variable;
