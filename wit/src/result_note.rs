@@ -1,5 +1,5 @@
 //! Notes with which a command qualifies the result of its whole job.
-use alloc::string::String;
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
 /// A statement for the last line of a completed job, from a stage of the plan or from a run.
@@ -30,6 +30,23 @@ pub enum ResultNote {
     /// The operator has more to do after the job.
     NextStep {
         /// The instruction, with any command in backticks.
+        text: String,
+    },
+    /// The way to take back the change of the run's node with another job of the same command.
+    /// `show` prints one command line for all nodes with equal notes, however the job has ended.
+    Undo {
+        /// The command's arguments, each with its values as they are typed. A flag has no values.
+        /// Without any argument, the change cannot be undone.
+        #[serde(default)]
+        arguments: BTreeMap<String, Vec<String>>,
+        /// The arguments of this job that the other job needs too.
+        #[serde(default)]
+        keep: Vec<String>,
+        /// A later stage makes the change. The note counts once such a stage starts on the node.
+        #[serde(default)]
+        planned: bool,
+        /// A remark for the operator, or the reason why the change cannot be undone.
+        #[serde(default)]
         text: String,
     },
 }
@@ -66,7 +83,8 @@ impl ResultNote {
         let (Self::Partial { text }
         | Self::Share { of: text, .. }
         | Self::Product { text }
-        | Self::NextStep { text }) = self;
+        | Self::NextStep { text }
+        | Self::Undo { text, .. }) = self;
         text
     }
 }

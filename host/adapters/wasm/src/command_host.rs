@@ -147,7 +147,7 @@ impl WasmCommand {
                 "no setting was changed: after an edit, the plugin must stop and start Cassandra",
             ),
             Ok(Ok(text)) => {
-                let notes = parse_notes(&text);
+                let notes = parse_notes(&text, &self.manifest.arguments);
                 if !notes.is_empty()
                     && let Err(error) = calls.record_notes(notes).await
                 {

@@ -1,4 +1,6 @@
 //! Collects what qualifies a job's result: the notes of its runs, and the nodes that were left out.
+mod undo;
+
 use quorate_contract::ResultNote;
 use quorate_ring::NodeId;
 use quorate_schedule::{Instruction, Job, NodePhase, Transition};
@@ -10,16 +12,19 @@ pub struct ResultNotes {
     /// The notes of each node's latest run, by the index of the stage.
     of_runs: BTreeMap<(usize, NodeId), Vec<ResultNote>>,
     skipped: BTreeSet<NodeId>,
+    undo: undo::UndoNotes,
 }
 
 impl ResultNotes {
     /// Sets the notes of a node's current run. A replayed run states them again.
     pub(crate) fn set(&mut self, job: &Job, node: NodeId, notes: &[ResultNote]) {
         self.of_runs.insert((stage_index(job), node), notes.to_vec());
+        self.undo.set(stage_index(job), node, notes);
     }
 
     /// Adds a transition that `job` has just applied.
     pub(crate) fn apply(&mut self, job: &Job, transition: &Transition) {
+        self.undo.apply(stage_index(job), transition);
         if let Transition::Started { node, .. } | Transition::Retried { node } = transition {
             self.of_runs.remove(&(stage_index(job), *node));
             self.skipped.remove(node);
@@ -47,6 +52,12 @@ impl ResultNotes {
         planned
             .chain(of_runs)
             .flat_map(|(stage, notes)| notes.iter().map(move |note| (stage, note)))
+    }
+
+    /// Returns the `undo` note of each node that the job has changed. The flag is `false` if the
+    /// node only may have the change, because its run has failed or has not ended.
+    pub fn undo_notes(&self) -> impl Iterator<Item = (NodeId, &ResultNote, bool)> {
+        self.undo.of_changed_nodes()
     }
 
     /// Returns the targets that the operator skipped, or that were left out because they were down.

@@ -50,7 +50,8 @@ impl JobResult {
             match note {
                 ResultNote::Partial { text } => partial.push(text.clone()),
                 ResultNote::NextStep { text } => next_steps.push(text.clone()),
-                ResultNote::Share { .. } | ResultNote::Product { .. } => {}
+                ResultNote::Share { .. } | ResultNote::Product { .. } | ResultNote::Undo { .. } => {
+                }
             }
         }
         let shares = incomplete_shares(view).map(|(subject, sum)| share_text(subject, sum));

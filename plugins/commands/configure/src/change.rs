@@ -86,7 +86,7 @@ impl<'a, H: Host + Files + Nodetool + Script + Shell> FileChangeSet<'a, H> {
             if is_first && written.as_ref().is_err_and(|failure| failure.code == "changed") {
                 marker.take().iter().try_for_each(|marker| remove(host, marker))?;
             }
-            *current = Some(written?);
+            *current = written?;
             draft.owner.iter().try_for_each(|new| owner::set(self.node, path, new))?;
         }
         Ok(())

@@ -99,6 +99,23 @@ fn mask_secrets(lines: &[&str]) -> Vec<String> {
     lines.iter().map(mask).collect()
 }
 
+/// Returns `true` if the text has a word that suggests a secret.
+pub(crate) fn names_secret(text: &str) -> bool {
+    mask_value(text).is_some()
+}
+
+/// Removes the values from a difference `KEY OLD -> NEW` if they may be secrets.
+pub(crate) fn mask_difference(text: String) -> String {
+    match text.split_once(' ') {
+        Some((key, rest))
+            if rest.contains(" -> ") && (names_secret(&text) || rest.contains('@')) =>
+        {
+            format!("{key} changed")
+        }
+        _ => text,
+    }
+}
+
 /// Returns the line up to its first secret's name, and a mask. `None` if it names no secret.
 fn mask_value(line: &str) -> Option<String> {
     // Every replacement keeps the length, so that positions also apply to `line`.

@@ -1,10 +1,11 @@
 //! Computes the new contents of a node's files from a request, before anything is written.
 use crate::{
-    diff, jvm_faults,
+    diff, job_copies, jvm_faults,
     jvm_files::{ENV_SCRIPT, JvmFiles},
     owner,
     reading::{MAX_TEXT_BYTES, read_yaml, refused},
-    request::{ConfigureRequest, FileUpload},
+    request::{ConfigureRequest, FileSource, FileUpload},
+    undo::FileUndo,
 };
 use quorate_confedit::jvm;
 use quorate_lifecycle::{Paths, Release, require_no_start_limit, setting_edits};
@@ -12,6 +13,9 @@ use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
 /// Suffix of the empty marker beside a new file, which records that there was none.
 pub(crate) const ABSENT_SUFFIX: &str = ".quorate-was-absent";
+
+/// The files that hold a node's identity, or the marks that keep clients from it.
+const ESSENTIAL_FILES: [&str; 3] = ["cassandra.yaml", "cassandra-rackdc.properties", ENV_SCRIPT];
 
 /// The current and the intended state of one file.
 pub(crate) struct FileDraft {
@@ -22,12 +26,17 @@ pub(crate) struct FileDraft {
     pub(crate) differences: Vec<String>,
     /// `UID:GID` to give the file to after writing it.
     pub(crate) owner: Option<String>,
+    pub(crate) undo: FileUndo,
     content: DraftContent,
+    /// Only the mode or the owner changes, for which a write makes no copy.
+    keeps_content: bool,
 }
 
 enum DraftContent {
     Text { bytes: Vec<u8>, diff: String },
     Upload { sha256: String, mode: Option<String>, render: bool },
+    Copy { source: String, mode: Option<String> },
+    Absent,
 }
 
 impl FileDraft {
@@ -45,12 +54,14 @@ impl FileDraft {
             let mut new = old.clone();
             let edited = setting_edits::apply(&mut new, &request.keys);
             let differences = edited.map_err(|refusal| refused(&paths.yaml, &refusal))?;
+            let differences = differences.into_iter().map(diff::mask_difference).collect();
             if let Ok(release) = Release::of(node.facts()) {
                 warnings.extend(request.check_release(&paths.yaml, (&old, &new), &release)?);
             }
             let diff = diff::unified(&facts.path, old.text(), new.text());
             let content = DraftContent::Text { bytes: new.text().into(), diff };
-            drafts.push(Self::from_edit(host, facts, content, differences)?);
+            let undo = FileUndo::of_yaml(&old, &new, &request.keys);
+            drafts.push(Self::from_edit(host, facts, content, differences, undo)?);
         }
         if request.edits_jvm() {
             let old = JvmFiles::read(node, paths)?;
@@ -66,11 +77,12 @@ impl FileDraft {
                     || request.jvm_set.iter().any(|option| jvm::has(&file.text, option))
                     || request.files.iter().all(|upload| upload.path(paths) != file.facts.path)
             });
+            let undo = FileUndo::of_jvm(&old, &new);
             for (before, file) in concerned {
                 let (facts, differences) = (file.facts.clone(), file.differences.clone());
                 let diff = diff::unified(&facts.path, &before.text, &file.text);
                 let content = DraftContent::Text { bytes: file.bytes(), diff };
-                drafts.push(Self::from_edit(host, facts, content, differences)?);
+                drafts.push(Self::from_edit(host, facts, content, differences, undo.clone())?);
             }
         }
         for upload in &request.files {
@@ -100,41 +112,62 @@ impl FileDraft {
         match &self.content {
             DraftContent::Text { diff, .. } => diff.clone(),
             DraftContent::Upload { .. } => format!("{} (no diff for --file)\n", self.summary()),
+            DraftContent::Copy { .. } | DraftContent::Absent => format!("{}\n", self.summary()),
         }
     }
 
+    /// Returns `true` if the file is replaced or removed as a whole.
     pub(crate) fn is_upload(&self) -> bool {
-        matches!(self.content, DraftContent::Upload { .. })
+        !matches!(self.content, DraftContent::Text { .. })
     }
 
     /// Writes the file, and keeps the old one beside it under the job's name.
-    pub(crate) fn write<H: Host + Files>(&self, node: &Node<H>) -> Result<FileFacts, Failure> {
+    /// Returns `None` if the file is removed.
+    pub(crate) fn write<H: Host + Files>(
+        &self,
+        node: &Node<H>,
+    ) -> Result<Option<FileFacts>, Failure> {
         let backup = self.old.as_ref().map(|_| self.backup_path(node));
+        if let Some(backup) = &backup
+            && (self.keeps_content || matches!(self.content, DraftContent::Absent))
+            && node.host().stat(backup)?.is_none()
+        {
+            node.host().copy(&self.path, backup, &WriteOptions::default())?;
+        }
         self.send(node.host(), WriteOptions { backup, ..WriteOptions::default() })
     }
 
-    /// The backup's path; no attempt overwrites that of another.
     pub(crate) fn backup_path<H: Host>(&self, node: &Node<H>) -> String {
-        let (path, job) = (&self.path, &node.context().job);
-        match node.context().attempt {
-            1 => format!("{path}.quorate-{job}"),
-            attempt => format!("{path}.quorate-{job}-{attempt}"),
-        }
+        job_copies::path(&self.path, &node.context().job, node.context().attempt)
     }
 
-    fn dry_run(&self, host: &impl Files) -> Result<FileFacts, Failure> {
+    fn dry_run(&self, host: &impl Files) -> Result<Option<FileFacts>, Failure> {
         self.send(host, WriteOptions { dry_run: true, ..WriteOptions::default() })
     }
 
-    fn send(&self, host: &impl Files, mut options: WriteOptions) -> Result<FileFacts, Failure> {
+    fn send(
+        &self,
+        host: &impl Files,
+        mut options: WriteOptions,
+    ) -> Result<Option<FileFacts>, Failure> {
         options.replaces = self.old.as_ref().and_then(|old| old.sha256.clone());
-        Ok(match &self.content {
+        Ok(Some(match &self.content {
             DraftContent::Text { bytes, .. } => host.write_atomic(&self.path, bytes, &options)?,
             DraftContent::Upload { sha256, mode, render } => {
                 (options.mode, options.render) = (mode.clone(), *render);
                 host.put(sha256, &self.path, &options)?
             }
-        })
+            DraftContent::Copy { source, mode } => {
+                options.mode.clone_from(mode);
+                host.copy(source, &self.path, &options)?
+            }
+            DraftContent::Absent => {
+                if let Some(sha256) = options.replaces.filter(|_| !options.dry_run) {
+                    host.remove(&self.path, &sha256)?;
+                }
+                return Ok(None);
+            }
+        }))
     }
 
     fn from_edit(
@@ -142,9 +175,18 @@ impl FileDraft {
         old: FileFacts,
         content: DraftContent,
         differences: Vec<String>,
+        undo: FileUndo,
     ) -> Result<Self, Failure> {
         let path = old.path.clone();
-        let draft = Self { path, old: Some(old), differences, owner: None, content };
+        let draft = Self {
+            path,
+            old: Some(old),
+            differences,
+            owner: None,
+            undo,
+            content,
+            keeps_content: false,
+        };
         if draft.differs() {
             draft.dry_run(host)?;
         }
@@ -158,23 +200,41 @@ impl FileDraft {
         paths: &Paths,
         warnings: &mut Vec<String>,
     ) -> Result<Self, Failure> {
-        let (host, path, mode) = (node.host(), upload.path(paths), &upload.mode);
-        let content =
-            DraftContent::Upload { sha256: upload.sha256.clone(), mode: mode.clone(), render };
+        let (host, path, mut upload) = (node.host(), upload.path(paths), upload.clone());
         let old = host.stat(&path)?;
+        let content = match upload.source.clone() {
+            FileSource::Sent(sha256) => {
+                DraftContent::Upload { sha256, mode: upload.mode.clone(), render }
+            }
+            FileSource::JobCopy(job) => {
+                let source = job_copies::find(node, (&path, &job), &mut upload)?;
+                DraftContent::Copy { source, mode: upload.mode.clone() }
+            }
+            FileSource::Absent => DraftContent::Absent,
+        };
         if old.is_some() && path.ends_with(ENV_SCRIPT) {
             require_no_start_limit(host, &path)?;
         }
         if old.is_some() && diff::file_name(&path) == diff::file_name(&paths.yaml) {
             require_no_start_block(host, &path)?;
         }
-        let draft = Self { old, path, differences: Vec::new(), owner: None, content };
-        let new = draft.dry_run(host)?;
+        let undo = if old.is_some() { FileUndo::Restore } else { FileUndo::Remove };
+        let mut draft = Self {
+            old,
+            path,
+            differences: Vec::new(),
+            owner: None,
+            undo,
+            content,
+            keeps_content: false,
+        };
+        let Some(new) = draft.dry_run(host)? else { return draft.into_removal(paths) };
+        draft.keeps_content = draft.old.as_ref().is_some_and(|old| old.sha256 == new.sha256);
         let mut differences = match &draft.old {
             None => vec![format!("new, mode {}", new.mode)],
             Some(old) => {
                 let content = (old.sha256 != new.sha256).then(|| "content differs".into());
-                let mode = mode.as_ref().filter(|mode| **mode != old.mode);
+                let mode = upload.mode.as_ref().filter(|mode| **mode != old.mode);
                 let mode = mode.map(|mode| format!("mode {} -> {mode}", old.mode));
                 content.into_iter().chain(mode).collect()
             }
@@ -182,13 +242,33 @@ impl FileDraft {
         // An earlier attempt may have created the file, and ended before it set the owner.
         let is_new =
             draft.old.is_none() || host.stat(&format!("{}{ABSENT_SUFFIX}", new.path))?.is_some();
-        let ownership = owner::choose(node, (upload, is_new), &new, paths, warnings)?;
+        let ownership = owner::choose(node, (&upload, is_new), &new, paths, warnings)?;
         let ownership = ownership.filter(|it| it.old.as_ref() != Some(&it.new));
         differences.extend(ownership.as_ref().map(|it| match &it.old {
             Some(old) => format!("owner {old} -> {}", it.new),
             None => format!("owner {}", it.new),
         }));
         Ok(Self { path: new.path, differences, owner: ownership.map(|it| it.new), ..draft })
+    }
+
+    fn into_removal(self, paths: &Paths) -> Result<Self, Failure> {
+        let Some(old) = &self.old else { return Ok(self) };
+        let is_essential =
+            |path: &str| path == paths.yaml || ESSENTIAL_FILES.contains(&diff::file_name(path));
+        let why = if is_essential(&self.path) || is_essential(&old.path) {
+            "Cassandra needs this file"
+        } else if old.sha256.is_none() {
+            "it is not a regular file"
+        } else if !old.replaceable {
+            "this account may not replace it (see --sudo)"
+        } else {
+            return Ok(Self {
+                path: old.path.clone(),
+                differences: vec!["removed".into()],
+                ..self
+            });
+        };
+        Err(Failure::new("refused", format!("cannot remove {}: {why}", self.path)))
     }
 }
 

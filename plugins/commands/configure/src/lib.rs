@@ -5,6 +5,7 @@ mod change;
 mod diff;
 mod drafts;
 mod jmx;
+mod job_copies;
 mod jvm_faults;
 mod jvm_files;
 mod jvm_unlocks;
@@ -15,6 +16,7 @@ mod roll;
 mod script;
 mod settings;
 mod stages;
+mod undo;
 mod uploads;
 
 pub use stages::{manifest, plan, run};

@@ -2,6 +2,7 @@
 #   list DIRECTORY          the files jvmNN-server.options
 #   account PATH...         under root, UID:GID of the first path that exists; else nothing
 #   owner PATH USER GROUP   UID:GID that the file has (- if it is absent), and that it shall have
+#   owner-of PATH           UID:GID of the file
 #   chown PATH UID:GID
 #   chown-like PATH MODEL
 #   print                   copies its input, for the operator
@@ -72,6 +73,7 @@ owner)
     fi
     printf '%s %s\n' "$old" "$uid:$gid"
     ;;
+owner-of) stat -c %u:%g "$1" ;;
 chown) give "$1" "$2" ;;
 chown-like) give "$1" "$(stat -c %u:%g "$2")" ;;
 print) cat ;;

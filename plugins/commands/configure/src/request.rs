@@ -13,6 +13,9 @@ use quorate_service::Service;
 pub(crate) const ALLOW_UNKNOWN: &str = "allow-unknown-settings";
 pub(crate) const SKIP_JVM_CHECK: &str = "skip-jvm-check";
 
+pub(crate) const RESTORE_FILE: &str = "restore-file";
+pub(crate) const REMOVE_FILE: &str = "remove-file";
+
 /// The checked arguments.
 pub(crate) struct ConfigureRequest {
     /// Keys of cassandra.yaml; a key without a value is removed.
@@ -30,9 +33,21 @@ pub(crate) struct ConfigureRequest {
     pub(crate) service: Service,
 }
 
-/// One `--file`.
+/// The origin of a whole file's new content.
+#[derive(Clone)]
+pub(crate) enum FileSource {
+    /// The digest of a local file.
+    Sent(String),
+    /// The id of the job that has left a copy beside the file.
+    JobCopy(String),
+    /// The file is removed.
+    Absent,
+}
+
+/// One `--file`, `--restore-file` or `--remove-file`.
+#[derive(Clone)]
 pub(crate) struct FileUpload {
-    pub(crate) sha256: String,
+    pub(crate) source: FileSource,
     /// Absolute, or relative to the directory of the configuration.
     pub(crate) remote: String,
     pub(crate) mode: Option<String>,
@@ -50,6 +65,10 @@ pub(crate) fn arguments() -> Vec<Argument> {
             .with_value_name("KEY"),
         repeated("jvm", Text, "Set a JVM option, such as -Xmx8G").with_value_name("OPTION"),
         repeated("file", Upload, "Upload a file: LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]"),
+        repeated(RESTORE_FILE, Text, "Put back the copy FILE.quorate-JOB that a job has left")
+            .with_value_name("COPY"),
+        repeated(REMOVE_FILE, Text, "Remove a file from the nodes, and keep a copy")
+            .with_value_name("REMOTE"),
         argument(
             "render",
             Flag,
@@ -104,6 +123,8 @@ impl ConfigureRequest {
                 .uploads("file")?
                 .into_iter()
                 .map(FileUpload::new)
+                .chain(args.texts(RESTORE_FILE)?.iter().map(|copy| FileUpload::restoring(copy)))
+                .chain(args.texts(REMOVE_FILE)?.iter().map(|path| FileUpload::removing(path)))
                 .collect::<Result<_, _>>()?,
             render: args.flag("render")?,
             dry_run: args.flag("dry-run")?,
@@ -242,7 +263,30 @@ impl FileUpload {
         }
         let [owner, group] = [0, 1].map(|at| names.get(at).map(|name| (*name).to_owned()));
         let mode = at.and_then(|at| mode(parts[at]));
-        Ok(Self { sha256: upload.sha256, remote, mode, owner, group })
+        Ok(Self { source: FileSource::Sent(upload.sha256), remote, mode, owner, group })
+    }
+
+    fn restoring(copy: &str) -> Result<Self, Failure> {
+        match copy.rsplit_once(".quorate-") {
+            Some((path, job)) if !job.is_empty() && !job.contains('/') => {
+                Self::on_node(RESTORE_FILE, path, FileSource::JobCopy(job.into()))
+            }
+            _ => {
+                Err(Failure::usage("--restore-file takes FILE.quorate-JOB")
+                    .for_argument(RESTORE_FILE))
+            }
+        }
+    }
+
+    fn removing(path: &str) -> Result<Self, Failure> {
+        Self::on_node(REMOVE_FILE, path, FileSource::Absent)
+    }
+
+    fn on_node(flag: &str, path: &str, source: FileSource) -> Result<Self, Failure> {
+        if path.is_empty() || path.ends_with('/') {
+            return Err(Failure::usage(format!("--{flag} needs a file")).for_argument(flag));
+        }
+        Ok(Self { source, remote: path.into(), mode: None, owner: None, group: None })
     }
 
     /// Returns the absolute path, with no link followed.

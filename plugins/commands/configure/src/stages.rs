@@ -5,7 +5,7 @@ use crate::{
     jmx::{JmxSetter, UNITS_SINCE},
     request::{self, ConfigureRequest},
     roll::NodeRollout,
-    script,
+    script, undo,
 };
 use quorate_lifecycle::{Paths, Release, settings, start_limit_ms};
 use quorate_sdk::{
@@ -101,6 +101,13 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     if request.dry_run {
         let diff: String = changed().map(FileDraft::diff).collect();
         script::print(node, if diff.is_empty() { "no change\n" } else { &diff })?;
+    }
+    // A failed run returns no notes, and a retry may find the new files. So `check` gives the note
+    // ahead. The first attempt gives it again, because the files may have changed since.
+    let context = node.context();
+    if !request.dry_run && !differences.is_empty() && (is_check || context.attempt == 1) {
+        let files = changed().map(|draft| (draft.path.as_str(), &draft.undo));
+        node.note(undo::note(&request, files, (&paths.conf_dir, &context.job), is_check));
     }
     let checked = |or: &str| Outcome::done(if differences.is_empty() { or } else { &differences });
     if let Some(setters) = &request.setters {

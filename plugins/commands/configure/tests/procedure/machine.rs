@@ -1,7 +1,7 @@
 //! A node with files, a clock, and a Cassandra that doesn't start while a file says `bad`.
 use quorate_sdk::{
     Args, CallError, Condition, Content, Exit, FileFacts, Files, Finished, Host, Level, Node,
-    NodeFacts, Nodetool, Outcome, Output, Request, Script, Shell, Topology, WaitResult,
+    NodeFacts, Nodetool, Outcome, Output, Request, ResultNote, Script, Shell, Topology, WaitResult,
     WriteOptions,
     testing::{Scripted, facts},
 };
@@ -26,6 +26,10 @@ pub(crate) struct MockState {
     pub(crate) running: Option<(u64, Texts)>,
     pub(crate) calls: Vec<String>,
     pub(crate) warnings: Vec<String>,
+    /// The notes of the latest run.
+    pub(crate) notes: Vec<ResultNote>,
+    /// The job's id, in place of the SDK's.
+    pub(crate) job: Option<&'static str>,
     /// The connection is gone after so many calls.
     pub(crate) cut_after: Option<usize>,
     pub(crate) failing_call: &'static str,
@@ -51,7 +55,14 @@ impl MockState {
 
     fn file(&self, path: &str, text: &str) -> FileFacts {
         let (path, sha256, mode) = (path.into(), Some(text.into()), "644".into());
-        FileFacts { path, sha256, mode, modified_ms: self.now * 1000, ..FileFacts::default() }
+        FileFacts {
+            path,
+            sha256,
+            mode,
+            modified_ms: self.now * 1000,
+            replaceable: true,
+            ..FileFacts::default()
+        }
     }
 
     pub(crate) fn text(&self, path: &str) -> Option<String> {
@@ -86,11 +97,15 @@ impl MockNode {
     pub(crate) fn run(&self, stage: &str, arguments: &Value) -> String {
         let mut context = Scripted::new([]).node_in(stage, "UN").context().clone();
         context.attempt += self.state().retries;
+        context.job = self.state().job.map_or(context.job, Into::into);
         let mut facts = facts(if self.state().running.is_some() { "UN" } else { "DN" });
         facts.version = Some(self.state().version.into());
         let args = Args::new(serde_json::from_value(arguments.clone()).unwrap());
         let args = args.declared(&command_configure::manifest().arguments);
-        match command_configure::run(&Node::new(self.clone(), facts, context), &args) {
+        let node = Node::new(self.clone(), facts, context);
+        let end = command_configure::run(&node, &args);
+        self.state().notes = node.notes();
+        match end {
             Ok(Outcome::Done(text)) => format!("done: {text}"),
             Ok(Outcome::Skipped(text)) => format!("skipped: {text}"),
             Err(failure) => format!("{}: {failure}", failure.code),
@@ -197,6 +212,7 @@ impl Script for MockNode {
                 names.fold("files".to_owned(), |all, name| format!("{all} {name}"))
             }
             ["account", ..] => "7:8".into(),
+            ["owner-of", path] => state.owner(path),
             ["owner", path, user, group] => {
                 let old = state.text(path).map_or("-".into(), |_| state.owner(path));
                 format!("{old} {}:{group}", if user.is_empty() { "0" } else { user })

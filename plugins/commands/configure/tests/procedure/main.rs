@@ -5,6 +5,7 @@ mod jvm;
 mod keys;
 mod machine;
 mod owners;
+mod undo;
 
 use machine::{MockNode, Texts};
 use quorate_sdk::{Failure, PlanContext, Stage};
