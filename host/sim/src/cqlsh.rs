@@ -34,13 +34,13 @@ pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {
     let rows: Vec<(String, String)> = world
         .keyspaces()
         .iter()
-        .map(|placed| (placed.0.name.clone(), map(&placed.0.replication)))
+        .map(|placed| (placed.0.name.clone(), replication_map(&placed.0.replication)))
         .collect();
     table(&mut out, ["keyspace_name", "replication"], &rows);
     ToolReply::out(out)
 }
 
-fn map(replication: &SimReplication) -> String {
+pub(crate) fn replication_map(replication: &SimReplication) -> String {
     let (class, options) = match replication {
         SimReplication::NetworkTopology(per_dc) => (
             "NetworkTopologyStrategy",

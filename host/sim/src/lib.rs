@@ -51,7 +51,12 @@ mod sim;
 mod sim_spec;
 mod ssh_client_files;
 mod sshd;
+mod sstableloader;
 mod sstablescrub;
+mod stored_rows;
+#[cfg(test)]
+mod stored_rows_tests;
+mod table_rows;
 mod tool_call_fifo;
 mod tool_reply;
 

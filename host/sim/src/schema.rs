@@ -6,7 +6,14 @@ use std::time::Duration;
 
 use quorate_oracle::HeldRange;
 
-use crate::sim_spec::KeyspaceSpec;
+use crate::sim_spec::{KeyspaceSpec, SimSpec};
+use crate::table_rows::TableRows;
+
+/// The tables of [`SimSpec::stores_rows`]: the name, the column beside `id`, and its first values.
+pub(crate) const STORED_TABLES: [(&str, &str, [&str; 5]); 2] = [
+    ("customers", "name", ["Ada", "Bao", "Carlos", "Dina", "Emeka"]),
+    ("orders", "item", ["teapot", "lamp", "bicycle", "notebook", "umbrella"]),
+];
 
 /// A keyspace with the replicas of its ranges.
 pub(crate) type PlacedKeyspace = Arc<(KeyspaceSpec, Vec<HeldRange>)>;
@@ -28,7 +35,7 @@ pub struct SimTable {
     pub is_twcs: bool,
 }
 
-/// A table with one copy of its rows, which never expire. The first column is the primary key.
+/// A table whose rows never expire. The first column is the primary key.
 #[derive(Debug, Default)]
 pub(crate) struct UserTable {
     pub(crate) columns: Vec<(String, UserType)>,
@@ -41,8 +48,39 @@ pub(crate) struct UserTable {
     /// The time of its `CREATE TABLE` since 1970; zero if it has always existed.
     pub(crate) created_at: Duration,
     pub(crate) facts: SimTable,
-    /// By key and then by column: a write's timestamp and its value.
-    pub(crate) rows: BTreeMap<String, BTreeMap<String, (i64, String)>>,
+    /// The rows are in the nodes' SSTables.
+    pub(crate) is_stored: bool,
+    /// The one copy of the rows of any other table.
+    pub(crate) rows: TableRows,
+}
+
+impl UserTable {
+    /// Returns the tables that each user keyspace begins with.
+    pub(crate) fn initial(spec: &SimSpec) -> Vec<(&'static str, Self)> {
+        let table = |column: &str| Self {
+            columns: vec![("id".into(), UserType::Int), (column.into(), UserType::Text)],
+            is_stored: spec.stores_rows,
+            ..Self::default()
+        };
+        match spec.stores_rows {
+            true => STORED_TABLES.map(|(name, column, _)| (name, table(column))).into(),
+            false => vec![("items", table("name"))],
+        }
+    }
+
+    /// Returns the part of its `CREATE TABLE` that follows the name.
+    pub(crate) fn to_cql(&self) -> String {
+        let columns = self.columns.iter().enumerate().map(|(at, (name, kind))| {
+            let kind = format!("{kind:?}").to_lowercase();
+            format!("    {name} {kind}{}", if at == 0 { " PRIMARY KEY" } else { "" })
+        });
+        format!(
+            "(\n{}\n) WITH comment = '{}'\n    AND gc_grace_seconds = {};",
+            Vec::from_iter(columns).join(",\n"),
+            self.comment.replace('\'', "''"),
+            self.gc_grace_seconds.unwrap_or(864_000)
+        )
+    }
 }
 
 pub(crate) struct Schema {
@@ -56,15 +94,15 @@ pub(crate) struct Schema {
 }
 
 impl Schema {
-    /// Gives each user keyspace the empty table `items`.
-    pub(crate) fn new(keyspaces: &[KeyspaceSpec], ranges: Vec<Vec<HeldRange>>) -> Self {
-        let items = |keyspace: &KeyspaceSpec| {
-            let columns = vec![("id".into(), UserType::Int), ("name".into(), UserType::Text)];
-            ((keyspace.name.clone(), "items".into()), UserTable { columns, ..UserTable::default() })
-        };
+    pub(crate) fn new(spec: &SimSpec, ranges: Vec<Vec<HeldRange>>) -> Self {
+        let keyspaces = &spec.keyspaces;
+        let tables = keyspaces.iter().filter(|it| !it.is_system()).flat_map(|keyspace| {
+            let tables = UserTable::initial(spec).into_iter();
+            tables.map(|(name, table)| ((keyspace.name.clone(), name.to_owned()), table))
+        });
         Self {
             keyspaces: keyspaces.iter().cloned().zip(ranges).map(Arc::new).collect(),
-            tables: keyspaces.iter().filter(|it| !it.is_system()).map(items).collect(),
+            tables: tables.collect(),
             changes: 0,
             admin_statements: Vec::new(),
         }

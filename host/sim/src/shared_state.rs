@@ -20,6 +20,7 @@ use crate::proc_and_mounts::RebootControl;
 use crate::schema::{PlacedKeyspace, Schema};
 use crate::seeded_rng::{SeededRng, uuid_text};
 use crate::sim_spec::{SimRelease, SimSpec};
+use crate::stored_rows;
 
 /// Commands that are remembered per node; older ones are only counted.
 const REMEMBERED_COMMANDS: usize = 1000;
@@ -112,7 +113,7 @@ impl World {
             disks: Vec::new(),
             holds: CallHolds::default(),
             has_new_schema: AtomicBool::new(false),
-            schema: Mutex::new(Schema::new(&spec.keyspaces, keyspace_ranges)),
+            schema: Mutex::new(Schema::new(&spec, keyspace_ranges)),
             spec,
             root,
             machines: members,
@@ -169,6 +170,12 @@ impl World {
     ) -> T {
         let ring_version = cluster.ring_version;
         let result = change(cluster);
+        for node in std::mem::take(&mut cluster.finished_streams) {
+            let delivered = stored_rows::finish_streams(&self.disks, &self.schema(), cluster, node);
+            if let Err(error) = delivered {
+                cluster.log(node, "ERROR", format!("Streaming error occurred: {error}"));
+            }
+        }
         for (node, write) in cluster.disk_writes.drain(..) {
             if let Some(disk) = self.disks.get(node) {
                 disk.apply(&write, &cluster.members[node].host_id);

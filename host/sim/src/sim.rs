@@ -19,7 +19,7 @@ use crate::sim_spec::SimSpec;
 use crate::ssh_client_files::{ClientFiles, new_key};
 use crate::sshd::{Sshd, SshdShared};
 use crate::tool_call_fifo::RequestFifo;
-use crate::{SimError, cql, jmx, loopback_addresses, path_shims, process_cleanup};
+use crate::{SimError, cql, jmx, loopback_addresses, path_shims, process_cleanup, stored_rows};
 
 /// Entries of the history that an error shows.
 const SHOWN_ENTRIES: usize = 12;
@@ -97,6 +97,8 @@ impl Sim {
         let mut world = world(spec, root, &inner, reboots);
         if world.spec.data_directories > 0 {
             world.disks = install(&world).map_err(SimError::io("can't install Cassandra"))?;
+            stored_rows::fill(&world.disks, &world.schema())
+                .map_err(SimError::io("can't write the first rows"))?;
         }
         let world = Arc::new(world);
         let shared = SshdShared {
@@ -394,7 +396,8 @@ fn world(spec: SimSpec, root: PathBuf, addresses: &[Ipv4Addr], reboots: RebootCo
 fn install(world: &World) -> std::io::Result<Vec<NodeDisk>> {
     let mut configs = Vec::new();
     let install = |node| {
-        for tool in ["sstablescrub", "ss", "nc"] {
+        let loader = world.spec.stores_rows.then_some("sstableloader");
+        for tool in ["sstablescrub", "ss", "nc"].into_iter().chain(loader) {
             path_shims::install_tool(&world.root, node, tool)?;
         }
         let (spec, version) = (&world.spec, world.spec.version_of(node));

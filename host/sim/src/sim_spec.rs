@@ -51,6 +51,9 @@ pub struct SimSpec {
     pub spares: usize,
     /// Whether the spares have Cassandra, with a stock configuration and no data.
     pub spares_installed: bool,
+    /// Whether CQL reads and writes the SSTables of `customers` and `orders`; this needs
+    /// `data_directories`. Otherwise those files name their node, and CQL has a table `items`.
+    pub stores_rows: bool,
 }
 
 /// The CQL ports. A tunnel through a node's SSH server reaches any node's address, port 9042.
@@ -268,6 +271,7 @@ impl SimSpec {
             data_directories: 0,
             spares: 0,
             spares_installed: true,
+            stores_rows: false,
         }
     }
 

@@ -17,7 +17,9 @@ use tokio::net::unix::pipe;
 use tokio::task::JoinSet;
 
 use crate::shared_state::World;
-use crate::{SimError, cqlsh, nodetool, port_tools, service_systemctl, sstablescrub};
+use crate::{
+    SimError, cqlsh, nodetool, port_tools, service_systemctl, sstableloader, sstablescrub,
+};
 
 /// Longer output follows the commands as it is, because a shell would take long to parse it.
 const MAX_QUOTED_BYTES: usize = 16 * 1024;
@@ -93,6 +95,7 @@ async fn answer(world: Arc<World>, line: Vec<u8>) -> io::Result<()> {
         "nodetool" => nodetool::run(&world, node, &argv).await,
         "nodetool-launcher" => nodetool::launcher_arguments(&world, node, &argv),
         "cqlsh" => cqlsh::run(&world, node, &argv),
+        "sstableloader" => sstableloader::run(&world, &argv),
         "sstablescrub" => sstablescrub::run(&world, node, &argv).await,
         "ss" => port_tools::ss(&world, node, &argv),
         "nc" => port_tools::nc(&world, node, &argv),

@@ -1,4 +1,4 @@
-//! `serve --demo`, with its suggested commands. `demo_ring.rs` runs the changes of the ring.
+//! `serve --demo`, with its suggested commands. `demo_restore.rs` and `demo_ring.rs` run the rest.
 use crate::{
     shared_cache::home_with_shared_cache,
     test_env::{RunningCli, operator_command, send_signal, wait_for_exit},
@@ -26,7 +26,7 @@ async fn suggestions_work_and_files_are_removed() {
     let mut printed = String::new();
     loop {
         let line = demo.wait_for_line("").await;
-        if line.starts_with("Rehearse changes of the ring") {
+        if line.starts_with("Rehearse a restore") {
             break;
         }
         let mut command = operator_command(home.path(), program, &[]);

@@ -12,6 +12,12 @@ pub(super) enum ErrorResponse {
     Detailed(i32, String, Vec<u8>),
 }
 
+impl From<std::io::Error> for ErrorResponse {
+    fn from(error: std::io::Error) -> Self {
+        Self::Detailed(0x0000, format!("java.io.IOException: {error}"), Vec::new())
+    }
+}
+
 impl ErrorResponse {
     pub(super) fn malformed() -> Self {
         Self::Protocol("Malformed or unsupported message body".to_owned())

@@ -4,6 +4,7 @@ mod admin_statements;
 mod body_codec;
 mod column_types;
 mod connection_io;
+mod describe_schema;
 mod error_response;
 mod frame;
 mod handshake_and_dispatch;

@@ -5,7 +5,7 @@ use super::error_response::ErrorResponse;
 use super::statement_parser::{DataStatement, Literal, SelectStatement, Statement, TableName};
 use super::table_contents::QueryContext;
 use super::table_schemas::SystemTable;
-use super::{admin_statements, user_statements};
+use super::{admin_statements, describe_schema, user_statements};
 use crate::roles::AUTH_KEYSPACE;
 use crate::schema::UserTable;
 
@@ -51,8 +51,9 @@ impl<'a> QueryRequest<'a> {
         Statement::parse(self.statement).ok_or_else(|| {
             let start: String = self.statement.chars().take(200).collect();
             ErrorResponse::Syntax(format!(
-                "the simulator knows only simple forms of SELECT, INSERT, USE, CREATE TABLE and \
-                 of the statements on keyspaces and roles, and not {start:?}"
+                "the simulator knows only simple forms of SELECT, INSERT, DELETE, TRUNCATE, USE, \
+                 CREATE TABLE, DESCRIBE SCHEMA and of the statements on keyspaces and roles, and \
+                 not {start:?}"
             ))
         })
     }
@@ -82,6 +83,19 @@ impl<'a> QueryRequest<'a> {
                 &values,
                 (timestamp, self.consistency),
             ),
+            DataStatement::Delete { table, condition, timestamp } => user_statements::delete(
+                context,
+                &full_name(table)?,
+                &condition,
+                (timestamp, self.consistency),
+            ),
+            DataStatement::Truncate(table) => {
+                user_statements::truncate(context, &full_name(table)?)
+            }
+            DataStatement::DescribeSchema => {
+                let (columns, rows) = describe_schema::describe(context)?;
+                Ok(self.page(&("system".into(), "describe".into()), &columns, rows, |cells| cells))
+            }
             DataStatement::CreateTable { table, columns, comment, gc_grace_seconds } => {
                 let new = UserTable { columns, comment, gc_grace_seconds, ..UserTable::default() };
                 user_statements::create_table(context, &full_name(table)?, new)

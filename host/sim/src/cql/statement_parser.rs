@@ -62,6 +62,16 @@ pub(super) enum DataStatement {
         values: Vec<(String, Literal)>,
         timestamp: Option<i64>,
     },
+    /// `DELETE FROM table [USING TIMESTAMP n] WHERE column = constant`.
+    Delete {
+        table: TableName,
+        condition: (String, Literal),
+        timestamp: Option<i64>,
+    },
+    /// `TRUNCATE [TABLE] table`.
+    Truncate(TableName),
+    /// `DESCRIBE SCHEMA [WITH INTERNALS]`.
+    DescribeSchema,
     Use(String),
     /// `CREATE KEYSPACE name WITH replication = {…}`.
     CreateKeyspace {
@@ -237,6 +247,14 @@ impl Parser<'_> {
             self.select().map(DataStatement::Select)
         } else if self.expect("insert into").is_some() {
             self.insert()
+        } else if self.expect("delete from").is_some() {
+            self.delete()
+        } else if self.expect("truncate").is_some() {
+            self.expect("table");
+            self.table().map(DataStatement::Truncate)
+        } else if self.expect("describe schema").or_else(|| self.expect("desc schema")).is_some() {
+            self.expect("with internals");
+            Some(DataStatement::DescribeSchema)
         } else if self.expect("use").is_some() {
             self.name().map(DataStatement::Use)
         } else if self.expect("drop keyspace").is_some() {
@@ -263,6 +281,14 @@ impl Parser<'_> {
             None => usize::MAX,
         };
         Some(SelectStatement { columns, table, condition, limit })
+    }
+
+    fn delete(&mut self) -> Option<DataStatement> {
+        let table = self.table()?;
+        let timestamp =
+            if self.expect("using timestamp").is_some() { Some(self.number()?) } else { None };
+        self.expect("where")?;
+        Some(DataStatement::Delete { table, condition: self.assignment()?, timestamp })
     }
 
     fn insert(&mut self) -> Option<DataStatement> {

@@ -10,12 +10,17 @@ use super::replica_check::check_replicas;
 use super::statement_parser::{Literal, SelectStatement};
 use super::table_contents::QueryContext;
 use crate::oracle_placement::token_of;
+use crate::ring::node_membership::RingState;
 use crate::schema::{PlacedKeyspace, Schema, UserTable, UserType};
 use crate::shared_state::World;
 use crate::sim_spec::{KeyspaceSpec, SimReplication};
+use crate::stored_rows::StoredTable;
+use crate::table_rows::{TableRows, now_micros};
 
 pub(super) const VOID: i32 = 1;
 const SCHEMA_CHANGE: i32 = 5;
+/// The protocol's number of the consistency level `ALL`.
+const ALL: u16 = 5;
 
 /// The body of a result, or an error.
 pub(super) type Answer = Result<Vec<u8>, ErrorResponse>;
@@ -100,12 +105,11 @@ pub(super) fn select(
         return Err(ErrorResponse::Invalid("the simulator filters only by the primary key".into()));
     }
     check_key(context, &keyspace, key.as_deref(), (level, false))?;
-    let rows = match key {
-        Some(key) => table.rows.range(key.clone()..=key),
-        None => table.rows.range::<String, _>(..),
-    };
-    let rows = rows.map(|(_, row)| {
-        let cell = |name| row.get(name).map_or(CellValue::Null, |(_, text)| scalar(text));
+    let files = StoredTable { disks: &context.world.disks, name, ranges: &keyspace.1 };
+    let stored = table.is_stored.then(|| files.read(|node| context.cluster.is_live(node)));
+    let stored = stored.transpose()?;
+    let rows = stored.as_ref().unwrap_or(&table.rows).live(key).map(|row| {
+        let cell = |name: &str| row.get(name).map_or(CellValue::Null, scalar);
         columns.iter().map(|(name, _)| cell(name)).collect()
     });
     let rows = rows.collect();
@@ -126,13 +130,60 @@ pub(super) fn insert(
         ErrorResponse::Invalid(format!("Some partition key parts are missing: {key_name}"))
     })?;
     check_key(context, &keyspace, Some(&texts[key]), (level, true))?;
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as i64;
-    let row = table.rows.entry(texts[key].clone()).or_default();
-    for ((name, _), text) in values.iter().zip(texts) {
-        let new = (timestamp.unwrap_or(now), text);
-        if row.get(name).is_none_or(|old| *old < new) {
-            row.insert(name.clone(), new);
-        }
+    let (mut rows, timestamp) = (TableRows::default(), timestamp.unwrap_or_else(now_micros));
+    for ((column, _), text) in values.iter().zip(&texts) {
+        rows.put(&texts[key], column, (timestamp, text.clone()));
+    }
+    write(context, name, (&keyspace, table), &rows)
+}
+
+pub(super) fn delete(
+    context: &QueryContext<'_>,
+    name: &(String, String),
+    condition: &(String, Literal),
+    (timestamp, level): (Option<i64>, u16),
+) -> Answer {
+    let schema = &mut *context.world.schema();
+    let (keyspace, table) = find_table(schema, name)?;
+    let (key, key_name) = (cell_text(table, condition)?, &table.columns[0].0);
+    if condition.0 != *key_name {
+        let why = format!("Some partition key parts are missing: {key_name}");
+        return Err(ErrorResponse::Invalid(why));
+    }
+    check_key(context, &keyspace, Some(&key), (level, true))?;
+    let mut rows = TableRows::default();
+    rows.delete(&key, timestamp.unwrap_or_else(now_micros));
+    write(context, name, (&keyspace, table), &rows)
+}
+
+fn write(
+    context: &QueryContext<'_>,
+    name: &(String, String),
+    (keyspace, table): (&PlacedKeyspace, &mut UserTable),
+    rows: &TableRows,
+) -> Answer {
+    let files = StoredTable { disks: &context.world.disks, name, ranges: &keyspace.1 };
+    match table.is_stored {
+        true => files.write(rows, |node| context.cluster.is_live(node))?,
+        false => table.rows.merge(rows, |_| true),
+    }
+    Ok(BodyWriter::default().int(VOID).finish())
+}
+
+/// Needs every node that owns tokens, as `StorageProxy.truncateBlocking` does.
+pub(super) fn truncate(context: &QueryContext<'_>, name: &(String, String)) -> Answer {
+    let schema = &mut *context.world.schema();
+    let (_, table) = find_table(schema, name)?;
+    let members = context.cluster.nodes_in(RingState::owns_tokens);
+    let live = members.iter().filter(|node| context.cluster.is_live(**node)).count();
+    if live < members.len() {
+        let details = BodyWriter::default().short(ALL).size(members.len()).size(live).finish();
+        let message = "Cannot achieve consistency level ALL".into();
+        return Err(ErrorResponse::Detailed(0x1000, message, details));
+    }
+    match table.is_stored {
+        true => members.iter().try_for_each(|node| context.world.disks[*node].truncate(name))?,
+        false => table.rows = TableRows::default(),
     }
     Ok(BodyWriter::default().int(VOID).finish())
 }

@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use crate::sim_spec::SimRelease;
 
 /// The keys of every release. A real node knows hundreds more.
-const KEYS: [&str; 29] = [
+const KEYS: [&str; 30] = [
     "allocate_tokens_for_keyspace",
     "authenticator",
     "authorizer",
     "auto_bootstrap",
+    "auto_snapshot",
     "broadcast_address",
     "broadcast_rpc_address",
     "client_encryption_options",

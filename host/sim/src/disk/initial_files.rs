@@ -9,6 +9,7 @@ use super::ring_files::{RACK_FILE, jvm_options_file};
 use super::{DiskTable, NodeDisk};
 use crate::node_properties::SimMember;
 use crate::ring::start_config::StartConfig;
+use crate::schema::UserTable;
 use crate::seeded_rng::SeededRng;
 use crate::sim_spec::{SimRelease, SimSpec};
 
@@ -75,9 +76,9 @@ impl NodeDisk {
         self.fill_tables(host_id).map(|()| config)
     }
 
-    /// Gives every table one SSTable of one row in each data directory.
+    /// Gives every table without stored rows one SSTable of one row in each data directory.
     pub(super) fn fill_tables(&self, host_id: &str) -> io::Result<()> {
-        for table in &self.tables {
+        for table in self.tables.iter().filter(|table| table.definition.is_none()) {
             for directory in 0..self.data_directories().len() {
                 self.flush(
                     table,
@@ -92,7 +93,7 @@ impl NodeDisk {
 
 fn tables(spec: &SimSpec) -> Vec<DiskTable> {
     let mut random = SeededRng::new(spec.seed);
-    let mut tables = Vec::new();
+    let (mut tables, known) = (Vec::new(), UserTable::initial(spec));
     for keyspace in &spec.keyspaces {
         let names: &[&str] = match keyspace.name.as_str() {
             "system" => &["local"],
@@ -105,7 +106,8 @@ fn tables(spec: &SimSpec) -> Vec<DiskTable> {
         for name in names {
             let id = random.uuid(1).replace('-', "");
             let folder = Path::new(&keyspace.name).join(format!("{name}-{id}"));
-            tables.push(DiskTable { keyspace: keyspace.name.clone(), name, folder });
+            let definition = known.iter().find(|own| own.0 == *name).map(|own| own.1.to_cql());
+            tables.push(DiskTable { keyspace: keyspace.name.clone(), name, folder, definition });
         }
     }
     tables

@@ -3,6 +3,7 @@
 mod cassandra_yaml;
 mod initial_files;
 mod ring_files;
+mod row_files;
 mod snapshots;
 mod sstables;
 
@@ -46,6 +47,8 @@ pub(crate) struct DiskTable {
     pub(crate) name: &'static str,
     /// `KEYSPACE/NAME-ID`, below every data directory.
     folder: PathBuf,
+    /// The columns and options as CQL, if the files hold rows that CQL can see.
+    definition: Option<String>,
 }
 
 impl NodeDisk {
@@ -196,8 +199,12 @@ mod tests {
     use super::*;
 
     fn empty_disk(home: &tempfile::TempDir) -> NodeDisk {
-        let local =
-            DiskTable { keyspace: "system".into(), name: "local", folder: "system/l".into() };
+        let local = DiskTable {
+            keyspace: "system".into(),
+            name: "local",
+            folder: "system/l".into(),
+            definition: None,
+        };
         NodeDisk {
             home: home.path().into(),
             tables: vec![local],

@@ -51,9 +51,9 @@ impl NodeDisk {
         if !keyspace.starts_with("system") {
             let has_counters = self.counter_tables().contains(&(keyspace.clone(), (*name).into()));
             let counter = if has_counters { ",\n    hits counter\n" } else { "" };
-            let schema = format!(
-                "CREATE TABLE IF NOT EXISTS {keyspace}.{name} (id text PRIMARY KEY{counter});\n"
-            );
+            let plain = format!("(id text PRIMARY KEY{counter});");
+            let definition = table.definition.as_ref().unwrap_or(&plain);
+            let schema = format!("CREATE TABLE IF NOT EXISTS {keyspace}.{name} {definition}\n");
             fs::write(folder.join("schema.cql"), schema)?;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! SSTables: files with real names. A `Data.db` holds one row in each line.
+//! SSTables: files with real names. A `Data.db` holds one row or cell in each line.
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -142,7 +142,7 @@ impl NodeDisk {
     }
 }
 
-fn data_files(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn data_files(folder: &Path) -> Vec<PathBuf> {
     entries(folder).into_iter().filter(|file| name_of(file).ends_with(DATA)).collect()
 }
 

@@ -7,6 +7,7 @@ use crate::counters;
 use crate::repair_history::{RepairRecord, contains};
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
+use crate::stored_rows;
 use crate::tool_reply::ToolReply;
 
 const OPTIONS: [&str; 10] = [
@@ -64,7 +65,9 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
     if !succeeded {
         return Err(failed("Endpoint died"));
     }
-    counters::repair(world, &repair).map_err(|error| failed(&error.to_string()))?;
+    counters::repair(world, &repair)
+        .and_then(|()| stored_rows::repair(&world.disks, &world.schema(), &repair))
+        .map_err(|error| failed(&error.to_string()))?;
     Ok(ToolReply::out(format!(
         "{TIME} Starting repair command #{number}, repairing keyspace {keyspace}\n\
          {TIME} Repair completed successfully\n\

@@ -27,7 +27,7 @@ pub(super) fn run(
         "import" => import(disk, version, rest),
         "scrub" => scrub(disk, rest),
         "refresh" => each_table(disk, rest, &[], |table, _| disk.refresh(table)),
-        // Nobody writes, so the memtables are empty.
+        // There are no memtables.
         "flush" => each_table(disk, rest, &[], |_, _| Ok(())),
         "compact" => {
             each_table(disk, rest, &["-s|--split-output"], |table, _| disk.rewrite(table, true))

@@ -166,6 +166,7 @@ impl ClusterState {
 
     pub(super) fn finish_streams(&mut self, at: Duration, node: usize) {
         self.deliver_half(node, false);
+        self.finished_streams.push(node);
         self.cancel_change(node);
         match self.ring_state(node) {
             RingState::Leaving => {

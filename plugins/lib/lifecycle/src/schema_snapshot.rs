@@ -21,7 +21,7 @@ pub fn with_schema_snapshot<T>(
     let skips = Release::of(node.facts()).is_ok_and(|release| release.has_skip_flush());
     let words = ["snapshot"].into_iter().chain(skips.then_some("--skip-flush"));
     let words = words.chain(["-t", tag]).chain(arguments.iter().map(String::as_str));
-    let taken = node.nodetool(words).check().map_err(|failure| failure.because(context));
+    let taken = node.nodetool(words).internal().check().map_err(|failure| failure.because(context));
     let output = taken.and_then(|_| step());
     let left = format!("the snapshot is left (run `nodetool clearsnapshot -t {tag}`)");
     let cleared = clear_snapshot(node, tag, directories).map_err(|failure| failure.because(left));

@@ -1,0 +1,122 @@
+//! The tables of [`crate::SimSpec::stores_rows`], whose rows are only in the SSTables of their
+//! replicas. There are no memtables: each write makes a file.
+use std::io;
+
+use quorate_oracle::HeldRange;
+
+use crate::cluster_state::ClusterState;
+use crate::disk::NodeDisk;
+use crate::oracle_placement::token_of;
+use crate::repair_history::{RepairRecord, contains};
+use crate::ring::node_membership::RingState;
+use crate::ring::row_ledger::range_of;
+use crate::schema::{STORED_TABLES, Schema};
+use crate::table_rows::{TableRows, now_micros};
+
+/// One table on all disks.
+pub(crate) struct StoredTable<'a> {
+    pub(crate) disks: &'a [NodeDisk],
+    /// The keyspace and the table.
+    pub(crate) name: &'a (String, String),
+    pub(crate) ranges: &'a [HeldRange],
+}
+
+impl<'a> StoredTable<'a> {
+    pub(crate) fn all(disks: &'a [NodeDisk], schema: &'a Schema) -> impl Iterator<Item = Self> {
+        schema.tables.iter().filter(|(_, table)| table.is_stored).filter_map(move |(name, _)| {
+            let keyspace = schema.keyspaces.iter().find(|keyspace| keyspace.0.name == name.0)?;
+            Some(Self { disks, name, ranges: &keyspace.1 })
+        })
+    }
+
+    fn is_replica(&self, node: usize, key: &str) -> bool {
+        range_of(self.ranges, token_of(key)).is_some_and(|range| range.replicas.contains(&node))
+    }
+
+    /// Returns those of the rows of which `node` is a replica.
+    pub(crate) fn share(&self, rows: &TableRows, node: usize) -> TableRows {
+        let mut share = TableRows::default();
+        share.merge(rows, |key| self.is_replica(node, key));
+        share
+    }
+
+    /// Merges the rows that the sources have as replicas.
+    pub(crate) fn read(&self, is_source: impl Fn(usize) -> bool) -> io::Result<TableRows> {
+        let (mut rows, (keyspace, table)) = (TableRows::default(), self.name);
+        for (node, disk) in self.disks.iter().enumerate() {
+            if is_source(node) && disk.open_sstable_count(keyspace, table) > 0 {
+                rows.merge(&disk.read_rows(self.name)?, |key| self.is_replica(node, key));
+            }
+        }
+        Ok(rows)
+    }
+
+    /// Gives each target its share of the rows.
+    pub(crate) fn write(
+        &self,
+        rows: &TableRows,
+        is_target: impl Fn(usize) -> bool,
+    ) -> io::Result<()> {
+        let mut targets = self.disks.iter().enumerate().filter(|(node, _)| is_target(*node));
+        targets.try_for_each(|(node, disk)| disk.write_rows(self.name, &self.share(rows, node)))
+    }
+}
+
+/// Writes the rows that the cluster begins with.
+pub(crate) fn fill(disks: &[NodeDisk], schema: &Schema) -> io::Result<()> {
+    for table in StoredTable::all(disks, schema) {
+        let (mut rows, now) = (TableRows::default(), now_micros());
+        for (_, column, values) in STORED_TABLES.iter().filter(|sample| sample.0 == table.name.1) {
+            for (id, value) in (1_u32..).map(|id| id.to_string()).zip(values) {
+                rows.put(&id, "id", (now, id.clone()));
+                rows.put(&id, column, (now, (*value).into()));
+            }
+        }
+        table.write(&rows, |_| true)?;
+    }
+    Ok(())
+}
+
+/// Gives the participants of a repair the same rows and tombstones in its ranges.
+pub(crate) fn repair(disks: &[NodeDisk], schema: &Schema, repair: &RepairRecord) -> io::Result<()> {
+    let takes_part = |node| repair.replicas.contains(&node);
+    for table in StoredTable::all(disks, schema) {
+        let (keyspace, name) = table.name;
+        if *keyspace == repair.keyspace
+            && (repair.tables.is_empty() || repair.tables.contains(name))
+        {
+            let mut rows = TableRows::default();
+            rows.merge(&table.read(takes_part)?, |key| {
+                let token = token_of(key);
+                repair.ranges.iter().any(|range| contains(*range, (token.wrapping_sub(1), token)))
+            });
+            table.write(&rows, takes_part)?;
+        }
+    }
+    Ok(())
+}
+
+/// Delivers the rows of the streams with which `node` has joined, left or been rebuilt. `schema`
+/// still has the ranges from before that change.
+pub(crate) fn finish_streams(
+    disks: &[NodeDisk],
+    schema: &Schema,
+    cluster: &ClusterState,
+    node: usize,
+) -> io::Result<()> {
+    let is_removed = cluster.ring_state(node) == RingState::Removed;
+    for old in StoredTable::all(disks, schema) {
+        let Some(keyspace) = schema.keyspace(&old.name.0) else { continue };
+        let rows = old.read(|source| cluster.is_live(source) || source == node && !is_removed)?;
+        let ranges = cluster.natural_ranges(&keyspace.0.replication);
+        let new = StoredTable { ranges: &ranges, ..old };
+        for (target, disk) in disks.iter().enumerate() {
+            let mut gained = TableRows::default();
+            gained.merge(&new.share(&rows, target), |key| {
+                target == node || cluster.is_live(target) && !old.is_replica(target, key)
+            });
+            disk.write_rows(old.name, &gained)?;
+        }
+    }
+    Ok(())
+}
