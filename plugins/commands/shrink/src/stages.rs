@@ -34,7 +34,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
-        dry_run_stages: vec!["check".into()],
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: [
             machines::FIND,
             "check",
@@ -78,10 +78,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         0 if cleanup.is_none() => nodes::contains(&leavers, node),
         _ => leavers.iter().any(|leaver| leaver.data_center == node.data_center),
     };
+    let first = if context.dry_run { "preview" } else { "check" };
     let check = Stage {
         select: nodes::select(context.nodes.iter().filter(is_checked)),
         if_stopped: Some("Nothing was changed.".into()),
-        ..Stage::at_once("check", "Check free disk space, running repairs and the service")
+        ..Stage::at_once(first, "Check free disk space, running repairs and the service")
     };
     let fate = match args.flag("delete-machines")? {
         true => "will be deleted by the provider",
@@ -144,6 +145,7 @@ fn put_running_first(leavers: &mut [&NodeFacts]) {
 /// The stages that need the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Stages)]
 enum ShrinkStage {
+    Preview,
     Check,
     Seeds,
     Cleanup,
@@ -178,12 +180,15 @@ pub fn run<H: MembershipHost + Shell + Machines + Cql + CqlChange>(
             departure::check_announcement(node, args).map(|()| left)
         }
         ShrinkStage::Seeds => seeds::run_removal(node, args, &all, &leavers),
-        ShrinkStage::Check if nodes::contains(&leavers, node.facts()) => {
+        ShrinkStage::Preview | ShrinkStage::Check if nodes::contains(&leavers, node.facts()) => {
             check::disk(node, args, &leavers, options.disk_margin)?;
-            departure::check_transfers(node)?;
+            // This may flush a system table, which a dry run must not do.
+            if node.stage() == Ok(ShrinkStage::Check) {
+                departure::check_transfers(node)?;
+            }
             departure::check_leaver(node, args, &all, &leavers)
         }
-        ShrinkStage::Check => {
+        ShrinkStage::Preview | ShrinkStage::Check => {
             if cleanup::departure_stage(args, &all, &leavers)?.is_some() {
                 departure::check_receiver(node)?;
             }
