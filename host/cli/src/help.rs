@@ -5,6 +5,8 @@ mod flag_table;
 mod groups;
 #[cfg(test)]
 mod reference_tests;
+#[cfg(test)]
+mod vocabulary_tests;
 
 pub(crate) use examples::{examples, invalid_example};
 
@@ -35,11 +37,13 @@ const SERVER_NOTE: &str = "\nThis command needs a server: add --server URL, or s
                            Set QUORATE_TOKEN_FILE or QUORATE_TOKEN to your token.\n";
 
 /// The shared flags that a command's help shows, in this order.
-const COMMON_FLAGS: [&str; 11] = [
+const COMMON_FLAGS: [&str; 13] = [
     "cluster",
     "seed-host",
-    "host",
-    "dc-filter",
+    "node",
+    "dc",
+    "rack",
+    "except",
     "sudo",
     "dry-run",
     "canary",
@@ -56,8 +60,8 @@ const CREATION_FLAGS: [&str; 4] = ["provider", "provider-setting", "sudo", "dry-
 const MACHINE_FLAGS: [&str; 4] = ["cluster", "provider-setting", "dry-run", "detach"];
 
 /// The shared flags in a help that needs room for flags with headings.
-const FEW_FLAGS: [&str; 7] =
-    ["cluster", "seed-host", "host", "dc-filter", "sudo", "dry-run", "detach"];
+const FEW_FLAGS: [&str; 9] =
+    ["cluster", "seed-host", "node", "dc", "rack", "except", "sudo", "dry-run", "detach"];
 
 /// The shared flags that the help of `cluster add` and `cluster set` shows.
 const COMMON_SETTINGS: [&str; 12] = [
@@ -235,10 +239,10 @@ pub(crate) fn command_page(
 /// Removes the flags with a heading from `own`, and returns the lines that name them.
 fn take_headed_flags(manifest: &Manifest, own: &mut Vec<&Arg>, width: usize) -> String {
     let mut lists: Vec<(&String, Vec<String>)> = Vec::new();
-    for argument in &manifest.arguments {
+    for argument in manifest.arguments.iter().filter(|argument| !argument.hidden) {
         let Some(heading) = &argument.heading else { continue };
-        own.retain(|arg| arg.get_long() != Some(&argument.name));
-        let flag = format!("--{}", argument.name);
+        own.retain(|arg| arg.get_long() != Some(argument.shown_name()));
+        let flag = format!("--{}", argument.shown_name());
         match lists.iter_mut().find(|(known, _)| *known == heading) {
             Some((_, flags)) => flags.push(flag),
             None => lists.push((heading, vec![flag])),
@@ -262,7 +266,7 @@ fn task_sections(program: &str, tree: &Command, manifests: &[Manifest], width: u
             let taken: Vec<Row> = names.iter().filter_map(take).map(aligned).collect();
             let text = section(group.title, &taken, width);
             // Without a blank line, so that all groups fit one screen.
-            page.push_str(if page.is_empty() { &text } else { text.trim_start() });
+            page.push_str(text.trim_start());
         } else if !names.is_empty() {
             // A command that overrides one of these is also listed with the operator's own.
             rows.retain(|(name, text)| !names.contains(&&**name) || text.ends_with(OVERRIDE_NOTE));
@@ -303,6 +307,7 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         optional_ring: false,
         roles: None,
         heal_through: None,
+        dry_run_stages: Vec::new(),
         settings: Vec::new(),
         help: Default::default(),
         no_canary: None,
@@ -335,7 +340,8 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
 pub(crate) fn options_page(width: usize) -> String {
     let mut page = "Options of all commands that run on nodes\n\n\
                     `quorate cluster add` saves the options that describe a cluster.\n\
-                    A TIME is a number with ms, s, m or h. Without a unit, it is in seconds.\n\
+                    A TIME has the units ms, s, m, h or d, as in 1h30m. A bare number is seconds.\n\
+                    If a command has its own --NAME, write --quorate-NAME for the option below.\n\
                     --server URL, or QUORATE_SERVER, runs the command on a `quorate serve`.\n"
         .to_owned();
     for (heading, flags) in shared_flags() {

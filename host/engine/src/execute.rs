@@ -6,3 +6,4 @@ pub(crate) mod job_cql;
 pub(crate) mod notifier_setup;
 pub(crate) mod notifier_tasks;
 pub(crate) mod run_locked_jobs;
+pub(crate) mod unrecorded_job;

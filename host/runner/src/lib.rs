@@ -30,6 +30,7 @@ mod repair_progress;
 mod replay;
 mod stop_request;
 
+pub use action_io::output_storage::DiscardedOutput;
 pub use action_io::secret_values::SecretValues;
 pub use action_io::upload_content::Uploads;
 pub use discover::{DiscoverError, Discovery, cross_check, discover};
@@ -43,6 +44,8 @@ pub use locate::gossip_addresses::{
 pub use locate::locator::{new_host_keys, node_facts};
 pub use locate::node_identity::query_mismatch;
 pub use node_probes::lease_holders::{lease_holders, other_lease_holders};
+pub use node_probes::mark_store::MarkStore;
+pub use node_probes::process_sample::ProcessSample;
 pub use node_probes::{PreflightOptions, nodetool_check::try_nodetool, run_preflight};
 pub use notice_delivery::{Notifier, NotifierEvent, Undelivered};
 pub use observe::health_check::HealthCheck;

@@ -5,6 +5,18 @@ use quorate_sim::SimTable;
 use std::fs;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dry_run_fails_and_schedule_only_warns() {
+    let server = ServerEnv::start(1).await;
+    let typo = "repair -c prod --table shpo";
+    server.run(&format!("{typo} --dry-run")).await.code(1).assert_stdout("found 1 problem");
+    let add = format!("schedule add mend --cron '0 3 29 2 *' --zone UTC -- {typo}");
+    server.run(&add).await.code(0).assert_stderr("its job would fail now").assert_stderr("shpo");
+    server.run("schedule show mend").await.code(0);
+    assert_eq!(server.json("jobs").await["jobs"], serde_json::json!([]));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn schedule_and_approval_run_and_are_audited() {
     let server = ServerEnv::start(1).await;
     let script = server.path("nightly.sh");

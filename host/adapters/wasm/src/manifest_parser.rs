@@ -30,6 +30,9 @@ pub(crate) trait ComponentManifest:
     /// The kind of component that has this manifest.
     const KIND: ComponentKind;
 
+    /// Resolves the conflicts that are no fault of the author.
+    fn normalize(&mut self) {}
+
     /// Validates the manifest. The error is a message for the operator.
     fn validate(&self) -> Result<(), String>;
 }
@@ -73,18 +76,27 @@ pub(crate) fn parse<M: ComponentManifest>(text: &str) -> Result<M, String> {
         check_minimum_host(Some(&minimum_host))
             .map_err(|problem| format!("invalid manifest: {problem}"))?;
     }
-    let manifest: M = wishes::read(text).map_err(|error| {
+    let mut manifest: M = wishes::read(text).map_err(|error| {
         crate::guest_error::printable(
             &format!("`describe` did not return a valid manifest: {error}"),
             400,
         )
     })?;
+    manifest.normalize();
     manifest.validate().map_err(|problem| format!("invalid manifest: {problem}"))?;
     Ok(manifest)
 }
 
 impl ComponentManifest for Manifest {
     const KIND: ComponentKind = ComponentKind::Command;
+
+    /// A library may give its argument a new spelling that the plugin already uses as a name.
+    fn normalize(&mut self) {
+        let names = Vec::from_iter(self.arguments.iter().map(|argument| argument.name.clone()));
+        for argument in &mut self.arguments {
+            argument.shown_as.take_if(|shown| names.contains(shown));
+        }
+    }
 
     fn validate(&self) -> Result<(), String> {
         check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
@@ -96,7 +108,8 @@ impl ComponentManifest for Manifest {
             ));
         }
         check_scopes(&Scopes::of(self))?;
-        for text in self.programs.iter().chain(&self.strategy).chain(&self.lighter_stages) {
+        let stages = self.lighter_stages.iter().chain(&self.dry_run_stages);
+        for text in self.programs.iter().chain(&self.strategy).chain(stages) {
             check_printable(text)?;
         }
         if let Some(name) = self.variables.iter().find(|name| !is_variable_name(name)) {
@@ -153,6 +166,13 @@ impl ComponentManifest for StrategyManifest {
         }
         if let Some(Argument { name, .. }) = self.arguments.iter().find(|it| it.secret) {
             return Err(format!("the argument '{name}' of a strategy cannot be `secret`"));
+        }
+        if let Some(Argument { name, .. }) =
+            self.arguments.iter().find(|own| own.hidden || own.shown_as.is_some())
+        {
+            return Err(format!(
+                "the argument '{name}' of a strategy cannot be `hidden` or have `shown-as`"
+            ));
         }
         let is_of_command = |argument: &&Argument| {
             !argument.roles.is_empty() || argument.scheduled_default.is_some()
@@ -224,10 +244,27 @@ fn check_minimum_host(minimum: Option<&str>) -> Result<(), String> {
     }
 }
 
+fn check_spelling(argument: &Argument, all: &[Argument]) -> Result<(), String> {
+    if argument.hidden && argument.required {
+        return Err("cannot both be required and be `hidden`".into());
+    }
+    let Some(shown) = argument.shown_as.as_deref() else { return Ok(()) };
+    let is_taken = all.iter().filter(|other| other.is_spelled(shown)).count() > 1;
+    if !is_name(shown) || shown == argument.name || is_taken {
+        return Err("needs a `shown-as` that is a valid option name, and is not in use".into());
+    }
+    // `quorate set` and the filters for secrets know an argument only by its name.
+    match argument.tunable || argument.secret || argument.positional || argument.trailing {
+        true => Err("cannot have `shown-as`: it is tunable, secret, or has no flag".into()),
+        false => Ok(()),
+    }
+}
+
 fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     if !is_name(&argument.name) {
         return Err("has a name that is not a valid option name".into());
     }
+    check_spelling(argument, all)?;
     check_printable(&argument.help)?;
     argument.scheduled_default.as_deref().map_or(Ok(()), check_printable)?;
     check_values(argument)?;
@@ -382,10 +419,31 @@ mod tests {
     }
 
     #[test]
+    fn name_wins_over_shown_spelling() {
+        let text = r#"{"name": "a", "version": "1.0.0", "summary": "s", "impact": "none",
+            "arguments": [{"name": "in-dc", "kind": "text", "help": "h", "shown-as": "dc"},
+                {"name": "dc", "kind": "text", "help": "h"}]}"#;
+        assert_eq!(super::parse::<Manifest>(text).unwrap().arguments[0].shown_name(), "in-dc");
+    }
+
+    #[test]
     fn invalid_manifest_is_rejected_with_reason() {
         for (changes, problem) in [
             (json!({"name": "Re start"}), "not a valid command name"),
             (json!({"name": "-x"}), "not a valid command name"),
+            (
+                json!({"arguments": [
+                    {"name": "a", "kind": "text", "help": "h", "shown-as": "c"},
+                    {"name": "b", "kind": "text", "help": "h", "shown-as": "c"},
+                ]}),
+                "is not in use",
+            ),
+            (
+                json!({"arguments": [
+                    {"name": "a", "kind": "text", "help": "h", "shown-as": "b", "secret": true},
+                ]}),
+                "cannot have `shown-as`",
+            ),
             (json!({"version": "1"}), "must have the form 1.2.3"),
             (json!({"summary": "a\u{1b}[2J"}), "printable line"),
             (json!({"summary": "a\u{202e}b"}), "printable line"),

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     args::{
-        DisplayArgs, DoctorArgs, ExplainArgs, HealthArgs, OutputFormat, RepairsVerb, SurveyArgs,
-        TopologyArgs, TopologyFormat,
+        DisplayArgs, DoctorArgs, ExplainArgs, HealthArgs, NodeVerb, OutputFormat, RepairsVerb,
+        SurveyArgs, TopologyArgs, TopologyFormat,
     },
     error_output::ExitStatus,
     flags_to_spec,
@@ -18,7 +18,7 @@ use crate::{
     ui::stdout_stderr::{eprint_line, print_line},
     verbs,
 };
-use quorate_engine::EngineError;
+use quorate_engine::{EngineError, LogRequest};
 use quorate_fleet::TaskRequest;
 use quorate_rest::Report;
 use serde_json::json;
@@ -79,17 +79,53 @@ fn fetch(client: &ApiClient, paths: &[String]) -> Result<Vec<Received<Report>>, 
     paths.iter().map(|path| Ok(client.get(path)?)).collect()
 }
 
+fn fetch_plan(
+    client: &ApiClient,
+    cluster: &str,
+    request: &TaskRequest,
+    is_dry_run: bool,
+    verbose: bool,
+) -> Result<Received<Report>, EngineError> {
+    let checks = if is_dry_run { "&checks=true" } else { "" };
+    let path = format!("/clusters/{}/plan?verbose={verbose}{checks}", encoded(cluster));
+    // A plan changes nothing, so it needs no idempotency key.
+    match client.call("POST", &path, &[], Some(&json!(request))) {
+        Err(failure) if is_dry_run && failure.code.as_deref() == Some("invalid-query") => {
+            eprint_line("warning: the server is too old to run checks; it only makes the plan");
+            fetch_plan(client, cluster, request, false, verbose)
+        }
+        answer => Ok(Received::read(answer?.0)?),
+    }
+}
+
+/// Makes a dry run of a saved schedule's command, and warns of what it finds.
+pub(super) fn check_schedule(client: &ApiClient, cluster: &str, request: &TaskRequest) {
+    let warning = match fetch_plan(client, cluster, request, true, false) {
+        Ok(report) => {
+            let checks = &report.result["checks"];
+            let has_warnings = checks["warnings"].as_array().is_some_and(|all| !all.is_empty());
+            let verdict = match report.fine {
+                false => "its job would fail now",
+                true if has_warnings => "its dry run has warnings",
+                true => return,
+            };
+            format!("{verdict}:\n{}", checks["text"].as_str().unwrap_or_default())
+        }
+        Err(error) => format!("its dry run failed: {error}"),
+    };
+    eprint_line(&with_invoked_name(&format!("warning: the schedule is saved, but {warning}")));
+}
+
 pub(super) fn plan(
     client: &ApiClient,
     target: &ClusterTarget,
     request: &TaskRequest,
+    is_dry_run: bool,
     show: &DisplayArgs,
 ) -> Result<u8, EngineError> {
     let mut reports = Vec::new();
     for name in target.names(client)? {
-        let path = format!("/clusters/{}/plan?verbose={}", encoded(&name), show.verbose > 0);
-        // A plan changes nothing, so it needs no idempotency key.
-        reports.push(Received::read(client.call("POST", &path, &[], Some(&json!(request)))?.0)?);
+        reports.push(fetch_plan(client, &name, request, is_dry_run, show.verbose > 0)?);
     }
     Ok(print_reports(&reports, show.output == OutputFormat::Json))
 }
@@ -113,7 +149,7 @@ pub(super) fn doctor(client: &ApiClient, args: &DoctorArgs) -> Result<u8, Engine
     if args.service.is_some() {
         return Err(refused_flags("--service", true));
     }
-    let paths = survey_paths(client, &args.look, "doctor", &[])?;
+    let paths = survey_paths(client, &args.look, "doctor", &args.filter.query())?;
     Ok(print_reports(&fetch(client, &paths)?, args.output == OutputFormat::Json))
 }
 
@@ -123,6 +159,7 @@ pub(super) async fn health(client: &ApiClient, args: &HealthArgs) -> Result<u8, 
         ("quick", (args.quick || args.watch).to_string()),
         ("max_latency_ms", args.max_latency.to_string()),
     ];
+    let query = [query.to_vec(), args.filter.query()].concat();
     let paths = survey_paths(client, &args.look, "checkup", &query)?;
     let check = async || {
         let (client, paths) = (client.clone(), paths.clone());
@@ -132,6 +169,33 @@ pub(super) async fn health(client: &ApiClient, args: &HealthArgs) -> Result<u8, 
     verbs::health::print_reports(args, check().await?, check).await
 }
 
+pub(super) async fn node(client: &ApiClient, verb: &NodeVerb) -> Result<u8, EngineError> {
+    let mut look = verb.survey_args();
+    verbs::topology::reject_job_only_flags(&look, "answer")?;
+    let args = match verb {
+        NodeVerb::Log(args) => args,
+        NodeVerb::Show(args) => {
+            let paths = survey_paths(client, &look, "nodes", &args.filter.query())?;
+            return Ok(print_reports(&fetch(client, &paths)?, args.output == OutputFormat::Json));
+        }
+    };
+    // The path names the node.
+    look.hosts.host.pop();
+    let report = format!("nodes/{}/log", encoded(&args.target));
+    let read = async |LogRequest { lines, only_warnings, after }| {
+        let mut query = vec![("lines", lines.to_string()), ("warnings", only_warnings.to_string())];
+        query.extend(after.map(|position| ("position", position)));
+        let (client, paths) = (client.clone(), survey_paths(client, &look, &report, &query)?);
+        if paths.len() != 1 || !look.hosts.host.is_empty() {
+            return Err(EngineError::usage("`node log` reads exactly one node of one cluster"));
+        }
+        let reports = on_thread(move || fetch(&client, &paths)).await?;
+        serde_json::from_value(reports[0].result.clone())
+            .map_err(|why| EngineError::unreadable(format!("cannot read the answer: {why}")))
+    };
+    verbs::node::print_log(args, read).await
+}
+
 pub(super) fn repairs(
     client: &ApiClient,
     RepairsVerb::Status(args): RepairsVerb,
@@ -139,6 +203,7 @@ pub(super) fn repairs(
     verbs::repairs::check_flags(&args)?;
     let mut query = vec![("fail_when_due", args.fail_when_due.to_string())];
     query.extend(args.keyspace_name.iter().map(|name| ("keyspace_name", name.clone())));
+    query.extend(args.table.iter().map(|name| ("table", name.clone())));
     let paths = survey_paths(client, &args.look, "repairs", &query)?;
     Ok(print_reports(&fetch(client, &paths)?, args.output == OutputFormat::Json))
 }

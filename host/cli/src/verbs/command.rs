@@ -13,12 +13,13 @@ use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 
 /// Runs or plans the command of a command line. Returns the exit code.
 pub(crate) async fn run_call(call: CommandCall<'_>) -> Result<u8, EngineError> {
-    let CommandCall { manifest, mut spec, passwords, show, is_plan, description } = call;
+    let CommandCall { manifest, mut spec, passwords, show, is_plan, is_dry_run, description } =
+        call;
     if manifest.cluster_change == Some(ClusterChange::Delete) && !is_plan {
         ask_for_cluster_name(&mut spec, &CommandRoles::of(manifest))?;
     }
     let result = match is_plan {
-        true => plan(spec, passwords, show).await,
+        true => plan(spec, is_dry_run, passwords, show).await,
         false => run(spec, passwords, show).await,
     };
     result.map_err(|error| description.locate(error))

@@ -83,7 +83,7 @@ pub(crate) fn report_items_json(view: &JobView) -> Option<Value> {
 }
 
 /// Writes unprintable characters as JSON does, except those in `kept`.
-fn escape(text: &str, kept: &[char]) -> String {
+pub(crate) fn escape(text: &str, kept: &[char]) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
         if is_unprintable(character) && !kept.contains(&character) {

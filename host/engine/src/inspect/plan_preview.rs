@@ -1,4 +1,5 @@
-//! `plan`: previews the waves of a job. Reads the topology and starts nothing.
+//! `plan` and `--dry-run`: preview the waves of a job, and change nothing.
+use super::dry_run_checks::check_job;
 use crate::{
     Caller, EngineError, Session,
     clusters::named_cluster::explain_saved_flags,
@@ -13,6 +14,7 @@ use quorate_ring::RingDispute;
 use quorate_runner::{proposal_groups, second_view, strategy_view};
 use quorate_schedule::{Job, Policy, SecondView, WavePlan};
 use quorate_spec::Spec;
+use quorate_views::DryRunReport;
 use std::collections::BTreeSet;
 
 /// The maximum number of disputed ring members that an error lists.
@@ -29,30 +31,48 @@ pub struct JobPreview {
     pub warnings: Vec<String>,
     /// The log lines of the strategy's component.
     pub strategy_lines: Vec<(LogLevel, String)>,
+    /// The result of the checks, in a dry run.
+    pub checks: Option<DryRunReport>,
 }
 
 impl Session {
-    /// Previews the jobs of `spec`, and passes them to `each` one after the other.
+    /// Previews the jobs of `spec`, and passes them to `each` one after the other. A dry run
+    /// also checks them on the nodes. Otherwise only the topology is read.
     ///
     /// # Errors
     /// Those of [`Session::launch`] before anything is started.
-    pub async fn plan(&self, spec: Spec, each: impl FnMut(JobPreview)) -> Result<(), EngineError> {
-        let planned = self.for_next_request().prepare_and_preview(spec.clone(), each).await;
+    pub async fn plan(
+        &self,
+        spec: Spec,
+        is_dry_run: bool,
+        each: impl FnMut(JobPreview),
+    ) -> Result<(), EngineError> {
+        let planned =
+            self.for_next_request().prepare_and_preview(spec.clone(), is_dry_run, each).await;
         planned.map_err(|error| explain_saved_flags(&self.caller, &self.home, &spec, error))
     }
 
     async fn prepare_and_preview(
         &self,
         spec: Spec,
+        is_dry_run: bool,
         mut each: impl FnMut(JobPreview),
     ) -> Result<(), EngineError> {
-        let request = LaunchRequest::new(self, spec).await?;
+        let mut request = LaunchRequest::new(self, spec).await?;
+        request.is_dry_run = is_dry_run;
         request.check_id_is_free(self).await?;
         let access = request.open_access(self)?;
         let all = prepare_jobs(&request, self, &access).await?;
         for mut prepared in all {
             check_second_view(&*access.cluster, &mut prepared).await?;
-            each(build_preview(prepared, &self.caller).await?);
+            let checks = match is_dry_run {
+                true => Some(Box::pin(check_job(self, &request, &access, &mut prepared)).await),
+                false => None,
+            };
+            each(JobPreview { checks, ..build_preview(prepared, &self.caller).await? });
+            if self.caller.stop_was_requested() {
+                break;
+            }
         }
         Ok(())
     }
@@ -102,7 +122,13 @@ async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPrev
     let (topology, policy) = (&created.topology, &created.policy);
     let Some(strategy) = strategy else {
         let waves = WavePlan::plan(topology, &guard, policy, &created.targets);
-        return Ok(JobPreview { created, waves, warnings, strategy_lines: Vec::new() });
+        return Ok(JobPreview {
+            created,
+            waves,
+            warnings,
+            strategy_lines: Vec::new(),
+            checks: None,
+        });
     };
     let one_pass = Policy { stages: Vec::new(), ..policy.clone() };
     let mut job =
@@ -118,5 +144,5 @@ async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPrev
         WavePlan::for_groups(topology, &guard, policy, &created.targets, groups);
     let dropped = proposed.dropped.iter().map(|what| format!("the strategy's answer: {what}"));
     warnings.extend(dropped);
-    Ok(JobPreview { created, waves, warnings, strategy_lines: answer.lines })
+    Ok(JobPreview { created, waves, warnings, strategy_lines: answer.lines, checks: None })
 }

@@ -95,6 +95,7 @@ impl DryRun {
             nodes: nodes.clone(),
             targets: self.cluster.targets().map(|(_, node)| node.facts.key.clone()).collect(),
             new_hosts: Vec::new(),
+            dry_run: false,
         };
         let plan = command
             .plan(context)

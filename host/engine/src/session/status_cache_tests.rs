@@ -118,7 +118,7 @@ async fn requests_for_missing_jobs_fail_in_spawned_tasks() {
         let request = ContinueRequest { job: job.0.clone(), ..ContinueRequest::default() };
         [
             session.launch(spec()).await.is_err(),
-            session.plan(spec(), drop).await.is_err(),
+            session.plan(spec(), false, drop).await.is_err(),
             session.check_request(spec()).await.is_err(),
             session.continue_job(&request).await.is_err(),
             session.instruct(&job, Instruction::Pause).await.is_err(),

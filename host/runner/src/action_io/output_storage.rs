@@ -24,7 +24,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(20);
 const MAX_RETRY_GAP: Duration = Duration::from_secs(45);
 
 /// Stands in for a node's outputs if only the component gets an action's output.
-pub(crate) struct DiscardedOutput;
+#[derive(Clone, Copy, Debug)]
+pub struct DiscardedOutput;
 
 impl NodeOutput for DiscardedOutput {
     fn append(&self, _: OutputStream, _: &[u8]) -> Result<(), OutputsError> {

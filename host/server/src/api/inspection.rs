@@ -12,7 +12,7 @@ use crate::{
         specs::{self, plan_digest, plan_view},
     },
 };
-use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError};
+use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError, LogRequest};
 use quorate_fleet::{Refusal, TaskRequest};
 use quorate_journal::coverage::RepairState;
 use quorate_ports::LogLevel;
@@ -41,21 +41,28 @@ fn report(result: Value, text: &str, fine: bool, messages: &Mutex<Vec<String>>) 
 
 impl Inspection {
     async fn open(call: &Call) -> Result<Self, Problem> {
+        Self::open_for(call, call.query.texts("host"), true).await
+    }
+
+    async fn open_for(call: &Call, host: Vec<String>, needs_ring: bool) -> Result<Self, Problem> {
         let (cluster, query) = (call.led_cluster()?, &call.query);
         let request = TaskRequest {
-            command: "status".into(),
-            host: query.texts("host"),
+            host,
             keep: query.texts("keep"),
             keyspace: query.texts("keyspace"),
             rf: query.texts("rf"),
             accept_outage: query.texts("accept_outage"),
-            ..TaskRequest::default()
+            ..query.node_selection()
         };
         let (spec, _slot) = (request.to_spec(&cluster.name)?, call.inspection_slot()?);
         let (client, messages) =
             ServerClient::new(&call.state, &call.token.name, &cluster)?.collecting();
         let home = call.state.session.home.clone();
-        let survey = ClusterSurvey::read(&client.into_caller(), spec, || Ok(home)).await?;
+        let caller = client.into_caller();
+        let survey = match needs_ring {
+            true => ClusterSurvey::read(&caller, spec, || Ok(home)).await?,
+            false => ClusterSurvey::read_even_if_down(&caller, spec, || Ok(home)).await?,
+        };
         Ok(Self { survey, messages, _slot })
     }
 
@@ -103,6 +110,26 @@ pub(super) async fn checkup(call: Call) -> Result<Reply, Problem> {
     Ok(inspection.reply(view.json(), &view.text(), health.is_healthy()))
 }
 
+pub(super) async fn nodes(call: Call) -> Result<Reply, Problem> {
+    let inspection = Inspection::open_for(&call, call.query.texts("host"), false).await?;
+    let found = inspection.survey.node_reports(call.state.now()).await?.pop();
+    let found = found.ok_or_else(|| EngineError::not_started("no seed host answered"))?;
+    Ok(inspection.reply(found.json(), &found.text(), found.is_fine()))
+}
+
+pub(super) async fn node_log(call: Call) -> Result<Reply, Problem> {
+    let node = Vec::from_iter(call.names.get(1).cloned());
+    let inspection = Inspection::open_for(&call, node, false).await?;
+    let request = LogRequest {
+        lines: call.query.number("lines").unwrap_or(LogRequest::DEFAULT_LINES),
+        only_warnings: call.query.switch("warnings") == Some(true),
+        after: call.query.text("position"),
+    };
+    let log = inspection.survey.node_log(&request).await?;
+    let text = log.problem.clone().unwrap_or_else(|| log.lines.join("\n"));
+    Ok(inspection.reply(serde_json::json!(log), &text, log.problem.is_none()))
+}
+
 pub(super) async fn doctor(call: Call) -> Result<Reply, Problem> {
     let inspection = Inspection::open(&call).await?;
     let DoctorReport { keys, preflight, issues, unsettled, notes } =
@@ -117,8 +144,8 @@ pub(super) async fn repairs(call: Call) -> Result<Reply, Problem> {
     let name = inspection.discovery()?.topology.cluster.as_str();
     // The messages may be about other clusters' jobs. The coverage monitor logs them.
     session.update_histories().await?;
-    let keyspaces = call.query.texts("keyspace_name");
-    let status = session.repair_status(&inspection.survey, 0, &keyspaces).await?;
+    let (keyspaces, tables) = (call.query.texts("keyspace_name"), call.query.texts("table"));
+    let status = session.repair_status(&inspection.survey, 0, &keyspaces, &tables).await?;
     call.state.live.reload_history(&call.cluster()?.name, None);
     let limit = match call.query.switch("fail_when_due") {
         Some(true) => RepairState::Due,
@@ -133,13 +160,16 @@ pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {
     let _slot = call.inspection_slot()?;
     let (client, messages) =
         ServerClient::new(&call.state, &call.token.name, &cluster)?.collecting();
-    let preview = specs::preview(&client.into_session(), spec).await?;
+    let is_dry_run = call.query.switch("checks") == Some(true);
+    let preview = specs::preview(&client.into_session(), spec, is_dry_run).await?;
     let verbose = call.query.switch("verbose") == Some(true);
     let lines =
         preview.strategy_lines.iter().filter(|(level, _)| verbose || *level != LogLevel::Debug);
     lock(&messages).extend(lines.map(|(_, text)| format!("strategy: {text}")));
     let view = plan_view(&preview, verbose, call.state.now());
-    let mut answer = report(view.json(), &view.text(), true, &messages);
+    let checks = preview.checks.as_ref();
+    let is_fine = checks.is_none_or(|checks| checks.is_fine());
+    let mut answer = report(view.json_with(checks), &view.text_with(checks), is_fine, &messages);
     answer.digest = Some(plan_digest(&preview));
     Ok(Reply::json(&answer))
 }

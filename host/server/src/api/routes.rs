@@ -15,7 +15,7 @@ use super::{
     schemas::schema,
     servers, task_control, task_stream, tasks, token_admin,
 };
-use quorate_engine::{CqlRequest, StressRequest};
+use quorate_engine::{CqlRequest, LogRequest, StressRequest};
 use quorate_fleet::{
     ContinueOptions, FINDING_STATES, MachineReport, ScheduleSpec, TASK_STATES, TaskRequest,
 };
@@ -52,9 +52,12 @@ const ON_CLUSTER: Parameter = ("cluster", Kind::Text, "Only those of this cluste
 const AFTER: Parameter = ("after", Kind::Number(0, MAX_INTEGER), "Resume after this event id");
 const FOLLOW: Parameter = ("follow", Kind::Switch, "With false, end after the past events");
 const OUTPUT: Parameter = ("output", Kind::Switch, "Also send the nodes' output");
-const HOST: Parameter = ("host", Kind::Texts, "As --host");
+const HOST: Parameter = ("host", Kind::Texts, "As --node");
+const DC: Parameter = ("dc_filter", Kind::Texts, "As --dc");
+const RACK: Parameter = ("rack", Kind::Texts, "As --rack");
+const EXCEPT: Parameter = ("except", Kind::Texts, "As --except");
 const KEEP: Parameter = ("keep", Kind::Texts, "As --keep");
-const KEYSPACE: Parameter = ("keyspace", Kind::Texts, "As --keyspace");
+const KEYSPACE: Parameter = ("keyspace", Kind::Texts, "As --quorum-keyspace");
 const RF: Parameter = ("rf", Kind::Texts, "As --rf");
 const ACCEPT_OUTAGE: Parameter = ("accept_outage", Kind::Texts, "As --accept-outage");
 const PIECE: &[Parameter] = &[
@@ -105,32 +108,46 @@ pub(super) const ROUTES: &[Route] = &[
     api!(GET "/clusters/{cluster}/checkup", Viewer, inspection::checkup, Json(schema::<Report>),
         "Run `quorate health`")
         .query(&[
-            HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE,
+            HOST, DC, RACK, EXCEPT, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE,
             ("quick", Kind::Switch, "As --quick"),
             ("max_latency_ms", Kind::Number(0, MAX_INTEGER), "As --max-latency"),
         ]),
+    api!(GET "/clusters/{cluster}/nodes", Viewer, inspection::nodes, Json(schema::<Report>),
+        "Run `quorate node show`")
+        .query(&[HOST, DC, RACK, EXCEPT]),
+    api!(GET "/clusters/{cluster}/nodes/{node}/log", Operator, inspection::node_log,
+        Json(schema::<Report>), "Run `quorate node log`")
+        .query(&[
+            ("lines", Kind::Number(1, LogRequest::MAX_LINES), "As --lines"),
+            ("warnings", Kind::Switch, "As --warnings"),
+            ("position", Kind::Text, "Only lines after this `position` of an earlier answer"),
+        ]),
     api!(GET "/clusters/{cluster}/doctor", Viewer, inspection::doctor, Json(schema::<Report>),
         "Run `quorate doctor`")
-        .query(&[HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE]),
+        .query(&[HOST, DC, RACK, EXCEPT, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE]),
     api!(GET "/clusters/{cluster}/repairs", Viewer, inspection::repairs, Json(schema::<Report>),
         "Run `quorate repairs status`")
         .query(&[
             HOST, KEEP, RF, ACCEPT_OUTAGE,
-            ("keyspace_name", Kind::Texts, "As --keyspace-name"),
+            ("keyspace_name", Kind::Texts, "Only these keyspaces"),
+            ("table", Kind::Texts, "As --table"),
             ("fail_when_due", Kind::Switch, "As --fail-when-due"),
         ]),
     api!(POST "/clusters/{cluster}/plan", Operator, inspection::plan, Json(schema::<Report>),
         "Run `quorate plan`")
         .input(Input::Json(schema::<TaskRequest>))
-        .query(&[("verbose", Kind::Switch, "As -v")]),
+        .query(&[
+            ("verbose", Kind::Switch, "As -v"),
+            ("checks", Kind::Switch, "As --dry-run: also run the checks that change nothing"),
+        ]),
     api!(POST "/clusters/{cluster}/cql", Viewer, cql_requests::cql, EVENTS,
         "Run `quorate cql`; needs allow_cql, and for a change the role operator")
         .input(Input::Json(schema::<CqlRequest>))
-        .query(&[HOST]),
+        .query(&[HOST, DC, RACK, EXCEPT]),
     api!(POST "/clusters/{cluster}/stress", Operator, cql_requests::stress, EVENTS,
         "Run `quorate stress`; needs allow_stress")
         .input(Input::OptionalJson(schema::<StressRequest>))
-        .query(&[HOST]),
+        .query(&[HOST, DC, RACK, EXCEPT]),
     api!(DELETE "/clusters/{cluster}/stress", Operator, cql_requests::stop_stress, Nothing,
         "End the cluster's stress, if one runs; needs allow_stress"),
     api!(GET "/clusters/{cluster}/queue", Viewer, queues::get, Json(schema::<Queue>),

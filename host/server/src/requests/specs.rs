@@ -199,9 +199,13 @@ pub(crate) fn planned_risks(
 }
 
 /// Reads the cluster, and returns what a spec would do there.
-pub(crate) async fn preview(session: &Session, spec: Spec) -> Result<JobPreview, Problem> {
+pub(crate) async fn preview(
+    session: &Session,
+    spec: Spec,
+    is_dry_run: bool,
+) -> Result<JobPreview, Problem> {
     let mut found = None;
-    session.plan(spec, |preview| found = Some(preview)).await?;
+    session.plan(spec, is_dry_run, |preview| found = Some(preview)).await?;
     found.ok_or_else(Problem::internal)
 }
 

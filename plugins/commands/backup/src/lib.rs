@@ -5,6 +5,7 @@ mod differential;
 mod list;
 mod logic;
 mod medusa;
+mod preview;
 mod snapshot;
 mod stages;
 

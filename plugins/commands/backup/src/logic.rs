@@ -2,7 +2,7 @@
 use crate::{
     by_command,
     differential::{self, NodeUpload},
-    list, medusa,
+    list, medusa, preview,
     snapshot::NodeSnapshot,
     stages::{Method, label},
 };
@@ -44,6 +44,9 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backup
     let tag = format!("{}-{}", label(args)?, node.context().job);
     check_tag(&tag)?;
     let method = Method::read(args)?;
+    if stage == "preview" {
+        return preview::run(&find_snapshot(node, args, tag)?.0, &Transfer::read(args)?, &method);
+    }
     // In a store, the node that finishes the backup knows whether it is complete.
     if stage == "snapshot"
         && node.context().target_index == 0

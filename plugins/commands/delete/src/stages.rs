@@ -27,6 +27,7 @@ pub fn manifest() -> Manifest {
         ],
         dc_parallel: true,
         cluster_change: Some(ClusterChange::Delete),
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: stages.map(Into::into).into(),
         programs: vec!["service".into(), "systemctl".into()],
         help: help(),
@@ -49,6 +50,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Service::read(&args)?;
     Paths::check(&args)?;
     nodes::require_all_targets(context)?;
+    if context.dry_run {
+        let summary = "Check for clients, and check the service and the directories";
+        return Ok(PlanDocument { stages: vec![Stage::at_once("preview", summary)] });
+    }
     let all = Vec::from_iter(&context.nodes);
     let done_of = |stage: &str| Select { done_of: Some(stage.into()), ..Select::default() };
     let key = start_block::KEY;
@@ -101,7 +106,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 pub fn run<H: BootstrapHost + Machines>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     match node.context().stage.as_str() {
         machines::FIND => steps::find_machine(node),
-        "check" => steps::check(node, args),
+        "check" | "preview" => steps::check(node, args),
         "stop" => steps::stop(node, args),
         "rename" => steps::rename(node),
         "purge" => steps::purge(node),

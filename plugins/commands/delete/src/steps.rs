@@ -13,7 +13,7 @@ pub(crate) fn find_machine(node: &Node<impl BootstrapHost + Machines>) -> Result
     }
 }
 
-/// Checks everything that the later stages need, and records what was checked.
+/// Checks everything that the later stages need. Records what was checked, except in a dry run.
 pub(crate) fn check(node: &Node<impl BootstrapHost>, args: &Args) -> Result<Outcome, Failure> {
     if !node.facts().is_up() && probe::is_unreachable(node, node.facts()) {
         if args.flag("delete-machines")? {
@@ -43,7 +43,9 @@ pub(crate) fn check(node: &Node<impl BootstrapHost>, args: &Args) -> Result<Outc
         let message = format!("cannot change {} (try --sudo)", locked.join(", "));
         return Err(Failure::new("refused", message));
     }
-    record::write(node, &own)?;
+    if node.context().stage != "preview" {
+        record::write(node, &own)?;
+    }
     Ok(Outcome::done("found no problem"))
 }
 

@@ -121,6 +121,14 @@ check_room() (
     need_room "$into" "$kibibytes"
 )
 
+# For a dry run. The copies of an earlier attempt stay, and would count against the free space.
+preview_directories() {
+    check_shape "$@"
+    check_others "$@"
+    check_names "$@"
+    [ -d "$work/copies" ] || check_room "$@"
+}
+
 check_directories() {
     check_shape "$@"
     check_others "$@"

@@ -29,10 +29,10 @@ pub fn run<H: Host + Nodetool + Script + Shell + Files>(
         _ if flatten.layout.is_flat() && flatten.recorded_identity.is_empty() => {
             Ok(Outcome::skipped("the node has one data directory"))
         }
-        "check" if flatten.has_started() => {
+        "check" | "preview" if flatten.has_started() => {
             flatten.service.check(node).map(|()| Outcome::done("an earlier flatten is unfinished"))
         }
-        "check" => {
+        "check" | "preview" => {
             flatten.check().map(|_| Outcome::done("enough free space, and no file name conflicts"))
         }
         "flatten" if flatten.has_started() => {
@@ -105,7 +105,8 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> NodeFlatten<'a, H> {
                 format!("this account can't replace {}: use --sudo", self.layout.file.path);
             return Err(Failure::new("refused", message));
         }
-        self.step("check_directories").check()?;
+        let is_preview = self.node.context().stage == "preview";
+        self.step(if is_preview { "preview_directories" } else { "check_directories" }).check()?;
         self.service.check(self.node)?;
         match self.identity() {
             // An earlier attempt has stopped the node.

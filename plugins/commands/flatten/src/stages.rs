@@ -24,6 +24,7 @@ pub fn manifest() -> Manifest {
             Service::argument(),
             Paths::argument(),
         ],
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: vec!["check".into()],
         gates: vec!["new-process".into()],
         programs: vec!["service".into()],
@@ -53,6 +54,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Paths::check(&args)?;
     if args.text("into")?.is_some_and(|into| !into.starts_with('/')) {
         return Err(Failure::usage("--into takes an absolute path").for_argument("into"));
+    }
+    if context.dry_run {
+        let summary = "Check free space and file name conflicts";
+        return Ok(PlanDocument { stages: vec![Stage::at_once("preview", summary)] });
     }
     let stages = vec![
         Stage::at_once("check", "Check free space and file name conflicts"),

@@ -54,6 +54,14 @@ fn moves_all_data_and_keeps_old_files() {
 }
 
 #[test]
+fn preview_keeps_the_copies_of_another_job() {
+    let machine = machine();
+    let before = machine.sh("mkdir -p d1/.quorate-flatten/backups/copies; find d1 d2");
+    stage(&machine, "preview").unwrap();
+    assert_eq!(machine.sh("find d1 d2"), before);
+}
+
+#[test]
 fn killed_flatten_leaves_node_complete_or_locked() {
     let machine = machine();
     let all = data(&machine, "d1 d2");
@@ -91,7 +99,7 @@ fn failed_preconditions_refuse_before_the_stop() {
     ] {
         let machine = machine();
         machine.sh(harm);
-        for name in ["check", "flatten"] {
+        for name in ["preview", "check", "flatten"] {
             let failure = stage(&machine, name).unwrap_err();
             assert!(failure.message.contains(why), "{failure}");
         }

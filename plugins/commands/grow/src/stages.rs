@@ -30,6 +30,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments,
         dc_parallel: true,
+        dry_run_stages: vec!["check".into()],
         lighter_stages: [machines::CREATE, "check", "install", "configure", "seeds", "cleanup"]
             .map(Into::into)
             .into(),

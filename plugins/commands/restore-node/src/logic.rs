@@ -22,6 +22,7 @@ use quorate_service::Service;
 /// The stages that the plan can have.
 #[derive(Clone, Copy, PartialEq, Eq, Stages)]
 enum RestoreStage {
+    Preview,
     Check,
     Download,
     Install,
@@ -43,7 +44,7 @@ pub fn run<H: RestoreHost + Backups>(node: &Node<H>, args: &Args) -> Result<Outc
             let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
             result.inspect_err(|failure| store.report_damage_after(failure))
         }
-        RestoreStage::Clear => result,
+        RestoreStage::Preview | RestoreStage::Clear => result,
     }
 }
 
@@ -65,9 +66,10 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     let own = Installation::read(node, Paths::find_stopped(node, args.text("conf-dir")?)?)?;
     let files = NodeFiles::new(node, own.data_directories()?);
     let store = StoreOptions::require(args)?.open(node, &node.context().cluster);
+    let store = store.marking_damage(node.stage() != Ok(RestoreStage::Preview));
     let restore = NodeRestore { node, args, own, files, store: &store };
     match node.stage()? {
-        RestoreStage::Check => {
+        RestoreStage::Preview | RestoreStage::Check => {
             let source = own_source(&store, args)?;
             restore.check(&source)?;
             if let Some(loss) =

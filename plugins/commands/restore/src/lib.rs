@@ -5,6 +5,7 @@
 mod compatibility;
 mod formats;
 mod logic;
+mod preview;
 mod schema;
 mod schema_differences;
 mod schema_report;

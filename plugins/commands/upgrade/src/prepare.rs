@@ -120,8 +120,8 @@ pub(crate) fn check(
         let found = trial::unconverted_yaml(node, options, &record)?;
         obstacles.extend(findings::obstacle(node, options, found));
     }
-    // The config script may need what `fetch` brings.
-    if !installer.fetches() {
+    // The config script may need what `fetch` brings. A dry run runs no such script.
+    if !installer.fetches() && node.context().stage != "preview" {
         let found = trial::run(node, options, &record, &java)?;
         obstacles.extend(findings::obstacle(node, options, found));
     }

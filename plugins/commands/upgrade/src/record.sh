@@ -2,7 +2,7 @@
 # `read ID`, `write ID LINE...`, `VERB ID TAG CONF_DIR YAML`.
 # C* impact: none
 state=$HOME/.quorate-upgrade/$2
-(umask 077 && mkdir -p "$state")
+[ "$1" = read ] || (umask 077 && mkdir -p "$state")
 
 # Writes through links and in place, so that the file keeps its label for SELinux.
 put_back() {

@@ -18,6 +18,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: [UpgradeOptions::arguments(), embedded::basic_arguments()].concat(),
         permissions: vec![Permission::ReportRepairs],
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: ["check", "fetch", "snapshot", "settle", "sstables"].map(Into::into).into(),
         programs: vec!["date".into(), "service".into()],
         help: help(),
@@ -46,6 +47,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     let options = UpgradeOptions::read(&args)?;
     embedded::check_plan(context)?;
+    if context.dry_run && !options.back {
+        let summary = "Check that every node is ready, without a trial of the new release";
+        return Ok(PlanDocument { stages: vec![Stage::at_once("preview", summary)] });
+    }
     let mut stages = vec![Stage::at_once("check", "Check that every node is ready")];
     if options.back {
         options.installer.require()?;
@@ -89,7 +94,7 @@ pub fn run<H: UpgradeHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failu
     })?;
     match stage {
         "check" if options.back => rollback::check(node, options),
-        "check" => prepare::check(node, options),
+        "check" | "preview" => prepare::check(node, options),
         "fetch" => prepare::fetch(node, options),
         "snapshot" => prepare::snapshot(node, options),
         "canary" | "roll" => forward::upgrade(node, options),

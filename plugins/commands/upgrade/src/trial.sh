@@ -4,7 +4,7 @@
 state=$HOME/.quorate-upgrade/$2 yaml=$3 way=$4 link=$5
 root=${QUORATE_TEST_ROOT:-}
 umask 077
-mkdir -p "$state"
+(umask 077 && mkdir -p "$state")
 work=$(mktemp -d "${TMPDIR:-/var/tmp}/quorate-trial.XXXXXX")
 trap 'chmod -R u+w "$work"; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM

@@ -43,6 +43,7 @@ mark_damage() (
 
 # fail_damaged FILE_OF_OBJECTS MESSAGE
 fail_damaged() {
+    [ -z "${NO_DAMAGE_MARKS-}" ] || fail "$2"
     mark_damage "$1" || fail "$2; the damage cannot be marked in the store, so make a new backup now, with --full"
     fail "$2; backups marked as damaged: $(wc -l <"$scratch/users"); make a new backup now"
 }

@@ -65,7 +65,7 @@ impl StoreOptions {
 
     /// Returns the backups of `cluster` in this store, as the run's node reaches them.
     pub fn open<'a, H>(&self, node: &'a Node<H>, cluster: &str) -> Store<'a, H> {
-        Store { node, options: self.clone(), cluster: cluster.into() }
+        Store { node, options: self.clone(), cluster: cluster.into(), marks_damage: true }
     }
 }
 
@@ -74,9 +74,16 @@ pub struct Store<'a, H> {
     node: &'a Node<H>,
     options: StoreOptions,
     cluster: String,
+    marks_damage: bool,
 }
 
 impl<'a, H: Host + Script + Files> Store<'a, H> {
+    /// Chooses whether a read that finds damage marks it in the store. A dry run must not.
+    #[must_use]
+    pub fn marking_damage(self, marks_damage: bool) -> Self {
+        Self { marks_damage, ..self }
+    }
+
     /// Returns the node from which the store is reached.
     pub fn node(&self) -> &'a Node<H> {
         self.node
@@ -113,11 +120,12 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
     pub fn step(&self, script: &str, name: &str, arguments: &[String]) -> Call<'a> {
         let StoreOptions { url, bandwidth } = &self.options;
         let script = [FUNCTIONS, script].concat();
-        step(self.node, &script, name, arguments)
+        let call = step(self.node, &script, name, arguments)
             .env("STORE", &url.path)
             .env("BACKEND", url.default_backend)
             .env("CLUSTER", self.directory())
-            .env("BANDWIDTH", bandwidth)
+            .env("BANDWIDTH", bandwidth);
+        if self.marks_damage { call } else { call.env("NO_DAMAGE_MARKS", "yes") }
     }
 
     /// Like [`Self::step`], for one part of the backup `tag`.

@@ -12,6 +12,17 @@ pub fn bytes(count: u64) -> String {
     format!("{}.{} {unit}", tenths / 10, tenths % 10)
 }
 
+/// Adds up the lines `size NAME BYTES` of a script's output, as in `logs 12 B, shop 1.5 GiB`.
+pub fn sizes(output: &str) -> String {
+    let mut sums = std::collections::BTreeMap::<&str, u64>::new();
+    let entries = output.lines().filter_map(|line| line.strip_prefix("size ")?.split_once(' '));
+    for (name, size) in entries.filter_map(|(name, size)| Some((name, size.parse::<u64>().ok()?))) {
+        *sums.entry(name).or_default() += size;
+    }
+    let all = Vec::from_iter(sums.iter().map(|(name, size)| format!("{name} {}", bytes(*size))));
+    if all.is_empty() { "no data".into() } else { all.join(", ") }
+}
+
 /// Formats milliseconds since 1970: `2026-01-31 09:05:00 UTC`.
 pub fn utc(ms: u64) -> String {
     const DAYS_IN_400_YEARS: u64 = 146_097;

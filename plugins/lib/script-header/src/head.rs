@@ -21,10 +21,14 @@ pub const KEYS: &[&str] = &[
     "impact",
     "nodetool",
     "needs-stable-ring",
+    "dry-run",
+    "needs-one-of",
     "roles",
     "description",
     "argument",
 ];
+/// The stage in which a dry run runs a script whose header allows that.
+pub const DRY_RUN_STAGE: &str = "preview";
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// The shells that take the end of a line of Windows for a part of its last word.
 const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "ksh", "zsh"];
@@ -73,6 +77,7 @@ impl Head {
             permissions: Vec::new(),
             roles: None,
             heal_through: None,
+            dry_run_stages: Vec::new(),
             lighter_stages: Vec::new(),
             nodetool_commands: Vec::new(),
             tables: Vec::new(),
@@ -94,6 +99,11 @@ impl Head {
                 "impact" => stated = Some(impact(&property)?),
                 "nodetool" => nodetool = truth(&property)?.then_some(NODETOOL_CALL),
                 "needs-stable-ring" => truth(&property).map(drop)?,
+                "needs-one-of" => {}
+                "dry-run" => {
+                    let stage = truth(&property)?.then(|| DRY_RUN_STAGE.into());
+                    manifest.dry_run_stages = Vec::from_iter(stage);
+                }
                 "roles" => manifest.roles = Some(roles(&property)?),
                 "description" => manifest.summary = one_line(&property.value),
                 "argument" => arguments.push(argument::parse(property.line, &property.value)?),
@@ -119,6 +129,10 @@ impl Head {
         if manifest.arguments.iter().any(|argument| !argument.roles.is_empty()) {
             manifest.roles.get_or_insert_default();
         }
+        let is_unknown = |name: &String| manifest.arguments.iter().all(|own| own.name != *name);
+        if let Some(name) = needs_one_of(text).into_iter().find(is_unknown) {
+            return Err(Problem::of_file(format!("needs-one-of: there is no option --{name}")));
+        }
         Ok(Self { manifest, variables, nodetool })
     }
 }
@@ -127,6 +141,13 @@ impl Head {
 pub fn needs_stable_ring(text: &[u8]) -> bool {
     let lines = properties(text).filter(|property| property.key == "needs-stable-ring");
     lines.last().is_some_and(|property| matches!(truth(&property), Ok(true)))
+}
+
+/// Returns the options of the header's `needs-one-of`, without dashes.
+pub fn needs_one_of(text: &[u8]) -> Vec<String> {
+    let line = properties(text).filter(|property| property.key == "needs-one-of").last();
+    let options = line.iter().flat_map(|property| property.value.split(','));
+    options.map(|option| option.trim().trim_start_matches('-').into()).collect()
 }
 
 /// Refuses what no interpreter would read as it is meant.

@@ -98,6 +98,8 @@ fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
         changes.extend(
             more.map(|name| format!("its stage {name} can now run without the quorum check")),
         );
+        let more = new.dry_run_stages.iter().filter(|name| !old.dry_run_stages.contains(name));
+        changes.extend(more.map(|name| format!("its stage {name} now runs in a dry run")));
         let (old_roles, new_roles) = (CommandRoles::of(old), CommandRoles::of(new));
         for before in old.arguments.iter().filter(|argument| old_roles.overrides_check(argument)) {
             let now = new.arguments.iter().find(|argument| argument.name == before.name);

@@ -36,6 +36,10 @@ fn declaration_lines(manifest: &Manifest) -> Vec<String> {
             "deletes a whole cluster: it stops all nodes without the quorum check".into()
         }
     }));
+    if !manifest.dry_run_stages.is_empty() {
+        let stages = truncate(&manifest.dry_run_stages.join(", "), MAX_LINE_CHARS);
+        lines.push(format!("a dry run trusts these stages to change nothing: {stages}"));
+    }
     if !manifest.lighter_stages.is_empty() {
         let stages = truncate(&manifest.lighter_stages.join(", "), MAX_LINE_CHARS);
         lines.push(format!("these stages can run without the quorum check: {stages}"));

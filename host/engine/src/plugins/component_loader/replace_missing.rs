@@ -190,6 +190,7 @@ async fn check_plan(
         nodes: node_facts(&created.topology, &created.hosts),
         targets: created.targets.iter().map(|id| view.key(*id).0.clone()).collect(),
         new_hosts: new_host_keys(&created.topology, &created.hosts),
+        dry_run: false,
     };
     let plan = command.plan(context).await.map_err(|error| error.message)?;
     let planned = stage_validation::validate_plan(command.manifest(), plan)?;

@@ -52,6 +52,7 @@ pub fn command(
         optional_ring: false,
         roles: None,
         heal_through: None,
+        dry_run_stages: Vec::new(),
         settings: Vec::new(),
         help: Default::default(),
         no_canary: None,

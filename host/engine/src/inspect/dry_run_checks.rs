@@ -1,0 +1,137 @@
+//! The checks of `--dry-run`: the preflight, and the command's stages that change nothing.
+use crate::{
+    EngineError, Session,
+    access::open_adapters::ClusterAccess,
+    execute::{job_cql, notifier_setup, unrecorded_job},
+    launch::{consent, run_preflight},
+    prepare::{
+        build_jobs::PreparedJob,
+        check_policy::{CheckPolicy, plan_checks},
+        launch_request::LaunchRequest,
+    },
+};
+use quorate_contract::ArgumentRole;
+use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
+use quorate_ports::{LogLevel, NodeKey, Outcome};
+use quorate_schedule::NodePhase;
+use quorate_views::{CheckRemark, CheckedStage, DryRunReport};
+use std::collections::BTreeMap;
+
+/// Checks one prepared job. A check that cannot run counts as a problem.
+pub(super) async fn check_job(
+    session: &Session,
+    request: &LaunchRequest,
+    access: &ClusterAccess,
+    prepared: &mut PreparedJob,
+) -> DryRunReport {
+    let mut report = DryRunReport::default();
+    job_cql::expect_closed_ports(access, &prepared.created.policy);
+    let plan_warnings = prepared.warnings.len();
+    let results = [
+        notifier_setup::check_receivers(&request.spec.notify),
+        consent::check_refusals(request, session, prepared),
+        run_preflight(request, session, access, prepared).await,
+    ];
+    report.warnings.extend(prepared.warnings.drain(plan_warnings..).map(CheckRemark::of_job));
+    report.problems.extend(results.into_iter().filter_map(Result::err).map(CheckRemark::of_job));
+    if report.is_fine()
+        && let Err(error) = run_stages(session, request, access, prepared, &mut report).await
+    {
+        report.problems.push(CheckRemark::of_job(error));
+    }
+    let job = &prepared.created;
+    if report.is_fine() && job.command.roles().argument(ArgumentRole::Keyspaces).is_some() {
+        match read_load(access, prepared).await {
+            Ok(bytes) => report.load_bytes = Some(bytes),
+            Err(why) => report.not_checked.push(format!("the total size: {why}")),
+        }
+    }
+    let mut rest = Vec::from_iter(job.policy.stages.iter().map(|stage| &*stage.planned.name));
+    rest.retain(|name| report.stages.iter().all(|stage| stage.name != *name));
+    report.not_checked.push(match rest.join(", ") {
+        _ if report.stages.is_empty() => {
+            format!("the steps and checks of `{}` itself: none of them ran", job.command.name)
+        }
+        names if names.is_empty() => "the command's real work, which can still fail".into(),
+        names => format!("these stages did not run, and can still fail: {names}"),
+    });
+    report
+}
+
+async fn read_load(access: &ClusterAccess, prepared: &PreparedJob) -> Result<u64, String> {
+    let PreparedJob { created, seed, .. } = prepared;
+    let seed = NodeHost { key: NodeKey(seed.clone()), host: seed.clone() };
+    let loads = access.cluster.loads(&seed).await.map_err(|error| error.with_hint_text())?;
+    let loads = BTreeMap::from_iter(loads);
+    let addresses = created.targets.iter().map(|id| created.topology.node(*id).address);
+    let load_of = |address| {
+        loads.get(&address).copied().ok_or_else(|| format!("the ring shows no load of {address}"))
+    };
+    addresses.map(load_of).sum()
+}
+
+async fn run_stages(
+    session: &Session,
+    request: &LaunchRequest,
+    access: &ClusterAccess,
+    PreparedJob { created, variables, .. }: &PreparedJob,
+    report: &mut DryRunReport,
+) -> Result<(), EngineError> {
+    let Some(CheckPolicy { policy, stage_count }) = plan_checks(request, created).await? else {
+        return Ok(());
+    };
+    session.caller.report("running the command's checks, which change nothing");
+    let mut job = JobDefinition { policy, strategy: None, ..created.clone() };
+    job.command.stage.clone_from(&job.policy.stages[0].planned.name);
+    let (mut view, records) =
+        unrecorded_job::run(session, request, access, job, variables.clone()).await?;
+    for entry in &records {
+        view.apply(entry)?;
+        add_message(report, &view, entry);
+        // The next stage replaces the nodes' outcomes.
+        if view.job.stages().last().is_some_and(|stage| stage.ended_at.is_some()) {
+            add_stage(report, &view);
+        }
+    }
+    add_stage(report, &view);
+    if report.is_fine() && report.stages.len() < stage_count {
+        let why = view.job.stopping().map(|cause| format!(": {cause}")).unwrap_or_default();
+        return Err(EngineError::not_started(format!("the checks did not finish{why}")));
+    }
+    view.results.findings().for_each(|text| CheckRemark::merge(&mut report.warnings, text, None));
+    Ok(())
+}
+
+fn add_message(report: &mut DryRunReport, view: &JobView, entry: &JournalEntry) {
+    if !matches!(entry.record, Record::Log { .. } | Record::Warning { .. }) {
+        return;
+    }
+    let Some(message) = view.messages.last() else { return };
+    let list = match message.level {
+        LogLevel::Debug => return,
+        LogLevel::Info => &mut report.notes,
+        LogLevel::Warn | LogLevel::Error => &mut report.warnings,
+    };
+    CheckRemark::merge(list, &message.text, message.node.map(|node| view.key(node).0.as_str()));
+}
+
+/// Adds the job's current stage, unless the report has it.
+fn add_stage(report: &mut DryRunReport, view: &JobView) {
+    let is_new = report.stages.len() < view.job.stages().len();
+    let Some((stage, begun)) = view.job.stage().zip(view.job.stages().last()).filter(|_| is_new)
+    else {
+        return;
+    };
+    let mut results = Vec::new();
+    for (node, run) in view.job.nodes().iter().filter(|(node, _)| begun.nodes.contains_key(node)) {
+        let (list, text) = match &run.outcome {
+            Some(Outcome::Failed { message, .. }) => (&mut report.problems, message.as_str()),
+            Some(Outcome::Done(text) | Outcome::Skipped(text)) => (&mut results, text.as_str()),
+            None if run.phase == NodePhase::Skipped => (&mut results, "the node is left out"),
+            None => (&mut report.problems, "the check did not finish"),
+        };
+        CheckRemark::merge(list, text, Some(&view.key(*node).0));
+    }
+    let (name, summary) = (stage.planned.name.clone(), stage.planned.summary.clone());
+    report.stages.push(CheckedStage { name, summary, results });
+}

@@ -1,0 +1,149 @@
+//! Derives the policy of a dry run, in which only the manifest's `dry-run-stages` can get a node.
+use super::{
+    launch_request::LaunchRequest, policy::resolve_stage_names, stage_validation::validate_plan,
+};
+use crate::EngineError;
+use quorate_contract::{AfterFailure, Impact, Manifest, PlanContext, PlanDocument, Stage};
+use quorate_journal::JobDefinition;
+use quorate_runner::{new_host_keys, node_facts};
+use quorate_schedule::{self as schedule, FailureBudget, Policy, StagePolicy, Strategy};
+use std::collections::BTreeSet;
+
+/// The time limit of one node's check.
+const NODE_TIMEOUT_MS: u64 = 300_000;
+
+/// The policy of a dry run's job.
+pub(crate) struct CheckPolicy {
+    pub(crate) policy: Policy,
+    /// The number of leading stages that run.
+    pub(crate) stage_count: usize,
+}
+
+/// Asks the command for the checks of `job`. Returns `None` if it has none.
+pub(crate) async fn plan_checks(
+    request: &LaunchRequest,
+    job: &JobDefinition,
+) -> Result<Option<CheckPolicy>, EngineError> {
+    let manifest = request.command.manifest();
+    if manifest.dry_run_stages.is_empty() {
+        return Ok(None);
+    }
+    let context = PlanContext {
+        cluster: job.topology.cluster.to_string(),
+        nodes: node_facts(&job.topology, &job.hosts),
+        new_hosts: new_host_keys(&job.topology, &job.hosts),
+        targets: job.targets.iter().map(|id| job.hosts[id.index()].key.0.clone()).collect(),
+        dry_run: true,
+        ..PlanContext::default()
+    };
+    let checks = leading_checks(manifest, request.plan_command(context).await?)
+        .map_err(|what| EngineError::not_started(what).at(&manifest.name))?;
+    (!checks.is_empty()).then(|| build(checks, job)).transpose()
+}
+
+/// Returns the declared stages at the start of a plan. A later one may rely on a change before it.
+fn leading_checks(manifest: &Manifest, plan: PlanDocument) -> Result<Vec<Stage>, String> {
+    let is_declared = |stage: &Stage| manifest.dry_run_stages.contains(&stage.name);
+    let stages = Vec::from_iter(plan.stages.into_iter().take_while(is_declared));
+    let has_effect = |stage: &&Stage| {
+        stage.impact.unwrap_or(manifest.impact) != Impact::None
+            || stage.claims
+            || stage.needs_provider
+            || stage.streams.is_some()
+            || stage.no_way_back.is_some()
+    };
+    if let Some(Stage { name, .. }) = stages.iter().find(has_effect) {
+        return Err(format!("its stage {name} is in dry-run-stages, but declares an effect"));
+    }
+    if stages.is_empty() {
+        return Ok(stages);
+    }
+    let harmless = Manifest { impact: Impact::None, cluster_change: None, ..manifest.clone() };
+    validate_plan(&harmless, PlanDocument { stages })
+}
+
+fn build(checks: Vec<Stage>, job: &JobDefinition) -> Result<CheckPolicy, EngineError> {
+    let unguarded = |stage: Stage| StagePolicy {
+        strategy: (stage.strategy.as_deref().and_then(Strategy::from_native_name))
+            .unwrap_or(Strategy::All),
+        planned: Stage { pause: None, soak_ms: 0, after_failure: AfterFailure::Stop, ..stage },
+        named_nodes: None,
+        change: None,
+        impact: schedule::Impact::None,
+        unguarded: false,
+        gates: BTreeSet::new(),
+        dc_parallel: true,
+        stable_ms: 0,
+    };
+    let (real, stage_count) = (&job.policy, checks.len());
+    let mut policy = Policy {
+        stages: checks.into_iter().map(unguarded).collect(),
+        guarantee: real.guarantee.clone(),
+        max_failures: FailureBudget::Percent(100),
+        ignore_down_nodes: real.ignore_down_nodes,
+        timeout_ms: Some(real.timeout_ms.map_or(NODE_TIMEOUT_MS, |ms| ms.min(NODE_TIMEOUT_MS))),
+        nodetool_timeout_ms: real.nodetool_timeout_ms,
+        ..Policy::default()
+    };
+    resolve_stage_names(&mut policy, &job.hosts)?;
+    // A check can select a new host only if a later stage adds it. The job stops before these
+    // stages, and they have no nodes.
+    for stage in real.stages.iter().filter(|stage| stage.change.is_some()) {
+        let no_way_back = Some("the dry run ends here".into());
+        policy.stages.push(StagePolicy {
+            named_nodes: Some(BTreeSet::new()),
+            change: stage.change.clone(),
+            ..unguarded(Stage { no_way_back, ..Stage::new(&stage.planned.name, "") })
+        });
+    }
+    Ok(CheckPolicy { policy, stage_count })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_fixtures::{ClusterFixture, created_record};
+    use serde_json::{Value, from_value, json};
+
+    fn checks(declared: &[&str], stages: Value) -> Result<Vec<Stage>, String> {
+        let manifest = json!({
+            "name": "a", "version": "1", "summary": "s", "impact": "none",
+            "dry-run-stages": declared,
+        });
+        let plan = PlanDocument { stages: from_value(stages).unwrap() };
+        leading_checks(&from_value(manifest).unwrap(), plan)
+    }
+
+    #[test]
+    fn only_declared_leading_stages_run() {
+        let stages = || json!([{"name": "check"}, {"name": "write"}, {"name": "verify"}]);
+        assert_eq!(checks(&["check", "verify"], stages()), Ok(vec![Stage::new("check", "")]));
+        assert_eq!(checks(&["verify"], stages()), Ok(vec![]));
+        assert_eq!(checks(&[], stages()), Ok(vec![]));
+    }
+
+    #[test]
+    fn declared_stage_with_an_effect_is_refused() {
+        for (key, value) in [
+            ("impact", json!("load")),
+            ("claims", json!(true)),
+            ("needs-provider", json!(true)),
+            ("no-way-back", json!("deletes")),
+            ("change", json!({"kind": "leave"})),
+            ("cluster-change", json!("delete")),
+        ] {
+            assert!(checks(&["a"], json!([{"name": "a", key: value}])).is_err(), "{key}");
+        }
+    }
+
+    #[test]
+    fn checks_need_no_lock_and_never_wait() {
+        let real = Policy { yes_through: Some("load".into()), ..Policy::default() };
+        let job = created_record(ClusterFixture::new("dc1 r1 3").topology(), real);
+        let stage = Stage { pause: Some("look".into()), soak_ms: 9, ..Stage::new("check", "") };
+        let policy = build(vec![stage], &job).unwrap().policy;
+        assert!(job.policy.needs_lease() && !policy.needs_lease() && !policy.observes());
+        assert_eq!(policy.stages[0].planned, Stage::new("check", ""));
+        assert_eq!(policy.yes_through, None);
+    }
+}

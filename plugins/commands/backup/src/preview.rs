@@ -1,0 +1,37 @@
+//! The stage of a dry run, which changes nothing on the node or in the store.
+use crate::{differential::owns_data, snapshot::NodeSnapshot, stages::Method};
+use quorate_lifecycle::TableChoice;
+use quorate_membership::text;
+use quorate_node_data::{Transfer, answer, step};
+use quorate_sdk::{Failure, Files, Host, Nodetool, Outcome, Replicas, Script};
+
+const SCRIPT: &str = include_str!("preview.sh");
+
+/// Checks the node, the chosen names and the store. Returns the sizes of the keyspaces.
+pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files>(
+    snapshot: &NodeSnapshot<'_, H>,
+    scope: &Transfer,
+    method: &Method<'_>,
+) -> Result<Outcome, Failure> {
+    let node = snapshot.node;
+    if !owns_data(node.facts()) {
+        return Ok(Outcome::skipped("the node is joining, and owns no data"));
+    }
+    snapshot.ask_origin()?;
+    let call = step(node, SCRIPT, "measure_tables", &snapshot.directories);
+    let output = answer(call.env("WANTED", scope.names().join(" ")))?;
+    let found = output.lines().filter_map(|line| line.strip_prefix("has "));
+    // A keyspace without tables has no directory.
+    let replicated = node.host().keyspaces()?.into_iter().map(|keyspace| keyspace.name);
+    let mut known = Vec::from_iter(found.map(String::from).chain(replicated));
+    known.sort();
+    known.dedup();
+    scope.names().iter().try_for_each(|name| TableChoice::check_exists(name, &known))?;
+    if let Method::Store(options) = method {
+        answer(options.open(node, &node.context().cluster).step(SCRIPT, "reach_store", &[]))?;
+        node.info("the store can be read; a dry run does not try to write to it");
+    } else {
+        node.info("a dry run does not try the command of --upload");
+    }
+    Ok(Outcome::done(text::sizes(&output)))
+}
