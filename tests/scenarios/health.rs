@@ -24,6 +24,7 @@ async fn distinguishes_each_port_state() {
         .map(|node| if nodes[node]["latency_ms"].as_u64().unwrap() < 300 { "UP" } else { "SLOW" });
     assert_eq!(json!(states), json!([first, second, "SLOW", "TIMEOUT", "DOWN", "ERROR"]));
     assert_eq!(nodes[0]["pending_compactions"], 7);
+    assert!(nodes[4]["problem"].as_str().unwrap().ends_with("is closed"), "{health}");
     assert_eq!(nodes[4]["shown"][env.sim.seed()], "DN");
     env.shutdown().await;
 }

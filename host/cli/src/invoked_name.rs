@@ -25,7 +25,7 @@ static SERVER_FLAG: OnceLock<String> = OnceLock::new();
 const SERVER_DEPENDENT_VERBS: &str = "audit cancel cleanup-jobs cluster continue doctor explain \
     health jobs logs pause plan queue resume schedule set show skip stop suspend token topology \
     watch backup cleanup configure reboot repair restart restore run snapshot status upgrade \
-    cql repairs server stress check-in findings replace seeds";
+    cql repairs server stress check-in findings node replace seeds";
 
 impl ProgramName {
     /// Reads the name from the first word of the command line.

@@ -133,6 +133,8 @@ pub(crate) struct ClusterState {
     pub(crate) roles: Roles,
     /// The number of changes of ring state or replication so far.
     pub(crate) ring_version: u64,
+    /// The nodes whose streams have ended, until their stored rows are delivered.
+    pub(crate) finished_streams: Vec<usize>,
     /// `None` while every row is still on exactly its replicas.
     pub(crate) rows: Option<RowLedger>,
     pub(crate) overlapping_changes: Vec<String>,
@@ -218,6 +220,7 @@ impl ClusterState {
             nodes,
             scheduled: BTreeSet::new(),
             ring_version: 0,
+            finished_streams: Vec::new(),
             rows: None,
             overlapping_changes: Vec::new(),
             disk_writes: Vec::new(),
@@ -417,6 +420,7 @@ impl ClusterState {
     pub(crate) fn drain(&mut self, at: Duration, node: usize) -> bool {
         match self.nodes[node].phase {
             ProcessPhase::Up => {
+                self.log(node, "INFO", "Announcing shutdown");
                 self.nodes[node].announced = true;
                 self.leave_service(at, node, self.timings.announced_down);
                 self.enter_phase(
@@ -435,6 +439,9 @@ impl ClusterState {
 
     /// Begins a stop; nothing to do where the process doesn't run.
     pub(crate) fn stop(&mut self, at: Duration, node: usize) {
+        if self.nodes[node].phase == ProcessPhase::Up {
+            self.log(node, "INFO", "Announcing shutdown");
+        }
         match self.nodes[node].phase {
             ProcessPhase::Up
             | ProcessPhase::Draining

@@ -18,7 +18,7 @@ pub(super) const GROUPS: [Group; 7] = [
         declared: Some(HelpGroup::Check),
         is_brief: false,
         verbs: &[
-            (10, &["demo", "cluster", "doctor", "health"]),
+            (10, &["demo", "cluster", "doctor", "health", "node"]),
             (60, &["topology", "plan", "cql", "stress"]),
         ],
     },

@@ -11,35 +11,35 @@ const SCRIPT: &str = concat!(
 
 /// The answer of the script. The default value says that nothing is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ProcessSample {
+pub struct ProcessSample {
     /// The script ran to its end.
     pub(crate) is_complete: bool,
     /// The visible processes that may be this node's Cassandra.
-    pub(crate) pids: BTreeSet<u32>,
+    pub pids: BTreeSet<u32>,
     /// The login sees every process of the machine, and none is a Cassandra.
-    pub(crate) is_absent: bool,
+    pub is_absent: bool,
     /// systemd is about to start Cassandra.
-    pub(crate) is_pending: bool,
+    pub is_pending: bool,
     /// The directory of a readable `system.log`.
-    pub(crate) log_dir: Option<String>,
+    pub log_dir: Option<String>,
     /// The time since that log last changed, in whole seconds.
     pub(crate) log_age_s: Option<u64>,
     /// The beginning of the first line of the last start, with its time.
     pub(crate) start_line: Option<String>,
     /// The last error since that start, with its causes.
-    pub(crate) error: Option<String>,
+    pub error: Option<String>,
     /// Cassandra exits after that error.
-    pub(crate) is_fatal: bool,
+    pub is_fatal: bool,
     /// The file in which a job has closed the node to clients until its repair.
-    pub(crate) closed_by: Option<String>,
+    pub closed_by: Option<String>,
     /// The file in which a job keeps the node from joining the ring.
-    pub(crate) unjoined_by: Option<String>,
+    pub unjoined_by: Option<String>,
 }
 
 impl ProcessSample {
     /// Returns the query. `log_dir` is that of an earlier sample: only a process that runs shows a
     /// directory that its service sets.
-    pub(crate) fn query(conf_dir: Option<&str>, log_dir: Option<&str>) -> Query {
+    pub fn query(conf_dir: Option<&str>, log_dir: Option<&str>) -> Query {
         let (conf_dir, log_dir) = (conf_dir.unwrap_or_default(), log_dir.unwrap_or_default());
         let argv = ["sh", "-c", SCRIPT, "sh", conf_dir, log_dir];
         Query {
@@ -51,7 +51,7 @@ impl ProcessSample {
     }
 
     /// Reads the script's output. Output that is cut off proves nothing.
-    pub(crate) fn parse(stdout: &[u8]) -> Self {
+    pub fn parse(stdout: &[u8]) -> Self {
         let (text, mut sample) = (String::from_utf8_lossy(stdout), Self::default());
         for line in text.lines().filter_map(|line| line.strip_prefix("process ")) {
             let (key, value) = line.split_once(' ').unwrap_or((line, ""));

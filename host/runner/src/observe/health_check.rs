@@ -105,7 +105,13 @@ impl HealthCheck {
                     CqlPortState::Error
                 }
             });
-            health.problem = Some(ClusterError::from(error).with_hint_text());
+            // The hint is about quorate's settings, which do not explain a node that is down.
+            let is_down = error.kind == CqlErrorKind::Closed
+                && !self.topology.node(node).status.is_up_normal();
+            health.problem = Some(match is_down {
+                true => error.message,
+                false => ClusterError::from(error).with_hint_text(),
+            });
         }
         if health.port.is_none() && !self.quick {
             let not_serving = format!("{}: it accepts no CQL clients", queries.host.host);

@@ -48,6 +48,8 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("GET clusters/{cluster}/topology", ViewersInScope, 200),
     ("GET clusters/{cluster}/checkup", ViewersInScope, 200),
     ("GET clusters/{cluster}/doctor", ViewersInScope, 200),
+    ("GET clusters/{cluster}/nodes", ViewersInScope, 200),
+    ("GET clusters/{cluster}/nodes/{node}/log", OperatorsInScope, 200),
     ("GET clusters/{cluster}/queue", ViewersInScope, 200),
     ("POST clusters/{cluster}/plan", OperatorsInScope, 200),
     ("POST clusters/{cluster}/cql", ViewersInScope, 200),

@@ -1,0 +1,256 @@
+//! Finds the likely cause why a node does not serve, and the next steps.
+//!
+//! Evidence counts only if it belongs to the end of the last process: a log line must follow the
+//! last start, and an event of the machine must be close to Cassandra's last write to its logs.
+use crate::{
+    node_reading::{NodeAnswer, NodeReading},
+    stream_progress::bytes_text,
+    time_format::duration,
+};
+use serde::Serialize;
+
+/// The longest time for which a running Cassandra is expected to write to none of its logs.
+const MAX_QUIET_S: u64 = 3600;
+/// The longest time from a shutdown to the boot that belongs to it.
+const MAX_REBOOT_S: u64 = 900;
+/// The tolerance between the times of the kernel's log and of files.
+const CLOCK_SLACK_S: u64 = 30;
+/// A disk with less room than two commit log segments is full.
+const MIN_FREE_BYTES: u64 = 64 << 20;
+
+/// The reason why a node does not serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum DownCause {
+    StartBlock,
+    ClosedByJob,
+    FullDisk,
+    Heap,
+    CommitLog,
+    CorruptSstable,
+    DiskError,
+    BadConfiguration,
+    FatalError,
+    KernelKill,
+    Decommissioned,
+    CleanStop,
+    Drained,
+    Reboot,
+    Unreachable,
+    NoAccess,
+    Unknown,
+}
+
+/// Parts of Cassandra's errors with their causes. The first match counts.
+const ERROR_MARKS: [(DownCause, &[&str]); 6] = [
+    (DownCause::FullDisk, &["No space left on device", "Insufficient disk space"]),
+    (DownCause::Heap, &["Java heap space", "GC overhead limit"]),
+    (DownCause::CommitLog, &["CommitLogReadException", "CommitLogReplayException"]),
+    (DownCause::CorruptSstable, &["CorruptSSTableException"]),
+    (DownCause::DiskError, &["FSReadError", "FSWriteError"]),
+    (
+        DownCause::BadConfiguration,
+        &["ConfigurationException", "Invalid yaml", "Fatal configuration error"],
+    ),
+];
+
+/// Returns the cause with its evidence, which may be empty; `None` if the node is up or starting.
+pub(crate) fn diagnose(node: &NodeReading) -> Option<(DownCause, String)> {
+    let traces = &node.traces;
+    let found = match &node.answer {
+        NodeAnswer::Starting => return None,
+        _ if node.is_up() => return None,
+        NodeAnswer::Unreachable(why) if !node.is_seen_up() => {
+            Some((DownCause::Unreachable, why.clone()))
+        }
+        NodeAnswer::Unreachable(why) | NodeAnswer::NoLogin(why) => {
+            Some((DownCause::NoAccess, why.clone()))
+        }
+        NodeAnswer::Stopped => cause_of_end(node),
+        NodeAnswer::Silent(why) => logged_error(node).or_else(|| {
+            let cause = if node.is_seen_up() { DownCause::NoAccess } else { DownCause::Unknown };
+            Some((cause, why.clone()))
+        }),
+        NodeAnswer::NotAsked | NodeAnswer::Serving | NodeAnswer::NoClients => logged_error(node)
+            .or_else(|| shown_by(DownCause::Decommissioned, &traces.left_line))
+            .or_else(|| shown_by(DownCause::ClosedByJob, &traces.closed_by))
+            .or_else(|| shown_by(DownCause::Drained, &traces.stop_line)),
+    };
+    Some(found.unwrap_or((DownCause::Unknown, String::new())))
+}
+
+fn shown_by(cause: DownCause, evidence: &Option<String>) -> Option<(DownCause, String)> {
+    Some((cause, evidence.clone()?))
+}
+
+fn logged_error(node: &NodeReading) -> Option<(DownCause, String)> {
+    let traces = &node.traces;
+    // The log keeps the error of a start block that has been lifted since.
+    let fatal = traces.fatal_line.as_ref().filter(|line| !line.contains("_by_quorate_job_"));
+    let line = fatal.or(traces.halt_line.as_ref()).or(traces.heap_line.as_ref())?;
+    let known = ERROR_MARKS.iter().find(|(_, marks)| marks.iter().any(|mark| line.contains(mark)));
+    Some((known.map_or(DownCause::FatalError, |(cause, _)| *cause), line.clone()))
+}
+
+fn cause_of_end(node: &NodeReading) -> Option<(DownCause, String)> {
+    let traces = &node.traces;
+    let is_at_end = |age_s: u64, max_later_s: u64| {
+        let fits = |end_s: u64| age_s.saturating_sub(end_s) <= CLOCK_SLACK_S;
+        traces
+            .log_age_s
+            .is_some_and(|end_s| fits(end_s) && end_s.saturating_sub(age_s) <= max_later_s)
+    };
+    let ago =
+        |what: &str, age_s: u64| format!("{what} {} ago", duration(age_s.saturating_mul(1000)));
+    let reboot = |max_later_s: u64| {
+        let follows_end = |age_s: &u64| Some(*age_s) <= traces.log_age_s;
+        let age_s = traces.boot_age_s.filter(follows_end)?;
+        is_at_end(age_s, max_later_s).then(|| (DownCause::Reboot, ago("it booted", age_s)))
+    };
+    let orderly_stop = || {
+        let stop = shown_by(DownCause::CleanStop, &traces.stop_line)?;
+        Some(reboot(MAX_REBOOT_S).filter(|_| node.mark.is_none()).unwrap_or(stop))
+    };
+    let kernel_kill = || {
+        let (_, line) =
+            traces.kills.iter().flatten().find(|kill| is_at_end(kill.0, MAX_QUIET_S))?;
+        Some((DownCause::KernelKill, line.clone()))
+    };
+    // With -XX:OnOutOfMemoryError, the JVM is killed before Cassandra can log the error.
+    let heap_dump = || {
+        let age_s = traces.heap_dump_age_s.filter(|age_s| is_at_end(*age_s, MAX_QUIET_S))?;
+        Some((DownCause::Heap, ago("Java wrote a heap dump", age_s)))
+    };
+    let full_disk = || {
+        let disk = node.disks.iter().find(|disk| disk.free_bytes < MIN_FREE_BYTES)?;
+        Some((
+            DownCause::FullDisk,
+            format!("{} has {} free", disk.mount, bytes_text(disk.free_bytes)),
+        ))
+    };
+    shown_by(DownCause::StartBlock, &traces.blocking_job.as_ref().map(|job| format!("job {job}")))
+        .or_else(|| shown_by(DownCause::Decommissioned, &traces.left_line))
+        .or_else(|| logged_error(node))
+        .or_else(orderly_stop)
+        .or_else(heap_dump)
+        .or_else(|| reboot(MAX_QUIET_S))
+        .or_else(kernel_kill)
+        .or_else(full_disk)
+}
+
+impl DownCause {
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::StartBlock => "an unfinished job blocks its start",
+            Self::ClosedByJob => "a job keeps clients out until the node is repaired",
+            Self::FullDisk => "a disk ran out of space",
+            Self::Heap => "Java ran out of heap memory",
+            Self::CommitLog => "a commit log file is damaged",
+            Self::CorruptSstable => "an SSTable is damaged",
+            Self::DiskError => "Cassandra could not read or write a disk",
+            Self::BadConfiguration => "Cassandra refused its configuration",
+            Self::FatalError => "Cassandra stopped after an error",
+            Self::KernelKill => "the machine ran out of memory, and the kernel killed Java",
+            Self::Decommissioned => "it was decommissioned",
+            Self::CleanStop => "it was stopped in an orderly way",
+            Self::Drained => "it was drained, and not restarted",
+            Self::Reboot => "the machine rebooted, and Cassandra did not start with it",
+            Self::Unreachable => "its machine does not answer",
+            Self::NoAccess => "quorate cannot query it, but Cassandra may be running",
+            Self::Unknown => "no cause was found",
+        }
+    }
+}
+
+/// Returns the next steps, each a sentence and a command line. `flags` select the cluster.
+pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
+    let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
+    let start = match node.answer == NodeAnswer::Stopped {
+        true => on_node("node start"),
+        false => on_node("restart --node"),
+    };
+    let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
+    let replace = on_node("replace --node") + " --dry-run";
+    let Some((cause, _)) = diagnose(node) else {
+        return match (node.is_up(), &node.mark) {
+            (true, None) => Vec::new(),
+            (true, Some(_)) => vec![("End its maintenance", on_node("node start"))],
+            (false, _) => vec![("Follow its start", on_node("node log") + " --follow")],
+        };
+    };
+    match cause {
+        DownCause::StartBlock => {
+            let job = node.traces.blocking_job.as_deref().unwrap_or_default();
+            vec![("Finish that job", format!("quorate continue {job}"))]
+        }
+        DownCause::ClosedByJob => vec![("Find that job, and continue it", "quorate jobs".into())],
+        DownCause::FullDisk => {
+            vec![(
+                "Free some space, but delete no live SSTable or commit log. Then start it",
+                start,
+            )]
+        }
+        DownCause::Heap => vec![read_log, ("Start it; if this happens again, raise -Xmx", start)],
+        DownCause::KernelKill => vec![("Free some memory, or lower -Xmx. Then start it", start)],
+        DownCause::CommitLog => vec![
+            ("Move that file out of the commit log's directory. Then start the node", start),
+            ("Repair it, because the writes in that file are lost", on_node("repair --node")),
+        ],
+        DownCause::CorruptSstable => vec![
+            read_log,
+            ("Choose a way to fix that table", "quorate help scrub".into()),
+            ("If the disk is failing, plan the node's replacement", replace),
+        ],
+        DownCause::DiskError => vec![
+            ("Check the disk, its mount and its permissions. Then start the node", start),
+            ("If its data is lost, plan its replacement", replace),
+        ],
+        DownCause::BadConfiguration => vec![("Correct the file on the node. Then start it", start)],
+        DownCause::FatalError => vec![read_log, ("Remove the cause. Then start it", start)],
+        DownCause::CleanStop | DownCause::Drained | DownCause::Reboot => {
+            vec![("If nobody is working on it, start it", start)]
+        }
+        DownCause::Decommissioned => Vec::new(),
+        DownCause::Unreachable => vec![
+            ("Check its power and its network. When it is back, start it", on_node("node start")),
+            ("If the machine is lost, plan its replacement", replace),
+        ],
+        DownCause::NoAccess => vec![("Check quorate's access", on_node("doctor --node"))],
+        // It may be replaying its commit log or joining, and a restart would undo that.
+        DownCause::Unknown if node.answer != NodeAnswer::Stopped => {
+            vec![("See what it is doing", on_node("node log"))]
+        }
+        DownCause::Unknown => vec![("Read its log", on_node("node log")), ("Start it", start)],
+    }
+}
+
+/// Returns the limits of a stopped node's diagnosis.
+pub(crate) fn caveats(node: &NodeReading) -> Vec<String> {
+    let (traces, cause) = (&node.traces, diagnose(node).map(|(cause, _)| cause));
+    let is_newer = |age_s: Option<u64>| age_s.is_some() && age_s < traces.log_age_s;
+    let is_unknown = cause == Some(DownCause::Unknown);
+    let caveats = [
+        (
+            traces.log_age_s.is_none(),
+            "cannot read system.log; check --sudo and the setting conf-dir",
+        ),
+        (
+            is_unknown && traces.kills.is_none(),
+            "cannot read the kernel's log, which shows out-of-memory kills; that may need --sudo",
+        ),
+        (
+            is_newer(traces.configuration_age_s),
+            "the configuration has changed since Cassandra last wrote to its log",
+        ),
+        (
+            is_newer(traces.boot_age_s) && cause != Some(DownCause::Reboot),
+            "the machine has rebooted since Cassandra last wrote to its log",
+        ),
+        (
+            is_unknown || is_newer(traces.configuration_age_s),
+            "if Java itself fails, only the service's log says why: see `journalctl -u cassandra`",
+        ),
+    ];
+    let due = caveats.into_iter().filter(|(holds, _)| *holds && node.answer == NodeAnswer::Stopped);
+    due.map(|(_, text)| text.into()).collect()
+}

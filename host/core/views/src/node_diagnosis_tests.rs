@@ -1,0 +1,72 @@
+//! Tests of the diagnosis, through the report of `node show`.
+use crate::{DiskUse, NodeAnswer, NodeReading, NodeReport, ProcessTraces};
+use serde_json::Value;
+
+/// The time since the stopped node last logged.
+const END_S: u64 = 10_000;
+
+fn stopped(change: impl FnOnce(&mut ProcessTraces)) -> NodeReading {
+    let mut traces = ProcessTraces { log_age_s: Some(END_S), ..ProcessTraces::default() };
+    change(&mut traces);
+    NodeReading { name: "n1".into(), answer: NodeAnswer::Stopped, traces, ..NodeReading::default() }
+}
+
+fn report(nodes: Vec<NodeReading>) -> NodeReport {
+    NodeReport { nodes, flags: " -c prod".into(), ..NodeReport::default() }
+}
+
+fn cause(node: NodeReading) -> Value {
+    report(vec![node]).json()["nodes"][0]["cause"]["kind"].clone()
+}
+
+#[test]
+fn fatal_errors_are_told_apart() {
+    for (line, kind) in [
+        ("Exception encountered during startup: Invalid yaml", "bad-configuration"),
+        ("CommitLogReadHandler$CommitLogReadException: Mutation checksum failure", "commit-log"),
+        ("CorruptSSTableException: Corrupted: /d/nb-1-big-Data.db", "corrupt-sstable"),
+        ("FSWriteError: java.io.IOException: No space left on device", "full-disk"),
+        ("FSReadError: java.io.IOException: Input/output error", "disk-error"),
+        ("java.lang.OutOfMemoryError: Java heap space", "heap"),
+        ("Unable to gossip with any peers", "fatal-error"),
+        ("ConfigurationException: being_restored_by_quorate_job_2rwq", "unknown"),
+    ] {
+        assert_eq!(cause(stopped(|traces| traces.fatal_line = Some(line.into()))), kind);
+    }
+}
+
+#[test]
+fn machine_events_count_only_at_the_end_of_the_log() {
+    for (age_s, counts) in [(END_S + 600, false), (END_S - 5, true), (60, false)] {
+        for (node, kind) in [
+            (stopped(|traces| traces.kills = Some(vec![(age_s, "Killed".into())])), "kernel-kill"),
+            (stopped(|traces| traces.heap_dump_age_s = Some(age_s)), "heap"),
+            (stopped(|traces| traces.boot_age_s = Some(age_s)), "reboot"),
+        ] {
+            assert_eq!(cause(node), if counts { kind } else { "unknown" }, "{age_s}");
+        }
+    }
+}
+
+#[test]
+fn stronger_evidence_wins() {
+    let mut node = NodeReading { disks: vec![DiskUse::default()], ..stopped(|_| {}) };
+    assert_eq!(cause(node.clone()), "full-disk");
+    node.traces.kills = Some(vec![(END_S, "Killed".into())]);
+    node.traces.stop_line = Some("DRAINED".into());
+    assert_eq!(cause(node.clone()), "clean-stop");
+    node.traces.blocking_job = Some("2rwq".into());
+    let text = report(vec![node.clone()]).text();
+    assert!(text.contains("quorate continue 2rwq") && !text.contains("node start"), "{text}");
+    assert_eq!(cause(NodeReading { answer: NodeAnswer::Serving, ..node }), Value::Null);
+}
+
+#[test]
+fn overview_puts_down_nodes_first_and_groups_notes() {
+    let up = NodeReading { name: "n0".into(), notes: vec!["x".into()], ..NodeReading::default() };
+    let text = report([vec![up; 2999], vec![stopped(|_| {})]].concat()).text();
+    assert!(text.starts_with("2999 of ") && text.lines().count() < 3015);
+    assert!(text.lines().nth(3).unwrap().starts_with("n1 "));
+    assert!(text.contains("note: n0 and 2998 more: x"));
+    assert!(text.ends_with("quorate node show n1 -c prod"));
+}

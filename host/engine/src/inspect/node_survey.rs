@@ -1,0 +1,185 @@
+//! Reads nodes for `node show` and `node log`. It needs neither a job nor a running Cassandra.
+pub(crate) mod machine;
+#[cfg(test)]
+mod machine_tests;
+
+use crate::{ClusterSurvey, EngineError, installation::RemoteShell, maintenance::read_marks};
+use machine::{LogRequest, MachineReader};
+use quorate_ports::{
+    Cluster, ClusterErrorKind, Gauge, LoginTransport, NodeHost, TransportError, TransportErrorKind,
+};
+use quorate_runner::Discovery;
+use quorate_spec::shell_quote;
+use quorate_views::{NodeAnswer, NodeLog, NodeReading, NodeReport};
+use std::{collections::BTreeMap, sync::Arc};
+use tokio::task::JoinSet;
+
+/// The number of nodes that are read, and connected to, at a time.
+const MAX_PARALLEL_READS: usize = 128;
+
+impl ClusterSurvey {
+    /// Reads the selected nodes, and returns one report for each cluster. `now` is milliseconds
+    /// since 1970.
+    ///
+    /// # Errors
+    /// A named node is unknown, or the host map cannot be applied.
+    pub async fn node_reports(&self, now: u64) -> Result<Vec<NodeReport>, EngineError> {
+        let empty = NodeReport { flags: self.hint_flags.clone(), at: now, ..NodeReport::default() };
+        let mut reports = Vec::new();
+        if let Some(ring) = &self.dead_ring {
+            let nodes = ring.hosts.iter().map(|host| (host.clone(), NodeReading::default()));
+            let nodes = Vec::from_iter(nodes);
+            let note = format!("the ring and the maintenance marks are unknown: {}", ring.why);
+            let (nodes, cluster) = (self.read_nodes(nodes).await, ring.cluster.clone());
+            reports.push(NodeReport { cluster, nodes, notes: vec![note], ..empty.clone() });
+        }
+        for index in 0..self.clusters.len() {
+            let Discovery { topology, seed, .. } = &self.clusters[index].discovered;
+            let (hosts, selected) = self.selected_nodes(index).await?;
+            let (loads, marks) = tokio::join!(
+                self.cluster.loads(seed),
+                read_marks(&self.logins, self.lease_dir.as_deref(), topology, &hosts)
+            );
+            let mut notes = Vec::new();
+            notes.extend(loads.as_ref().err().map(|why| format!("the loads are unknown: {why}")));
+            notes.extend(marks.as_ref().err().map(|why| format!("maintenance is unknown: {why}")));
+            let (loads, mut marks) =
+                (BTreeMap::from_iter(loads.unwrap_or_default()), marks.unwrap_or_default());
+            let nodes = Vec::from_iter(selected.into_iter().map(|id| {
+                let reading = NodeReading {
+                    member: Some(topology.node(id).clone()),
+                    load_bytes: loads.get(&topology.node(id).address).copied(),
+                    mark: marks.remove(&id),
+                    ..NodeReading::default()
+                };
+                (hosts[id.index()].clone(), reading)
+            }));
+            let (nodes, cluster) =
+                (self.read_nodes(nodes).await, Some(topology.cluster.to_string()));
+            reports.push(NodeReport { cluster, nodes, notes, ..empty.clone() });
+        }
+        Ok(reports)
+    }
+
+    async fn read_nodes(&self, nodes: Vec<(NodeHost, NodeReading)>) -> Vec<NodeReading> {
+        let reader = Arc::new(NodeReader {
+            logins: self.logins.clone(),
+            // A CQL port that does not answer must not delay or spoil these queries.
+            cluster: self.cql.as_ref().map_or(self.cluster.clone(), |cql| cql.nodetool()),
+            conf_dir: self.conf_dir.clone().unwrap_or_default(),
+            is_detailed: nodes.len() == 1,
+        });
+        let names = Vec::from_iter(nodes.iter().map(|(host, _)| host.host.clone()));
+        self.logins.unlock_keys(&names).await;
+        let (mut done, mut reads) = (BTreeMap::new(), JoinSet::new());
+        for (place, (host, mut node)) in nodes.into_iter().enumerate() {
+            if reads.len() == MAX_PARALLEL_READS {
+                match reads.join_next().await {
+                    Some(Err(panic)) => std::panic::resume_unwind(panic.into_panic()),
+                    read => done.extend(read.and_then(Result::ok)),
+                }
+            }
+            let reader = reader.clone();
+            reads.spawn(async move {
+                node.name = shell_quote(&host.key.0);
+                reader.read(&host, &mut node).await;
+                reader.logins.release_connection(&host);
+                (place, node)
+            });
+        }
+        done.extend(reads.join_all().await);
+        done.into_values().collect()
+    }
+
+    /// Reads the log of the one selected node. If that fails, the answer has a `problem`.
+    ///
+    /// # Errors
+    /// The node is unknown, or several are selected.
+    pub async fn node_log(&self, request: &LogRequest) -> Result<NodeLog, EngineError> {
+        let mut all = self.dead_ring.as_ref().map(|ring| ring.hosts.clone()).unwrap_or_default();
+        for index in 0..self.clusters.len() {
+            let (hosts, selected) = self.selected_nodes(index).await?;
+            all.extend(selected.iter().map(|id| hosts[id.index()].clone()));
+        }
+        let [host] = &all[..] else {
+            return Err(EngineError::usage("`node log` reads exactly one node"));
+        };
+        let conf_dir = self.conf_dir.as_deref().unwrap_or_default();
+        let log = match MachineReader::open(RemoteShell(&*self.logins, host), conf_dir).await {
+            Ok(machine) => machine.log(request).await,
+            Err(error) if is_unreachable(&error) => {
+                Err(format!("its machine does not answer: {}", error.message))
+            }
+            Err(error) => Err(error.message),
+        };
+        let log = log.unwrap_or_else(|why| NodeLog { problem: Some(why), ..NodeLog::default() });
+        Ok(NodeLog { format: 1, node: host.key.0.clone(), ..log })
+    }
+}
+
+fn is_unreachable(error: &TransportError) -> bool {
+    use TransportErrorKind::{Disconnected, TimedOut, Unreachable};
+    [Unreachable, Disconnected, TimedOut].contains(&error.kind)
+}
+
+struct NodeReader {
+    logins: Arc<dyn LoginTransport>,
+    cluster: Arc<dyn Cluster>,
+    conf_dir: String,
+    /// Also ask a Cassandra that the ring shows as up, and read its activity.
+    is_detailed: bool,
+}
+
+impl NodeReader {
+    async fn read(&self, host: &NodeHost, node: &mut NodeReading) {
+        let shell = RemoteShell(&*self.logins, host);
+        let machine = match MachineReader::open(shell, &self.conf_dir).await {
+            Ok(machine) => machine,
+            Err(error) => {
+                node.answer = match is_unreachable(&error) {
+                    true => NodeAnswer::Unreachable(error.message),
+                    false => NodeAnswer::NoLogin(error.message),
+                };
+                return;
+            }
+        };
+        let stored = machine.add_storage(node).await;
+        node.notes.extend(stored.err());
+        let is_seen_up = node.member.as_ref().is_some_and(|member| member.status.is_up_normal());
+        if is_seen_up && !self.is_detailed {
+            return;
+        }
+        let sample = machine.sample().await;
+        node.notes.extend(sample.as_ref().err().cloned());
+        let sample = sample.unwrap_or_default();
+        // A wrong JMX port refuses connections too.
+        let shows_life = is_seen_up || !sample.pids.is_empty();
+        node.answer = match self.cluster.own_state(host).await {
+            Ok(own) if own.serving => NodeAnswer::Serving,
+            Ok(_) => NodeAnswer::NoClients,
+            Err(error) if error.kind == ClusterErrorKind::Starting => NodeAnswer::Starting,
+            // A broken configuration can break nodetool too.
+            Err(_) if sample.is_absent => NodeAnswer::Stopped,
+            Err(error) if error.kind == ClusterErrorKind::Stopped && !shows_life => {
+                NodeAnswer::Stopped
+            }
+            Err(error) => NodeAnswer::Silent(error.waiting_text()),
+        };
+        if sample.is_pending && node.answer == NodeAnswer::Stopped {
+            node.notes.push("systemd is about to start Cassandra again".into());
+        }
+        if !is_seen_up || node.answer != NodeAnswer::Serving {
+            match machine.traces(&sample).await {
+                Ok(traces) => node.traces = traces,
+                Err(why) => node.notes.push(why),
+            }
+        }
+        if self.is_detailed && [NodeAnswer::Serving, NodeAnswer::NoClients].contains(&node.answer) {
+            let compactions = self.cluster.measure(host, Gauge::Compactions).await;
+            let streams = self.cluster.net_stats(host).await;
+            let errors = compactions.as_ref().err().into_iter().chain(streams.as_ref().err());
+            node.notes.extend(errors.map(|error| error.waiting_text()));
+            (node.compactions, node.streams) = (compactions.ok(), streams.ok());
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Runs `machine.sh` on made-up machines.
+use super::machine::{LogRequest, MachineReader};
+use crate::installation::tests::{LocalShell, block_on};
+use quorate_views::{NodeReading, ProcessTraces, SnapshotUse};
+use std::{fs, path::Path};
+
+const LOG: &str = "var/log/cassandra/system.log";
+const HEAP: &str = "ERROR [ReadStage-1] 2025-01-01 10:00:00,000 A.java:1 - Exception in thread\n\
+                    java.lang.OutOfMemoryError: Java heap space\n\tat A.b(A.java:1)\n";
+
+fn entry(level: &str, text: &str) -> String {
+    format!("{level:5} [Thread-1] 2025-01-01 11:00:00,000 A.java:1 - {text}\n")
+}
+
+fn machine<'a>(root: &'a Path, files: &[(&str, &str)]) -> MachineReader<LocalShell<'a>> {
+    let yaml = format!("data_file_directories:\n  - {}/data\n", root.display());
+    for (name, text) in [files, &[("etc/cassandra/cassandra.yaml", yaml.as_str())]].concat() {
+        fs::create_dir_all(root.join(name).parent().unwrap()).unwrap();
+        fs::write(root.join(name), text).unwrap();
+    }
+    block_on(MachineReader::open(LocalShell(root), "")).unwrap()
+}
+
+fn traces(files: &[(&str, &str)]) -> ProcessTraces {
+    let root = tempfile::tempdir().unwrap();
+    let machine = machine(root.path(), files);
+    block_on(machine.traces(&block_on(machine.sample()).unwrap())).unwrap()
+}
+
+#[test]
+fn snapshots_own_only_files_that_are_not_live() {
+    let root = tempfile::tempdir().unwrap();
+    let files = [("data/k/t/live", "1234567"), ("data/k/t/snapshots/b c/old", "123")];
+    let (machine, table) = (machine(root.path(), &files), root.path().join("data/k/t"));
+    fs::create_dir(table.join("snapshots/a")).unwrap();
+    fs::hard_link(table.join("live"), table.join("snapshots/a/live")).unwrap();
+    fs::hard_link(table.join("snapshots/b c/old"), table.join("snapshots/a/old")).unwrap();
+    let mut node = NodeReading::default();
+    block_on(machine.add_storage(&mut node)).unwrap();
+    let largest = vec![("a".into(), 10), ("b c".into(), 3)];
+    assert_eq!(node.snapshots, Some(SnapshotUse { count: 2, own_bytes: 3, largest }));
+    assert_eq!(node.disks[0].holds, ["data"]);
+}
+
+#[test]
+fn missing_data_directory_is_not_shown_as_empty() {
+    let (root, mut node) = (tempfile::tempdir().unwrap(), NodeReading::default());
+    block_on(machine(root.path(), &[]).add_storage(&mut node)).unwrap_err();
+    assert_eq!((node.missing_directories.len(), node.snapshots), (1, None));
+}
+
+#[test]
+fn old_log_lines_are_no_traces() {
+    let of = |parts: &[&str]| traces(&[(LOG, &parts.concat())]);
+    let stop = entry("INFO", "Announcing shutdown");
+    assert!(of(&[HEAP]).heap_line.is_some() && of(&[&stop]).stop_line.is_some());
+    assert_eq!(of(&[HEAP, &stop]).heap_line, None);
+    assert_eq!(of(&[&stop, &entry("INFO", "Cassandra version: 4.1.9")]).stop_line, None);
+    assert_eq!(of(&[&entry("WARN", "Stopping gossip by operator request"), &stop]).stop_line, None);
+    let (damage, halt) =
+        (entry("WARN", "CorruptSSTableException"), entry("ERROR", "Stopping gossiper"));
+    assert_eq!(of(&[&damage]).halt_line, None);
+    assert_eq!(of(&[&damage, &halt]).halt_line.as_deref(), Some(damage.trim_end()));
+}
+
+#[test]
+fn reads_kernel_kills_and_start_blocks() {
+    let block = "JVM_OPTS=\"-Dx=being_restored_by_quorate_job_2rwq\" # quorate until-restored\n";
+    let kernel = "[  5.0] Killed process 6 (rclone)\n[  990.1] Killed process 7 (java)\n";
+    let files =
+        [("uptime", "1000.5 3\n"), ("dmesg", kernel), ("etc/cassandra/cassandra-env.sh", block)];
+    let found = traces(&files);
+    assert_eq!(found.kills, Some(vec![(10, "Killed process 7 (java)".into())]));
+    assert_eq!((found.boot_age_s, found.blocking_job), (Some(1000), Some("2rwq".into())));
+    assert_eq!(traces(&[]).kills, None);
+}
+
+#[test]
+fn log_filters_continues_and_survives_rotation() {
+    let (root, text) =
+        (tempfile::tempdir().unwrap(), [HEAP, &entry("INFO", "no ERROR x")].concat());
+    let machine = machine(root.path(), &[(LOG, &text)]);
+    let read = |only_warnings, after| {
+        block_on(machine.log(&LogRequest { lines: 1, only_warnings, after })).unwrap()
+    };
+    let first = read(true, None);
+    assert_eq!((first.lines.concat(), first.earlier), ("    at A.b(A.java:1)".into(), 2));
+    assert_eq!(read(false, first.position.clone()).lines, [""; 0]);
+    for text in [text + "new\n", "new\n".into()] {
+        fs::write(root.path().join(LOG), text).unwrap();
+        let next = read(false, first.position.clone());
+        assert_eq!((next.lines.concat(), next.earlier), ("new".into(), 0));
+    }
+}
