@@ -1,9 +1,14 @@
 """`quorate serve` on a real cluster: a scheduled restart outlives the server, and health is reported."""
 from __future__ import annotations
 
+import json
 import os
+import shlex
+import shutil
 import signal
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import Any
 
@@ -24,11 +29,11 @@ def new_server(cluster: Cluster, quorate: Quorate, test: str) -> Server:
     return Server(quorate.binary, cluster.directory / f"server-{test}", "--probe-interval", "1s")
 
 
-def add_cluster(server: Server, cluster: Cluster) -> None:
+def add_cluster(server: Server, cluster: Cluster, more: dict[str, Any] | None = None) -> None:
     """Saves the cluster, and waits until the health monitor has seen all nodes up."""
     server.write_secret("ssh_config", cluster.ssh_config.read_text())
     settings = {"seed-host": [node.address for node in cluster.nodes], "ssh-config": "ssh_config", "stable": "2s"}
-    server.admin.request("PUT", f"clusters/{NAME}", {"settings": settings}).expect(201)
+    server.admin.request("PUT", f"clusters/{NAME}", {"settings": settings | (more or {})}).expect(201)
     for node in cluster.nodes:
         wait_for_health(server, node, state="UP")
 
@@ -117,7 +122,74 @@ def frozen_node_times_out(cluster: Cluster, quorate: Quorate) -> None:
     cluster.wait_up()
 
 
+@contextmanager
+def own_processes_only(node: Node) -> Iterator[None]:
+    """Hides the other nodes from a login's search for Cassandra. Healing starts none beside a running one."""
+    wrapper, grep, own = node.directory / "bin/grep", shutil.which("grep"), shlex.quote(f"{node.directory}/")
+    wrapper.write_text(f'#!/bin/sh\n[ "$1" = -Els ] || exec {grep} "$@"\n{grep} "$@" | xargs -r {grep} -Fls {own}\n')
+    wrapper.chmod(0o755)
+    try:
+        yield
+    finally:
+        wrapper.unlink()
+
+
+def healing_leaves_a_marked_node_alone(cluster: Cluster, quorate: Quorate) -> None:
+    """The jobs run without the server, which learns of the mark only from the nodes."""
+    seed, neighbour, node = cluster.nodes[:3]
+    login = ("-F", str(cluster.ssh_config), "--seed-host", seed.address)
+
+    def on_node(verb: str, *args: str, code: int = 0) -> str:
+        return quorate.call("node", verb, node.address, *login, *args, code=code).stdout
+
+    def show(code: int = 0) -> dict[str, Any]:
+        return json.loads(on_node("show", "--output", "json", code=code))["nodes"][0]
+
+    with new_server(cluster, quorate, "maintenance") as server, own_processes_only(node):
+        add_cluster(server, cluster, {"heal": ["start-stopped=act"], "heal-wait": ["start-stopped=2s", "quiet=0s"]})
+        shown = show()
+        assert (shown["state"], shown["mode"], shown["streams"]) == ("up", "NORMAL", []), shown
+        assert shown["load_bytes"] > 0 and "data" in shown["disks"][0]["holds"] and shown["snapshots"] is not None
+
+        on_node("stop", "--reason", "new fan")
+        assert node.pid() is None and seed.statuses()[node.address] == "DN"
+        assert "new fan" in wait_for_health(server, node, state="DOWN", expected=True)["problem"]
+        shown = show(code=1)
+        assert (shown["state"], shown["cause"]["kind"]) == ("down", "clean-stop"), shown
+        assert shown["maintenance"]["reason"] == "new fan" and "node start" in shown["next"][0]["command"], shown
+        assert "Announcing shutdown" in on_node("log", "--lines", "500")
+
+        pid = neighbour.pid()
+        refusal = quorate.look("restart", "--node", neighbour.address, code=3).stderr
+        assert "in maintenance" in refusal and f"node start {node.address}" in refusal, refusal
+        assert neighbour.pid() == pid
+        assert not [alarm for alarm in events(server, "alarm") if node.address in alarm["nodes"]]
+
+        def is_held_by_mark_alone() -> bool:
+            holds = [hold["text"] for finding in server.admin.items("findings") for hold in finding["holds"]]
+            return len(holds) == 1 and "in maintenance" in holds[0]
+
+        on_node("stop", "--for", "1s")
+        wait_for_health(server, node, state="DOWN", alarm=True)
+        wait_for(f"a finding that only the mark holds; see {server.log_file}", is_held_by_mark_alone, RUN_TIMEOUT)
+        assert node.pid() is None and not server.admin.items("tasks")
+
+        assert "its maintenance has ended" in on_node("start", "--stable", "2s")
+        wait_for_health(server, node, state="UP", alarm=False)
+        shown = show()
+        assert shown["cause"] is None and shown["maintenance"] is None and not server.admin.items("tasks"), shown
+
+        # The same stop without a mark is healed.
+        node.tell("drain")
+        node.service("stop")
+        (task,) = wait_for(f"self-healing; see {server.log_file}", lambda: server.admin.items("tasks"), RUN_TIMEOUT)
+        assert task["by"] == "heal:start-stopped", task
+        server.admin.wait_for_task(task["id"], seconds=RESTART_TIMEOUT)
+    cluster.wait_up()
+
+
 LONG = [
+    Scenario("server_leaves_a_node_in_maintenance_alone", healing_leaves_a_marked_node_alone),
     Scenario("server_finishes_a_scheduled_restart_after_sigkill", scheduled_restart_outlives_server),
     Scenario("server_shows_a_frozen_node_as_timeout", frozen_node_times_out),
 ]

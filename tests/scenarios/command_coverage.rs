@@ -23,6 +23,8 @@ const SCENARIOS: &[(&str, &str)] = &[
     ("flush", "bundled_scripts::status_and_flush_reach_every_node"),
     ("grow", "grow::install_and_join_survive_kills"),
     ("move-dc", "data_centers::num_tokens_changes_in_a_live_cluster"),
+    ("node-start", "maintenance::mark_binds_other_jobs_and_the_server"),
+    ("node-stop", "maintenance::mark_binds_other_jobs_and_the_server"),
     ("reboot", "reboots::reboots_machines_in_turn_whatever_their_behaviour"),
     ("remove-dc", "data_centers::system_distributed_does_not_block_the_removal"),
     ("remove-node", "remove_node::removes_and_repairs_despite_kills"),

@@ -178,6 +178,14 @@ async fn restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/node.md").await;
+    assert_eq!(reader.env.launch_counts(), [0, 0, 1]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reboot() {
     let mut reader = prod().await;
     reader.follow("docs/how-to/reboot.md").await;

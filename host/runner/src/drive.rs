@@ -8,6 +8,7 @@ mod event_batches;
 mod instruction_intake;
 mod job_results;
 mod lease_renewal;
+mod maintenance;
 mod node_runs;
 mod other_job_actions;
 mod process_watches;
@@ -164,6 +165,7 @@ pub async fn drive(
         must_ask: watch::Sender::default(),
         admitted_down: watch::Sender::default(),
         lease_need: watch::Sender::default(),
+        marks: maintenance::MarkAccess::new(fences.clone()),
         other_job_checks: other_job_actions::OtherJobChecks::new(fences),
         suspend_count: Arc::default(),
         grant_waiters: BTreeMap::new(),
@@ -228,6 +230,7 @@ struct Driver {
     admitted_down: watch::Sender<BTreeSet<NodeId>>,
     /// [`Scheduler::lease_need`], for the task that holds the lease.
     lease_need: watch::Sender<LeaseNeed>,
+    marks: maintenance::MarkAccess,
     other_job_checks: other_job_actions::OtherJobChecks,
     /// How often this machine was suspended since the runner started.
     suspend_count: Arc<AtomicU32>,

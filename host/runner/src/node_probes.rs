@@ -1,6 +1,7 @@
 //! The preflight: probes the targets concurrently before anything is done to them, and returns the
 //! facts per node.
 pub(crate) mod lease_holders;
+pub(crate) mod mark_store;
 pub(crate) mod nodetool_check;
 pub(crate) mod process_sample;
 pub(crate) mod service_check;

@@ -2,4 +2,5 @@
 pub(crate) mod coverage;
 pub(crate) mod healing;
 pub(crate) mod health;
+mod maintenance;
 pub(crate) mod placement;

@@ -7,8 +7,8 @@ use crate::{
     ssh_transport::SshTransport,
 };
 use quorate_ports::{
-    BoxFuture, Fence, Lease, LeaseIdentity, LeaseResponse, Leases, NodeHost, RunningAction,
-    SharedDir, TransportError, TransportErrorKind,
+    BoxFuture, Fence, Lease, LeaseIdentity, LeaseResponse, Leases, MarkEntry, NodeHost,
+    RunningAction, SharedDir, TransportError, TransportErrorKind,
 };
 use quorate_ssh::{TransportFault, one_line};
 use std::time::Duration;
@@ -44,6 +44,18 @@ impl Leases for SshTransport {
     ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>> {
         let output = run_lease_script(&self.nodes, node, remote::holders(place));
         Box::pin(async move { output.await.map(|output| holders(&output)).map_err(at_host(node)) })
+    }
+
+    fn marks<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        place: &'a SharedDir,
+        new: Option<&'a MarkEntry>,
+    ) -> BoxFuture<'a, Result<Vec<MarkEntry>, TransportError>> {
+        let output = run_lease_script(&self.nodes, node, remote::marks(place, new));
+        Box::pin(async move {
+            output.await.map(|output| remote::parse_marks(output.lines())).map_err(at_host(node))
+        })
     }
 
     fn running_actions<'a>(

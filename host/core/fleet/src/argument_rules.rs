@@ -57,6 +57,7 @@ pub fn needs_shell(roles: &CommandRoles, argument: &Argument, text: &str) -> boo
         ArgumentKind::Flag | ArgumentKind::Integer | ArgumentKind::Duration => false,
         ArgumentKind::File | ArgumentKind::Upload => true,
         ArgumentKind::Text if argument.program || argument.trailing || argument.new_hosts => true,
+        ArgumentKind::Text if has(ArgumentRole::MaintenanceReason) => false,
         // The engine refuses every other value.
         ArgumentKind::Text if !argument.choices.is_empty() => false,
         // The command parses these into names and numbers, and the provider is the admin's choice.

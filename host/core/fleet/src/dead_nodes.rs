@@ -11,7 +11,7 @@ use crate::{
 use quorate_schedule::CqlPortState;
 
 fn is_dead(health: &NodeHealth) -> bool {
-    health.state <= CqlPortState::Timeout && !health.is_expected
+    health.state <= CqlPortState::Timeout && (!health.is_expected || health.maintenance.is_some())
 }
 
 fn find_node<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a ClusterNode> {

@@ -1,5 +1,5 @@
 //! The state of a node's CQL port, and the filter that keeps one bad probe from changing it.
-use quorate_schedule::CqlPortState;
+use quorate_schedule::{CqlPortState, MaintenanceMark};
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize, Deserialize)]
@@ -23,8 +23,11 @@ pub struct NodeHealth {
     pub since: u64,
     /// The cause of a bad state.
     pub problem: Option<String>,
-    /// The node joins, leaves, or is unavailable because of a job.
+    /// The node joins, leaves, or is unavailable because of a job or a maintenance.
     pub is_expected: bool,
+    /// The node's mark, as it was last read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance: Option<Box<MaintenanceMark>>,
 }
 
 impl NodeHealth {

@@ -3,7 +3,7 @@ use crate::{
     BoxFuture, Fence, LeaseIdentity, NodeHost, PreemptedHolder, RunningAction, SharedDir,
     TransportError,
 };
-use quorate_schedule::LeaseResponse;
+use quorate_schedule::{LeaseResponse, MarkEntry};
 
 /// A job's request for the cluster lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ impl Lease {
     }
 }
 
-/// Reads and writes leases and fences on nodes.
+/// Reads and writes leases, fences and maintenance marks on nodes.
 pub trait Leases: Send + Sync {
     /// Acquires or renews the lease on one node. The lease expires ten minutes later.
     ///
@@ -56,6 +56,14 @@ pub trait Leases: Send + Sync {
         node: &'a NodeHost,
         shared_dir: &'a SharedDir,
     ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>>;
+
+    /// Returns the maintenance marks that a node stores, after adding `new` if that is given.
+    fn marks<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        shared_dir: &'a SharedDir,
+        new: Option<&'a MarkEntry>,
+    ) -> BoxFuture<'a, Result<Vec<MarkEntry>, TransportError>>;
 
     /// Lists the fenced actions that run on a node now. `ids` are the values that its
     /// [`Fence::node`] may have. Changes nothing there. Without `stays_connected` the connection is

@@ -57,6 +57,7 @@ pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, FailureAdvice, Gauge, Instruction, IssuedInstruction,
     JobId, LeaseHolder, LeaseResponse, LiveAction, NodeKey, Outcome, Probe, Reservation,
 };
+pub use quorate_schedule::{MaintenanceMark, MarkEntry};
 pub use receiver::{NoticeMessage, NoticeReceiver};
 pub use secret::{PrivateFile, Secret};
 pub use store::{

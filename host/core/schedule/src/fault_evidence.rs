@@ -1,6 +1,6 @@
 //! The facts about a cluster from which a server diagnoses its faults. The engine reads them from
 //! the nodes, and the fleet's rules judge them.
-use crate::LeaseHolder;
+use crate::{LeaseHolder, MaintenanceMark};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use quorate_ring::NodeStatus;
 
@@ -28,6 +28,10 @@ pub struct ClusterEvidence {
     pub newcomers: Vec<String>,
     /// The jobs that hold the cluster's lease.
     pub lease_holders: Vec<LeaseHolder>,
+    /// The maintenance marks, by address.
+    pub marks: BTreeMap<String, MaintenanceMark>,
+    /// The reason why the marks cannot be read.
+    pub marks_error: Option<String>,
     /// The details of the suspects, by address.
     pub suspects: BTreeMap<String, SuspectEvidence>,
     /// The logins to the spare machines, by address.

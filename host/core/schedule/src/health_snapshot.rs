@@ -1,5 +1,5 @@
 //! A snapshot of the health of a cluster's nodes, as `quorate health` reports it.
-use crate::{Gauge, RingView, SchemaView};
+use crate::{Gauge, MaintenanceMark, RingView, SchemaView};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use quorate_ring::{NodeId, NodeStatus};
 
@@ -60,6 +60,8 @@ pub struct ClusterHealth {
     pub observer_errors: Vec<String>,
     /// The schema versions.
     pub schema: SchemaView,
+    /// The nodes in maintenance.
+    pub marks: BTreeMap<NodeId, MaintenanceMark>,
 }
 
 impl ClusterHealth {

@@ -14,7 +14,7 @@ use quorate_ring::{NodeId, Topology};
 use serde::{Deserialize, Serialize};
 
 /// The number of nodes that store the lease, or all nodes of a smaller cluster.
-const MAX_LEASE_NODES: usize = 5;
+pub const MAX_LEASE_NODES: usize = 5;
 
 /// A grant counts as ending this much earlier than the node says. Clocks differ, and a start takes
 /// time to reach its node.

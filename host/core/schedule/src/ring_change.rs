@@ -7,6 +7,7 @@ mod receivers;
 mod replication;
 mod violation;
 
+pub(crate) use completion::check_stop;
 pub use violation::ChangeViolation;
 
 use alloc::{collections::BTreeSet, vec::Vec};

@@ -1,5 +1,6 @@
 //! Renders the findings of `health`: one row for each group of similar nodes, the worst first.
 use crate::{column_layout::table, counted, doctor::node_names, timestamp};
+use crate::{maintenance_json, maintenance_line};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{ClusterHealth, CqlPortState, Gauge, NodeHealth, NodeKey};
 use serde_json::{Map, Value, json};
@@ -103,6 +104,8 @@ impl HealthView<'_> {
         let mut cells = vec![head.into_iter().map(str::to_owned).collect()];
         cells.extend(rows.iter().map(|(row_key, nodes)| self.cells(row_key, nodes)));
         let mut lines = vec![title, String::new(), table(&cells)];
+        let marks = self.health.marks.iter();
+        lines.extend(marks.map(|(node, mark)| maintenance_line(self.key(*node), mark, self.at)));
         // The first node stands for its row; the JSON has all nodes.
         for node in rows.values().map(|nodes| nodes[0]) {
             lines.extend(nodes[&node].problem.iter().map(|why| format!("problem: {why}")));
@@ -142,6 +145,7 @@ impl HealthView<'_> {
                 "schema": self.schema(*id),
                 "generation": health.started_at_s,
                 "problem": health.problem,
+                "maintenance": self.health.marks.get(id).map(maintenance_json),
             });
             for (gauge, _, name) in GAUGES {
                 value[name] = json!(health.gauges.get(&gauge));

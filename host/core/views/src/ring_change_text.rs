@@ -30,7 +30,8 @@ fn done_text(view: &JobView, change: &StageChange, node: NodeId) -> String {
 
 /// Returns `true` if the present stage confirms a departure, and not the health of its nodes.
 pub(crate) fn confirms_departure(view: &JobView) -> bool {
-    view.job.policy().change.as_ref().is_some_and(StageChange::is_departure)
+    let policy = view.job.policy();
+    policy.change.as_ref().is_some_and(StageChange::is_departure) || policy.stops_for_maintenance()
 }
 
 /// Returns `true` while the node's run changes the ring.
@@ -45,6 +46,9 @@ pub(crate) fn confirmed_text(view: &JobView, node: NodeId) -> String {
     let has_left = view.job.topology().gone.contains(&node);
     match view.job.policy().change.as_ref().filter(|_| is_done || has_left) {
         Some(change) => format!("verified: {}", done_text(view, change, node)),
+        None if view.job.policy().stops_for_maintenance() && view.job.down().contains(&node) => {
+            "verified down".into()
+        }
         None => "verified healthy".into(),
     }
 }

@@ -11,7 +11,7 @@ use power::power_state;
 use quorate_catalog::clusters::ProviderFiles;
 use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, Gauge, NodeHost, NodeKey};
 use quorate_ring::{NodeId, RingMember, Topology};
-use quorate_runner::lease_holders;
+use quorate_runner::{MarkStore, lease_holders};
 use quorate_schedule::{
     ClusterEvidence, EvidenceRequest, LoginResult, MemberEvidence, NodeActivity, NodetoolResult,
     PowerState, SeedEntry, SuspectEvidence, pick_observers,
@@ -88,6 +88,11 @@ impl Collector<'_> {
         let mut lease_nodes = lease_hosts(topology, &self.hosts);
         lease_nodes.retain(|host| !unfit.iter().any(|id| self.hosts[id.index()] == *host));
         let directory = shared_directory(topology, self.survey.lease_dir.as_deref());
+        let store = MarkStore {
+            leases: self.survey.logins.clone(),
+            shared_dir: directory.clone(),
+            holders: lease_nodes.clone(),
+        };
         let (holders, _) = lease_holders(self.survey.logins.clone(), lease_nodes, directory).await;
         evidence.lease_holders = holders.into_iter().map(|it| it.holder).collect();
 
@@ -99,6 +104,14 @@ impl Collector<'_> {
             for address in &request.spares {
                 let host = NodeHost { key: NodeKey(address.clone()), host: address.clone() };
                 evidence.spares.insert(address.clone(), self.facts.machine(&host).await);
+            }
+        }
+        // A mark is written before its stop, so this sees the mark of every node seen stopped.
+        if !evidence.suspects.is_empty() {
+            let by_address = |(node, mark)| (self.address(node), mark);
+            match store.read_members(topology).await {
+                Ok(marks) => evidence.marks = marks.into_iter().map(by_address).collect(),
+                Err(why) => evidence.marks_error = Some(why),
             }
         }
         if request.wants_seeds {

@@ -25,31 +25,40 @@ impl PreflightContext<'_> {
         nodes: &BTreeSet<NodeId>,
         allowed: bool,
     ) -> Result<Vec<String>, EngineError> {
+        if created.policy.leaves_down {
+            // The job starts no node.
+            return Ok(Vec::new());
+        }
+        let mut first_refused = None;
         let logs_in =
             !matches!(created.execution_site, ExecutionSite::Local { nodetool: true, .. });
         let (mut warnings, mut refused) = (Vec::new(), Vec::new());
         for (key, verdict) in self.verdicts(nodes, logs_in).await {
             match verdict {
                 DowntimeVerdict::Harmless => {}
-                DowntimeVerdict::Warn(text) => warnings.push(format!("{key}: {text}")),
+                DowntimeVerdict::Warn(text) => {
+                    let text = text.replace("--node NODE", &format!("--node {key}"));
+                    warnings.push(format!("{key}: {text}"));
+                }
                 DowntimeVerdict::TooLong(text) if allowed => warnings.push(format!(
                     "{key}: {text}. --allow-long-down lets Cassandra start there: deleted rows \
                      may come back, and the node needs a repair (`quorate repair --node {key}`)"
                 )),
-                DowntimeVerdict::TooLong(text) => refused.push(format!("{key}: {text}")),
+                DowntimeVerdict::TooLong(text) => {
+                    refused.push(format!("{key}: {text}"));
+                    first_refused.get_or_insert(key);
+                }
             }
         }
-        if refused.is_empty() {
-            return Ok(warnings);
-        }
+        let Some(key) = first_refused else { return Ok(warnings) };
         let what = "the job could start Cassandra on a node that would bring deleted rows back";
         Err(EngineError::not_started(what)
             .causes(refused)
-            .hint("replace the node, or leave it out of the job")
-            .hint(
+            .hint(format!("replace the node: `quorate replace --node {key}`"))
+            .hints((created.targets.len() > 1).then_some(
                 "to skip it, add --ignore-down-nodes to a new job, or run `quorate skip JOB \
                  NODE` before `continue`",
-            )
+            ))
             .hint("to start Cassandra there anyway, add --allow-long-down"))
     }
 

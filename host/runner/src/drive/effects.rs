@@ -61,6 +61,9 @@ impl Driver {
                 if let Transition::Confirmed { node } = transition {
                     self.remove_fence(node);
                 }
+                if let Transition::Held { reason, .. } = &transition {
+                    self.explain_maintenance(reason);
+                }
                 if let Transition::Finished { .. } = transition {
                     // No later process removes the fences of a job that has ended.
                     self.wait_for_cleanup().await;

@@ -158,12 +158,24 @@ impl Driver {
             &self.journal,
             &outputs,
         );
+        let mark_duty = self.mark_duty(node, &input, calls.is_replaying());
         let handle = self.runs.spawn(async move {
             let calls = Arc::new(calls);
             if waits_for_login {
                 calls.login_slot().take().await;
             }
-            let run = command.run(input, calls.clone());
+            let run = async {
+                let run = async { command.run(input, calls.clone()).await };
+                let Some(duty) = mark_duty else { return run.await };
+                match Box::pin(duty.around(run)).await {
+                    Ok(outcome) => outcome,
+                    Err(why) => {
+                        // The loop ends this task, and tries the node again later.
+                        let _ = messages.send(DriverMessage::Event(JobEvent::Fenced(node, why)));
+                        std::future::pending().await
+                    }
+                }
+            };
             let outcome = match monitor {
                 Some(monitor) => tokio::select! {
                     biased;

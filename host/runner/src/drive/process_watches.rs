@@ -41,6 +41,9 @@ impl Driver {
 
     /// Starts and ends the watches, so that they match the job's state.
     pub(super) fn update_process_watches(&mut self) {
+        if self.scheduler.job().policy().stops_for_maintenance() {
+            return self.process_watches.clear();
+        }
         let expectation = match self.scheduler.job().cancelled() {
             Some(_) => Expectation::Running,
             None => Expectation::StartsLater,

@@ -30,6 +30,16 @@ struct FakeLeases {
 }
 
 impl Leases for FakeLeases {
+    fn marks<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        _: &'a SharedDir,
+        new: Option<&'a quorate_ports::MarkEntry>,
+    ) -> BoxFuture<'a, Result<Vec<quorate_ports::MarkEntry>, TransportError>> {
+        assert_eq!(new, None, "these jobs begin no maintenance");
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     fn acquire<'a>(
         &'a self,
         node: &'a NodeHost,

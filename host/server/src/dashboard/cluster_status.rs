@@ -28,6 +28,7 @@ pub(super) enum Condition {
     RepairDue,
     Slow,
     Working,
+    Maintenance,
     Suspended,
     Checking,
     /// Another server leads it, and only that one has its ring.
@@ -49,6 +50,7 @@ impl Condition {
             Self::RepairDue => Badge(Tone::Warn, "repair due"),
             Self::Slow => Badge(Tone::Warn, "slow"),
             Self::Working => Badge(Tone::Busy, "job running"),
+            Self::Maintenance => Badge(Tone::Pause, "in maintenance"),
             Self::Suspended => Badge(Tone::Pause, "suspended"),
             Self::Checking => Badge(Tone::Idle, "checking"),
             Self::Elsewhere => Badge(Tone::Idle, "on another server"),
@@ -103,6 +105,7 @@ impl NodeStatus<'_> {
     fn judge(&self) -> (Condition, Badge) {
         let is_changing =
             |it: GossipStatus| it.mode != NodeMode::Normal && it.liveness != Liveness::Down;
+        let is_marked = self.health.is_some_and(|health| health.maintenance.is_some());
         let (condition, tone, word) = match self.health.map(|it| (it.state, it.is_expected)) {
             _ if self.is_in_job && self.verdict == Some(NodeVerdict::Failed) => {
                 (Condition::NodeDown, Tone::Bad, "failed in a job")
@@ -111,6 +114,13 @@ impl NodeStatus<'_> {
                 (Condition::NodeDown, Tone::Bad, "down in a job")
             }
             _ if self.is_in_job => (Condition::Working, Tone::Busy, "in a job"),
+            Some((_, true)) if is_marked => (Condition::Maintenance, Tone::Pause, "in maintenance"),
+            Some((CqlPortState::Up, _)) if is_marked => {
+                (Condition::Maintenance, Tone::Pause, "up, in maintenance")
+            }
+            _ if is_marked && self.is_down() == Some(true) => {
+                (Condition::NodeDown, Tone::Bad, "maintenance overdue")
+            }
             _ if self.is_just_back() => (Condition::Healthy, Tone::Ok, "just back"),
             Some((CqlPortState::Up, _)) => (Condition::Healthy, Tone::Ok, "up"),
             Some((CqlPortState::Slow, _)) => (Condition::Slow, Tone::Warn, "slow"),
@@ -285,8 +295,13 @@ mod tests {
     use super::*;
 
     /// The probes have seen the node down since the time 10, as a job expected.
-    const DOWN: NodeHealth =
-        NodeHealth { state: CqlPortState::Down, since: 10, problem: None, is_expected: true };
+    const DOWN: NodeHealth = NodeHealth {
+        state: CqlPortState::Down,
+        since: 10,
+        problem: None,
+        maintenance: None,
+        is_expected: true,
+    };
 
     fn judge(
         is_in_job: bool,
@@ -312,6 +327,20 @@ mod tests {
         let health = Some(&unexpected);
         let node = NodeStatus { health, probe: None, is_in_job: true, verdict: None, gossip: None };
         assert_eq!(node.judge().0, Condition::NodeDown);
+    }
+
+    #[test]
+    fn maintenance_is_no_fault_until_it_is_overdue() {
+        let mark = Box::new(quorate_schedule::MaintenanceMark::new(None, None, None, "ann", 0));
+        for (is_expected, condition) in
+            [(true, Condition::Maintenance), (false, Condition::NodeDown)]
+        {
+            let marked = NodeHealth { is_expected, maintenance: Some(mark.clone()), ..DOWN };
+            let health = Some(&marked);
+            let node =
+                NodeStatus { health, probe: None, is_in_job: false, verdict: None, gossip: None };
+            assert_eq!((node.judge().0, node.is_available()), (condition, Some(false)));
+        }
     }
 
     #[test]

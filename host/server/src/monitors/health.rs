@@ -1,6 +1,7 @@
 //! Probes the CQL port of every node, and records the changes.
 //!
 //! The quorum check never reads these states: each job makes its own observations.
+use super::maintenance::{MarkCache, MarkRequest};
 use crate::{
     live::{LatestProbe, TableRead, lock, ring_snapshot::RingSnapshot},
     problem::Problem,
@@ -12,6 +13,7 @@ use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget, ProbedRi
 use quorate_fleet::{Cluster, Fleet, NodeHealth, ProbeHistory, Record};
 use quorate_schedule::CqlPortState;
 use quorate_spec::{ClusterSelection, Spec, Targets};
+use quorate_views::maintenance_line;
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex},
@@ -77,6 +79,7 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                     cluster: cluster.name.clone(),
                     changes: changes.clone(),
                     nodes: Mutex::default(),
+                    marks: MarkCache::default(),
                     has_changed: Arc::default(),
                 });
                 let refresh = monitor.has_changed.clone();
@@ -134,6 +137,8 @@ struct NodeProbes {
     until_login: u32,
     /// The time since which every probe has failed.
     failing_since: Option<u64>,
+    /// The time since which no probe was answered, not even with a refusal.
+    silent_since: Option<u64>,
     /// The time of the latest failed probe that a job explains, until the job verifies the node.
     excused_at: Option<u64>,
 }
@@ -145,6 +150,7 @@ struct Monitor {
     changes: mpsc::UnboundedSender<Record>,
     /// By address.
     nodes: Mutex<BTreeMap<String, NodeProbes>>,
+    marks: MarkCache,
     has_changed: Arc<Notify>,
 }
 
@@ -244,6 +250,9 @@ impl Monitor {
             }
             let log_in = lock(&self.nodes).get(&node.address).is_none_or(|it| it.until_login == 0);
             let reading = Box::pin(prober.probe(&node, log_in)).await;
+            if let Some(request) = self.mark_request(&node, reading.state) {
+                Box::pin(self.marks.refresh((&self.state, &self.cluster), &prober, request)).await;
+            }
             let (data_center, rack) = (node.data_center.clone(), node.rack.clone());
             let latest =
                 LatestProbe { at: self.state.now(), latency: reading.latency, data_center, rack };
@@ -252,6 +261,29 @@ impl Monitor {
             drop(probes);
             self.observe(&node.address, node.is_changing, log_in, reading);
         }
+    }
+
+    /// Returns a request if the node is marked, or is silent and no job of the server explains it.
+    fn mark_request<'a>(
+        &self,
+        node: &'a ProbeTarget,
+        probe: CqlPortState,
+    ) -> Option<MarkRequest<'a>> {
+        let until = self.state.fleet().clusters.get(&self.cluster).and_then(|cluster| {
+            Some(cluster.health.get(&node.address)?.maintenance.as_ref()?.until)
+        });
+        let is_in_job = self.state.live.is_out_by_job(&self.cluster, &node.address);
+        let mut nodes = lock(&self.nodes);
+        let probes = nodes.entry(node.address.clone()).or_default();
+        let since = probes.silent_since.unwrap_or_else(|| self.state.now());
+        let silent_since = (probe < CqlPortState::Unauthorised).then_some(since);
+        probes.silent_since = silent_since;
+        if is_in_job || node.is_changing || silent_since.or(until).is_none() {
+            return None;
+        }
+        let silent = nodes.iter().filter(|(_, probes)| probes.silent_since.is_some());
+        let down = silent.map(|(address, _)| address.clone()).collect();
+        Some(MarkRequest { node, silent_since, until, down })
     }
 
     /// Completes when a job has verified a node that the probes saw fail during that job. Two more
@@ -293,8 +325,14 @@ impl Monitor {
         // No job has stopped a node that had failed before, so only its return ends the alarm.
         let is_excused = !has_alarm
             && now.saturating_sub(since) < self.state.live.excused_ms(&self.cluster, address);
-        let is_expected = state < CqlPortState::Slow && (is_changing || is_excused);
-        if new.is_none() && current.as_ref().is_some_and(|it| it.is_expected == is_expected) {
+        let known = current.as_ref().and_then(|health| health.maintenance.as_deref());
+        let maintenance = self.marks.mark_of(address, known).map(Box::new);
+        let cause = maintenance.as_deref().filter(|_| state < CqlPortState::Unauthorised);
+        let is_planned = cause.is_some_and(|mark| !mark.is_over(now));
+        let is_expected = state < CqlPortState::Slow && (is_changing || is_excused || is_planned);
+        let is_same =
+            |old: &NodeHealth| old.is_expected == is_expected && old.maintenance == maintenance;
+        if new.is_none() && current.as_ref().is_some_and(is_same) {
             return;
         }
         // A node that a job has just verified is not yet seen as up twice; that is no news.
@@ -313,7 +351,8 @@ impl Monitor {
         let refused =
             (state == CqlPortState::Unauthorised).then(|| "the CQL login is refused".into());
         let problem = reading.problem.or(refused).filter(|_| state < CqlPortState::Slow);
-        let health = NodeHealth { state, since: now, problem, is_expected };
+        let problem = cause.map(|mark| maintenance_line(address, mark, now)).or(problem);
+        let health = NodeHealth { state, since: now, problem, is_expected, maintenance };
         let (cluster, node) = (self.cluster.clone(), address.to_owned());
         // The receiver lives as long as the monitors.
         let _ = self.changes.send(Record::HealthChanged { cluster, node, health });

@@ -124,8 +124,9 @@ impl Follower {
         let mut all = lock(&self.state.live.verdicts);
         let verdicts = all.entry(self.task.cluster.clone()).or_default();
         verdicts.retain(|address, _| !unavailable.contains_key(address));
-        for address in self.unavailable.keys().filter(|address| !unavailable.contains_key(*address))
-        {
+        let released =
+            self.unavailable.keys().filter(|address| !unavailable.contains_key(*address));
+        for address in released.filter(|_| !view.job.policy().leaves_down) {
             verdicts.insert(address.clone(), NodeVerdict::Verified(self.state.now()));
         }
         for node in view.job.in_phase(NodePhase::Failed).filter(|it| view.job.nodes()[it].out) {

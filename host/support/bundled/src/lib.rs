@@ -85,8 +85,8 @@ mod tests {
         assert_eq!(
             names(commands()).join(" "),
             "add-dc assassinate backup backups configure create delete flatten grow move-dc \
-             reboot remove-dc remove-node repair replace restart restore restore-cluster \
-             restore-node run scrub seeds shrink upgrade"
+             node-start node-stop reboot remove-dc remove-node repair replace restart restore \
+             restore-cluster restore-node run scrub seeds shrink upgrade"
         );
         assert_eq!(
             names(scripts()).join(" "),

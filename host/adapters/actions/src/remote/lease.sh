@@ -123,6 +123,27 @@ look)
     ! counts "$entry" || say "lease ${entry##*/}"
   done
   ;;
+maintenance)
+  # Given: parts, the entries of a new mark; about, the beginning of their names; serial.
+  if [ -n "$parts" ] || [ -d "$commons" ] || [ -h "$commons" ]; then
+    enter || fault "$unfit"
+  fi
+  if [ -n "$parts" ]; then
+    for entry in $parts; do
+      enroll "$entry" || [ -f "$commons/$entry" ] || fault "$unfit"
+    done
+    for entry in "$commons/$about",*; do
+      older=${entry#"$commons/$about",}
+      if [ "${older%%,*}" -lt "$serial" ]; then rm -f "$entry"; fi 2>/dev/null
+    done
+  fi
+  for entry in "$commons"/mark,*; do
+    case ${entry##*/} in
+    *[!A-Za-z0-9_.,%+-]*) ;;
+    *) say "${entry##*/}" ;;
+    esac
+  done
+  ;;
 release) rm -f "$commons"/bid,"$whose",*,"$turn","$run",* "$commons"/lease,"$whose",*,"$turn","$run",* ;;
 running)
   tick

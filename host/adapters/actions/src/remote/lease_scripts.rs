@@ -3,12 +3,13 @@
 use super::{
     KeptText, PRELUDE, Script,
     dir_names::{self, short_digest},
+    mark_entries::{entry_names, name_prefix},
     strip_script,
 };
 use crate::shell_quote;
 use quorate_ports::{
-    Fence, JobId, Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, Reservation,
-    SharedDir, TransportErrorKind,
+    Fence, JobId, Lease, LeaseHolder, LeaseIdentity, MarkEntry, Nonce, PreemptedHolder,
+    Reservation, SharedDir, TransportErrorKind,
 };
 use quorate_ssh::TransportFault;
 use std::{net::IpAddr, sync::LazyLock};
@@ -81,6 +82,15 @@ pub(crate) fn holders(place: &SharedDir) -> Result<Script, TransportFault> {
 pub(crate) fn running(place: &SharedDir, ids: &[String]) -> Result<Script, TransportFault> {
     let kinds = Vec::from_iter(ids.iter().map(|id| fence_kind(id))).join(" ");
     lease_script("running", place, ENTRY_TTL_SECS, &format!("kinds='{kinds}'"))
+}
+
+/// Lists the maintenance marks, after adding `new`.
+pub(crate) fn marks(place: &SharedDir, new: Option<&MarkEntry>) -> Result<Script, TransportFault> {
+    let variables = new.map_or("parts=".into(), |entry| {
+        let parts = entry_names(entry).join(" ");
+        format!("parts='{parts}' about='{}' serial={}", name_prefix(entry), entry.serial)
+    });
+    lease_script("maintenance", place, ENTRY_TTL_SECS, &variables)
 }
 
 /// Removes a fence.

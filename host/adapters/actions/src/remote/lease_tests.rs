@@ -90,6 +90,31 @@ fn entries(node: &TestNode) -> usize {
 }
 
 #[test]
+fn maintenance_mark_keeps_any_text_and_takes_no_lease() {
+    use crate::remote::{marks, parse_marks};
+    use quorate_ports::{MaintenanceMark, MarkEntry};
+    let entry = |serial, reason: Option<&str>| MarkEntry {
+        host_id: "a-1".into(),
+        serial,
+        mark: reason.map(|_| MaintenanceMark::new(None, reason, None, "ann@b1", 5)),
+    };
+    let reason = format!("it's $HOME, a/b * + {} 100%", "диск".repeat(30));
+    for node in nodes() {
+        let ask = |new: Option<&MarkEntry>| {
+            let lines = lines(&node, marks(&lease_location(&node), new).unwrap());
+            parse_marks(lines.iter().map(String::as_str))
+        };
+        assert_eq!(ask(None), []);
+        let serial = 1_700_000_000_000;
+        for new in [entry(9, Some(&reason)), entry(serial, None), entry(serial + 1, Some(""))] {
+            ask(Some(&new));
+            assert_eq!(ask(None), [new], "{}", node.shell);
+        }
+        assert_granted(&node, &request_lease(&node, &lease(&node, 1)), 600);
+    }
+}
+
+#[test]
 fn lease_is_exclusive_until_released() {
     for node in nodes() {
         let (one, other) = (lease(&node, 1), lease(&node, 2));

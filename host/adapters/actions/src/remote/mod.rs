@@ -9,6 +9,7 @@ mod bundle;
 mod dir_names;
 mod kept_text;
 mod lease_scripts;
+mod mark_entries;
 mod private_files;
 
 use crate::shell_quote;
@@ -30,7 +31,8 @@ pub(crate) use dir_names::{action_dir_name, decode_name, job_id_from_dir};
 use kept_text::KeptText;
 pub(crate) use kept_text::ShortForm;
 pub use lease_scripts::check_lease_dir;
-pub(crate) use lease_scripts::{hold, holders, leave, parse_entry, release, running};
+pub(crate) use lease_scripts::{hold, holders, leave, marks, parse_entry, release, running};
+pub(crate) use mark_entries::parse_marks;
 
 /// Makes a shell print a greeting and then run the first line of its standard input. The greeting
 /// names the node's boot. It is part of the command because sshd accepts no input before the

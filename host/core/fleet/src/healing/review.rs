@@ -98,6 +98,7 @@ impl FaultTimes {
             let timed = found.map(|(subject, mut diagnosis): (Subject, Diagnosis)| {
                 diagnosis.holds.extend(ring_holds(&evidence, subject.1.as_ref()));
                 diagnosis.holds.extend(lease.clone());
+                diagnosis.holds.extend(mark_hold(&evidence, subject.1.as_ref()));
                 if subject.0 == HealRule::SeedsDrift {
                     let is_unreadable = diagnosis.request.is_none();
                     // An unreadable list does not count for the wait of a wrong one.
@@ -133,6 +134,19 @@ impl FaultTimes {
         let until = self.foreign_job_at? + HealSettings::of(&cluster.spec).quiet_ms;
         hold_until(HoldKind::Quiet, "a job outside the server has just ended", until, now)
     }
+}
+
+/// Holds every rule on a node that is or may be in maintenance. The planned end changes nothing,
+/// since somebody may still work there.
+fn mark_hold(evidence: &ClusterEvidence, node: Option<&String>) -> Option<Hold> {
+    let node = node?;
+    if let Some(why) = &evidence.marks_error {
+        return Some(Hold::new(HoldKind::Unreadable, why));
+    }
+    let by = &evidence.marks.get(node)?.by;
+    let text =
+        format!("the node is in maintenance: ask {by}, then run `quorate node start {node}`");
+    Some(Hold::new(HoldKind::Doubt, text))
 }
 
 fn diagnose(

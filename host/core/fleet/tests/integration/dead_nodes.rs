@@ -30,7 +30,13 @@ fn job_and_down_node(is_expected: bool) -> (Fleet, String) {
     fleet.apply(&Record::RingSeen { cluster: "a".into(), cassandra_name: None, nodes }, START);
     let (id, _) = submit(&mut fleet, json!({}));
     let has_job = Record::task(&fleet.tasks[&id], TaskChange::JobWindows(Windows::default()));
-    let health = NodeHealth { state: CqlPortState::Down, since: START, problem: None, is_expected };
+    let health = NodeHealth {
+        state: CqlPortState::Down,
+        since: START,
+        problem: None,
+        maintenance: None,
+        is_expected,
+    };
     let is_down = Record::HealthChanged { cluster: "a".into(), node: "10.0.0.1".into(), health };
     commit(&mut fleet, START, |_| vec![has_job, is_down]);
     (fleet, id)

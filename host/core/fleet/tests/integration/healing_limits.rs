@@ -68,6 +68,22 @@ fn held_by_evidence(kind: HoldKind, edit: impl Fn(&mut ClusterEvidence)) -> Worl
 }
 
 #[test]
+fn overdue_maintenance_holds_until_its_mark_is_removed() {
+    let mark = quorate_schedule::MaintenanceMark::new(None, None, Some(1), "ann", 0);
+    held_by_evidence(Doubt, |evidence| {
+        evidence.marks =
+            evidence.suspects.keys().map(|node| (node.clone(), mark.clone())).collect();
+    })
+    .assert_acts();
+}
+
+#[test]
+fn unreadable_marks_hold_healing() {
+    held_by_evidence(Unreadable, |evidence| evidence.marks_error = Some("no answer".into()))
+        .assert_acts();
+}
+
+#[test]
 fn proposing_rule_does_not_act() {
     let mut world = World::new(1);
     world.save(0, json!({ "heal": ["all=act", "start-stopped=propose"] }));

@@ -179,7 +179,13 @@ impl World {
     }
 
     pub(crate) fn probe(&mut self, cluster: usize, host: usize, state: CqlPortState) {
-        let health = NodeHealth { state, since: self.now, problem: None, is_expected: false };
+        let health = NodeHealth {
+            state,
+            since: self.now,
+            problem: None,
+            maintenance: None,
+            is_expected: false,
+        };
         let node = address(cluster, host);
         self.apply([Record::HealthChanged { cluster: name(cluster), node, health }]);
     }
@@ -270,7 +276,7 @@ impl World {
     }
 
     pub(crate) fn line(&self, task: &str) -> String {
-        self.fleet.tasks[task].request.command_line()
+        self.fleet.tasks[task].command_line()
     }
 
     pub(crate) fn check_in_with(

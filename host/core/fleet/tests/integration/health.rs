@@ -66,7 +66,13 @@ fn refused_login_survives_a_server_restart() {
 }
 
 fn set(fleet: &mut Fleet, (cluster, node): (&str, &str), state: CqlPortState, since: u64) {
-    let health = NodeHealth { state, since, problem: None, is_expected: node == "joining" };
+    let health = NodeHealth {
+        state,
+        since,
+        problem: None,
+        maintenance: None,
+        is_expected: node == "joining",
+    };
     let record = Record::HealthChanged { cluster: cluster.into(), node: node.into(), health };
     fleet.apply(&from_json(serde_json::to_value(record).unwrap()), since);
 }

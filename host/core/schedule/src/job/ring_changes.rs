@@ -35,9 +35,10 @@ impl Job {
         self.policy.change.as_ref().filter(|change| change.is_departure())
     }
 
-    /// Returns `true` if the present stage's departure decides when the node is confirmed.
+    /// Returns `true` if the node is confirmed once it has left the ring, or has stopped.
     pub(crate) fn awaits_departure(&self, node: NodeId) -> bool {
-        self.departure().is_some() && self.is_in_stage(node)
+        (self.departure().is_some() || self.policy.stops_for_maintenance())
+            && self.is_in_stage(node)
     }
 
     /// Returns `true` if the stage before has stopped a node that the ring still lists. Windows do

@@ -28,6 +28,20 @@ fn check_down(round: &Round, node: NodeId) -> Result<(), GateFailure> {
     }
 }
 
+/// Checks that the run on `node` has stopped it. After a run that failed or did nothing
+/// (`is_abandoned`), the node may also be up.
+pub(crate) fn check_stop(
+    round: &Round,
+    node: NodeId,
+    is_abandoned: bool,
+) -> Result<(), GateFailure> {
+    if is_abandoned && stays_up(round, node) { Ok(()) } else { check_down(round, node) }
+}
+
+fn stays_up(round: &Round, node: NodeId) -> bool {
+    !round.views.is_empty() && round.worst_observed_status(node).is_none()
+}
+
 impl StageChange {
     /// Checks that the run on `node` has taken its node out of the ring. After a run that failed or
     /// did nothing (`is_abandoned`), it is enough that `node` is up and stays.
@@ -38,10 +52,10 @@ impl StageChange {
         node: NodeId,
         is_abandoned: bool,
     ) -> Result<(), GateFailure> {
-        let stays = !round.views.is_empty() && round.worst_observed_status(node).is_none();
-        if self.kind == ChangeKind::Stop && !(is_abandoned && stays) {
-            return check_down(round, node);
+        if self.kind == ChangeKind::Stop {
+            return check_stop(round, node, is_abandoned);
         }
+        let stays = stays_up(round, node);
         match self.departing_node(node) {
             Some(departing) if !(is_abandoned && stays) => check_gone(topology, round, departing),
             Some(_) | None => Ok(()),

@@ -1,5 +1,7 @@
 //! The rules for stages that change the ring: their order, their stops and their confirmation.
-use crate::{GateFailure, Job, NodePhase, NodeRun, Outcome, Round, StopCause};
+use crate::{
+    GateFailure, Job, NodePhase, NodeRun, Outcome, Round, StopCause, ring_change::check_stop,
+};
 use alloc::format;
 use quorate_contract::ChangeKind;
 use quorate_ring::NodeId;
@@ -156,11 +158,14 @@ pub(super) fn check_change(
     node: NodeId,
     health: Result<(), GateFailure>,
 ) -> Result<(), GateFailure> {
-    let change = job.policy().change.as_ref().filter(|_| job.is_in_stage(node));
-    let (Some(change), Some(before)) = (change, job.first_topology()) else { return health };
     let run = &job.nodes()[&node];
     let is_abandoned = matches!(run.phase, NodePhase::Failed | NodePhase::Waiting)
         || matches!(run.outcome, Some(Outcome::Skipped(_)));
+    if job.policy().stops_for_maintenance() && job.is_in_stage(node) {
+        return check_stop(round, node, is_abandoned);
+    }
+    let change = job.policy().change.as_ref().filter(|_| job.is_in_stage(node));
+    let (Some(change), Some(before)) = (change, job.first_topology()) else { return health };
     match change.is_departure() {
         true => change.check_departure(job.topology(), round, node, is_abandoned),
         false => health.and_then(|()| change.check_arrival(before, job.topology(), round, node)),

@@ -59,6 +59,18 @@ async fn read_machine(shell: &impl NodeShell, conf_dir: &str) -> Result<String, 
     run_script(shell, &words).await
 }
 
+/// Returns a data directory that is certain to have no SSTable.
+pub(crate) async fn empty_data_directory(shell: &impl NodeShell, conf_dir: &str) -> Option<String> {
+    let (_, directories) = stored_directories(&Installation::read(shell, conf_dir).await.ok()?)?;
+    for directory in directories {
+        let output = run_script(shell, &["machine", "no", "", &directory]).await.ok()?;
+        if parse_machine(&output).ok()?.has_data == Some(false) {
+            return Some(directory);
+        }
+    }
+    None
+}
+
 /// Returns the commit log's directory, empty unless it is configured, and the data directories.
 /// `None` means that one is unknown: a missing disk would then go unnoticed.
 fn stored_directories(installation: &Installation) -> Option<(String, Vec<String>)> {

@@ -27,7 +27,7 @@ use quorate_actions::SshTransport;
 use quorate_catalog::clusters::KnownNode;
 use quorate_cql::{ClientAddress, CqlFirstCluster, CqlOptions, DEFAULT_PORT};
 use quorate_nodetool::{Nodetool, NodetoolCall};
-use quorate_ports::{Cluster, LoginTransport, NodeHost};
+use quorate_ports::{Cluster, LoginTransport, NodeHost, SharedDir};
 use quorate_ring::{Liveness, NodeMode, Topology};
 use quorate_schedule::Policy;
 use quorate_spec::{ExecutionSite, Spec};
@@ -89,6 +89,12 @@ impl RingSource {
 
     pub(super) fn new_ssh_client(&self) -> Result<Arc<SshTransport>, EngineError> {
         open_ssh(&self.caller, &self.spec.login, PasswordNeed::IfNamed)
+    }
+
+    /// Returns the directory that jobs share on the nodes; `None` until a ring was remembered.
+    pub(super) fn shared_directory(&self) -> Option<SharedDir> {
+        let ring = self.caller.cluster_definition(&self.spec.cluster.as_ref()?.name)?.ring?;
+        Some(SharedDir { cluster: ring.cluster_name, dir: self.spec.login.lease_dir.clone() })
     }
 
     fn remembered_target(

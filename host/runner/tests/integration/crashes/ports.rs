@@ -457,6 +457,16 @@ impl FakePorts {
 
 /// The job needs no lease here: it only looks for actions of other jobs.
 impl Leases for FakePorts {
+    fn marks<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        _: &'a SharedDir,
+        new: Option<&'a quorate_ports::MarkEntry>,
+    ) -> BoxFuture<'a, Result<Vec<quorate_ports::MarkEntry>, TransportError>> {
+        assert_eq!(new, None, "these jobs begin no maintenance");
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     fn acquire<'a>(
         &'a self,
         _: &'a NodeHost,

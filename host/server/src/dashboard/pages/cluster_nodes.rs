@@ -7,7 +7,7 @@ use crate::dashboard::{
 };
 use maud::{Markup, html};
 use quorate_ring::Topology;
-use quorate_views::{RingDataCenter, RingNode, counted};
+use quorate_views::{RingDataCenter, RingNode, counted, maintenance_line};
 
 /// The number of nodes up to which each has a tile with text. Beyond it, each is a small cell.
 pub(super) const MAX_TILES: usize = 60;
@@ -113,6 +113,8 @@ pub(super) fn details(status: &ClusterStatus<'_>, address: &str, now: u64) -> Ma
         .body {
             @if let Some(problem) = node.health.and_then(|health| health.problem.as_ref()) {
                 (notice(node.badge().0, sentence(problem)))
+            } @else if let Some(mark) = node.health.and_then(|health| health.maintenance.as_ref()) {
+                (notice(node.badge().0, sentence(&maintenance_line(address, mark, now))))
             }
             dl.facts {
                 @if let Some(health) = node.health {

@@ -1,0 +1,125 @@
+//! The steps of `node-start`. The host checks the node's downtime before them, and removes its mark
+//! afterwards.
+use quorate_lifecycle::{Paths, require_no_start_limit};
+use quorate_sdk::{
+    Args, ArgumentKind, CommandHelp, CommandRole, Failure, Files, Healthy, HelpGroup, Host, Impact,
+    Manifest, Node, NodeFactsExt, Nodetool, Outcome, PlanContext, PlanDocument, Script, Shell,
+    Stage, argument,
+};
+use quorate_service::{Service, check_may_start};
+
+const START: &str = "start";
+/// The stage for a node that is up already. It does not count that node as out.
+const UNMARK: &str = "unmark";
+
+/// Returns the manifest of `node-start`.
+pub fn manifest() -> Manifest {
+    Manifest {
+        arguments: vec![
+            Service::argument(),
+            Paths::argument(),
+            argument(
+                "wait-timeout",
+                ArgumentKind::Duration,
+                "Fail if the node is not healthy this long after startup",
+            ),
+        ],
+        programs: vec!["service".into()],
+        lighter_stages: vec![UNMARK.into()],
+        help: CommandHelp::new(HelpGroup::Nodes, 14, &["-c prod --node 10.0.0.3"]),
+        roles: Some(vec![CommandRole::EndsMaintenance]),
+        ..quorate_sdk::manifest(
+            "node-start",
+            env!("CARGO_PKG_VERSION"),
+            "Start one node that is down, and end its maintenance",
+            Impact::Down,
+        )
+    }
+}
+
+/// Validates the arguments, and chooses the stage by the node's state.
+///
+/// # Errors
+/// The arguments are invalid, or the job does not have exactly one node.
+pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
+    let args = Args::new(context.arguments.clone());
+    Service::read(&args)?;
+    Paths::check(&args)?;
+    if context.targets.len() > 1 {
+        return Err(Failure::usage("name exactly one node: `quorate node start NODE`"));
+    }
+    let target = context.nodes.iter().find(|node| context.targets.contains(&node.key));
+    let stage = match target.is_some_and(|node| node.is_up()) {
+        true => Stage::at_once(UNMARK, "end the maintenance of the node, which is up"),
+        false => Stage::new(START, "start the node, and end its maintenance"),
+    };
+    Ok(PlanDocument { stages: vec![stage] })
+}
+
+/// Starts the node unless it is up or starting, and waits until it is healthy.
+///
+/// # Errors
+/// The node must not start, or a step has failed. The mark stays.
+pub fn run<H: Host + Files + Nodetool + Script + Shell>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
+    if node.context().stage == UNMARK || node.facts().is_up() {
+        return Ok(Outcome::done("was up already"));
+    }
+    check_may_start(node)?;
+    check_start_limits(node, args)?;
+    // It may have begun to start at boot, and a large commit log takes long to replay.
+    let mode = node.refresh().ok().and_then(|facts| facts.live?.mode);
+    if mode.as_deref() != Some("STARTING") {
+        let service = Service::read(args)?;
+        // A start does nothing to a drained process, or to a unit that has missed a crash.
+        service.take_down(node, false)?;
+        service.bring_up(node)?;
+    }
+    node.progress("waiting until healthy");
+    let healthy = node.wait(Healthy, args.duration_ms("wait-timeout")?)?;
+    Ok(Outcome::done(format!("started, healthy after {} s", healthy.waited_ms.div_ceil(1000))))
+}
+
+/// Refuses a node that another job has blocked. A limit binds Cassandra even if this login cannot
+/// read it, so that is only a warning.
+fn check_start_limits<H: Host + Files + Script>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<(), Failure> {
+    let checked = Paths::find_stopped(node, args.text("conf-dir")?).and_then(|paths| {
+        require_no_start_limit(node.host(), &format!("{}/cassandra-env.sh", paths.conf_dir))
+    });
+    match checked {
+        Err(failure) if failure.code != "refused" => {
+            node.warn(&format!("cannot check whether a job has blocked the start: {failure}"));
+            Ok(())
+        }
+        checked => checked,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::{Scripted, args, facts};
+
+    #[test]
+    fn up_node_is_not_restarted() {
+        let (nodes, targets) = (vec![facts("UN")], vec![facts("UN").key]);
+        let stages =
+            plan(&PlanContext { nodes, targets, ..PlanContext::default() }).unwrap().stages;
+        assert_eq!(stages[0].impact, Some(Impact::None));
+        for stage in [START, UNMARK] {
+            let node = Scripted::new([]).node_in(stage, "UN");
+            assert_eq!(run(&node, &args([])), Ok(Outcome::done("was up already")));
+        }
+    }
+
+    #[test]
+    fn joining_node_is_refused() {
+        let node = Scripted::new([]).node_in(START, "DJ");
+        assert_eq!(run(&node, &args([])).unwrap_err().code, "refused");
+    }
+}

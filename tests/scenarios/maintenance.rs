@@ -1,0 +1,92 @@
+//! `node stop` and `node start`, and the effect of the mark on other jobs and on a server.
+use crate::{
+    long_down::kill_days_ago,
+    server::ServerEnv,
+    test_env::{RunningCli, TestEnv},
+};
+use quorate_sim::{CqlSpec, SimRelease, SimSpec};
+use std::fs;
+
+async fn installed() -> TestEnv {
+    let spec = TestEnv::installed_spec(SimRelease::V5_0_4);
+    TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), ..spec }).await
+}
+
+/// The server has a home of its own, so it learns of the local job only from the nodes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn mark_binds_other_jobs_and_the_server() {
+    let server =
+        ServerEnv::without_cluster(installed().await, &["--probe-interval", "200ms"]).await;
+    let env = &server.env;
+    server.add_cluster("prod", env).await;
+    let (neighbour, node) = (env.sim.address(1), env.sim.address(2));
+    let stop = env.run_job("node-stop", &["--node", &node, "--reason", "new fan"]).await;
+    stop.code(0).assert_stdout("stopped; in maintenance until").assert_stdout("verified down");
+
+    let hint = format!("quorate node start {node}");
+    for (command, target, why) in [
+        ("restart", &neighbour, "needs 2 of 3 replicas"),
+        ("node-stop", &neighbour, "needs 2 of 3 replicas"),
+        ("restart", &node, "could start Cassandra"),
+    ] {
+        let refusal = env.run_job(command, &["--node", target]).await.code(3);
+        refusal.assert_stderr(why).assert_stderr("new fan").assert_stderr(&hint);
+    }
+    env.inspect("health", &["--quick"]).await.code(1).assert_stdout(&hint);
+    assert!(env.sim.is_live(1) && !env.sim.is_live(2));
+    let alarm = format!("unhealthy: {node}");
+    assert!(!fs::read_to_string(server.home.path().join("log")).unwrap().contains(&alarm));
+
+    let again = env.run_job("node-stop", &["--node", &node, "--for", "1s"]).await;
+    again.code(0).assert_stdout("was down already").assert_stdout("new fan");
+    server.wait_for_log(&alarm).await;
+
+    let start = server.run(&format!("node start {node} -c prod")).await;
+    start.code(0).assert_stdout("its maintenance has ended");
+    server.wait_for_log("no node is unhealthy any more").await;
+    assert!(!env.inspect("health", &[]).await.out.contains("maintenance"));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn continued_job_does_not_start_a_node_marked_meanwhile() {
+    let env = installed().await;
+    let job =
+        env.run_job("run", &["--command", "echo a", "--stop-after", "1"]).await.code(4).job_id();
+    let is_waiting = |node: &usize| !env.output_path(&job, *node, "out").exists();
+    let index = (1..3).find(is_waiting).unwrap();
+    let node = env.sim.address(index);
+    env.kill_node(index).await;
+    env.run_job("node-stop", &["--node", &node]).await.code(0);
+
+    let mut continued = RunningCli::new(env.command(&["continue", &job]).spawn().unwrap());
+    let skip = format!("quorate skip {job} {node}");
+    continued.wait_for_line_with_all(&["is in maintenance", &skip]).await;
+    env.run_cli(&["stop", &job]).await.code(0);
+    continued.finish().await.code(4);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn start_refuses_blocked_old_and_empty_nodes() {
+    let env = installed().await;
+    let (old, blocked) = (env.sim.address(1), env.sim.address(2));
+    kill_days_ago(&env, 2, 1).await;
+    let file = env.sim.disk(2).home().join("conf/cassandra-env.sh");
+    let block = "JVM_OPTS=\"$JVM_OPTS -Dcassandra.join_ring=false\" # quorate until-joined\n";
+    fs::write(&file, fs::read_to_string(&file).unwrap() + block).unwrap();
+    let refused = env.run_job("node-start", &["--node", &blocked]).await.code(1);
+    let repair = format!("quorate repair --node {blocked}");
+    refused.assert_stdout(&repair).assert_stdout("finish the job that added them");
+
+    kill_days_ago(&env, 1, 40).await;
+    let refused = env.run_job("node-start", &["--node", &old]).await.code(3);
+    refused
+        .assert_stderr("gc_grace_seconds")
+        .assert_stderr(&format!("quorate replace --node {old}"));
+
+    fs::remove_dir_all(env.sim.disk(2).home().join("data")).unwrap();
+    env.run_job("node-start", &["--node", &blocked]).await.code(3).assert_stderr("no data files");
+    assert!(!env.sim.is_live(1) && !env.sim.is_live(2));
+    env.shutdown().await;
+}
