@@ -74,6 +74,27 @@ async fn backup_is_complete_only_with_every_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
+async fn retry_follows_a_corrected_saved_store() {
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
+    let (store, access) = (create_store(&env), env.access_flags());
+    let wrong = "file:///dev/null/store";
+    env.expect_cli(&format!("cluster add lab --seed-host @0 {access} --store {wrong}"), 0, "")
+        .await;
+    let typed = env.expect_cli(&format!("backup -c lab --store {wrong}"), 1, "").await.job_id();
+    env.expect_cli("backup -c lab", 1, "").await;
+    env.expect_cli(&format!("cluster set lab --store {store}"), 0, "").await;
+    env.expect_cli(&format!("continue {typed} --retry-failed"), 1, "").await;
+    env.expect_cli("continue last --retry-failed --stop-after 1", 4, "uses the cluster's new")
+        .await;
+    // The backup has begun in that store, and has to end there.
+    env.expect_cli(&format!("cluster set lab --store {wrong}"), 0, "").await;
+    env.expect_cli("continue last", 0, "the job keeps the store").await;
+    assert_eq!(states(&env, &store).await, ["complete"]);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
 async fn store_is_usable_with_one_or_all_nodes_dead() {
     let (env, store) = with_store().await;
     let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();

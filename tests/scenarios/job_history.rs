@@ -79,7 +79,10 @@ async fn repair_shows_percentage_and_no_output() {
     let flags = split_args("--keyspace-name shop --segments 1 --intensity 1");
     let mut job = RunningCli::new(env.spawn_job("repair", &flags));
     job.wait_for_line(" 0 %").await;
-    env.run_cli(&["show", "last"]).await.code(0).assert_stdout("\nprogress 0 % of this stage\n");
+    env.run_cli(&["show", "last"])
+        .await
+        .code(0)
+        .assert_stdout("\nprogress 0 % (0 % of this stage)\n");
     job.child.kill().await.unwrap();
     let hint = format!("run `quorate continue {}`", job.job_id());
     env.run_cli(&["resume", "last"]).await.code(3).assert_stderr(&hint);

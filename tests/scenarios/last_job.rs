@@ -15,7 +15,8 @@ async fn last_is_refused_if_it_has_finished_while_another_job_runs() {
 
     for (id, command, code) in [("done", "true", 0), ("failed", "false", 1)] {
         let flags = ["--enforced-job-id", id, "--impact", "none", "--command", command];
-        env.run_job_on_seed("run", &flags).await.code(code);
+        let output = env.run_job_on_seed("run", &flags).await.code(code);
+        assert_eq!(output.out.contains("\nerror on "), code == 1, "{}", output.out);
         for line in [
             "pause last",
             "resume last",
@@ -34,6 +35,9 @@ async fn last_is_refused_if_it_has_finished_while_another_job_runs() {
     env.run_cli(&["stop", "slow"]).await.code(0).assert_stdout("job slow stops");
     restart.finish().await.code(4);
     env.run_cli(&["cancel", "last"]).await.code(0).assert_stderr("`last` is job failed (");
+    env.run_cli(&["cancel", "slow"]).await.code(0);
+    env.run_cli(&["jobs", "--state", "cancelled"]).await.code(0).assert_stdout("\nslow ");
+    env.run_cli(&["show", "slow"]).await.code(0).assert_stdout("state    cancelled");
     env.shutdown().await;
 }
 

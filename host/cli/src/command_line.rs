@@ -7,14 +7,17 @@ use crate::{
     command_catalog::{CommandCatalog, LATER_VERBS},
     error_output, flags_to_spec, help,
     invoked_name::ProgramName,
-    logging, manifest_flags,
+    logging, manifest_flags, node_commands,
     terminal_client::Passwords,
-    ui::stdout_stderr::{eprint_line, print_line, set_report_mode},
+    ui::{
+        display_mode::display_mode,
+        stdout_stderr::{eprint_line, print_line, set_report_mode},
+    },
     usage_errors,
     verbs::{completions, par},
 };
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Subcommand};
-use quorate_contract::{ArgumentRole, Manifest};
+use quorate_contract::{ArgumentRole, CommandRole, Manifest};
 use quorate_engine::{AppliedDescription, EngineError};
 use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 use std::{ffi::OsString, ops::ControlFlow, path::PathBuf};
@@ -27,6 +30,8 @@ pub(crate) struct CommandCall<'a> {
     pub(crate) show: DisplayArgs,
     /// It follows `plan`, or has `--dry-run`.
     pub(crate) is_plan: bool,
+    /// It has `--dry-run`, so the plan comes with checks.
+    pub(crate) is_dry_run: bool,
     /// The values that `spec` has from `--file`.
     pub(crate) description: AppliedDescription,
 }
@@ -42,7 +47,12 @@ impl<'a> CommandCall<'a> {
             return Ok(None);
         };
         let component = if name == par::NAME { par::COMPONENT } else { name };
-        let Some(manifest) = commands.find(component) else { return Ok(None) };
+        let (path, matches) = match matches.subcommand() {
+            Some((word, inner)) => (vec![name, word], inner),
+            None => (vec![component], matches),
+        };
+        let found = node_commands::command_at(&path, &commands.manifests);
+        let Some(manifest) = found else { return Ok(None) };
         let (mut spec, passwords, show) = parse_command_args(name, manifest, matches)?;
         let description = match matches.try_get_one::<PathBuf>(manifest_flags::DESCRIPTION_ID) {
             Ok(Some(path)) => AppliedDescription::apply(
@@ -56,7 +66,15 @@ impl<'a> CommandCall<'a> {
         };
         let mode = DryRunArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
         let is_plan = after_plan.is_some() || mode.dry_run;
-        Ok(Some(Self { manifest, spec, passwords, show, is_plan, description }))
+        Ok(Some(Self {
+            manifest,
+            spec,
+            passwords,
+            show,
+            is_plan,
+            is_dry_run: mode.dry_run,
+            description,
+        }))
     }
 
     /// Reserves standard output for the command's answer, if it gives one.
@@ -65,11 +83,14 @@ impl<'a> CommandCall<'a> {
         let roles = CommandRoles::of(self.manifest);
         let json_flag = roles.argument(ArgumentRole::JsonOutput);
         let has_json = json_flag.is_some();
+        self.show.is_question = display_mode(&self.show).0
+            && (self.manifest.report || roles.has(CommandRole::OnlyReads));
         if self.manifest.report && !self.is_plan && !self.show.detach && (has_json || !is_json) {
             if let Some(flag) = json_flag.filter(|_| is_json) {
                 self.spec.arguments.insert(flag.into(), ArgumentValue::Flag(true));
             }
             self.show.output = OutputFormat::Text;
+            self.show.plain = true;
             set_report_mode(true);
         }
         self
@@ -206,7 +227,12 @@ pub(crate) fn with_commands(
             let renamed = format!("quorate-{}", plugin.name);
             cli = cli.mut_subcommand(&plugin.name, |verb| verb.name(renamed).hide(true));
         }
-        let subcommand = manifest_flags::subcommand(plugin);
+        let mut subcommand = manifest_flags::subcommand(plugin);
+        if let Some(word) = node_commands::word_of(plugin, &plugins.manifests) {
+            cli = node_commands::mount(cli, word, subcommand.clone());
+            plan = node_commands::mount(plan, word, subcommand.clone());
+            subcommand = subcommand.hide(true);
+        }
         plan = plan.subcommand(subcommand.clone());
         cli = cli.subcommand(subcommand);
         if plugin.name == par::COMPONENT {

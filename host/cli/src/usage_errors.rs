@@ -1,5 +1,5 @@
 //! Words clap's usage errors for operators, and adds hints for common mistakes.
-use crate::manifest_flags::arg_id;
+use crate::{flag_names::has_long, manifest_flags::arg_id};
 use clap::{
     Command,
     error::{ContextKind, ContextValue, ErrorKind},
@@ -10,13 +10,14 @@ use std::{borrow::Cow, ffi::OsString};
 
 /// Flags that operators know from other tools, each with the flags that they may mean here. The
 /// first that the command has is suggested.
-const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
-    (&["--dc", "--datacenter", "--data-center"], &["in-dc", "dc-filter"]),
+const USUAL_FLAGS: [(&[&str], &[&str]); 11] = [
+    (&["--datacenter", "--data-center"], &["dc"]),
+    (&["--exclude", "--skip"], &["except"]),
     (&["--user", "--username", "-u", "-l"], &["ssh-username"]),
     (&["--key", "--identity-file", "-i"], &["ssh-identity-file"]),
     (&["--password", "-p"], &["ssh-password-from"]),
     (&["--seed", "--seeds"], &["seed-host"]),
-    (&["--node", "--nodes", "--hosts", "-H"], &["new-host", "host", "seed-host"]),
+    (&["--node", "--nodes", "--hosts", "-H"], &["new-host", "node", "seed-host"]),
     (&["--jump", "--bastion"], &["ssh-jump"]),
     (&["--parallel", "--concurrency"], &["max-concurrency"]),
     (&["--become"], &["sudo"]),
@@ -48,9 +49,10 @@ pub(crate) fn join_jvm_options(mut command: &Command, words: &[OsString]) -> Vec
 
 /// Returns `true` if the word is a flag from the command's manifest that cannot stand alone.
 fn needs_value(command: &Command, word: &str) -> bool {
-    let Some(id) = word.strip_prefix("--").map(arg_id) else { return false };
+    let Some(name) = word.strip_prefix("--") else { return false };
     command.get_arguments().any(|arg| {
-        *arg.get_id() == id
+        has_long(arg, name)
+            && arg.get_id().as_str().starts_with(&arg_id(""))
             && arg.get_action().takes_values()
             && arg.get_num_args().is_none_or(|count| count.min_values() > 0)
     })
@@ -107,7 +109,7 @@ fn declared_hint(word: &str, manifest: &Manifest, words: &[OsString]) -> Option<
 }
 
 fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Option<String> {
-    let find = |long: &str| command.get_arguments().find(|arg| arg.get_long() == Some(long));
+    let find = |long: &str| command.get_arguments().find(|arg| has_long(arg, long));
     let words: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
     if !flag.starts_with('-') {
         return stray_word_hint(flag, command, &words);
@@ -123,11 +125,14 @@ fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Optio
         return Some(format!("a job remembers its cluster; remove {flag} and its value"));
     }
     if command.get_positionals().any(|arg| arg.get_id() == "tunables") {
-        let name = flag.trim_start_matches('-');
-        return Some(format!(
-            "to change an argument of the job's command: quorate set JOB {name}=VALUE\n       \
-             `quorate set --help` lists the flags"
-        ));
+        return Some(crate::set_hint::for_unknown_flag(flag));
+    }
+    if ["--yes", "-y"].contains(&flag) && find("yes-through").and(find("confirm")).is_some() {
+        return Some(
+            "--confirm CLUSTER answers the question before a job; --yes-through STAGE approves \
+             its stages"
+                .into(),
+        );
     }
     let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
     meant.iter().find(|long| find(long).is_some()).map(|long| format!("did you mean --{long}?"))

@@ -39,6 +39,20 @@ async fn queued_tasks_wait_and_follow_instructions() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn failed_task_prints_its_error_and_can_be_cancelled() {
+    let server = ServerEnv::start(3).await;
+    let failed = server.run("run -c prod --command false").await.code(1);
+    let job = failed.assert_stdout("\nerror on ").job_id();
+    server.run("status -c prod").await.code(0);
+    let command = format!("continue {job} --retry-failed`");
+    server.run("continue last").await.code(3).assert_stderr(&command);
+    server.run(&format!("cancel {job}")).await.code(0);
+    server.run(&format!("show {job}")).await.code(0).assert_stdout("state    cancelled");
+    server.run("jobs --state cancelled").await.code(0).assert_stdout(" 0%  prod: run");
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hang_up_leaves_task_and_interrupt_stops_it() {
     let server = ServerEnv::start(3).await;
     let mut client = server.spawn(&server.blocking_command());

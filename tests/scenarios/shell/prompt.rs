@@ -15,6 +15,18 @@ use std::{
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn question_prints_its_answer_without_a_board() {
+    let env = TestEnv::new(1, 1, 1).await;
+    env.expect_cli(&format!("cluster add lab --seed-host @0 {}", env.access_flags()), 0, "").await;
+    let mut terminal = Terminal::open(&env, "", &[]).await;
+    let answer = terminal.run("status -c lab").await;
+    assert_has(&answer, "Datacenter: ");
+    assert!(!answer.contains("elapsed"), "{answer}");
+    terminal.exit().await;
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_is_shared_and_has_no_secrets() {
     let env = TestEnv::new(1, 1, 1).await;
     let (mut one, mut other) =

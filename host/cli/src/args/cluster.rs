@@ -88,7 +88,7 @@ impl FromArgMatches for ClusterChoice {
         let Some(name) = name.filter(|name| name != NO_CLUSTER) else { return Ok(Self::default()) };
         let overrides = overridden_settings(matches);
         Ok(Self {
-            selection: Some(ClusterSelection { name, overrides, without, conf_dir: None }),
+            selection: Some(ClusterSelection { name, overrides, without, ..Default::default() }),
             is_from_variable,
         })
     }

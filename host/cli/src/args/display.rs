@@ -25,6 +25,9 @@ pub(crate) struct DisplayArgs {
     /// See [`DetachArgs`].
     #[arg(skip)]
     pub(crate) detach: bool,
+    /// A person runs the command for its answer: it gets no board, and no routine lines at first.
+    #[arg(skip)]
+    pub(crate) is_question: bool,
 }
 
 /// Where a job runs.

@@ -44,10 +44,15 @@ impl JobHandle {
     }
 }
 
-/// Returns this process's command line with `job` in place of the argument `name`.
-fn command_line_for(name: &str, job: &JobId) -> String {
+/// Returns this process's command line with `job` in place of the argument `name`. It has no
+/// `--server`, which is added to every hint when that is printed.
+pub(crate) fn command_line_for(name: &str, job: &JobId) -> String {
     let mut arguments: Vec<String> =
         std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into()).collect();
+    if let Some(at) = arguments.iter().position(|argument| argument == "--server") {
+        arguments.drain(at..arguments.len().min(at + 2));
+    }
+    arguments.retain(|argument| !argument.starts_with("--server="));
     if let Some(argument) = arguments.iter_mut().find(|argument| argument.as_str() == name) {
         argument.clone_from(&job.0);
     }

@@ -3,11 +3,15 @@ use super::{
     api_client::{ApiClient, encoded, error_with_exit_code, with_query},
     received::Received,
 };
-use crate::{last_job_check::check_is_selected, ui::stdout_stderr::eprint_line};
+use crate::{
+    control::job_handle::command_line_for, invoked_name::with_server_flag,
+    last_job_check::check_is_selected, ui::stdout_stderr::eprint_line,
+};
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
 use quorate_rest as rest;
 use quorate_store::LATEST_JOB;
+use quorate_views::command_to_go_on;
 
 /// The states of a task that the server will begin or continue by itself.
 pub(super) const WAITING_STATES: [&str; 3] = ["queued", "parked", "interrupted"];
@@ -38,38 +42,51 @@ impl Task {
         if name == LATEST_JOB {
             let (id, cluster, line) = (task.id(), task.cluster(), &task.line);
             check_is_selected(verb, id, Some(cluster), cluster)?;
-            if let Some(other) = task.find_likelier_target(client, verb)? {
-                let (state, line) = (task.state(), &other.line);
+            let (state, hints) = (task.state(), task.hints_for_earlier_tasks(client, verb)?);
+            // A failed check can be retried, so the operator may mean it.
+            let may_be_meant = verb == "continue" && state == "failed";
+            if !hints.is_empty() && !may_be_meant {
                 let text =
                     format!("`last` is ambiguous: job {id} is {state}, but an earlier job is not");
-                let hint = format!("for {line} on {}, use the id {}", other.cluster(), other.id());
-                return Err(EngineError::unreadable(text).hint(hint));
+                return Err(EngineError::unreadable(text).hints(hints));
             }
             eprint_line(&format!("quorate: `last` is job {id} ({line}, cluster {cluster})"));
+            for hint in hints {
+                eprint_line(&format!("quorate: {}", with_server_flag(&hint)));
+            }
         }
         Ok(task)
     }
 
-    /// Returns the operator's earlier task that `last` was probably meant to name, if this one has
-    /// finished. An operator checks a canary or a running job with commands such as `status`.
-    fn find_likelier_target(
+    /// Says what to type for the operator's earlier tasks that `last` was probably meant to name,
+    /// if this one has finished. An operator checks a job with commands such as `status`.
+    fn hints_for_earlier_tasks(
         &self,
         client: &ApiClient,
         verb: &str,
-    ) -> Result<Option<Self>, EngineError> {
-        let is_finished_check = |task: &Self| task.state() == "done" && !task.disruptive;
-        if !["done", "failed"].contains(&self.state()) {
-            return Ok(None);
+    ) -> Result<Vec<String>, EngineError> {
+        let is_finished = |task: &Self| ["done", "failed"].contains(&task.state());
+        let (mut hints, continues) = (Vec::new(), verb == "continue");
+        if !is_finished(self) || continues && self.disruptive {
+            return Ok(hints);
         }
         let query = [("by", self.by.clone()), ("limit", MAX_EARLIER_TASKS.to_string())];
-        let mut tasks = client.page::<rest::Task>(&with_query("/tasks", query))?.0.into_iter();
-        Ok(match verb {
-            "continue" if is_finished_check(self) => tasks
-                .find(|task| !is_finished_check(task))
-                .filter(|task| !["done", "cancelled"].contains(&task.state())),
-            "continue" => None,
-            _ => tasks.find(Self::is_active),
-        })
+        let tasks = client.page::<rest::Task>(&with_query("/tasks", query))?.0;
+        for task in tasks.iter().filter(|task| task.id != self.id) {
+            let result = task.result.as_deref().filter(|_| !task.is_active());
+            let command = match continues {
+                true => command_to_go_on(task.id(), result.unwrap_or(task.shown_state())),
+                false => task
+                    .is_active()
+                    .then(|| format!("`{}`", command_line_for(LATEST_JOB, &task.job_id()))),
+            };
+            let (line, cluster) = (&task.line, task.cluster());
+            hints.extend(command.map(|command| format!("for {line} on {cluster}, use {command}")));
+            if continues && (task.disruptive || !is_finished(task)) {
+                break;
+            }
+        }
+        Ok(hints)
     }
 
     pub(super) fn id(&self) -> &str {

@@ -26,6 +26,7 @@ fn line(task: &Task) -> JobLine {
         created_at: task.created.to_ms().unwrap_or_default(),
         state: task.listed_state().into(),
         counts: job.map(|job| job.total_counts),
+        percent: job.and_then(|job| job.total_percent),
         cluster: task.cluster().into(),
         command: job.map_or(&task.line, |job| &job.command.summary).clone(),
     }

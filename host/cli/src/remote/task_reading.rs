@@ -56,7 +56,8 @@ pub(super) fn show(client: &ApiClient, args: &ShowArgs) -> Result<u8, EngineErro
         }
     }
     if has_job {
-        print_job(&records, task.state() == "running", args, Some(&json["task"]))?;
+        let is_cancelled = !task.is_active() && task.result.as_deref() == Some("cancelled");
+        print_job(&records, task.state() == "running", is_cancelled, args, Some(&json["task"]))?;
     }
     Ok(0)
 }

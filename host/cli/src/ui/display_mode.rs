@@ -23,6 +23,7 @@ pub(crate) fn display_mode(show: &DisplayArgs) -> (bool, Palette) {
     let board = terminal
         && !show.plain
         && !show.detach
+        && !show.is_question
         && show.output == OutputFormat::Text
         && env::var_os("TERM").is_none_or(|term| term != "dumb");
     let colour = match show.color {

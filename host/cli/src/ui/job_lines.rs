@@ -7,16 +7,35 @@ use crate::{
     ui::stdout_stderr::{print_answer, print_line, print_result_line},
 };
 use quorate_contract::ArgumentRole;
-use quorate_journal::{JobView, JournalEntry};
+use quorate_journal::{JobView, JournalEntry, LogLevel, Record};
 use quorate_schedule::JobEnd;
 use quorate_views::{
-    PluginReport, end_paragraph, ended_json, event_json, event_line, interrupted_lines, report_json,
+    PluginReport, end_paragraph, ended_json, error_summary, event_json, event_line,
+    interrupted_lines, report_json,
 };
+
+/// How long a question runs before its progress is printed. Verifying a backup takes hours.
+const QUIET_QUESTION_MS: u64 = 10_000;
+
+/// Returns the line of a record; `None` if this display leaves it out.
+pub(super) fn record_line(
+    show: &DisplayArgs,
+    view: &JobView,
+    entry: &JournalEntry,
+) -> Option<String> {
+    let is_early = entry.at < view.created_at + QUIET_QUESTION_MS;
+    let warns = matches!(
+        entry.record,
+        Record::Warning { .. } | Record::Log { level: LogLevel::Warn | LogLevel::Error, .. }
+    );
+    let is_quiet = show.is_question && show.verbose == 0 && is_early && !warns;
+    event_line(view, entry, show.verbose).filter(|_| !is_quiet)
+}
 
 /// Prints a record, if the verbosity calls for it.
 pub(crate) fn print_record(show: &DisplayArgs, view: &JobView, record: &JournalEntry) {
     let rendered = match show.output {
-        OutputFormat::Text => event_line(view, record, show.verbose),
+        OutputFormat::Text => record_line(show, view, record),
         OutputFormat::Json => event_json(view, record, show.verbose).map(|event| event.to_string()),
     };
     if let Some(line) = rendered {
@@ -37,7 +56,7 @@ pub(crate) fn print_plugin_report(output: OutputFormat, view: &JobView) {
 pub(super) fn report_heading(view: &JobView) -> String {
     let (definition, roles) = (&view.definition, view.definition.command.roles());
     let json_flag = roles.value(ArgumentRole::JsonOutput, &definition.command.arguments);
-    let cluster = definition.cluster_name().unwrap_or(definition.topology.cluster.as_str());
+    let cluster = definition.cluster_label();
     cluster_heading(cluster, json_flag.is_some_and(|value| value.as_bool() == Some(true)))
 }
 
@@ -64,6 +83,7 @@ pub(crate) fn print_job_end(
         let event = ended_json(view, now(), end, job_exit_code(view, end));
         return print_result_line(&with_invoked_name(&event.to_string()));
     }
+    error_summary(view).iter().for_each(|line| print_result_line(&with_invoked_name(line)));
     let job = &view.definition.job;
     print_result_line(&with_invoked_name(&format!("job {job}: {}", end_paragraph(view, end))));
     if end.is_none() {
@@ -74,6 +94,20 @@ pub(crate) fn print_job_end(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_fixtures::{ClusterFixture, created_record, view_of};
+
+    #[test]
+    fn question_prints_warnings_and_only_late_progress() {
+        let topology = ClusterFixture::new("dc1 r1 3").shop_keyspace().topology();
+        let view = view_of(created_record(topology, quorate_schedule::Policy::default()), 0);
+        let show = DisplayArgs { is_question: true, ..DisplayArgs::default() };
+        let prints = |at, record| record_line(&show, &view, &JournalEntry { at, record }).is_some();
+        let node = quorate_ring::NodeId(0);
+        let progress = || Record::Progress { node, text: "reading".into(), count: None };
+        assert!(!prints(1, progress()));
+        assert!(prints(QUIET_QUESTION_MS, progress()));
+        assert!(prints(1, Record::Warning { text: "a node is down".into() }));
+    }
 
     #[test]
     fn heading_names_the_cluster_except_above_json() {

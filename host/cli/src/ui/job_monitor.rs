@@ -9,6 +9,7 @@ use crate::{
     },
     ui::{
         displayed_job::DisplayedJob,
+        job_lines::record_line,
         stdout_stderr::{eprint_line, has_reader, print_line, print_node_output},
     },
 };
@@ -17,7 +18,7 @@ use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{Clock, Instruction, OutputStream};
 use quorate_ring::NodeId;
 use quorate_views::{
-    OutputLine, event_json, event_line, journal_status_json, journal_status_line, output_json,
+    OutputLine, event_json, journal_status_json, journal_status_line, output_json,
     stop_requested_json, waiting_json, waiting_lines,
 };
 use std::{sync::Arc, time::Duration};
@@ -267,7 +268,7 @@ impl<C: Clock> JobMonitor<C> {
     fn report_record(&self, job: &DisplayedJob, record: &JournalEntry) -> bool {
         let verbose = self.show.verbose;
         match self.show.output {
-            OutputFormat::Text => event_line(&job.view, record, verbose)
+            OutputFormat::Text => record_line(&self.show, &job.view, record)
                 .inspect(|line| self.print_job_line(job, line))
                 .is_some(),
             OutputFormat::Json => event_json(&job.view, record, verbose)
@@ -338,7 +339,7 @@ impl<C: Clock> JobMonitor<C> {
         match (self.jobs.len(), line.split_once(' ')) {
             (1, _) | (_, None) => print_line(line),
             (_, Some((time, rest))) => {
-                print_line(&format!("{time} {} {rest}", job.view.definition.topology.cluster));
+                print_line(&format!("{time} {} {rest}", job.view.definition.cluster_label()));
             }
         }
     }

@@ -7,6 +7,7 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_journal::JournalEntry;
+use quorate_ports::{Instruction, IssuedInstruction};
 use quorate_store::JobLock;
 use quorate_views::{PluginReport, Timeline, TimelineExtent, job_json, job_report};
 use serde_json::Value;
@@ -17,7 +18,9 @@ pub(crate) async fn show(args: &ShowArgs) -> Result<u8, EngineError> {
     let job = session.store.find(&args.job).await?;
     let running = JobLock::is_held(&session.home, &job)?;
     let records = session.store.read(&job).await?;
-    print_job(&records, running, args, None).map_err(|error| error.at(&job))?;
+    let is_cancelled =
+        !running && session.job_status(&job).await?.summary.state(false) == "cancelled";
+    print_job(&records, running, is_cancelled, args, None).map_err(|error| error.at(&job))?;
     Ok(0)
 }
 
@@ -25,11 +28,18 @@ pub(crate) async fn show(args: &ShowArgs) -> Result<u8, EngineError> {
 pub(crate) fn print_job(
     records: &[JournalEntry],
     running: bool,
+    is_cancelled: bool,
     args: &ShowArgs,
     task: Option<&Value>,
 ) -> Result<(), EngineError> {
     let extent = if args.timeline { TimelineExtent::Full } else { TimelineExtent::Recent };
-    let timeline = Timeline::from_journal(records, extent)?;
+    let mut timeline = Timeline::from_journal(records, extent)?;
+    // The journal lacks a cancel that was given while no process ran the job.
+    if is_cancelled && timeline.view.job.cancelled().is_none() {
+        let (at, instruction) = (timeline.view.last_record_at, Instruction::Cancel { kill: false });
+        let issued = IssuedInstruction { id: 0, at, by: String::new(), instruction };
+        timeline.view.job.apply_offline_instruction(issued, at);
+    }
     match args.output {
         OutputFormat::Text => {
             print_line(&with_server_flag(&job_report(&timeline.view, running)));

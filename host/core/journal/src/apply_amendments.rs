@@ -8,15 +8,16 @@ impl Correction {
     pub fn apply_to(&self, created: &mut JobDefinition) {
         created.command.summary.clone_from(&self.summary);
         let roles = created.command.roles();
-        let argument = roles.argument(ArgumentRole::Service).zip(self.service.as_ref());
-        if let Some((name, service)) = argument {
-            created.command.arguments.insert(name.into(), service.as_str().into());
+        let values = [(ArgumentRole::Service, &self.service), (ArgumentRole::Store, &self.store)];
+        for (role, value) in values {
+            let Some((name, value)) = roles.argument(role).zip(value.as_ref()) else { continue };
+            created.command.arguments.insert(name.into(), value.as_str().into());
+            if let Some(StoredSpec::Known(spec)) = &mut created.spec {
+                spec.arguments.insert(name.into(), ArgumentValue::Texts(vec![value.clone()]));
+            }
         }
         if let Some(StoredSpec::Known(spec)) = &mut created.spec {
             spec.login.sudo = self.sudo.clone().or(spec.login.sudo.take());
-            if let Some((name, service)) = argument {
-                spec.arguments.insert(name.into(), ArgumentValue::Texts(vec![service.clone()]));
-            }
         } else if let Some(sudo) = &self.sudo {
             created.ssh.insert("sudo".into(), sudo.user.iter().cloned().collect());
             created.ssh.insert("sudo-args".into(), sudo.args.clone());

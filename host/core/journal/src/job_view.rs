@@ -2,7 +2,7 @@
 //! messages.
 use crate::{
     ActionClose, ActionId, BootId, Exit, GrantRecord, JobDefinition, JournalEntry, LogLevel, Nonce,
-    NoticeState, ProgressCount, Record, ResultNotes, Roster, RunResults,
+    NoticeState, ProgressCount, Record, ResultNotes, Roster, RunResults, WorkClock,
     record::{FORMAT, OLDEST},
 };
 use quorate_ring::NodeId;
@@ -32,6 +32,10 @@ pub struct JobView {
     pub last_record_at: u64,
     /// The state machine after all records.
     pub job: Job,
+    /// The time of work on the current stage.
+    pub work_clock: WorkClock,
+    /// The failed runs of nodes that a later stage has selected again, such as for a cleanup.
+    pub earlier_failures: Vec<(NodeId, NodeRun)>,
     /// Per node, its newest action. It is shared with `unsettled` until either changes.
     pub actions: BTreeMap<NodeId, Arc<ActionView>>,
     /// Per node, the actions of any attempt that are unfinished or lost. A lost action is settled
@@ -141,6 +145,8 @@ impl JobView {
             roster: Roster::new(created, job.topology().clone()),
             created_at: first.at,
             last_record_at: first.at,
+            work_clock: WorkClock::new(first.at),
+            earlier_failures: Vec::new(),
             job,
             actions: BTreeMap::new(),
             unsettled: BTreeMap::new(),
@@ -183,6 +189,7 @@ impl JobView {
         let waits =
             |node: NodeId| nodes.get(&node).is_some_and(|run| run.phase == NodePhase::Waiting);
         self.notices.apply(entry, waits);
+        self.work_clock.apply(&self.job, entry);
         match &entry.record {
             Record::Created(_) => return Err(FoldError::CreatedTwice),
             Record::Step(transition) => self.apply_transition(entry.at, transition)?,
@@ -283,6 +290,11 @@ impl JobView {
         at: u64,
         transition: &Transition,
     ) -> Result<(), IllegalTransition> {
+        if let Transition::StageStarted { nodes } = transition {
+            let failed = self.job.in_phase(NodePhase::Failed).filter(|node| nodes.contains(node));
+            let runs = self.job.nodes();
+            self.earlier_failures.extend(failed.map(|node| (node, runs[&node].clone())));
+        }
         self.job.apply(transition, at)?;
         self.notes.apply(&self.job, transition);
         self.results.apply(transition);

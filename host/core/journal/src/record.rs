@@ -47,7 +47,7 @@ pub enum Record {
     Granted(Box<GrantRecord>),
     /// The job's bundled command or strategy is gone, and a later release's takes its place.
     ComponentReplaced(Box<ComponentReplacement>),
-    /// The operator corrected `--sudo` or `--service` when the job was continued.
+    /// The operator corrected `--sudo`, `--service` or the store when the job was continued.
     Corrected(Box<crate::Correction>),
     /// A transition of the job's state machine.
     Step(Transition),
@@ -386,7 +386,7 @@ impl JobDefinition {
     /// The name is a valid host name, and the same in every copy of the job.
     pub fn machine_name(&self, node: NodeId) -> Option<String> {
         let number = self.topology.nodes.get(node.index())?.address.placeholder_number()?;
-        let cluster = self.cluster_name().unwrap_or(self.topology.cluster.as_str());
+        let cluster = self.cluster_label();
         let cluster = cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "-").to_lowercase();
         let name = format!("{cluster:.30}-{:010x}-{number}", self.nonce?.0 >> 24);
         Some(name.trim_start_matches('-').into())
@@ -395,6 +395,11 @@ impl JobDefinition {
     /// Returns the name of the saved cluster that the job was started with.
     pub fn cluster_name(&self) -> Option<&str> {
         Some(&self.cluster_selection()?.name)
+    }
+
+    /// Returns the cluster's name for people: the saved one, or else Cassandra's.
+    pub fn cluster_label(&self) -> &str {
+        self.cluster_name().unwrap_or(self.topology.cluster.as_str())
     }
 
     /// Returns the directory of `cassandra.yaml`: the command's argument, or else the cluster's

@@ -1,4 +1,4 @@
-//! Corrections of `--sudo` and `--service`, made when a job is continued.
+//! Corrections of `--sudo`, `--service` and the saved store, made when a job is continued.
 use quorate_spec::SudoSettings;
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +13,9 @@ pub struct Correction {
     /// The command's argument `service`; `None`: as before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
+    /// The command's argument with the role `store`; `None`: as before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<String>,
     /// The command as it would be typed now.
     pub summary: String,
 }

@@ -7,7 +7,8 @@ use crate::{
     counted,
     event_lines::{self, confirmation_text},
     failure_text::failure_text,
-    job_progress::{PhaseCounts, count_phases, reported_percent, stage_elapsed_ms, time_left_ms},
+    job_percent::job_percent,
+    job_progress::{PhaseCounts, count_phases, time_left_ms},
     own_flags::{cause_text, reason_text},
     rolled_back_nodes::health_suffix,
     stage_text::position_text,
@@ -51,7 +52,7 @@ pub fn board_summary(view: &JobView) -> String {
     format!(
         "{}  {}  {}",
         created.job,
-        created.topology.cluster,
+        created.cluster_label(),
         counts_line(view, &count_phases(view))
     )
 }
@@ -145,7 +146,7 @@ impl Board {
     fn header(&self, view: &JobView) -> String {
         let created = &view.definition;
         let text =
-            format!("{}  {}  {}", created.job, created.topology.cluster, created.command.summary);
+            format!("{}  {}  {}", created.job, created.cluster_label(), created.command.summary);
         self.paint.apply(TextStyle::Bold, &self.truncate(&text))
     }
 
@@ -199,13 +200,13 @@ impl Board {
         let elapsed = now.saturating_sub(view.created_at);
         let stage = position_text(view, now)
             .map(|it| self.paint.apply(TextStyle::Bold, &self.truncate(&it)));
-        let mut time = format!("{} elapsed", duration(elapsed));
-        time.extend(reported_percent(view).map(|percent| format!(", {percent} %")));
+        let mut time = format!("{} elapsed, {} % done", duration(elapsed), job_percent(view));
         if let Some(left) = time_left_ms(view, now) {
             let of = if stage.is_some() { " of this stage" } else { "" };
             time.push_str(&format!(", about {} left{of}", duration(left)));
             if finished > 0 {
-                let rate = finished as f64 * 60_000.0 / stage_elapsed_ms(view, now).max(1) as f64;
+                let worked_ms = view.work_clock.worked_ms(&view.job, now);
+                let rate = finished as f64 * 60_000.0 / worked_ms.max(1) as f64;
                 time.push_str(&format!(", {rate:.1} nodes per minute"));
             }
         }
@@ -284,25 +285,7 @@ impl Board {
     fn failure_lines(&self, view: &JobView) -> Vec<String> {
         let line =
             |node: NodeId| format!("! {}  {}", view.key(node), node_failure_text(view, node));
-        let mut failures = view.job.in_phase(NodePhase::Failed).map(line);
-        // The last board stays on the screen, and the cause is often at the end of the text.
-        let first = view.job.end().and_then(|_| failures.next());
-        let mut lines = first.map(|first| self.wrap(&first)).unwrap_or_default();
-        lines.extend(failures.map(|failure| self.truncate(&failure)));
-        lines
-    }
-
-    /// Breaks a text into lines, between words where possible.
-    fn wrap(&self, text: &str) -> Vec<String> {
-        const INDENT: &str = "    ";
-        let (mut lines, mut rest) = (Vec::new(), text.to_owned());
-        while let Some((limit, _)) = rest.char_indices().nth(self.width.max(2 * INDENT.len())) {
-            let end = rest[..limit].rfind(' ').filter(|end| *end > INDENT.len()).unwrap_or(limit);
-            lines.push(self.truncate(&rest[..end]));
-            rest = format!("{INDENT}{}", rest[end..].trim_start());
-        }
-        lines.push(self.truncate(&rest));
-        lines
+        view.job.in_phase(NodePhase::Failed).map(|node| self.truncate(&line(node))).collect()
     }
 
     /// Renders the first waiting node of each data center, with its reason.

@@ -30,7 +30,7 @@ pub(crate) fn event_text(
     let line = |node: NodeId, text: String| Some((Some(node), text));
     match &entry.record {
         Record::Created(created) => {
-            let (job, cluster) = (&created.job, &created.topology.cluster);
+            let (job, cluster) = (&created.job, created.cluster_label());
             Some((None, format!("job {job} on {cluster}: {}", created.command.summary)))
         }
         // "verified healthy" follows once the checks have passed for long enough.

@@ -3,6 +3,7 @@ use crate::{
     cluster_warnings::is_initial_warning,
     event_lines::{hold_reason, timeout_text},
     failure_text::failure_text,
+    job_percent::job_percent,
     job_progress::{
         count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
     },
@@ -16,6 +17,7 @@ use crate::{
         dropped_targets, earlier_failed_stage, position_suffix, stages_json, stages_table,
     },
     time_format::{date_time, duration, timestamp},
+    undo_commands::{undo_commands, undo_text},
     wait_explanations::reason_json,
 };
 use quorate_journal::{JobView, StoredSpec};
@@ -32,7 +34,7 @@ pub fn job_report(view: &JobView, running: bool) -> String {
 /// Returns the whole command line of a job; `None` if its journal has none that can be read.
 fn command_line(view: &JobView) -> Option<String> {
     let Some(StoredSpec::Known(spec)) = &view.definition.spec else { return None };
-    Some(spec.to_command_line())
+    Some(spec.to_command_line(&view.definition.command.roles().spellings))
 }
 
 fn header_text(view: &JobView, running: bool) -> String {
@@ -76,13 +78,15 @@ fn header_text(view: &JobView, running: bool) -> String {
     if is_interrupted_between_runs(view, running) {
         let _ = writeln!(text, "next     run `quorate continue {}`", view.definition.job);
     }
-    if let Some(percent) = reported_percent(view) {
-        let of = if view.job.stage().is_some() { " of this stage" } else { "" };
-        let _ = writeln!(text, "progress {percent} %{of}");
+    if let percent @ ..100 = job_percent(view) {
+        let stage = reported_percent(view).filter(|_| view.job.stage().is_some());
+        let stage = stage.map(|percent| format!(" ({percent} % of this stage)"));
+        let _ = writeln!(text, "progress {percent} %{}", stage.unwrap_or_default());
     }
     for warning in view.messages.iter().filter(|message| is_initial_warning(view, message)) {
         let _ = writeln!(text, "warning  {}", warning.text);
     }
+    text.push_str(&undo_text(view));
     text.push_str(&stages_table(view));
     let dropped = dropped_targets(view).join(", ");
     if view.job.stage().is_some() && !dropped.is_empty() {
@@ -173,6 +177,10 @@ pub fn job_json(view: &JobView, running: bool) -> Value {
     JobResult::new(view, view.job.end()).add_to(&mut value);
     if let Some(items) = report_items_json(view) {
         value["report"] = items;
+    }
+    let undo = undo_commands(view);
+    if !undo.is_empty() {
+        value["undo"] = json!(undo);
     }
     value["user"] = json!(view.definition.operator);
     value["percent"] = json!(reported_percent(view));

@@ -23,6 +23,8 @@ pub struct JobLine {
     pub state: String,
     /// The targets of all stages; `None` for a server's task that has not begun.
     pub counts: Option<PhaseCounts>,
+    /// How much of the work is done; `None` if that is unknown.
+    pub percent: Option<u8>,
     /// The cluster's name.
     pub cluster: String,
     /// The command as it would be typed.
@@ -38,7 +40,8 @@ impl JobRow<'_> {
             created_at: summary.created_at,
             state: summary.listed_state(self.running).into(),
             counts: Some(summary.total_counts),
-            cluster: summary.cluster.clone(),
+            percent: Some(summary.percent),
+            cluster: summary.cluster_label().into(),
             command: format!("{}{}", summary.command_summary, summary.position_suffix),
         }
     }
@@ -48,10 +51,11 @@ impl JobRow<'_> {
 pub fn jobs_table(lines: &[JobLine]) -> String {
     let width = lines.iter().map(|line| line.state.len()).fold("interrupted".len(), usize::max);
     let mut table = format!(
-        "JOB       CREATED (UTC)     {:<width$} DONE SKIPPED FAILED LEFT  CLUSTER: COMMAND\n",
+        "JOB       CREATED (UTC)     {:<width$} DONE SKIPPED FAILED LEFT PROGRESS  \
+         CLUSTER: COMMAND\n",
         "STATE"
     );
-    for JobLine { job, created_at, state, counts, cluster, command } in lines {
+    for JobLine { job, created_at, state, counts, percent, cluster, command } in lines {
         let [done, skipped, failed, left] = match counts {
             Some(sum) => {
                 [sum.done, sum.skipped, sum.failed, sum.targets.saturating_sub(sum.finished())]
@@ -59,14 +63,27 @@ pub fn jobs_table(lines: &[JobLine]) -> String {
             }
             None => ["-"; 4].map(str::to_owned),
         };
+        let progress = percent.map_or("-".into(), |percent| format!("{percent}%"));
         let created = date_time(*created_at);
         let _ = writeln!(
             table,
             "{job:<9} {created}  {state:<width$} {done:>4} {skipped:>7} {failed:>6} \
-             {left:>4}  {cluster}: {command}"
+             {left:>4} {progress:>8}  {cluster}: {command}"
         );
     }
     table
+}
+
+/// Returns the command, in backticks, that goes on with a job or task in this listed state; `None`
+/// if it is over.
+pub fn command_to_go_on(job: &str, state: &str) -> Option<String> {
+    Some(match state {
+        "done" | "cancelled" | "exported" => return None,
+        "running" | "queued" | "parked" => format!("`quorate watch {job}`"),
+        "paused" => format!("`quorate resume {job}`"),
+        "failed" => format!("`quorate continue {job} --retry-failed`"),
+        _ => format!("`quorate continue {job}`"),
+    })
 }
 
 /// Renders all jobs as JSON, oldest first.
@@ -80,6 +97,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn command_to_go_on_fits_the_state() {
+        let command = |state| command_to_go_on("k1", state);
+        assert_eq!(command("stopped").unwrap(), "`quorate continue k1`");
+        assert_eq!(command("failed").unwrap(), "`quorate continue k1 --retry-failed`");
+        assert_eq!(command("paused").unwrap(), "`quorate resume k1`");
+        assert_eq!(command("cancelled"), None);
+    }
+
+    #[test]
     fn skipped_nodes_are_not_counted_as_done() {
         let counts =
             PhaseCounts { targets: 10, done: 4, skipped: 3, failed: 2, ..PhaseCounts::default() };
@@ -88,10 +114,11 @@ mod tests {
             created_at: 0,
             state: "failed".into(),
             counts: Some(counts),
+            percent: Some(57),
             cluster: "shop".into(),
             command: "restart".into(),
         }]);
-        assert!(table.contains("DONE SKIPPED FAILED LEFT  CLUSTER"), "{table}");
-        assert!(table.contains("   4       3      2    1  shop"), "{table}");
+        assert!(table.contains("DONE SKIPPED FAILED LEFT PROGRESS  CLUSTER"), "{table}");
+        assert!(table.contains("   4       3      2    1      57%  shop"), "{table}");
     }
 }

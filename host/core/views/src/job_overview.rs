@@ -3,9 +3,8 @@ use crate::{
     board::{counts_line, halt_text, node_failure_text},
     cluster_warnings::is_initial_warning,
     event_lines::confirmation_text,
-    job_progress::{
-        PhaseCounts, count_phases, overall_phases, reported_percent, time_left_ms, work_done,
-    },
+    job_percent::job_percent,
+    job_progress::{PhaseCounts, count_phases, overall_phases, time_left_ms},
     own_flags::reason_text,
     stage_text::{phases, position_text, stage_impact_text},
 };
@@ -34,10 +33,8 @@ pub struct JobOverview<'a> {
     pub counts: PhaseCounts,
     /// The counts as a sentence.
     pub counts_text: String,
-    /// How much of the job is done, in percent. All stages count as equal.
-    pub percent: usize,
-    /// The counts alone show the progress: there are no stages, and no node reports a part.
-    pub counts_show_progress: bool,
+    /// How much of the job's work is done, in percent.
+    pub percent: u8,
     /// The phase of each target over all stages.
     pub overall_phases: BTreeMap<NodeId, NodePhase>,
     /// The estimated milliseconds until the current stage ends.
@@ -77,16 +74,11 @@ impl<'a> JobOverview<'a> {
         }
         let mut waits = Vec::from_iter(waits);
         waits.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
-        let stage_count = view.job.policy().stages.len();
-        let ended = view.job.stages().iter().filter(|run| run.ended_at.is_some()).count();
-        let is_between = stage_count > 0 && ended == view.job.stages().len();
-        let current = if is_between { 0 } else { work_done(view) / counts.targets.max(1) };
         let warnings = view.messages.iter().filter(|message| is_initial_warning(view, message));
         Self {
             counts,
             counts_text: counts_line(view, &counts),
-            percent: (100 * ended + current) / stage_count.max(1),
-            counts_show_progress: stage_count == 0 && reported_percent(view).is_none(),
+            percent: job_percent(view),
             overall_phases: overall_phases(view),
             time_left_ms: time_left_ms(view, now),
             position: position_text(view, now),

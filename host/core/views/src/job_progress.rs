@@ -2,6 +2,7 @@
 use crate::{
     counted,
     failure_advice::{advice_after_failure, advice_for_blocked_runs},
+    job_percent::{expected_stages, run_percent},
     job_result::JobResult,
     ring_change_text::unfinished_job_lines,
     stage_text::{
@@ -11,7 +12,7 @@ use crate::{
 };
 use quorate_journal::{JobView, ResultNote, legacy_names};
 use quorate_ring::NodeId;
-use quorate_schedule::{JobEnd, NodePhase, Outcome, StageRun};
+use quorate_schedule::{JobEnd, NodePhase, Outcome};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,30 +86,22 @@ pub(crate) fn overall_phases(view: &JobView) -> BTreeMap<NodeId, NodePhase> {
     let past = (0..job.stages().len()).flat_map(|index| phases(view, index));
     all.extend(past.filter(|(node, phase)| *phase == NodePhase::Done && !job.is_dropped(*node)));
     all.extend(job.failed_nodes().into_iter().map(|node| (node, NodePhase::Failed)));
-    let (mut stages, candidates) = (job.stages().to_vec(), job.targets_for_later_stages());
-    while stages.len() < job.policy().stages.len() {
-        let selected = job.policy().select_stage_nodes(&stages, job.topology(), &candidates);
-        all.extend(selected.iter().map(|node| (*node, NodePhase::Waiting)));
-        let nodes = selected.into_iter().map(|node| (node, NodePhase::Done)).collect();
-        stages.push(StageRun { nodes, ..StageRun::default() });
-    }
+    let later = expected_stages(view).into_iter().skip(job.stages().len());
+    all.extend(later.flat_map(|run| run.nodes.into_keys()).map(|node| (node, NodePhase::Waiting)));
     all.extend(current.filter(|(_, phase)| !matches!(phase, NodePhase::Done | NodePhase::Skipped)));
     all
 }
 
 /// Estimates the work done in the current stage, in percent of one node's work. A running node
 /// counts as half done, unless the command reports its progress.
-pub(crate) fn work_done(view: &JobView) -> usize {
+fn work_done(view: &JobView) -> usize {
     let sum = count_phases(view);
     let unreported = if reports_progress(view) { 0 } else { 50 };
     let percent = |node| view.progress_counts.get(&node).map_or(unreported, |it| it.percent());
     let running: usize = view.job.in_phase(NodePhase::Running).map(percent).map(usize::from).sum();
-    100 * sum.finished() + 50 * sum.confirming + running
-}
-
-/// Returns the milliseconds since the current stage began, or since the job did if it has none.
-pub(crate) fn stage_elapsed_ms(view: &JobView, now: u64) -> u64 {
-    now.saturating_sub(view.job.stages().last().map_or(view.created_at, |it| it.started_at))
+    let confirming = view.job.in_phase(NodePhase::Confirming);
+    let confirming = confirming.filter_map(|node| run_percent(view, node, NodePhase::Confirming));
+    100 * sum.finished() + confirming.map(usize::from).sum::<usize>() + running
 }
 
 /// Estimates the milliseconds until the current stage ends. Returns `None` if the job does not
@@ -119,7 +112,7 @@ pub(crate) fn time_left_ms(view: &JobView, now: u64) -> Option<u64> {
     let is_active = view.job.end().is_none() && view.job.paused().is_none();
     let has_progress = (sum.finished() > 0 || reports_progress(view)) && done > 0;
     (is_active && has_progress && left > 0)
-        .then(|| stage_elapsed_ms(view, now) * left as u64 / done as u64)
+        .then(|| view.work_clock.worked_ms(&view.job, now) * left as u64 / done as u64)
 }
 
 /// Returns how much of the current stage is done; `None` if no running node reports its progress.

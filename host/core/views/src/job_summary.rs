@@ -1,5 +1,6 @@
 //! [`JobSummary`]: the part of a job's view that lists show, small enough to store and to send.
 use crate::{
+    job_percent::job_percent,
     job_progress::{PhaseCounts, count_overall_phases, count_phases, job_state_word},
     job_result::{JobResult, listed_state},
     json_time::Timestamp,
@@ -30,6 +31,8 @@ pub struct JobSummary {
     pub counts: PhaseCounts,
     /// The targets of all stages.
     pub total_counts: PhaseCounts,
+    /// How much of the job's work is done, in percent.
+    pub percent: u8,
     /// The current stage, as a suffix of the command; empty if there is none to show.
     pub(crate) position_suffix: String,
     state_if_running: String,
@@ -55,12 +58,23 @@ impl JobSummary {
             last_record_at: view.last_record_at,
             counts: count_phases(view),
             total_counts: count_overall_phases(view),
+            percent: job_percent(view),
             position_suffix: position_suffix(view),
             state_if_running: job_state_word(view, true).into(),
             state_if_idle: job_state_word(view, false).into(),
             partial: JobResult::new(view, view.job.end()).partial,
             findings: view.results.findings().count(),
         }
+    }
+
+    /// Returns the cluster's name for people: the saved one, or else Cassandra's.
+    pub fn cluster_label(&self) -> &str {
+        self.saved_cluster.as_deref().unwrap_or(&self.cluster)
+    }
+
+    /// Shows an unfinished job as cancelled, although its journal does not say so yet.
+    pub fn mark_cancelled(&mut self) {
+        self.state_if_idle = "cancelled".into();
     }
 
     /// Returns the job's state as one word. `running` says whether a process runs the job now.
@@ -90,6 +104,8 @@ impl JobSummary {
             state: self.state(running).into(),
             counts: self.counts,
             total_counts: self.total_counts,
+            total_percent: Some(self.percent),
+            saved_cluster: self.saved_cluster.clone(),
             findings: Some(self.findings).filter(|count| *count > 0),
             partial: self.partial.clone(),
         }
@@ -109,6 +125,10 @@ pub struct ListedJob {
     pub state: String,
     pub counts: PhaseCounts,
     pub total_counts: PhaseCounts,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total_percent: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub saved_cluster: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub findings: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]

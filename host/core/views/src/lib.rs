@@ -10,6 +10,8 @@ mod colour;
 mod column_layout;
 mod cql_table;
 mod doctor;
+mod dry_run_report;
+mod error_summary;
 mod event_lines;
 mod failure_advice;
 mod failure_text;
@@ -20,12 +22,20 @@ mod job_details;
 mod job_filter;
 mod job_list;
 mod job_overview;
+mod job_percent;
 mod job_progress;
 mod job_result;
 mod job_summary;
 mod json_events;
 mod json_time;
+mod maintenance;
+mod node_diagnosis;
+#[cfg(test)]
+mod node_diagnosis_tests;
+mod node_log;
 mod node_periods;
+mod node_reading;
+mod node_report;
 mod notice_message;
 mod output_line_splitter;
 mod own_flags;
@@ -46,6 +56,7 @@ mod svg;
 mod time_format;
 mod timeline;
 mod topology;
+mod undo_commands;
 mod wait_explanations;
 
 pub use board::{Board, LiveStatus, board_summary};
@@ -57,12 +68,14 @@ pub use colour::Palette;
 pub use column_layout::table;
 pub use cql_table::cql_table;
 pub use doctor::{DoctorView, issue_line};
+pub use dry_run_report::{CheckRemark, CheckedStage, DryRunReport};
+pub use error_summary::error_summary;
 pub use event_lines::{event_line, journal_status_line, waiting_lines};
 pub use folded_output::FoldedOutput;
 pub use health::{HealthView, concurrent_activity};
 pub use job_details::{interrupted_lines, job_json, job_report};
 pub use job_filter::JobFilter;
-pub use job_list::{JobLine, JobRow, jobs_json, jobs_table};
+pub use job_list::{JobLine, JobRow, command_to_go_on, jobs_json, jobs_table};
 pub use job_overview::{JobOverview, StageOverview, node_activity};
 pub use job_progress::{
     JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
@@ -75,7 +88,11 @@ pub use json_events::{
     request_event_json, stop_requested_json, waiting_json,
 };
 pub use json_time::Timestamp;
+pub use maintenance::{maintenance_json, maintenance_line, maintenance_text};
+pub use node_log::{NodeLog, safe_log_line};
 pub use node_periods::{NodePeriods, Period, PeriodKind};
+pub use node_reading::{DiskUse, NodeAnswer, NodeReading, ProcessTraces, SnapshotUse};
+pub use node_report::NodeReport;
 pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;

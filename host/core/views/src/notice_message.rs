@@ -30,7 +30,7 @@ pub fn notice_text(view: &JobView, due: &DueNotice, why: &str) -> String {
         NoticeKind::Detached => format!("{}: {why}", end_line(view, None)),
     };
     let created = &view.definition;
-    let (command, cluster) = (&created.command.name, &created.topology.cluster);
+    let (command, cluster) = (&created.command.name, created.cluster_label());
     // The text of an end already names its stage.
     let stage =
         view.job.stage().filter(|_| matches!(due.kind, NoticeKind::Failed | NoticeKind::Held));

@@ -51,6 +51,9 @@ pub(super) fn apply_arguments<'a>(
                 (keys, format!("saved --{} of `{}`: {why}", argument.name, manifest.name))
             })?;
             spec.arguments.insert(argument.name.clone(), value);
+            if let Some(cluster) = &mut spec.cluster {
+                cluster.uses_saved_store |= roles.argument_has(&argument.name, ArgumentRole::Store);
+            }
         }
     }
     Ok(())

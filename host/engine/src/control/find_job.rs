@@ -2,8 +2,8 @@
 use crate::{EngineError, JobStatus, Session};
 use quorate_ports::JobId;
 use quorate_schedule::JobEnd;
-use quorate_store::LATEST_JOB;
-use quorate_views::JobSummary;
+use quorate_store::{JobLock, LATEST_JOB};
+use quorate_views::{JobSummary, command_to_go_on};
 
 /// The number of jobs that are searched for the one that `last` was meant to name.
 const MAX_EARLIER_JOBS: usize = 20;
@@ -18,36 +18,43 @@ impl Session {
         let job = self.store.find(name).await?;
         if is_alias(name, &job) {
             let status = self.job_status(&job).await?;
-            if let Some(stopped) = self.stopped_job_before(&status).await? {
-                let (newest, id) = (describe(&status), &stopped.summary.job);
+            let (newest, hints) = (describe(&status), self.hints_for_earlier_jobs(&status).await?);
+            if status.is_done() && !hints.is_empty() {
                 let what =
                     format!("`last` is ambiguous: {newest} is done, but an earlier job is not");
-                let hint = format!("for {}, use `quorate continue {id}`", describe(&stopped));
-                return Err(EngineError::unreadable(what).hint(hint));
+                return Err(EngineError::unreadable(what).hints(hints));
             }
-            self.caller.report(&format!("`last` is {}", describe(&status)));
+            // A failed check can be retried, so the operator may mean it.
+            self.caller.report(&format!("`last` is {newest}"));
+            hints.iter().for_each(|hint| self.caller.report(hint));
         }
         Ok(job)
     }
 
-    /// Returns the unfinished job after which only jobs that change nothing have completed, the
-    /// last of them `newest`. An operator checks a canary with such jobs.
-    async fn stopped_job_before(
-        &self,
-        newest: &JobStatus,
-    ) -> Result<Option<JobStatus>, EngineError> {
-        let is_finished_check = |status: &JobStatus| status.is_done() && !status.affects_clients;
+    /// Says how to go on with each unfinished job after which only checks have run, the last of
+    /// them `newest`. An operator checks a canary with such jobs.
+    async fn hints_for_earlier_jobs(&self, newest: &JobStatus) -> Result<Vec<String>, EngineError> {
+        let is_finished_check = |status: &JobStatus| {
+            matches!(status.end, Some(JobEnd::Completed | JobEnd::Failed { .. }))
+                && !status.affects_clients
+        };
+        let mut hints = Vec::new();
         if !is_finished_check(newest) {
-            return Ok(None);
+            return Ok(hints);
         }
-        for earlier in self.store.newest_jobs(None, MAX_EARLIER_JOBS).await? {
+        let jobs = self.store.newest_jobs(None, MAX_EARLIER_JOBS).await?;
+        for job in jobs.into_iter().map(|position| position.job) {
             // A job that this version cannot read cannot be continued either.
-            let Ok(status) = self.job_status(&earlier.job).await else { continue };
+            let Ok(status) = self.job_status(&job).await else { continue };
+            let state = status.summary.state(JobLock::is_held(&self.home, &job)?);
+            let command = command_to_go_on(&job.0, state).filter(|_| job != newest.summary.job);
+            hints
+                .extend(command.map(|command| format!("for {}, use {command}", describe(&status))));
             if !is_finished_check(&status) {
-                return Ok((!status.is_done() && !status.is_cancelled).then_some(status));
+                break;
             }
         }
-        Ok(None)
+        Ok(hints)
     }
 
     /// Finds a job like [`Self::find_job_to_change`], for an instruction. `command_for` returns
@@ -93,6 +100,7 @@ fn is_alias(name: &str, job: &JobId) -> bool {
 }
 
 fn describe(status: &JobStatus) -> String {
-    let JobSummary { job, command_summary, cluster, .. } = &status.summary;
+    let JobSummary { job, command_summary, .. } = &status.summary;
+    let cluster = status.summary.cluster_label();
     format!("job {job} ({command_summary}, cluster {cluster})")
 }

@@ -4,8 +4,8 @@ use quorate_journal::JobView;
 use quorate_ports::JobId;
 
 impl Session {
-    /// Returns that view, and the records that it has beyond the journal. A job that was cancelled
-    /// while no process ran it shows as cancelled only here.
+    /// Returns that view, and the records that it has beyond the journal. The plain view does not
+    /// show that a job was cancelled while no process ran it.
     pub(crate) async fn instructed_view(
         &self,
         job: &JobId,

@@ -3,6 +3,7 @@
 mod lease_and_variables;
 mod messages;
 mod remaining_node_preflight;
+mod saved_store;
 mod sudo_service_flags;
 
 use crate::{
@@ -410,6 +411,8 @@ impl Session {
         pending.apply(self.clock.now(), &mut view, corrected)?;
         // In a handover, the run was already allowed when it started.
         if !request.same_run {
+            let corrected = saved_store::correction_records(self, &view).await?;
+            pending.apply(self.clock.now(), &mut view, corrected)?;
             check_job_plugins(self, &mut recovery, &view)?;
         }
         let permissions = self.components.job_permissions(&view)?;

@@ -187,6 +187,7 @@ mod tests {
         let session = session(&dir.path().join("home"));
         let job = interrupted_job(&session).await;
         session.instruct(&job, Instruction::Cancel { kill: false }).await.unwrap();
+        assert_eq!(session.job_status(&job).await.unwrap().summary.state(false), "cancelled");
         for _ in 0..2 {
             let refused =
                 session.continue_job(&continue_request(&job)).await.unwrap_err().to_string();

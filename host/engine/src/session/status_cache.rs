@@ -9,7 +9,7 @@ use super::{
     status_tasks::StatusTasks,
 };
 use crate::{EngineError, EngineErrorCode, Session};
-use quorate_ports::{JobId, JournalHead, StoreError};
+use quorate_ports::{Instruction, JobId, JournalHead, StoreError};
 use quorate_store::JobLock;
 use quorate_views::JobSummary;
 use std::{collections::BTreeMap, time::Duration};
@@ -79,7 +79,27 @@ impl Session {
             statuses.push(status);
         }
         self.save_statuses(&folded).await;
+        for status in statuses.iter_mut().flatten() {
+            self.note_stored_cancel(status).await?;
+        }
         Ok(statuses)
+    }
+
+    /// Marks a job that was cancelled while no process ran it. Its journal gets that instruction
+    /// only from the next process, and there may never be one.
+    async fn note_stored_cancel(&self, status: &mut JobStatus) -> Result<(), EngineError> {
+        if status.is_done() || status.is_cancelled || status.handed_over {
+            return Ok(());
+        }
+        let stored =
+            self.store.instructions(&status.summary.job, status.last_instruction_id).await?;
+        let newest_first = stored.into_iter().rev().map(|issued| issued.instruction);
+        let mut valid = newest_first.take_while(|instruction| *instruction != Instruction::Reopen);
+        if valid.any(|instruction| matches!(instruction, Instruction::Cancel { .. })) {
+            status.is_cancelled = true;
+            status.summary.mark_cancelled();
+        }
+        Ok(())
     }
 
     /// Returns a stored status that covers `head`; `None` if the journal has to be folded.

@@ -170,16 +170,14 @@ pub(super) fn bar(parts: &[(Tone, usize)], total: usize) -> Markup {
     }
 }
 
-pub(super) fn progress_bar(counts: &PhaseCounts) -> Markup {
-    let PhaseCounts { targets, done, skipped, failed, running, confirming, waiting: _ } = *counts;
-    let parts = [
-        (Tone::Ok, done),
-        (Tone::Skip, skipped),
-        (Tone::Bad, failed),
-        (Tone::Verify, confirming),
-        (Tone::Busy, running),
-    ];
-    bar(&parts, targets)
+/// Renders the share of a job's work that is done, in the colour of a failure if a node has failed.
+pub(super) fn progress_bar(percent: u8, counts: &PhaseCounts) -> Markup {
+    let tone = match percent {
+        100 => Tone::Ok,
+        _ if counts.failed > 0 => Tone::Bad,
+        _ => Tone::Busy,
+    };
+    bar(&[(tone, percent.into())], 100)
 }
 
 /// A button that posts to a path.

@@ -8,6 +8,7 @@ mod events;
 mod folded_output;
 mod overviews;
 mod partial_results;
+mod progress;
 mod reasons;
 mod reports;
 mod rollback;

@@ -53,7 +53,7 @@ fn views_name_stage_and_point_of_no_return() {
     };
     view.apply(&JournalEntry { at: 3_000, record }).unwrap();
     shown.push(draw(&view));
-    assert!(job_report(&view, true).contains("\nprogress 25 % of this stage\n"));
+    assert!(job_report(&view, true).contains("\nprogress 0 % (25 % of this stage)\n"));
     let cause = StopCause::NoWayBack { stage: "roll".into(), text: "files are rewritten".into() };
     let (outcome, end) = (Outcome::Done("fine".into()), JobEnd::Stopped { left: 3 });
     apply(

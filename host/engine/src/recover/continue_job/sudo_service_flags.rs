@@ -2,9 +2,37 @@
 use super::ContinueRequest;
 use crate::{EngineError, Session, access::stored_spec::stored_spec, prepare::command_arguments};
 use quorate_contract::{Argument, ArgumentRole, PlanContext};
-use quorate_journal::{Correction, ExecutionSite, JobView, Record};
+use quorate_journal::{Correction, ExecutionSite, JobDefinition, JobView, Record};
 use quorate_runner::RecoveryPlan;
 use quorate_spec::ArgumentValue;
+
+/// Returns the job's summary with a new value for the argument that has this role.
+///
+/// # Errors
+/// The command has no such argument, or rejects the value.
+pub(super) async fn corrected_summary(
+    session: &Session,
+    created: &JobDefinition,
+    role: ArgumentRole,
+    text: &str,
+) -> Result<String, EngineError> {
+    let command = session.components.load_job_command(created).await?;
+    let (manifest, roles) = (command.manifest(), created.command.roles());
+    let has_role = |argument: &&Argument| roles.argument_has(&argument.name, role);
+    let Some(argument) = manifest.arguments.iter().find(has_role) else {
+        let flag = roles.flag(role);
+        return Err(EngineError::usage(format!("`{}` takes no {flag}", manifest.name)));
+    };
+    let mut values = created.command.arguments.clone();
+    values.insert(argument.name.clone(), command_arguments::parse_value(argument, text)?);
+    let context = PlanContext { arguments: values, ..PlanContext::default() };
+    command.plan(context).await.map_err(|refusal| EngineError::plan_refused(manifest, refusal))?;
+    let Some(mut spec) = stored_spec(created)?.cloned() else {
+        return Ok(created.command.summary.clone());
+    };
+    spec.arguments.insert(argument.name.clone(), ArgumentValue::Texts(vec![text.into()]));
+    Ok(command_arguments::command_summary(manifest, &spec))
+}
 
 /// Returns the records that correct the job as `request` says; none if it has no correction.
 ///
@@ -48,35 +76,18 @@ pub(super) async fn correction_records(
             ));
         }
     }
-    let mut summary = created.command.summary.clone();
-    if let Some(service) = &service {
-        let command = session.components.load_job_command(created).await?;
-        let manifest = command.manifest();
-        let roles = created.command.roles();
-        let is_service =
-            |argument: &&Argument| roles.argument_has(&argument.name, ArgumentRole::Service);
-        let Some(argument) = manifest.arguments.iter().find(is_service) else {
-            return Err(EngineError::usage(format!("`{}` takes no --service", manifest.name)));
-        };
-        let mut values = created.command.arguments.clone();
-        values.insert(argument.name.clone(), command_arguments::parse_value(argument, service)?);
-        let context = PlanContext { arguments: values, ..PlanContext::default() };
-        command
-            .plan(context)
-            .await
-            .map_err(|refusal| EngineError::plan_refused(command.manifest(), refusal))?;
-        if let Some(mut spec) = spec.cloned() {
-            spec.arguments
-                .insert(argument.name.clone(), ArgumentValue::Texts(vec![service.clone()]));
-            summary = command_arguments::command_summary(manifest, &spec);
+    let summary = match &service {
+        Some(service) => {
+            corrected_summary(session, created, ArgumentRole::Service, service).await?
         }
-    }
+        None => created.command.summary.clone(),
+    };
     let changed = [
         sudo.as_ref().map(|sudo| format!("--sudo={}", sudo.user.as_deref().unwrap_or("root"))),
         service.as_ref().map(|service| format!("--service {}", quorate_spec::shell_quote(service))),
     ];
     let changed: Vec<String> = changed.into_iter().flatten().collect();
     let text = format!("from now on the job runs with {}", changed.join(" "));
-    let correction = Correction { sudo, service, summary };
+    let correction = Correction { sudo, service, store: None, summary };
     Ok(vec![Record::Corrected(Box::new(correction)), Record::Warning { text }])
 }

@@ -46,7 +46,7 @@ const GROUPS: [(&str, &str, Tone); 4] = [
 fn is_in_group(status: &ClusterStatus<'_>, tone: Tone) -> bool {
     match tone {
         Tone::Busy => status.tasks.iter().any(|task| task.phase == Phase::Running),
-        Tone::Ok if status.condition == Condition::Suspended => true,
+        Tone::Ok if status.condition.badge().0 == Tone::Pause => true,
         _ => status.condition.badge().0 == tone,
     }
 }
@@ -239,8 +239,7 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
                 a href=(path(&["jobs", &task.id])) { (task.request.command) } " "
                 @match jobs.get(&JobId(task.id.clone())) {
                     Some(job) => {
-                        @let counts = job.total_counts;
-                        (progress_bar(&counts)) (counts.succeeded()) "/" (counts.targets)
+                        (progress_bar(job.percent, &job.total_counts)) (job.percent) " %"
                         @if job.state(true) == "paused" { ", paused" }
                     },
                     None => (task.state()),

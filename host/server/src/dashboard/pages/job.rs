@@ -10,7 +10,7 @@ use crate::{
         followed_jobs::FollowedJob,
         page::{Page, PageContext},
         widgets::{
-            Badge, Tone, bar, card, clock, cluster_link, empty, error_notice, notice, progress_bar,
+            Badge, Tone, card, clock, cluster_link, empty, error_notice, notice, progress_bar,
             relative, sentence, whole_seconds,
         },
     },
@@ -89,7 +89,7 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
                     span #state role="status" { (badge) }
                 }
                 p.muted {
-                    code.line { (task.request.command_line()) }
+                    code.line { (task.command_line()) }
                     " queued by " (task.by) " " (relative(task.created_at, now))
                 }
             }
@@ -153,7 +153,6 @@ fn job_notices(
 }
 
 fn progress_card(task: &Task, overview: &JobOverview<'_>, now: u64) -> Markup {
-    let tone = if task.result == Some(TaskResult::Done) { Tone::Ok } else { Tone::Busy };
     let elapsed = task.started_at.map(|start| task.ended_at.unwrap_or(now).saturating_sub(start));
     let time_left =
         overview.time_left_ms.filter(|_| task.phase == Phase::Running && !task.is_stopping());
@@ -173,8 +172,7 @@ fn progress_card(task: &Task, overview: &JobOverview<'_>, now: u64) -> Markup {
                     }
                 }
             }
-            @if overview.counts_show_progress { (progress_bar(&overview.counts)) }
-            @else { (bar(&[(tone, overview.percent)], 100)) }
+            (progress_bar(overview.percent, &overview.counts))
             @if !overview.stages.is_empty() {
                 ol.stages {
                     @for it in &overview.stages { (stage(it, task.phase == Phase::Running)) }

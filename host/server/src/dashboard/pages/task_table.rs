@@ -93,7 +93,7 @@ pub(super) fn approve_button(task: &Task) -> Markup {
     let question = format!(
         "{} asks to run `{}` on {}. This weakens a safety check: {}.",
         approval.requested_by,
-        task.request.command_line(),
+        task.command_line(),
         task.cluster,
         approval.flags.join(", ")
     );
@@ -120,7 +120,7 @@ pub(super) async fn task_table(
                 td { (task_badge(task, is_paused, job.map_or("done", JobSummary::done_state))) }
                 td.wide {
                     a.title href=(path(&["jobs", &task.id])) {
-                        (short_line(&task.request.command_line()))
+                        (short_line(&task.command_line()))
                     }
                     small {
                         span.mono { (task.id) } " by " (task.by)
@@ -132,8 +132,8 @@ pub(super) async fn task_table(
                 }
                 @if with_cluster { td { (cluster_link(&task.cluster)) } }
                 td.progress {
-                    @if let Some(counts) = job.map(|job| job.total_counts) {
-                        (progress_bar(&counts)) (counts.succeeded()) "/" (counts.targets)
+                    @if let Some(job) = job {
+                        (progress_bar(job.percent, &job.total_counts)) (job.percent) " %"
                     }
                 }
                 td { (relative(task.created_at, now)) }
@@ -146,7 +146,7 @@ pub(super) async fn task_table(
             }
         }
     };
-    let headings = ["State", "Command", "Cluster", "Nodes", "Queued", "Time", ""];
+    let headings = ["State", "Command", "Cluster", "Progress", "Queued", "Time", ""];
     let headings =
         Vec::from_iter(headings.into_iter().filter(|it| with_cluster || *it != "Cluster"));
     Ok(table(&headings, rows))
