@@ -58,6 +58,8 @@ is_kept() (
 
 case $DAYS in *[0-9]) age=${DAYS}d ;; *) age=$DAYS ;; esac
 minutes=$(minutes_of --older-than "$age")
+[ "$minutes" = 0 ] || [ "$minutes" -ge 60 ] ||
+  fail "--older-than must be 0 or at least 1h: m means minutes, so write months as days, such as 90d"
 check_choice --dry-run "$DRY_RUN"
 tags=$(old_tags)
 if [ -z "$tags" ]; then

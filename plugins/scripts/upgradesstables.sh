@@ -4,6 +4,7 @@
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
+# C* dry-run: true
 # C* roles: irreversible
 # C* group: sstables
 # C* position: 30
@@ -39,6 +40,7 @@ running=$(releases)
 case $running in
 '' | unknown | *' '*) fail "all nodes must run the same version, but gossip shows: $running; nothing was rewritten" ;;
 esac
+end_dry_run
 set -- upgradesstables -j "$JOBS"
 [ "$INCLUDE_ALL" = no ] || set -- "$@" -a
 rewrite ' Upgrade sstables ' "$@"

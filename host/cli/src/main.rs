@@ -20,6 +20,9 @@ mod invoked_name;
 mod last_job_check;
 mod logging;
 mod manifest_flags;
+mod node_commands;
+#[cfg(test)]
+mod node_commands_tests;
 mod positional_flags;
 #[cfg(test)]
 mod released_tests;
@@ -142,6 +145,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Topology(args) => topology::topology(*args).await,
         Verb::Doctor(args) => doctor::doctor(*args).await,
         Verb::Health(args) => health::health(*args).await,
+        Verb::Node(args) => verbs::node::node(args.verb).await,
         Verb::Repairs(args) => verbs::repairs::repairs(args.verb).await,
         Verb::Cql(args) => verbs::cql::cql(*args).await,
         Verb::Stress(args) => verbs::stress::stress(*args).await,

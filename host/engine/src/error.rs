@@ -32,6 +32,8 @@ pub enum EngineErrorCode {
     JobBusy,
     /// The protected cluster in [`EngineError::at`] needs the operator's consent.
     ConsentNeeded,
+    /// No node shows the cluster's ring.
+    NoRing,
     /// The store has no such job.
     NoSuchJob,
 }

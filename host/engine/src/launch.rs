@@ -8,7 +8,7 @@
 pub(crate) mod consent;
 
 use crate::{
-    EngineError, EngineErrorKind, JobOutcome, NotStartedReason, Session,
+    EngineError, EngineErrorCode, EngineErrorKind, JobOutcome, NotStartedReason, Session,
     access::jmx_options::may_cql_vouch,
     access::open_adapters::ClusterAccess,
     clusters::{lifecycle::begin_creation, named_cluster::explain_saved_flags},
@@ -144,7 +144,7 @@ fn check_parallel_limits(request: &LaunchRequest, clusters: usize) -> Result<(),
 
 /// Refuses the job if another job has the cluster's lease, or a node cannot take it. Lesser issues
 /// become warnings.
-async fn run_preflight(
+pub(crate) async fn run_preflight(
     request: &LaunchRequest,
     session: &Session,
     ClusterAccess { logins, cluster, needs_nodetool, .. }: &ClusterAccess,
@@ -173,6 +173,10 @@ async fn run_preflight(
     session.caller.handover.set_lease(&terms.options);
     prepared.preempted = match preempted {
         Err(_) if terms.can_wait(session, &prepared.created.policy) => Vec::new(),
+        Err(error) if request.is_dry_run && error.code == EngineErrorCode::LeaseHeld => {
+            prepared.warnings.push(format!("the job cannot begin yet: {}", error.message));
+            Vec::new()
+        }
         preempted => preempted?,
     };
     prepared.warnings.extend(warnings?);

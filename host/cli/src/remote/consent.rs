@@ -12,7 +12,7 @@ use quorate_schedule::Impact;
 /// nothing, on any cluster.
 pub(super) fn send_with_consent<T>(
     request: &TaskRequest,
-    send: impl Fn(TaskRequest) -> Result<T, ApiError>,
+    mut send: impl FnMut(TaskRequest) -> Result<T, ApiError>,
 ) -> Result<T, ApiError> {
     let mut request = request.clone();
     loop {

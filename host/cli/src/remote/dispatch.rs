@@ -9,11 +9,12 @@ use super::{
 };
 use crate::{
     args::{Cli, PluginVerb, Verb},
-    command_catalog::{CommandCatalog, LOCAL_LATER_VERB},
+    command_catalog::{CommandCatalog, YIELDING_VERBS},
     command_line::{self, CommandCall, first_word, with_commands},
     help,
     invoked_name::ProgramName,
     logging,
+    node_commands::NODE_VERB,
     ui::stdout_stderr::eprint_line,
     verbs::par,
 };
@@ -58,6 +59,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         Verb::Topology(args) => inspection::topology(client, &args),
         Verb::Doctor(args) => inspection::doctor(client, &args),
         Verb::Health(args) => inspection::health(client, &args).await,
+        Verb::Node(args) => inspection::node(client, &args.verb).await,
         Verb::Repairs(args) => inspection::repairs(client, args.verb),
         Verb::Cql(args) => cql_requests::cql(client, &args).await,
         Verb::Stress(args) => cql_requests::stress(client, &args).await,
@@ -97,7 +99,7 @@ fn local_only(verb: &str) -> EngineError {
 fn commands_for(url: &str, words: &[OsString]) -> Result<CommandCatalog, EngineError> {
     let verb = first_word(words);
     let subject = if verb == "help" { first_word(&words[1..]) } else { verb };
-    if command_line::is_built_in(subject) && subject != LOCAL_LATER_VERB
+    if command_line::is_built_in(subject) && !YIELDING_VERBS.contains(&subject)
         || command_line::is_version_flag(verb)
         || help::is_options_request(words)
     {
@@ -126,7 +128,9 @@ fn parse_request(
         EngineError::usage(format!("the server has no command '{}'", first_word(&line)))
             .hint("after --, write a command with its flags, such as: repair -c prod")
     };
-    commands.find(first_word(&line)).ok_or_else(no_command)?;
+    if first_word(&line) != NODE_VERB {
+        commands.find(first_word(&line)).ok_or_else(no_command)?;
+    }
     let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
     let matches = command_line::parse(&tree, &line).map_err(|error| {
         let text = help::usage_error(&error, &mut tree, &commands.manifests, &line);

@@ -38,16 +38,18 @@ pub(super) async fn launch(
     request: &TaskRequest,
     show: DisplayArgs,
 ) -> Result<u8, EngineError> {
-    let mut body =
-        NewTask { request: request.clone(), fail_fast: !show.detach, ..NewTask::default() };
+    let mut body = NewTask { fail_fast: !show.detach, ..NewTask::default() };
     match target {
         ClusterTarget::Named(name) => body.cluster = Some(name.clone()),
         ClusterTarget::Labelled(labels) => body.labels = Some(labels.clone()),
     }
-    let sender = client.clone();
+    let (sender, request) = (client.clone(), request.clone());
     let submit = move || {
-        let send = |request| sender.post("/tasks", &NewTask { request, ..body.clone() });
-        let tasks = queued_tasks(send_with_consent(&body.request, send))?.into_iter();
+        let send = |request| {
+            body.request = request;
+            sender.post("/tasks", &body)
+        };
+        let tasks = queued_tasks(send_with_consent(&request, send))?.into_iter();
         Ok(tasks.map(|task| History { task, records: Vec::new() }).collect())
     };
     submit_and_follow(client, show, submit).await

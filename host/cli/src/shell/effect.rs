@@ -1,7 +1,7 @@
 //! Decides whether a command line changes anything, and on which clusters. A verb that is not
 //! listed here counts as a change.
 use super::line::CQL_VERB;
-use crate::{command_catalog::CommandCatalog, manifest_flags::arg_id};
+use crate::{command_catalog::CommandCatalog, manifest_flags::arg_id, node_commands::command_at};
 use clap::ArgMatches;
 use quorate_contract::ClusterChange;
 use quorate_spec::{Consequence, NO_CLUSTER, is_read_only_cql};
@@ -60,7 +60,7 @@ impl<'a> Call<'a> {
 
     /// Returns `true` if the verb is a plugin, a script or `par`, and so has a plan.
     pub(super) fn is_command(&self, commands: &CommandCatalog) -> bool {
-        matches!(self.path[..], [name] if name == "par" || commands.find(name).is_some())
+        self.path == ["par"] || command_at(&self.path, &commands.manifests).is_some()
     }
 
     fn creates_cluster(&self, commands: &CommandCatalog) -> bool {
@@ -123,6 +123,7 @@ impl<'a> Call<'a> {
             | ["check-in", "token", "list"]
             | ["machines" | "server", "list"]
             | ["repairs", "status"]
+            | ["node", "show" | "log"]
             | ["cluster" | "schedule" | "token" | "plugin", "list" | "show" | "info" | "why"] => {
                 Effect::Read
             }
@@ -177,6 +178,7 @@ mod tests {
             ("restart", Subject::Cluster("used".into())),
             ("backups purge --tag t", Subject::Cluster("used".into())),
             ("future", Subject::Cluster("used".into())),
+            ("node stop a", Subject::Cluster("used".into())),
             ("flush -cenv=prod", Subject::Cluster("env=prod".into())),
             ("par --cluster=a true", Subject::Cluster("a".into())),
             ("clear-snapshots --dry-run no", Subject::Cluster("used".into())),
@@ -209,6 +211,8 @@ mod tests {
             "backup --list",
             "backups list",
             "backups purge --keep-last 1 --dry-run",
+            "node show",
+            "node log a",
             "machines list",
             "cluster show a",
         ] {

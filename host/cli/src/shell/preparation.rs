@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     args::Cli,
-    command_catalog::{CommandCatalog, LATER_VERBS, LOCAL_LATER_VERB, load_commands},
+    command_catalog::{CommandCatalog, LATER_VERBS, YIELDING_VERBS, load_commands},
     command_line::{is_built_in, normalize, with_commands},
     help,
     invoked_name::ProgramName,
@@ -101,7 +101,7 @@ pub(super) fn prepare(
     let lookup = Lookup::new(&site, runtime)?;
     let probe = || lookup.probe(PROBE_TIMEOUT).map_err(|error| site.locate(error));
     let may_be_command = !is_built_in(verb)
-        || verb == LOCAL_LATER_VERB
+        || YIELDING_VERBS.contains(&verb)
         || site.server.is_none() && LATER_VERBS.contains(&verb);
     let commands = match (may_be_command, &site.server) {
         (false, _) => CommandCatalog::default(),
@@ -142,8 +142,8 @@ pub(super) fn prepare(
         let commands = lookup.commands()?;
         let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
         let scheduled = parse(&tree, &commands, &call.texts("command"))?;
-        let name = scheduled.as_ref().and_then(ArgMatches::subcommand_name);
-        if let Some(command) = name.and_then(|name| tree.find_subcommand(name)) {
+        let path = scheduled.as_ref().map(|matches| Call::new(matches).path).unwrap_or_default();
+        if let Some(command) = path.iter().try_fold(&tree, |it, name| it.find_subcommand(name)) {
             prepared.find_consent_flag(command, 1);
         }
         subjects.extend(scheduled.iter().flat_map(|it| Call::new(it).targets(selected.as_deref())));

@@ -48,7 +48,7 @@ pub use cql_statements::{
     split_cql_statements,
 };
 pub use cql_tables::cql_tables;
-pub use duration::parse_duration;
+pub use duration::{parse_duration, parse_long_duration};
 pub use execution_site::ExecutionSite;
 pub use flag_spellings::{FlagSpellings, RESPELLED_FLAGS, released_spelling};
 pub use healing::{

@@ -17,7 +17,7 @@ const MAX_FALLBACK_NODES: usize = 6;
 /// A named cluster whose settings have been read and checked.
 #[derive(Clone, Debug)]
 pub(crate) struct NamedCluster {
-    pub(super) name: String,
+    pub(crate) name: String,
     /// `None` if the client stores the cluster.
     pub(super) file: Option<ClusterFile>,
     pub(super) saved: ClusterSpec,

@@ -70,11 +70,7 @@ pub(super) async fn obtain(
         // The preflight has checked the name that a deletion asks for.
         let is_deletion = job.created.policy.cluster_change() == Some(ClusterChange::Delete);
         match (protected, outage) {
-            (Some(name), Some(outage)) => {
-                let what = format!("cluster {name} is protected, and {outage}");
-                let hints = [SAFE_ALTERNATIVES, "to accept the outage, add --force"];
-                return Err(EngineError::not_started(what).hints(hints));
-            }
+            (Some(name), Some(outage)) => return Err(outage_refusal(&name, outage)),
             (Some(name), None) if !is_deletion && !is_given(request, &name) => {
                 questions.push((name, job));
             }
@@ -93,6 +89,24 @@ pub(super) async fn obtain(
         true => Ok(()),
         false => Err(EngineError::not_started("cancelled; nothing was changed")),
     }
+}
+
+fn outage_refusal(name: &str, outage: &str) -> EngineError {
+    EngineError::not_started(format!("cluster {name} is protected, and {outage}"))
+        .hints([SAFE_ALTERNATIVES, "to accept the outage, add --force"])
+}
+
+/// Makes the refusals of [`obtain`] that no answer lifts, for a dry run.
+pub(crate) fn check_refusals(
+    request: &LaunchRequest,
+    session: &Session,
+    job: &PreparedJob,
+) -> Result<(), EngineError> {
+    check_strict(request, std::slice::from_ref(job))?;
+    let applies = !request.spec.force && class_of(request, job).needs_consent();
+    let Some(outage) = job.full_outage.as_ref().filter(|_| applies) else { return Ok(()) };
+    let protected = find_protected(session, request.cluster.as_ref(), &job.created, &job.seed)?;
+    protected.map_or(Ok(()), |name| Err(outage_refusal(&name, outage)))
 }
 
 /// With `--strict`, refuses jobs whose guarantee no order of nodes can keep.

@@ -7,6 +7,7 @@ use crate::{
     hosts::new_host_list::planned_machines,
     hosts::reverse_dns::use_dns_names,
     machines::check_provider,
+    maintenance::{MarkedNodes, check_own_nodes},
     plugins::parse_resource_limits::parse_plugin_limits,
     plugins::{
         backup_reports::may_report_backups, plan_permissions::check_plan,
@@ -219,7 +220,10 @@ async fn prepare_job(
         true => ringless_jobs::check_policy(&policy)?,
         false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
     }
-    ring_changes::check_changes(&found.topology, &policy, &targets, &request.roles)?;
+    let (ring, now) = ((&found.topology, &hosts[..]), session.clock.wall_now());
+    let marked = MarkedNodes::read(&access.logins, &request.spec, ring, now).await;
+    ring_changes::check_changes(&found.topology, &policy, &targets, &request.roles)
+        .map_err(|error| marked.explain(error))?;
     let cluster = found.topology.cluster.as_str();
     session.components.check_policies(&*request.command, component.as_ref(), cluster)?;
     let manifest = request.command.manifest();
@@ -279,6 +283,10 @@ async fn prepare_job(
         addresses: request.host_map.entries_to_store(),
         operator: Some(session.caller.operator()),
     };
+    created.policy.leaves_down =
+        request.roles.has(quorate_contract::CommandRole::BeginsMaintenance);
+    warnings.extend(marked.check(&created, now)?);
+    Box::pin(check_own_nodes(&*access.logins, &request.spec, &created)).await?;
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     if let Some(strategy) = &strategy {
         read_strategy_facts(access, &found.seed, &strategy.manifest().needs, &mut created).await?;

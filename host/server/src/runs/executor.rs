@@ -73,7 +73,10 @@ fn refused(error: &EngineError) -> RunOutcome {
         _ if error.kind == EngineErrorKind::NotStarted || is_storage_error(error) => {
             RefusalCause::Temporary
         }
-        EngineErrorCode::Other | EngineErrorCode::NoSuchJob => RefusalCause::Invalid,
+        EngineErrorCode::Other
+        | EngineErrorCode::ConsentNeeded
+        | EngineErrorCode::NoRing
+        | EngineErrorCode::NoSuchJob => RefusalCause::Invalid,
     };
     RunOutcome::Refused(cause, task_error(error))
 }
@@ -214,7 +217,7 @@ impl Attempt {
         spec.order.allow_long_down |= task.options.allow_long_down;
         spec.order.yes_through = task.options.yes_through.clone().or(spec.order.yes_through);
         if let Some(digest) = &task.plan_digest
-            && specs::plan_digest(&specs::preview(&session, spec.clone()).await?) != *digest
+            && specs::plan_digest(&specs::preview(&session, spec.clone(), false).await?) != *digest
         {
             return Err(EngineError::unreadable("the plan has changed since it was reviewed")
                 .hint("make a new plan, review it, and run that"));

@@ -29,6 +29,7 @@ pub fn manifest() -> Manifest {
     let summary = "Restore all data of one stopped node, and start it";
     Manifest {
         arguments,
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: ["check", "download", "clear"].map(Into::into).into(),
         optional_cql: true,
         programs: vec!["service".into()],
@@ -101,10 +102,12 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         needs_stable_ring: true,
         ..Stage::new("install", "Put the files into place, start the node and repair it")
     };
+    // A preview differs only in that it does not record the damage that it finds.
+    let first = if context.dry_run { "preview" } else { "check" };
     let stages = vec![
         Stage {
             all_ranges: true,
-            ..Stage::at_once("check", "Check that the backup is this node's, and recent enough")
+            ..Stage::at_once(first, "Check that the backup is this node's, and recent enough")
         },
         Stage::at_once("download", "Download and verify the files"),
         install,

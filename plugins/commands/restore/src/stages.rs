@@ -58,6 +58,7 @@ pub fn manifest() -> Manifest {
             Transfer::arguments("Keyspace or table to restore (required without --stream)"),
         ]
         .concat(),
+        dry_run_stages: vec!["preview".into()],
         lighter_stages: ["check", "download", "schema", "tables", "statements", "load", "clear"]
             .map(Into::into)
             .into(),
@@ -186,7 +187,12 @@ fn repair_note(transfer: &Transfer) -> ResultNote {
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
-    let RestoreOptions { transfer, stream, .. } = RestoreOptions::read(&args)?;
+    let RestoreOptions { transfer, stream, source, .. } = RestoreOptions::read(&args)?;
+    // A dry run does not run the operator's --download command.
+    if context.dry_run && matches!(source, Source::Store(_)) {
+        let summary = "Check that the backup fits each node, and measure the data to restore";
+        return Ok(PlanDocument { stages: vec![Stage::at_once("preview", summary)] });
+    }
     let stall_ms = flags::stall_ms(&args)?;
     if stream.is_some() {
         return Ok(PlanDocument { stages: stream_stages(&transfer, stall_ms) });
@@ -259,8 +265,9 @@ fn merge_warning(targets: usize, nodes: usize) -> String {
     }
     format!(
         "{MERGE_WARNING} Do not truncate unless `quorate logs JOB` shows TRUNCATE statements; run \
-         those first to keep only the backup's rows. Truncate only if no node was skipped since: \
-         TRUNCATE also empties a skipped node, which is never loaded"
+         those first, with `quorate cql` or cqlsh, to undo a DELETE and keep only the backup's \
+         rows. Truncate only if no node was skipped since: TRUNCATE also empties a skipped node, \
+         which is never loaded"
     )
 }
 

@@ -5,7 +5,7 @@ use crate::{
         command_form::{fill_form, links_to_fields, render_fields},
         fields::{Fields, query_string},
         page::{Page, PageContext},
-        widgets::{Badge, Input, Tone, cluster_link, empty, labels, problem_notice},
+        widgets::{Badge, Input, cluster_link, empty, labels, problem_notice},
     },
     problem::Problem,
 };
