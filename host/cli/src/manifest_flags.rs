@@ -67,7 +67,9 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
             command = rename_conflicting_flag(command, name, &arg_id(&argument.name));
         }
     }
-    command
+    manifest.arguments.iter().fold(command, |command, Argument { name, .. }| {
+        crate::positional_flags::with_flag_for(command, &arg_id(name), name)
+    })
 }
 
 /// Adds `--file`, and hides the flags that select existing nodes. The file may supply required

@@ -53,6 +53,8 @@ async fn output_and_exit_codes_equal_local_ones() {
         ("run -c prod --rack rack9 --command true", 3),
         ("doctor -c prod --except 127.0.0.254", 3),
         ("topology -c prod", 0),
+        ("node show -c prod", 0),
+        ("node log 127.0.0.254 -c prod", 3),
         ("restart --help", 0),
     ] {
         let (local, remote) = both(line, code).await;

@@ -92,7 +92,8 @@ fn jmx_hint(cause: FailureCause) -> &'static str {
         }
         FailureCause::ConnectionRefused => {
             "check that Cassandra is running on the node; if JMX listens elsewhere, set \
-             --jmx-port PORT or --jmx-args '-h ADDRESS' (not with --jmx require)"
+             --jmx-port PORT or --jmx-args '-h ADDRESS' (not with --jmx require); \
+             `quorate node show` says why a node is down"
         }
         FailureCause::Starting => "Cassandra is still starting on the node: try again in a moment",
         FailureCause::RmiUrl => {

@@ -118,6 +118,7 @@ impl TaskRequest {
             stable,
             round_pause: _,
             force,
+            confirm: _,
             steal_lease,
             accept_missing_leases,
         } = self;
