@@ -14,6 +14,7 @@ async fn protected_cluster() -> TestEnv {
 async fn protected_cluster_refuses_scripts_without_consent() {
     let env = protected_cluster().await;
     let run = async |line: &str| env.run_cli(&Vec::from_iter(line.split(' '))).await;
+    run(&format!("cluster add {}", env.job_args("shop", &["--replace"]).join(" "))).await.code(0);
     run("cluster list").await.code(0).assert_stdout(", protected");
     for line in [
         "run -c shop --confirm other -- true",
@@ -80,5 +81,9 @@ async fn server_wants_consent_for_new_tasks_and_schedules() {
     let queued = server.run("schedule run old").await;
     let watch = queued.code(0).out.split('`').nth(1).unwrap().replace("quorate ", "");
     server.run(&watch).await.code(0).assert_stdout("done");
+    for flag in ["--protect", "--replace"] {
+        server.run(&format!("cluster add b --seed-host b.invalid --no-check {flag}")).await.code(0);
+    }
+    server.run("cluster list").await.code(0).assert_stdout("not connected yet, protected");
     server.shutdown().await;
 }

@@ -1,7 +1,10 @@
 //! Adds, changes, lists and removes named clusters.
-use super::named_cluster::{
-    NamedCluster, check_has_one_name, checked_settings, name_with_tag, read_file, ring_of,
-    unknown_cluster_error,
+use super::{
+    named_cluster::{
+        NamedCluster, check_has_one_name, checked_settings, name_with_tag, read_file, ring_of,
+        unknown_cluster_error,
+    },
+    protection::was_protected,
 };
 use crate::{
     Caller, ClusterDefinition, ClusterSurvey, EngineError,
@@ -12,8 +15,8 @@ use quorate_actions::{check_lease_dir, check_remote_dir};
 use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore, KnownRing};
 use quorate_contract::Manifest;
 use quorate_spec::{
-    ClusterSpec, LoginSettings, PROVIDER_SETTING, SettingValue, Spec, Targets, check_cluster_name,
-    find_setting, merge_provider_settings, remove_provider_setting,
+    ClusterSpec, LoginSettings, PROTECT_SETTING, PROVIDER_SETTING, SettingValue, Spec, Targets,
+    check_cluster_name, find_setting, merge_provider_settings, remove_provider_setting,
 };
 use quorate_store::Home;
 use std::{collections::BTreeSet, path::PathBuf};
@@ -85,7 +88,8 @@ impl ClusterManager {
         })
     }
 
-    /// Checks and saves a new cluster. With `replace`, it takes the place of one with that name.
+    /// Checks and saves a new cluster. With `replace`, it takes the place of one with that name,
+    /// and keeps only its protection.
     ///
     /// # Errors
     /// The name is taken, a setting is invalid, or the cluster cannot be read. Nothing is saved.
@@ -95,7 +99,7 @@ impl ClusterManager {
         name: &str,
         scope: ClusterScope,
         replace: bool,
-        change: ClusterChange,
+        mut change: ClusterChange,
     ) -> Result<SavedCluster, EngineError> {
         check_cluster_name(name)
             .map_err(|why| EngineError::usage(format!("invalid cluster name: {why}")))?;
@@ -110,6 +114,9 @@ impl ClusterManager {
                 "your own cluster {name} would hide the team's"
             ))
             .hint(format!("first run: quorate cluster remove {name}")));
+        }
+        if existing.is_some() && was_protected(&self.store, name) {
+            change.values.settings.insert(PROTECT_SETTING.into(), SettingValue::Switch(true));
         }
         let file = ClusterFile::empty(self.store.path(name, scope));
         self.save(caller, name, file, ClusterChange { accept_new_ring: true, ..change }).await

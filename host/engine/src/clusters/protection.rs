@@ -55,6 +55,12 @@ pub(crate) fn find_protected(
     Ok(None)
 }
 
+/// Returns `true` if a saved cluster is protected, or if its file is damaged and may say so.
+pub(super) fn was_protected(store: &ClusterStore, name: &str) -> bool {
+    let saved = read_file(store, name).ok().and_then(|file| checked_settings(&file).ok());
+    saved.map_or_else(|| may_be_protected(store, name), |saved| saved.is_protected())
+}
+
 /// Returns `false` if the file cannot have the setting. Its damage then stops no unrelated request.
 fn may_be_protected(store: &ClusterStore, name: &str) -> bool {
     let path = store.scope_of(name).ok().flatten().map(|scope| store.path(name, scope));
