@@ -9,6 +9,7 @@ end_dry_run() {
   is_dry_run || return 0
   check_names_exist
   stats=$(ask tablestats) || exit
+  # shellcheck disable=SC2154 # Set by tables.sh.
   printf '%s\n' "$stats" | CHOSEN=$chosen LC_ALL=C awk '
     BEGIN { for (at = count = split(ENVIRON["CHOSEN"], names); at > 0; at--) wanted[names[at]] = 1 }
     /^Keyspace ?: / { keyspace = $NF }

@@ -5,7 +5,7 @@
 # Prints `size KEYSPACE BYTES` for that data, and `has NAME` for the names that it may have meant.
 measure_tables() {
     for data; do
-        [ -r "$data" ] && [ -x "$data" ] || fail "$(id -un) cannot read $data: use --sudo"
+        { [ -r "$data" ] && [ -x "$data" ]; } || fail "$(id -un) cannot read $data: use --sudo"
     done
     # A compaction may remove a file while find looks.
     find -L "$@" -mindepth 2 -maxdepth 3 -printf '%y/%s/%P\n' 2>/dev/null | awk -F / '
