@@ -10,8 +10,14 @@ use quorate_sdk::{
 };
 
 const SCRIPT: &str = include_str!("../../../scripts/cleanup.sh");
-const COMMON: &str = include_str!("../../../scripts/shared/common.sh");
-const JOIN_RECORD: &str = include_str!("../../../scripts/shared/join_record.sh");
+/// The lines that source a file, with its text. Each follows the file that has the line.
+const SOURCED_FILES: [(&str, &str); 5] = [
+    (". ./shared/common.sh", include_str!("../../../scripts/shared/common.sh")),
+    (". ./../lib/lifecycle/src/near_names.sh", include_str!("../../lifecycle/src/near_names.sh")),
+    (". ./shared/tables.sh", include_str!("../../../scripts/shared/tables.sh")),
+    (". ./shared/dry_run.sh", include_str!("../../../scripts/shared/dry_run.sh")),
+    (". ./shared/join_record.sh", include_str!("../../../scripts/shared/join_record.sh")),
+];
 const JOBS: &str = "2";
 
 /// The name of [`departure_stage`].
@@ -136,7 +142,7 @@ fn finish(call: Call<'_>) -> Result<(), Failure> {
 
 /// Returns `cleanup.sh` with the files that it sources, as the one file that a node gets.
 fn joined_script() -> String {
-    SCRIPT.replace(". ./shared/common.sh", COMMON).replace(". ./shared/join_record.sh", JOIN_RECORD)
+    SOURCED_FILES.into_iter().fold(SCRIPT.to_owned(), |all, (line, text)| all.replace(line, text))
 }
 
 #[cfg(test)]
