@@ -32,7 +32,7 @@ fn add_rejects_bad_input() {
         (&["UN a", "DN a", "new b"], json!({}), "not up and normal: 192.0.2.2"),
         (&["UN a", "UN b"], json!({}), "--finish DC"),
         (&["UN a"], json!({"finish": "a"}), "a is the only data center"),
-        (&["UN a"], json!({"finish": "b"}), "--finish b: no such data center"),
+        (&["UN a"], json!({"finish": "b"}), "there is no data center b; choose from: a"),
         (usual, json!({"from": "b"}), "there is no data center b"),
         (&[], json!({"new-host": []}), "name the new nodes"),
         (&[], json!({"replication": ["k=-1"]}), "expected KEYSPACE=NUMBER"),
