@@ -61,6 +61,7 @@ fn undo_brings_back_values_options_and_files() {
 fn old_secrets_stay_on_the_node() {
     let tls = format!("{OLD}client_encryption_options:\n  api_key: hunter2\n");
     for (path, text, change) in [
+        ("/c/jvm-server.options", "-DlicenseKey=hunter2\n", json!({"jvm": ["-DlicenseKey=none"]})),
         (YAML, &*tls, json!({"unset": ["client_encryption_options"]})),
         (YAML, &*tls, json!({"set": ["client_encryption_options.api_key=none"]})),
         (
