@@ -65,6 +65,12 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     args: &Args,
 ) -> Result<Outcome, Failure> {
     if node.context().stage == UNMARK || node.facts().is_up() {
+        // An interrupted stop may have closed the CQL port. Some nodes keep it closed on purpose.
+        if node.refresh().ok().and_then(|facts| facts.live?.serving) == Some(false) {
+            let key = &node.facts().key;
+            node.warn(&format!("if it should accept clients, run `quorate restart --node {key}`"));
+            return Ok(Outcome::done("was up already, but accepts no clients"));
+        }
         return Ok(Outcome::done("was up already"));
     }
     check_may_start(node)?;
@@ -103,7 +109,10 @@ fn check_start_limits<H: Host + Files + Script>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_sdk::testing::{Scripted, args, facts};
+    use quorate_sdk::{
+        LiveFacts, NodeFacts,
+        testing::{Reply, Scripted, args, facts},
+    };
 
     #[test]
     fn up_node_is_not_restarted() {
@@ -112,8 +121,15 @@ mod tests {
             plan(&PlanContext { nodes, targets, ..PlanContext::default() }).unwrap().stages;
         assert_eq!(stages[0].impact, Some(Impact::None));
         for stage in [START, UNMARK] {
-            let node = Scripted::new([]).node_in(stage, "UN");
-            assert_eq!(run(&node, &args([])), Ok(Outcome::done("was up already")));
+            for (serving, summary) in [
+                (Some(true), "was up already"),
+                (Some(false), "was up already, but accepts no clients"),
+            ] {
+                let live = LiveFacts { generation: None, serving, mode: None, boot: None };
+                let fresh = NodeFacts { live: Some(live.into()), ..facts("UN") };
+                let node = Scripted::new([("refresh n1", Reply::Node(fresh))]).node_in(stage, "UN");
+                assert_eq!(run(&node, &args([])), Ok(Outcome::done(summary)));
+            }
         }
     }
 
