@@ -11,7 +11,9 @@ has_sstables() (
     if [ ! -x "$parent/" ]; then
       answer=
     elif [ -d "$directory" ]; then
-      case $(LC_ALL=C find -L "$directory/" -name '*-Data.db' 2>&1 | head -n 100) in
+      # A new file system has a lost+found, which only root can read.
+      case $(LC_ALL=C find -L "$directory/" -name lost+found -prune -o -name '*-Data.db' -print 2>&1 |
+        head -n 100) in
       *-Data.db*) echo yes && exit ;;
       ?*) answer= ;;
       esac

@@ -301,6 +301,17 @@ mod tests {
     }
 
     #[test]
+    fn new_disk_is_empty_despite_lost_and_found() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        create(&root.join("a/nb-1-big-Data.db"), "");
+        create(&root.join("b/lost+found/nb-1-big-Data.db"), "");
+        let yaml = format!("data_file_directories: [{0}/a, {0}/b]\n", root.display());
+        let empty = block_on(empty_data_directory(&LocalShell(root), &configure(root, &yaml)));
+        assert_eq!(empty, Some(format!("{}/b", root.display())));
+    }
+
+    #[test]
     fn notices_one_missing_directory_of_several() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
