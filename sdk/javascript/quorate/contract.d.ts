@@ -51,6 +51,10 @@ export type Argument = {
   default?: string;
   /** A heading below which `--help` only names the flag, to keep the page short. */
   heading?: string;
+  /** Help, completion and forms leave the argument out. It still works. */
+  hidden?: boolean;
+  /** The values of a single text with which the command has the role `irreversible`. */
+  irreversibleValues?: string[];
   /** Giving it overrides a safety check. On a server, that needs an admin or a second operator. */
   needsApproval?: boolean;
   /**
@@ -66,6 +70,11 @@ export type Argument = {
    * `programs`. A default has to begin with one of those.
    */
   program?: boolean;
+  /**
+   * The values of a single text with which the command changes nothing, such as `list`. Needs
+   * the grant `skip-confirmation`.
+   */
+  readingValues?: string[];
   /** The argument may be given more than once, and its value is a list. */
   repeated?: boolean;
   /** The argument must be given. */
@@ -76,6 +85,11 @@ export type Argument = {
   scheduledDefault?: string;
   /** The value never appears in a log, a journal, an event or an error. */
   secret?: boolean;
+  /**
+   * The flag that help and printed command lines show instead of the name, without dashes.
+   * `--NAME` still works, and the name stays the key of the value.
+   */
+  shownAs?: string;
   /** The argument has no `--NAME`, and takes all words after `--`. */
   trailing?: boolean;
   /** `quorate set JOB NAME=VALUE` may change the value. The host calls `plan` to validate it. */
@@ -165,7 +179,14 @@ export type ArgumentRole =
   /** The flag with which a deletion removes the data for good. */
   | 'purges-data'
   /** The flag with which the command deletes machines. */
-  | 'deletes-machines';
+  | 'deletes-machines'
+  /**
+   * The reason in a maintenance mark, and never a program or a path. On a server, any text
+   * then needs no `--allow-shell`. Needs the grant `operator-arguments`.
+   */
+  | 'maintenance-reason'
+  /** The duration after which a maintenance is overdue. */
+  | 'maintenance-time';
 
 /** The new state of a backup. */
 export type BackupChange =
@@ -289,12 +310,27 @@ export type CommandRole =
   /** It reboots its nodes' machines, so the host refuses the machine that it runs on. */
   | 'reboots-machine'
   /**
+   * It leaves its nodes down. The host marks each as in maintenance before its run, and
+   * verifies that the other nodes see it down.
+   */
+  | 'begins-maintenance'
+  /**
+   * It may start a node that is in maintenance. The host removes the mark after a run
+   * succeeds.
+   */
+  | 'ends-maintenance'
+  /**
    * It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
    * grant `report-backups`.
    */
   | 'backup'
   /** It changes nothing, so the shell asks no question. Needs the grant `skip-confirmation`. */
-  | 'only-reads';
+  | 'only-reads'
+  /**
+   * Its work cannot be undone, unless an argument says that it only reads. A protected cluster
+   * asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
+   */
+  | 'irreversible';
 
 /** A condition of the current node that `cluster.wait` can wait for. */
 export type Condition =
@@ -550,6 +586,11 @@ export type Manifest = {
    */
   directories?: string[];
   /**
+   * The names of the stages that change nothing, anywhere. A dry run runs those with which its
+   * plan begins. Each needs the impact `none`.
+   */
+  dryRunStages?: string[];
+  /**
    * Conditions that must hold, besides the host's own, before a node counts as healthy again.
    * Each has the syntax of `--gate`: `new-process`. The host refuses to run a command with an
    * unknown gate.
@@ -715,6 +756,11 @@ export type PlanContext = {
   cluster: string;
   /** The command's arguments by name. */
   arguments: Record<string, unknown>;
+  /**
+   * The plan is for the checks of a dry run, so it may begin with stages that a job lacks.
+   * Only a command with `dry-run-stages` gets this further call.
+   */
+  dryRun?: boolean;
   /** The keys of the new hosts that were not in the ring when the job was created. */
   newHosts?: string[];
   /** Every node of the cluster, followed by the new hosts. Empty before the ring is read. */
@@ -849,6 +895,24 @@ export type ResultNote =
     kind: 'next-step';
     /** The instruction, with any command in backticks. */
     text: string;
+  }
+  /**
+   * The way to take back the change of the run's node with another job of the same command.
+   * `show` prints one command line for all nodes with equal notes, however the job has ended.
+   */
+  | {
+    kind: 'undo';
+    /**
+     * The command's arguments, each with its values as they are typed. A flag has no values.
+     * Without any argument, the change cannot be undone.
+     */
+    arguments?: Record<string, string[]>;
+    /** The arguments of this job that the other job needs too. */
+    keep?: string[];
+    /** A later stage makes the change. The note counts once such a stage starts on the node. */
+    planned?: boolean;
+    /** A remark for the operator, or the reason why the change cannot be undone. */
+    text?: string;
   };
 
 /**

@@ -120,6 +120,11 @@ ArgumentRole = Literal[
     "purges-data",
     # The flag with which the command deletes machines.
     "deletes-machines",
+    # The reason in a maintenance mark, and never a program or a path. On a server, any text
+    # then needs no `--allow-shell`. Needs the grant `operator-arguments`.
+    "maintenance-reason",
+    # The duration after which a maintenance is overdue.
+    "maintenance-time",
 ]
 
 # One argument of a command.
@@ -141,6 +146,10 @@ _ArgumentOptional = TypedDict("_ArgumentOptional", {
     "default": str | None,
     # A heading below which `--help` only names the flag, to keep the page short.
     "heading": str | None,
+    # Help, completion and forms leave the argument out. It still works.
+    "hidden": bool,
+    # The values of a single text with which the command has the role `irreversible`.
+    "irreversible-values": list[str],
     # Giving it overrides a safety check. On a server, that needs an admin or a second operator.
     "needs-approval": bool,
     # The value, a `file` or a `text`, lists hosts that are to join the cluster, one on each
@@ -152,6 +161,9 @@ _ArgumentOptional = TypedDict("_ArgumentOptional", {
     # The value is a command line, whose first word `shell` may run besides the manifest's
     # `programs`. A default has to begin with one of those.
     "program": bool,
+    # The values of a single text with which the command changes nothing, such as `list`. Needs
+    # the grant `skip-confirmation`.
+    "reading-values": list[str],
     # The argument may be given more than once, and its value is a list.
     "repeated": bool,
     # The argument must be given.
@@ -162,6 +174,9 @@ _ArgumentOptional = TypedDict("_ArgumentOptional", {
     "scheduled-default": str | None,
     # The value never appears in a log, a journal, an event or an error.
     "secret": bool,
+    # The flag that help and printed command lines show instead of the name, without dashes.
+    # `--NAME` still works, and the name stays the key of the value.
+    "shown-as": str | None,
     # The argument has no `--NAME`, and takes all words after `--`.
     "trailing": bool,
     # `quorate set JOB NAME=VALUE` may change the value. The host calls `plan` to validate it.
@@ -354,11 +369,20 @@ CommandHelp = TypedDict("CommandHelp", {
 CommandRole = Literal[
     # It reboots its nodes' machines, so the host refuses the machine that it runs on.
     "reboots-machine",
+    # It leaves its nodes down. The host marks each as in maintenance before its run, and
+    # verifies that the other nodes see it down.
+    "begins-maintenance",
+    # It may start a node that is in maintenance. The host removes the mark after a run
+    # succeeds.
+    "ends-maintenance",
     # It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
     # grant `report-backups`.
     "backup",
     # It changes nothing, so the shell asks no question. Needs the grant `skip-confirmation`.
     "only-reads",
+    # Its work cannot be undone, unless an argument says that it only reads. A protected cluster
+    # asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
+    "irreversible",
 ]
 
 # A condition of the current node that `cluster.wait` can wait for.
@@ -668,6 +692,9 @@ _ManifestOptional = TypedDict("_ManifestOptional", {
     # The directories that it reads through `files` and `peer-files`. If this list and
     # `writable_directories` are both empty, no file is excluded.
     "directories": list[str],
+    # The names of the stages that change nothing, anywhere. A dry run runs those with which its
+    # plan begins. Each needs the impact `none`.
+    "dry-run-stages": list[str],
     # Conditions that must hold, besides the host's own, before a node counts as healthy again.
     # Each has the syntax of `--gate`: `new-process`. The host refuses to run a command with an
     # unknown gate.
@@ -791,11 +818,30 @@ ResultNoteNextStep = TypedDict("ResultNoteNextStep", {
     "text": str,
 })
 
+# The way to take back the change of the run's node with another job of the same command.
+# `show` prints one command line for all nodes with equal notes, however the job has ended.
+_ResultNoteUndoRequired = TypedDict("_ResultNoteUndoRequired", {
+    "kind": Literal["undo"],
+})
+_ResultNoteUndoOptional = TypedDict("_ResultNoteUndoOptional", {
+    # The command's arguments, each with its values as they are typed. A flag has no values.
+    # Without any argument, the change cannot be undone.
+    "arguments": dict[str, list[str]],
+    # The arguments of this job that the other job needs too.
+    "keep": list[str],
+    # A later stage makes the change. The note counts once such a stage starts on the node.
+    "planned": bool,
+    # A remark for the operator, or the reason why the change cannot be undone.
+    "text": str,
+}, total=False)
+class ResultNoteUndo(_ResultNoteUndoRequired, _ResultNoteUndoOptional): ...
+
 ResultNote = (
     ResultNotePartial
     | ResultNoteShare
     | ResultNoteProduct
     | ResultNoteNextStep
+    | ResultNoteUndo
 )
 
 OutcomeStatus = Literal[
@@ -822,6 +868,9 @@ _PlanContextRequired = TypedDict("_PlanContextRequired", {
     "arguments": dict[str, Any],
 })
 _PlanContextOptional = TypedDict("_PlanContextOptional", {
+    # The plan is for the checks of a dry run, so it may begin with stages that a job lacks.
+    # Only a command with `dry-run-stages` gets this further call.
+    "dry-run": bool,
     # The keys of the new hosts that were not in the ring when the job was created.
     "new-hosts": list[str],
     # Every node of the cluster, followed by the new hosts. Empty before the ring is read.

@@ -62,6 +62,12 @@ type Argument struct {
 	// A heading below which `--help` only names the flag, to keep the page short.
 	Heading string `json:"heading,omitzero"`
 
+	// Help, completion and forms leave the argument out. It still works.
+	Hidden bool `json:"hidden,omitzero"`
+
+	// The values of a single text with which the command has the role `irreversible`.
+	IrreversibleValues []string `json:"irreversible-values,omitzero"`
+
 	// Giving it overrides a safety check. On a server, that needs an admin or a second operator.
 	NeedsApproval bool `json:"needs-approval,omitzero"`
 
@@ -77,6 +83,10 @@ type Argument struct {
 	// `programs`. A default has to begin with one of those.
 	Program bool `json:"program,omitzero"`
 
+	// The values of a single text with which the command changes nothing, such as `list`. Needs
+	// the grant `skip-confirmation`.
+	ReadingValues []string `json:"reading-values,omitzero"`
+
 	// The argument may be given more than once, and its value is a list.
 	Repeated bool `json:"repeated,omitzero"`
 
@@ -91,6 +101,10 @@ type Argument struct {
 
 	// The value never appears in a log, a journal, an event or an error.
 	Secret bool `json:"secret,omitzero"`
+
+	// The flag that help and printed command lines show instead of the name, without dashes.
+	// `--NAME` still works, and the name stays the key of the value.
+	ShownAs string `json:"shown-as,omitzero"`
 
 	// The argument has no `--NAME`, and takes all words after `--`.
 	Trailing bool `json:"trailing,omitzero"`
@@ -212,6 +226,13 @@ const ArgumentRolePurgesData = "purges-data"
 
 // The flag with which the command deletes machines.
 const ArgumentRoleDeletesMachines = "deletes-machines"
+
+// The reason in a maintenance mark, and never a program or a path. On a server, any text
+// then needs no `--allow-shell`. Needs the grant `operator-arguments`.
+const ArgumentRoleMaintenanceReason = "maintenance-reason"
+
+// The duration after which a maintenance is overdue.
+const ArgumentRoleMaintenanceTime = "maintenance-time"
 
 // The new state of a backup.
 type BackupChange string
@@ -339,12 +360,24 @@ type CommandRole string
 // It reboots its nodes' machines, so the host refuses the machine that it runs on.
 const CommandRoleRebootsMachine = "reboots-machine"
 
+// It leaves its nodes down. The host marks each as in maintenance before its run, and
+// verifies that the other nodes see it down.
+const CommandRoleBeginsMaintenance = "begins-maintenance"
+
+// It may start a node that is in maintenance. The host removes the mark after a run
+// succeeds.
+const CommandRoleEndsMaintenance = "ends-maintenance"
+
 // It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
 // grant `report-backups`.
 const CommandRoleBackup = "backup"
 
 // It changes nothing, so the shell asks no question. Needs the grant `skip-confirmation`.
 const CommandRoleOnlyReads = "only-reads"
+
+// Its work cannot be undone, unless an argument says that it only reads. A protected cluster
+// asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
+const CommandRoleIrreversible = "irreversible"
 
 // A condition of the current node that `cluster.wait` can wait for.
 type Condition struct {
@@ -586,6 +619,10 @@ type Manifest struct {
 	// `writable_directories` are both empty, no file is excluded.
 	Directories []string `json:"directories,omitzero"`
 
+	// The names of the stages that change nothing, anywhere. A dry run runs those with which its
+	// plan begins. Each needs the impact `none`.
+	DryRunStages []string `json:"dry-run-stages,omitzero"`
+
 	// Conditions that must hold, besides the host's own, before a node counts as healthy again.
 	// Each has the syntax of `--gate`: `new-process`. The host refuses to run a command with an
 	// unknown gate.
@@ -769,6 +806,10 @@ type PlanContext struct {
 	// The command's arguments by name.
 	Arguments map[string]any `json:"arguments"`
 
+	// The plan is for the checks of a dry run, so it may begin with stages that a job lacks.
+	// Only a command with `dry-run-stages` gets this further call.
+	DryRun bool `json:"dry-run,omitzero"`
+
 	// The keys of the new hosts that were not in the ring when the job was created.
 	NewHosts []string `json:"new-hosts,omitzero"`
 
@@ -888,10 +929,10 @@ type RepairedRanges struct {
 // A statement for the last line of a completed job, from a stage of the plan or from a run.
 // Texts are short clauses in lower case. Equal texts are shown once.
 type ResultNote struct {
-	// One of `partial`, `share`, `product`, `next-step`.
+	// One of `partial`, `share`, `product`, `next-step`, `undo`.
 	Kind string `json:"kind"`
 
-	// Only for `partial`, `product`, `next-step`.
+	// Only for `partial`, `product`, `next-step`, `undo`.
 	Text string `json:"text,omitzero"`
 
 	// Only for `share`.
@@ -899,6 +940,15 @@ type ResultNote struct {
 
 	// Only for `share`.
 	Billionths *int64 `json:"billionths,omitzero"`
+
+	// Only for `undo`.
+	Arguments map[string][]string `json:"arguments,omitzero"`
+
+	// Only for `undo`.
+	Keep []string `json:"keep,omitzero"`
+
+	// Only for `undo`.
+	Planned *bool `json:"planned,omitzero"`
 }
 
 // The change of the ring that each run of a stage makes. The host starts one run at a time,
