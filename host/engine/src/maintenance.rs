@@ -120,7 +120,7 @@ fn manages_marks(job: &JobDefinition) -> bool {
     roles.has(CommandRole::BeginsMaintenance) || roles.has(CommandRole::EndsMaintenance)
 }
 
-/// Checks a job that begins or ends a maintenance.
+/// Checks a job that begins or ends a maintenance. Returns warnings.
 ///
 /// # Errors
 /// The job could not keep the mark, or would start a node that has lost its data.
@@ -128,9 +128,10 @@ pub(crate) async fn check_own_nodes(
     logins: &dyn LoginTransport,
     spec: &Spec,
     job: &JobDefinition,
-) -> Result<(), EngineError> {
+) -> Result<Vec<String>, EngineError> {
+    let mut warnings = Vec::new();
     if !manages_marks(job) {
-        return Ok(());
+        return Ok(warnings);
     }
     if spec.impact.is_some() || job.execution_site != ExecutionSite::Node {
         let what =
@@ -148,7 +149,13 @@ pub(crate) async fn check_own_nodes(
             continue;
         }
         let (shell, conf_dir) = (RemoteShell(logins, host), job.conf_dir().unwrap_or_default());
-        if let Some(directory) = empty_data_directory(&shell, conf_dir).await {
+        let empty = empty_data_directory(&shell, conf_dir).await;
+        if let Err(why) = &empty {
+            warnings.push(format!(
+                "the data disks of {key} are not checked: {why}; check --sudo and --conf-dir"
+            ));
+        }
+        if let Ok(Some(directory)) = empty {
             let what = format!("{key} has no data files in {directory}, so reads could miss rows");
             return Err(EngineError::not_started(what)
                 .hint("check that its data disks are mounted")
@@ -158,5 +165,5 @@ pub(crate) async fn check_own_nodes(
                 ));
         }
     }
-    Ok(())
+    Ok(warnings)
 }

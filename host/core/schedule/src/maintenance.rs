@@ -57,10 +57,11 @@ pub struct MarkEntry {
 
 impl Policy {
     /// Returns `true` if the job may work on a node in maintenance, because that is no accident: it
-    /// changes the ring or the cluster, or gives this one node new data.
+    /// replaces or removes this node, creates or deletes its cluster, or gives it alone new data.
     pub fn takes_over(&self, node: NodeId, targets: &BTreeSet<NodeId>) -> bool {
         let is_alone = |nodes: &BTreeSet<NodeId>| nodes.iter().eq([&node]);
-        self.changes().next().is_some()
+        self.changes_membership_of(node)
+            || self.changes().any(|change| change.dead == Some(node))
             || self.cluster_change().is_some()
             || self.stages.iter().any(|stage| {
                 stage.planned.risks_data && is_alone(stage.named_nodes.as_ref().unwrap_or(targets))
@@ -133,6 +134,40 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{StageChange, StagePolicy, Strategy};
+    use quorate_contract::{ChangeKind, Stage};
+
+    #[test]
+    fn ring_change_takes_over_only_its_own_nodes() {
+        let nodes = [0, 1, 2, 3].map(NodeId);
+        // The node that runs a removal is only its coordinator.
+        for (kind, owns_runner) in [(ChangeKind::Replace, true), (ChangeKind::Remove, false)] {
+            let change = StageChange {
+                kind,
+                order: vec![nodes[0]],
+                dead: Some(nodes[1]),
+                also_dead: [nodes[2]].into(),
+                accept_loss: BTreeSet::new(),
+                accept_fewer_replicas: BTreeSet::new(),
+                allow_rack_change: false,
+                whole_data_center: false,
+            };
+            let stage = StagePolicy {
+                planned: Stage::default(),
+                named_nodes: None,
+                change: Some(change),
+                impact: Impact::Down,
+                strategy: Strategy::Topology,
+                unguarded: false,
+                gates: BTreeSet::new(),
+                dc_parallel: false,
+                stable_ms: 0,
+            };
+            let policy = Policy { stages: vec![stage], ..Policy::default() };
+            let taken = nodes.map(|node| policy.takes_over(node, &nodes.into()));
+            assert_eq!(taken, [owns_runner, true, false, false]);
+        }
+    }
 
     #[test]
     fn second_mark_extends_the_first() {

@@ -165,9 +165,14 @@ impl DownCause {
 /// Returns the next steps, each a sentence and a command line. `flags` select the cluster.
 pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
     let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
-    let start = match node.answer == NodeAnswer::Stopped {
-        true => on_node("node start"),
-        false => on_node("restart --node"),
+    // Both jobs need a ring.
+    let job_or_service = |job: &str, verb: &str| match node.member {
+        Some(_) => on_node(job),
+        None => format!("sudo service cassandra {verb}  # on {}; seeds first", node.name),
+    };
+    let start = match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
+        true => job_or_service("node start", "start"),
+        false => job_or_service("restart --node", "restart"),
     };
     let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
     let replace = on_node("replace --node") + " --dry-run";
@@ -212,7 +217,7 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
         }
         DownCause::Decommissioned => Vec::new(),
         DownCause::Unreachable => vec![
-            ("Check its power and its network. When it is back, start it", on_node("node start")),
+            ("Check its power and its network. When it is back, start it", start),
             ("If the machine is lost, plan its replacement", replace),
         ],
         DownCause::NoAccess => vec![("Check quorate's access", on_node("doctor --node"))],

@@ -49,6 +49,15 @@ fn machine_events_count_only_at_the_end_of_the_log() {
 }
 
 #[test]
+fn node_without_a_ring_is_started_by_hand() {
+    for answer in [NodeAnswer::Stopped, NodeAnswer::Unreachable("no route".into())] {
+        let text = report(vec![NodeReading { answer, ..stopped(|_| {}) }]).text();
+        assert!(text.contains("service cassandra start  # on n1"), "{text}");
+        assert!(!text.contains("quorate node start"), "{text}");
+    }
+}
+
+#[test]
 fn stronger_evidence_wins() {
     let mut node = NodeReading { disks: vec![DiskUse::default()], ..stopped(|_| {}) };
     assert_eq!(cause(node.clone()), "full-disk");
@@ -57,7 +66,7 @@ fn stronger_evidence_wins() {
     assert_eq!(cause(node.clone()), "clean-stop");
     node.traces.blocking_job = Some("2rwq".into());
     let text = report(vec![node.clone()]).text();
-    assert!(text.contains("quorate continue 2rwq") && !text.contains("node start"), "{text}");
+    assert!(text.contains("quorate continue 2rwq") && !text.contains("cassandra start"), "{text}");
     assert_eq!(cause(NodeReading { answer: NodeAnswer::Serving, ..node }), Value::Null);
 }
 

@@ -286,7 +286,7 @@ async fn prepare_job(
     created.policy.leaves_down =
         request.roles.has(quorate_contract::CommandRole::BeginsMaintenance);
     warnings.extend(marked.check(&created, now)?);
-    Box::pin(check_own_nodes(&*access.logins, &request.spec, &created)).await?;
+    warnings.extend(Box::pin(check_own_nodes(&*access.logins, &request.spec, &created)).await?);
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     if let Some(strategy) = &strategy {
         read_strategy_facts(access, &found.seed, &strategy.manifest().needs, &mut created).await?;

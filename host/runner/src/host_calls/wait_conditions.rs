@@ -381,8 +381,7 @@ impl ConditionWaiter {
     }
 
     pub(super) async fn read_facts(&self, node: NodeId) -> Result<NodeFacts, CallError> {
-        let to_call_error = |error| call_error("nodetool", error_text(error));
-        let target = &self.access.locator.locate(node).await.map_err(to_call_error)?;
+        let target = &self.access.locator.locate(node).await.map_err(refresh_error)?;
         let (cluster, topology) = (&*self.access.cluster, &*self.access.locator.topology());
         let answers = tokio::try_join!(cluster.version(target), cluster.poll_ring_members(target));
         if answers.as_ref().is_err_and(|error| error.kind == ClusterErrorKind::Starting)
@@ -390,7 +389,7 @@ impl ConditionWaiter {
         {
             return Ok(facts);
         }
-        let (version, members) = answers.map_err(to_call_error)?;
+        let (version, members) = answers.map_err(refresh_error)?;
         let status = statuses_by_node(topology, &members).remove(&node).ok_or_else(|| {
             call_error(
                 "nodetool",
@@ -410,5 +409,24 @@ impl ConditionWaiter {
             live: Some(Box::new(LiveFacts { generation, serving, mode: mode.ok(), boot })),
             ..self.access.locator.facts()[node.index()].clone()
         })
+    }
+}
+
+fn refresh_error(error: ClusterError) -> CallError {
+    let code = if error.kind == ClusterErrorKind::Starting { "starting" } else { "nodetool" };
+    call_error(code, error_text(error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refresh_tells_a_starting_node_from_a_stopped_one() {
+        use ClusterErrorKind::{Starting, Stopped};
+        for (kind, expected) in [(Starting, "starting"), (Stopped, "nodetool")] {
+            let error = refresh_error(ClusterError { kind, message: "no".into(), hint: "".into() });
+            assert!(matches!(error, CallError::Other { code, .. } if code == expected));
+        }
     }
 }

@@ -76,8 +76,11 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     check_may_start(node)?;
     check_start_limits(node, args)?;
     // It may have begun to start at boot, and a large commit log takes long to replay.
-    let mode = node.refresh().ok().and_then(|facts| facts.live?.mode);
-    if mode.as_deref() != Some("STARTING") {
+    let is_starting = match node.refresh() {
+        Ok(facts) => facts.live.and_then(|live| live.mode).as_deref() == Some("STARTING"),
+        Err(failure) => failure.code == "starting",
+    };
+    if !is_starting {
         let service = Service::read(args)?;
         // A start does nothing to a drained process, or to a unit that has missed a crash.
         service.take_down(node, false)?;
@@ -110,8 +113,8 @@ fn check_start_limits<H: Host + Files + Script>(
 mod tests {
     use super::*;
     use quorate_sdk::{
-        LiveFacts, NodeFacts,
-        testing::{Reply, Scripted, args, facts},
+        CallError, LiveFacts, NodeFacts,
+        testing::{Reply, Scripted, args, facts, topology},
     };
 
     #[test]
@@ -131,6 +134,20 @@ mod tests {
                 assert_eq!(run(&node, &args([])), Ok(Outcome::done(summary)));
             }
         }
+    }
+
+    #[test]
+    fn starting_node_is_only_awaited() {
+        let error = |code: &str| Reply::Error(CallError::new(code, "no"));
+        let host = Scripted::new([
+            ("refresh n1", error("starting")),
+            ("topology", topology([facts("DN")])),
+            ("script [] paths  stopped", error("transport")),
+            ("refresh n1", error("starting")),
+            ("wait healthy", Reply::Node(facts("UN"))),
+        ]);
+        let outcome = run(&host.node_in(START, "DN"), &args([]));
+        assert_eq!(outcome, Ok(Outcome::done("started, healthy after 42 s")));
     }
 
     #[test]

@@ -60,15 +60,26 @@ async fn read_machine(shell: &impl NodeShell, conf_dir: &str) -> Result<String, 
 }
 
 /// Returns a data directory that is certain to have no SSTable.
-pub(crate) async fn empty_data_directory(shell: &impl NodeShell, conf_dir: &str) -> Option<String> {
-    let (_, directories) = stored_directories(&Installation::read(shell, conf_dir).await.ok()?)?;
+///
+/// # Errors
+/// None was found, but not all could be checked.
+pub(crate) async fn empty_data_directory(
+    shell: &impl NodeShell,
+    conf_dir: &str,
+) -> Result<Option<String>, String> {
+    let installation = Installation::read(shell, conf_dir).await.map_err(|error| error.message)?;
+    let (_, directories) = stored_directories(&installation)
+        .ok_or("cannot read the directories from its cassandra.yaml")?;
+    let mut result = Ok(None);
     for directory in directories {
-        let output = run_script(shell, &["machine", "no", "", &directory]).await.ok()?;
-        if parse_machine(&output).ok()?.has_data == Some(false) {
-            return Some(directory);
+        let output = run_script(shell, &["machine", "no", "", &directory]).await;
+        match parse_machine(&output.map_err(|error| error.message)?)?.has_data {
+            Some(true) => {}
+            Some(false) => return Ok(Some(directory)),
+            None => result = Err(format!("cannot read {directory}")),
         }
     }
-    None
+    result
 }
 
 /// Returns the commit log's directory, empty unless it is configured, and the data directories.
@@ -308,7 +319,16 @@ mod tests {
         create(&root.join("b/lost+found/nb-1-big-Data.db"), "");
         let yaml = format!("data_file_directories: [{0}/a, {0}/b]\n", root.display());
         let empty = block_on(empty_data_directory(&LocalShell(root), &configure(root, &yaml)));
-        assert_eq!(empty, Some(format!("{}/b", root.display())));
+        assert_eq!(empty, Ok(Some(format!("{}/b", root.display()))));
+    }
+
+    #[test]
+    fn unknown_directories_do_not_pass_the_disk_check() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        let conf_dir = configure(root, "data_file_directories: *disks\n");
+        let why = block_on(empty_data_directory(&LocalShell(root), &conf_dir)).unwrap_err();
+        assert!(why.contains("cassandra.yaml"), "{why}");
     }
 
     #[test]
