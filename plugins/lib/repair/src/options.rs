@@ -15,8 +15,8 @@ pub(crate) struct RepairScope {
     // After `checked`: the tables that are named singly, as `KEYSPACE.TABLE`.
     #[argument(role = Identifier, role = Keyspaces, value_name = "KS[.TABLE]")]
     pub(crate) table: Vec<String>,
-    /// Leave out this table, unless --table names it.
-    #[argument(role = Identifier, value_name = "[KS.]TABLE")]
+    /// Leave out this table; not with --table.
+    #[argument(conflicts = "table", role = Identifier, value_name = "[KS.]TABLE")]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).
     #[argument(scheduled_default = "true")]
@@ -80,7 +80,7 @@ impl RepairScope {
     }
 
     /// Returns `false` if only single tables are chosen, from which nothing is left out.
-    pub(crate) fn has_whole_keyspace(&self) -> bool {
+    fn has_whole_keyspace(&self) -> bool {
         self.table.is_empty()
             || self.keyspace_name.iter().any(|name| self.tables_of(name).is_empty())
     }

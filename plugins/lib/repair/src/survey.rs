@@ -78,14 +78,6 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
                 Vec::from_iter(all.map(|table| format!("{}.{}", table.keyspace, table.name)));
             self.scope.table.iter().try_for_each(|name| TableChoice::check_exists(name, &known))?;
         }
-        if !self.scope.has_whole_keyspace() {
-            // Either flag may be saved with the cluster, so this is no error.
-            if is_first && !self.scope.exclude_table.is_empty() {
-                let names = self.scope.table.join(", ");
-                self.node.warn(&format!("--exclude-table has no effect: --table chooses {names}"));
-            }
-            return Ok(());
-        }
         for name in &self.scope.exclude_table {
             if !self.facts.all()?.iter().filter(is_selected).any(|table| is_named(table, name)) {
                 let what =
@@ -138,7 +130,7 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
 
     fn exclude_tables(&self, all: &mut Vec<KeyspaceWork>) -> Result<(), Failure> {
         let (names, skips_twcs) = (&self.scope.exclude_table, self.scope.skips_twcs());
-        if names.is_empty() && !skips_twcs || !self.scope.has_whole_keyspace() {
+        if names.is_empty() && !skips_twcs {
             return Ok(());
         }
         let tables = self.facts.all()?;

@@ -263,6 +263,13 @@ fn plan_rejects_bad_input_and_reports_partial_repair() {
 }
 
 #[test]
+fn exclude_table_conflicts_with_table() {
+    let all = crate::manifest().arguments;
+    let flag = all.iter().find(|flag| flag.name == "exclude-table").unwrap();
+    assert_eq!(json!(flag.conflicts), json!(["table"]));
+}
+
+#[test]
 fn each_keyspace_gets_only_its_own_tables() {
     let scope = |names: &[&str]| {
         let given = json!({"table": names, "skip-twcs": true});
