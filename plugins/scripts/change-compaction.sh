@@ -63,13 +63,14 @@ pair='"[A-Za-z0-9_]+":"[A-Za-z0-9_.,+-]*"'
   fail '--compaction-parameters-json takes a JSON object with a "class", and every value in quotes'
 [ -r "$JMXTERM_JAR" ] || fail "$(id -un) can't read $JMXTERM_JAR"
 open=$(opening "$@")
+# The jar can be any program, so only a job runs it.
+end_dry_run
 
 for name in $chosen; do
   before=$(jmx "get -s -b $(bean_of "$name") CompactionParametersJson") || explain_failure
   [ -n "$(class_of "$before")" ] || fail "jmxterm shows no compaction options for $name; nothing was changed"
   printf '%s before: %s\n' "$name" "$before"
 done
-end_dry_run
 [ "$STOP" = no ] || tool stop COMPACTION
 for name in $chosen; do
   jmx "set -b $(bean_of "$name") CompactionParametersJson $wanted"

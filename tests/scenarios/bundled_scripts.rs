@@ -159,12 +159,16 @@ async fn change_compaction_uses_jmx_login_and_verifies() {
         read -r line
         case $line in get*) cat options ;; set*Leveled*) echo "${{line##* }}" >options ;; esac"#
     );
-    env.install_program("java", &jmxterm);
     let login = ["--jmx-username", "ops", "--jmx-password-file", file.to_str().unwrap()];
     let words = |json: &'static str| {
         let own = ["--jmxterm-jar-location", "/dev/null", "--compaction-parameters-json", json];
         [ORDERS, login, own].concat()
     };
+    // A dry run does not start the jar.
+    env.install_program("java", "exit 1");
+    let dry = [words(r#"{"class": "Leveled"}"#), vec!["--dry-run"]].concat();
+    env.run_job_on_seed("change-compaction", &dry).await.code(0).assert_stdout(": shop ");
+    env.install_program("java", &jmxterm);
     let ignored = env.run_job_on_seed("change-compaction", &words(r#"{"class": "Other"}"#)).await;
     ignored.code(1).assert_stdout("did not accept the new options");
     let done =

@@ -161,7 +161,16 @@ pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {
     let (client, messages) =
         ServerClient::new(&call.state, &call.token.name, &cluster)?.collecting();
     let is_dry_run = call.query.switch("checks") == Some(true);
-    let preview = specs::preview(&client.into_session(), spec, is_dry_run).await?;
+    let command = specs::manifest(&call.state, &request).await?;
+    let shell_argument = specs::shell_argument_in_checks(&command, &spec).filter(|_| is_dry_run);
+    let runs_checks = is_dry_run && shell_argument.is_none();
+    let mut preview = specs::preview(&client.into_session(), spec, runs_checks).await?;
+    if let Some(name) = shell_argument {
+        preview.warnings.push(format!(
+            "no checks ran, because --{name} could run a program on the nodes: a server allows \
+             that only in a job"
+        ));
+    }
     let verbose = call.query.switch("verbose") == Some(true);
     let lines =
         preview.strategy_lines.iter().filter(|(level, _)| verbose || *level != LogLevel::Debug);

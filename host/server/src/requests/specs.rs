@@ -2,7 +2,7 @@
 //! arrives and again when it begins, because a plugin may have been updated in between.
 use super::clients::ServerClient;
 use crate::{files::blobs, problem::Problem, state::State, store::digest::sha256_hex};
-use quorate_contract::{Argument, ArgumentKind, CommandRole, Manifest};
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole, CommandRole, Manifest};
 use quorate_engine::{JobPreview, Session};
 use quorate_fleet::{
     BlobReference, Cluster, Needs, Refusal, Role, TaskRequest, Token, check_runs_on_server,
@@ -198,6 +198,24 @@ pub(crate) fn planned_risks(
     changes.flat_map(|change| request.planned_risks(cluster, roles, change, is_same_node)).collect()
 }
 
+/// Returns an argument through which the checks of a dry run could run the caller's code. Only a
+/// job may do that, because a dry run has no audit record and no approval.
+pub(crate) fn shell_argument_in_checks<'a>(command: &'a Manifest, spec: &Spec) -> Option<&'a str> {
+    let roles = &CommandRoles::of(command);
+    let found = command.arguments.iter().filter(|argument| !argument.secret).find(|argument| {
+        let texts = match spec.arguments.get(&argument.name) {
+            _ if argument.trailing => &spec.words,
+            Some(ArgumentValue::Texts(texts)) => texts,
+            Some(ArgumentValue::Flag(_)) | None => return false,
+        };
+        // The preflight checks use the service of every command.
+        let is_used = !command.dry_run_stages.is_empty()
+            || roles.argument_has(&argument.name, ArgumentRole::Service);
+        is_used && texts.iter().any(|text| needs_shell(roles, argument, text))
+    });
+    found.map(|argument| argument.name.as_str())
+}
+
 /// Reads the cluster, and returns what a spec would do there.
 pub(crate) async fn preview(
     session: &Session,
@@ -219,4 +237,26 @@ pub(crate) fn plan_digest(preview: &JobPreview) -> String {
     let (plan, command) = (plan_view(preview, false, 0).json(), &preview.created.command);
     let parts = json!([command.digest, command.arguments, plan["keeps"], plan["stages"]]);
     sha256_hex(parts.to_string().as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_get_no_free_text() {
+        let manifest = json!({
+            "name": "a", "version": "1", "summary": "s", "impact": "down",
+            "arguments": [{"name": "jar", "kind": "text", "help": "h", "default": "/a.jar"}],
+        });
+        let mut command: Manifest = serde_json::from_value(manifest).unwrap();
+        let spec = |path: &str| {
+            let spec = json!({"format": 1, "command": "a", "arguments": {"jar": [path]}});
+            serde_json::from_value::<Spec>(spec).unwrap()
+        };
+        assert_eq!(shell_argument_in_checks(&command, &spec("/b.jar")), None);
+        command.dry_run_stages.push("check".into());
+        assert_eq!(shell_argument_in_checks(&command, &spec("/b.jar")), Some("jar"));
+        assert_eq!(shell_argument_in_checks(&command, &spec("/a.jar")), None);
+    }
 }
