@@ -18,6 +18,8 @@ const SECRET_WORDS: [&str; 10] = [
     "access_key",
     "credential",
 ];
+/// Endings of further names whose values are masked.
+const SECRET_ENDINGS: [&str; 4] = ["key", "pass", "pwd", "pin"];
 /// Parts of the names of Cassandra's settings that contain such a word and hold no secret.
 const HARMLESS_WORDS: [&str; 7] = [
     "num_tokens",
@@ -108,7 +110,8 @@ pub(crate) fn names_secret(text: &str) -> bool {
 pub(crate) fn mask_difference(text: String) -> String {
     match text.split_once(' ') {
         Some((key, rest))
-            if rest.contains(" -> ") && (names_secret(&text) || rest.contains('@')) =>
+            if rest.contains(" -> ")
+                && (names_secret(&format!("{key}={rest}")) || rest.contains('@')) =>
         {
             format!("{key} changed")
         }
@@ -123,7 +126,11 @@ fn mask_value(line: &str) -> Option<String> {
     for harmless in HARMLESS_WORDS {
         lower = lower.replace(harmless, &"_".repeat(harmless.len()));
     }
-    let word = SECRET_WORDS.iter().filter_map(|word| lower.find(word)).min()?;
+    let endings = lower.match_indices(['=', ':']).filter_map(|(at, _)| {
+        let name = lower[..at].trim_end_matches([' ', '"', '\'']);
+        SECRET_ENDINGS.iter().find_map(|ending| name.strip_suffix(*ending)).map(str::len)
+    });
+    let word = SECRET_WORDS.iter().filter_map(|word| lower.find(word)).chain(endings).min()?;
     let is_name = |c: char| c.is_ascii_alphanumeric() || "_.-\"'".contains(c);
     let rest = line[word..].trim_start_matches(is_name);
     let name = &line[..line.len() - rest.len()];
@@ -137,7 +144,7 @@ fn mask_value(line: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::unified;
+    use super::{mask_difference, unified};
 
     #[test]
     fn hunks_have_line_numbers_and_parent_keys() {
@@ -160,6 +167,8 @@ mod tests {
             "# keystore_password: hunter2\n",
             "-Djavax.net.ssl.keyStorePassword=hunter2\n",
             "name: hunter2-secret\n",
+            "-DlicenseKey=hunter2\n",
+            "  'hsm_pin' : hunter2\n",
             "  vault_token: hunter2\n",
             "  api_key: hunter2\n",
             "-Dagent.apiKey=hunter2\n",
@@ -170,6 +179,7 @@ mod tests {
             let diff = unified("f", old, "");
             assert!(diff.contains("***") && !diff.contains("hunter2"), "{diff}");
         }
+        assert_eq!(mask_difference("a.pwd hunter2 -> b".into()), "a.pwd changed");
         let diff = unified("f", "- key_password: hunter2\n  alias: a\n", "");
         assert!(diff.ends_with("-- key_password: ***\n-  alias: a\n"), "{diff}");
     }

@@ -5,6 +5,7 @@ use crate::{
     owner,
     reading::{MAX_TEXT_BYTES, read_yaml, refused},
     request::{ConfigureRequest, FileSource, FileUpload},
+    script,
     undo::FileUndo,
 };
 use quorate_confedit::jvm;
@@ -55,12 +56,16 @@ impl FileDraft {
             let edited = setting_edits::apply(&mut new, &request.keys);
             let differences = edited.map_err(|refusal| refused(&paths.yaml, &refusal))?;
             let differences = differences.into_iter().map(diff::mask_difference).collect();
+            let mut undo = FileUndo::of_yaml(&old, &new, &request.keys);
             if let Ok(release) = Release::of(node.facts()) {
                 warnings.extend(request.check_release(&paths.yaml, (&old, &new), &release)?);
+                // `--set` would refuse to bring back an unknown key.
+                if request.check_release(&paths.yaml, (&new, &old), &release).is_err() {
+                    undo = FileUndo::Restore;
+                }
             }
             let diff = diff::unified(&facts.path, old.text(), new.text());
             let content = DraftContent::Text { bytes: new.text().into(), diff };
-            let undo = FileUndo::of_yaml(&old, &new, &request.keys);
             drafts.push(Self::from_edit(host, facts, content, differences, undo)?);
         }
         if request.edits_jvm() {
@@ -228,7 +233,7 @@ impl FileDraft {
             content,
             keeps_content: false,
         };
-        let Some(new) = draft.dry_run(host)? else { return draft.into_removal(paths) };
+        let Some(new) = draft.dry_run(host)? else { return draft.into_removal(node, paths) };
         draft.keeps_content = draft.old.as_ref().is_some_and(|old| old.sha256 == new.sha256);
         let mut differences = match &draft.old {
             None => vec![format!("new, mode {}", new.mode)],
@@ -251,12 +256,20 @@ impl FileDraft {
         Ok(Self { path: new.path, differences, owner: ownership.map(|it| it.new), ..draft })
     }
 
-    fn into_removal(self, paths: &Paths) -> Result<Self, Failure> {
+    fn into_removal<H: Host + Script>(
+        self,
+        node: &Node<H>,
+        paths: &Paths,
+    ) -> Result<Self, Failure> {
         let Some(old) = &self.old else { return Ok(self) };
         let is_essential =
             |path: &str| path == paths.yaml || ESSENTIAL_FILES.contains(&diff::file_name(path));
         let why = if is_essential(&self.path) || is_essential(&old.path) {
             "Cassandra needs this file"
+        } else if old.path != self.path
+            && script::run(node, "looking for a link", ["is-link", self.path.as_str()])? == "yes"
+        {
+            "it is a symbolic link, which a rollback could not bring back"
         } else if old.sha256.is_none() {
             "it is not a regular file"
         } else if !old.replaceable {

@@ -3,6 +3,7 @@
 #   account PATH...         under root, UID:GID of the first path that exists; else nothing
 #   owner PATH USER GROUP   UID:GID that the file has (- if it is absent), and that it shall have
 #   owner-of PATH           UID:GID of the file
+#   is-link PATH            yes or no
 #   chown PATH UID:GID
 #   chown-like PATH MODEL
 #   print                   copies its input, for the operator
@@ -74,6 +75,7 @@ owner)
     printf '%s %s\n' "$old" "$uid:$gid"
     ;;
 owner-of) stat -c %u:%g "$1" ;;
+is-link) if [ -L "$1" ]; then echo yes; else echo no; fi ;;
 chown) give "$1" "$2" ;;
 chown-like) give "$1" "$(stat -c %u:%g "$2")" ;;
 print) cat ;;

@@ -194,7 +194,10 @@ impl ConfigureRequest {
         old_and_new: (&Yaml, &Yaml),
         release: &Release,
     ) -> Result<Vec<String>, Failure> {
-        let unknown = match self.allow_unknown {
+        // The node has had the keys of a restored file before.
+        let only_restores = self.keys.is_empty()
+            && !self.files.iter().any(|file| matches!(file.source, FileSource::Sent(_)));
+        let unknown = match self.allow_unknown || only_restores {
             true => UnknownKeys::Allowed,
             false => UnknownKeys::NeedFlag(ALLOW_UNKNOWN),
         };

@@ -20,9 +20,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A longer value is not put on a command line.
 const MAX_VALUE_BYTES: usize = 300;
 
-/// Endings of names whose values may be secrets, besides those that a diff masks.
-const SECRET_ENDINGS: [&str; 4] = ["key", "pass", "pwd", "pin"];
-
 /// The way back for one file.
 #[derive(Clone)]
 pub(crate) enum FileUndo {
@@ -67,12 +64,7 @@ impl FileUndo {
         let is_printable = |text: &str| {
             let has_agent_options = ["-javaagent:", "-agent"].iter().any(|it| text.starts_with(it))
                 && text.contains('=');
-            let lower = text.to_ascii_lowercase().replace([' ', '"', '\''], "");
-            let has_secret_ending = lower
-                .rsplit(['=', ':'])
-                .skip(1)
-                .any(|name| SECRET_ENDINGS.iter().any(|ending| name.ends_with(ending)));
-            !(names_secret(text) || has_secret_ending || text.contains('@') || has_agent_options)
+            !(names_secret(text) || text.contains('@') || has_agent_options)
                 && text.len() <= MAX_VALUE_BYTES
         };
         match edits.iter().all(|(name, text)| *name == "unset" || is_printable(text)) {

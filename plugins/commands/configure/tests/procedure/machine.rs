@@ -212,6 +212,9 @@ impl Script for MockNode {
                 names.fold("files".to_owned(), |all, name| format!("{all} {name}"))
             }
             ["account", ..] => "7:8".into(),
+            ["is-link", path] => {
+                String::from(if state.files[path].path == path { "no" } else { "yes" })
+            }
             ["owner-of", path] => state.owner(path),
             ["owner", path, user, group] => {
                 let old = state.text(path).map_or("-".into(), |_| state.owner(path));

@@ -110,3 +110,21 @@ fn missing_copy_and_essential_file_are_refused() {
     let failure = plan(json!({"restore-file": ["x"]})).unwrap_err();
     assert_contains(&failure.message, "takes FILE.quorate-JOB");
 }
+
+#[test]
+fn unknown_key_comes_back() {
+    let node = machine();
+    node.state().set(YAML, &format!("{OLD}patched_in: 1\n"));
+    let undo = round_trip(&node, &json!({"unset": ["patched_in"]}));
+    assert_eq!(undo, json!({"restore-file": ["cassandra.yaml.quorate-a"]}));
+}
+
+#[test]
+fn target_of_a_link_is_not_removed() {
+    let node = machine();
+    node.state().set("/c/store", "keys");
+    let target = node.state().files["/c/store"].clone();
+    node.state().files.insert("/c/link".into(), target);
+    assert_contains(&node.run("roll", &json!({"remove-file": ["link"]})), "is a symbolic link");
+    assert!(node.state().text("/c/store").is_some());
+}
