@@ -22,6 +22,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cli/src/args/setting_flags.rs", "conf-dir"),
     // Spellings to suggest for an unknown flag, if the command has them.
     ("cli/src/usage_errors.rs", "in-dc new-host seeds"),
+    // The host's own `--confirm`.
+    ("cli/src/shell/preparation.rs", "confirm"),
+    ("cli/src/usage_errors.rs", "confirm"),
+    ("engine/src/launch/consent.rs", "confirm"),
     // A hint that recommends the bundled `delete`.
     ("core/views/src/failure_advice.rs", "delete-machines"),
     // The same words with other meanings.

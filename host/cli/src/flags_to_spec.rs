@@ -402,6 +402,12 @@ mod tests {
             assert_eq!(serde_json::from_str::<Spec>(&json).unwrap(), spec, "{json}");
             all.extend(given);
         }
+        // Consent is for one request, so it is neither printed nor stored.
+        let (spec, given) = parsed(&shlex::split("run -c prod --confirm prod").unwrap());
+        assert_eq!(spec.confirm, ["prod"]);
+        assert!(parsed(&spec.to_words()).0.confirm.is_empty());
+        assert!(!serde_json::to_string(&spec).unwrap().contains("confirm"));
+        all.extend(given);
         let command = manifest_flags::subcommand(&manifest());
         let known = command.get_arguments().map(|arg| arg.get_id().to_string());
         let missing: Vec<String> = known

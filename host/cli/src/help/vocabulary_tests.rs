@@ -76,7 +76,15 @@ fn help_shows_one_spelling_for_each_subject() {
     let commands = CommandCatalog { manifests, unusable: Vec::new() };
     let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
     tree.build();
-    assert_eq!(faults_below(&[], &tree, &commands.manifests), [""; 0]);
+    // These give the size of a simulated cluster, and choose no nodes.
+    let counts = [
+        "quorate demo: --nodes instead of --node",
+        "quorate demo: --racks instead of --rack",
+        "quorate plugin test: --nodes instead of --node",
+        "quorate plugin test: --racks instead of --rack",
+        "quorate plugin try: --nodes instead of --node",
+    ];
+    assert_eq!(faults_below(&[], &tree, &commands.manifests), counts);
     assert_eq!(second_spellings(&options_page(80), &built(&plugin(json!([])))), [""; 0]);
 }
 

@@ -19,7 +19,8 @@ const REFUSED_FLAGS: [(&str, &str); 2] = [
 pub fn manifest() -> Manifest {
     let mut manifest = quorate_repair::full_manifest();
     manifest.arguments.extend(REFUSED_FLAGS.map(|(name, why)| {
-        let flag = argument(name, ArgumentKind::Text, &format!("Refused: {why}"));
+        let flag =
+            argument(name, ArgumentKind::Text, &format!("Refused: {why}")).with_value_name("NAME");
         Argument { repeated: true, ..flag.hidden().with_role(ArgumentRole::Identifier) }
     }));
     manifest
