@@ -374,7 +374,7 @@ async fn invalid_arguments_and_files_are_usage_errors() {
     };
     let latin = write("latin", b"# K\xf6ln\nk\xf6ln-1\n");
     let wide = write("wide", b"\xff\xfen\x001\x00");
-    for flag in ["--host-file", "--host-map", "--inventory", "--hosts-variables"] {
+    for flag in ["--node-file", "--host-map", "--inventory", "--hosts-variables"] {
         run(&[flag, &latin])
             .await
             .code(2)
