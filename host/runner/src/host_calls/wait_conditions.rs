@@ -412,9 +412,10 @@ impl ConditionWaiter {
     }
 }
 
+/// Marks a start in the message, because released plugins expect one code for all these failures.
 fn refresh_error(error: ClusterError) -> CallError {
-    let code = if error.kind == ClusterErrorKind::Starting { "starting" } else { "nodetool" };
-    call_error(code, error_text(error))
+    let mark = if error.kind == ClusterErrorKind::Starting { "[starting] " } else { "" };
+    call_error("nodetool", format!("{mark}{}", error_text(error)))
 }
 
 #[cfg(test)]
@@ -424,9 +425,10 @@ mod tests {
     #[test]
     fn refresh_tells_a_starting_node_from_a_stopped_one() {
         use ClusterErrorKind::{Starting, Stopped};
-        for (kind, expected) in [(Starting, "starting"), (Stopped, "nodetool")] {
+        for (kind, expected) in [(Starting, true), (Stopped, false)] {
             let error = refresh_error(ClusterError { kind, message: "no".into(), hint: "".into() });
-            assert!(matches!(error, CallError::Other { code, .. } if code == expected));
+            let CallError::Other { code, message } = error else { panic!("{error:?}") };
+            assert_eq!((code.as_str(), message.starts_with("[starting]")), ("nodetool", expected));
         }
     }
 }

@@ -78,7 +78,7 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     // It may have begun to start at boot, and a large commit log takes long to replay.
     let is_starting = match node.refresh() {
         Ok(facts) => facts.live.and_then(|live| live.mode).as_deref() == Some("STARTING"),
-        Err(failure) => failure.code == "starting",
+        Err(failure) => failure.message.contains("[starting]"),
     };
     if !is_starting {
         let service = Service::read(args)?;
@@ -138,12 +138,12 @@ mod tests {
 
     #[test]
     fn starting_node_is_only_awaited() {
-        let error = |code: &str| Reply::Error(CallError::new(code, "no"));
+        let error = |code: &str| Reply::Error(CallError::new(code, "[starting] no"));
         let host = Scripted::new([
-            ("refresh n1", error("starting")),
+            ("refresh n1", error("nodetool")),
             ("topology", topology([facts("DN")])),
             ("script [] paths  stopped", error("transport")),
-            ("refresh n1", error("starting")),
+            ("refresh n1", error("nodetool")),
             ("wait healthy", Reply::Node(facts("UN"))),
         ]);
         let outcome = run(&host.node_in(START, "DN"), &args([]));
