@@ -1,5 +1,6 @@
 //! Protected clusters: on the command line, in the shell and on a server.
 use crate::{server::ServerEnv, shell::terminal::Terminal, test_env::TestEnv};
+use quorate_sim::SimRelease;
 
 /// Saves a simulated cluster of one node as `shop`, with protection.
 async fn protected_cluster() -> TestEnv {
@@ -64,7 +65,8 @@ async fn terminal_asks_once_and_can_cancel_an_outage() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn server_wants_consent_for_new_tasks_and_schedules() {
-    let server = ServerEnv::start(1).await;
+    let server = ServerEnv::without_cluster(TestEnv::small(SimRelease::V4_1_9, 1).await, &[]).await;
+    server.add_cluster("prod", &server.env).await;
     let add = |name: &str| {
         format!("schedule add {name} --cron '0 3 29 2 *' --zone UTC -- clear-snapshots -c prod")
     };
