@@ -149,6 +149,7 @@ fn back_works_with_a_record_of_0_1_0() {
     machine.run("check", &rollback_args("4.1.9", false)).unwrap();
     machine.sh("echo 5.0.4 | tee installed >running; ln -sf $HOME/bin/java17 usr/bin/java
          mkdir -p var/cache/quorate/4.1.9; echo 4.1.9 >var/cache/quorate/4.1.9/c.rpm
+         mkdir -p .quorate-upgrade/192.0.2.1
          cd .quorate-upgrade/*; mkdir -p pre/replaced; cp -r ~/conf pre; cp ~/conf/*.yaml pre/yaml
          echo 'concurrent_reads: 1' >~/conf/cassandra.yaml
          printf '%s\\n' 'from 4.1.9' 'to 5.0.4' 'tag pre' \"conf $HOME/conf\" \
