@@ -134,7 +134,8 @@ impl TaskRequest {
             ("--no-gate", !no_gate.is_empty()),
             ("--strategy all", strategy.as_deref() == Some("all")),
             ("--keep", keep.iter().any(is_lesser)),
-            ("--quorum-keyspace", !keyspace.is_empty()),
+            // Approvals store the released spelling, and the API returns it.
+            ("--keyspace", !keyspace.is_empty()),
             ("--rf", !rf.is_empty()),
             ("--accept-outage", !accept_outage.is_empty()),
             ("--max-out", max_out.is_some()),

@@ -33,7 +33,7 @@ const WITHOUT_APPROVAL: &str = "\
     from-cluster full heap hung-after ignore-clients ignore-mounts ignore-startup-check in-dc \
     include-all include-twcs incremental install install-script intensity interpreter into \
     jmxterm-jar-location job-threads jobs json jvm keep-config keep-days keep-incomplete-days \
-    keep-incomplete keep-within rack \
+    even-if-down for keep-incomplete keep-within rack reason remove-file restore-file \
     keep-last keep-seeds keep-tags keyspace-name label link list loader major-compaction-flags \
     max-pending-compactions max-segments max-wait mode name new-host new-hosts new-machine \
     new-machines no-auth no-cleanup no-drain no-repair node num-tokens on-host only-dc only-rack \
@@ -88,7 +88,7 @@ fn every_argument_is_classified_for_approvals() {
 fn only_reviewed_arguments_take_a_word() {
     let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
                  bandwidth days except exclude-table finish from heap in-dc intensity keep-tags \
-                 keyspace-name label node only-dc only-rack parallelism rack seed \
+                 keyspace-name label node only-dc only-rack parallelism rack reason seed \
                  segment-size source-dc sstable storage-mode table tag to ttl";
     assert_eq!(open_to("reboot"), names);
     assert_eq!(open_to("shop.orders"), names);
@@ -99,19 +99,20 @@ fn only_reviewed_arguments_take_a_word() {
         Vec::from_iter(added).join(" ")
     };
     assert_eq!(added_by("4"), "jobs new-machines");
-    assert_eq!(open_to("3 dc=dc2 zones=a,b,c"), "new-machines");
-    assert_eq!(open_to("shop=2"), "replication");
+    assert_eq!(open_to("3 dc=dc2 zones=a,b,c"), "new-machines reason");
+    assert_eq!(open_to("shop=2"), "reason replication");
     for value in ["3 dc=$(a)", "3 zones=../a", "3 ssh=a", "a;b=2"] {
-        assert_eq!(open_to(value), "", "{value}");
+        assert_eq!(open_to(value), "reason", "{value}");
     }
     assert_eq!(added_by("yes"), "check-space dry-run include-all split-output stop-compactions");
 }
 
+/// The reason of a maintenance is free text. It reaches the nodes only percent-encoded.
 #[test]
-fn no_argument_takes_a_path_or_shell_syntax() {
+fn only_the_reason_takes_a_path_or_shell_syntax() {
     let values = ["/bin/sh", "..", "a/../b", "-rf", "a b", "a;b", "a$(b)", "a`b`", "a\nb", "*", ""];
     for value in values {
-        assert_eq!(open_to(value), "", "{value}");
+        assert_eq!(open_to(value), "reason", "{value}");
     }
 }
 

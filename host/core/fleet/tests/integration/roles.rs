@@ -45,25 +45,31 @@ fn decisions(command: &Manifest, argument: &Argument) -> Value {
     })
 }
 
-fn assert_same_decisions(convert: fn(&Manifest) -> Manifest) {
+/// The arguments in `with_shell` differ in one way: once converted, each value needs a shell.
+fn assert_same_decisions(convert: fn(&Manifest) -> Manifest, with_shell: &[&str]) {
     for command in BUNDLED.iter() {
         assert!(command.roles.is_some(), "{}", command.name);
         let other = convert(command);
         for (own, others) in command.arguments.iter().zip(&other.arguments) {
-            let (name, flag) = (&command.name, &own.name);
-            assert_eq!(decisions(command, own), decisions(&other, others), "{name} --{flag}");
+            let flag = format!("{} --{}", command.name, own.name);
+            let mut expected = decisions(command, own);
+            if with_shell.contains(&flag.as_str()) {
+                expected["shell"] = json!([true, true, true, true]);
+            }
+            assert_eq!(expected, decisions(&other, others), "{flag}");
         }
     }
 }
 
 #[test]
 fn renamed_commands_get_the_same_decisions() {
-    assert_same_decisions(renamed);
+    assert_same_decisions(renamed, &[]);
 }
 
 #[test]
 fn released_commands_get_the_same_decisions() {
-    assert_same_decisions(released);
+    // No release had these arguments, so their names alone allow nothing.
+    assert_same_decisions(released, &["node-stop --reason", "repair --rack"]);
 }
 
 #[test]
@@ -132,5 +138,9 @@ fn script_keeps_every_check_and_relaxes_none() {
             }
         }
     }
-    assert!(!remove_ungranted_roles(&mut bundled("repair").clone()));
+    // Only `rack` has a role that needs a grant, and that its name does not imply.
+    let mut repair = bundled("repair").clone();
+    assert!(remove_ungranted_roles(&mut repair.clone()));
+    repair.arguments.retain(|argument| argument.name != "rack");
+    assert!(!remove_ungranted_roles(&mut repair));
 }
