@@ -44,6 +44,8 @@ async fn mark_binds_other_jobs_and_the_server() {
     let start = server.run(&format!("node start {node} -c prod")).await;
     start.code(0).assert_stdout("its maintenance has ended");
     server.wait_for_log("no node is unhealthy any more").await;
+    // A second start finds the node up, and is no error.
+    env.run_job("node-start", &["--node", &node]).await.code(0);
     assert!(!env.inspect("health", &[]).await.out.contains("maintenance"));
     server.shutdown().await;
 }
