@@ -62,7 +62,7 @@ export async function findingIsDeclinedAndAccepted() {
 
 export async function overdueRepairIsShownUntilItEnds() {
   const [fleet, cluster] = [await logIn("/"), await logIn("/clusters/lab")];
-  await see(cluster, "#repairs tr", /^newshop.itemsnevernever10din \d+ days/);
+  await see(cluster, "#repairs tr", /^newshop.ordersnevernever10din \d+ days/);
   await see(cluster, "#backup", /not scheduled.*No complete backup is known/);
   const changeSchema = async (statements) => {
     const headers = { authorization: `Bearer ${settings.token}` };
