@@ -1,6 +1,6 @@
 //! Restarts and runs over whole clusters.
 use crate::test_env::TestEnv;
-use quorate_sim::SimEvent;
+use quorate_sim::{CqlSpec, SimEvent, SimSpec, Timings};
 
 fn restarts(env: &TestEnv, node: usize) -> usize {
     env.sim.history().iter().filter(|(_, who, what)| *who == node && *what == SimEvent::Up).count()
@@ -63,7 +63,8 @@ async fn dc_filter_selects_or_lists_data_centers() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rack_and_except_narrow_jobs_and_verbs() {
-    let env = TestEnv::new(2, 2, 1).await;
+    let (cql, timings) = (Some(CqlSpec::default()), Timings::fast());
+    let env = TestEnv::from_spec(SimSpec { cql, timings, ..SimSpec::uniform(2, 2, 1) }).await;
     let run = "run --impact none --command true";
     let output = env.expect_line(&format!("{run} --rack rack1"), 0, "2 nodes done").await;
     let printed = format!("{}{}", output.out, output.err);
@@ -77,7 +78,8 @@ async fn rack_and_except_narrow_jobs_and_verbs() {
     ] {
         env.expect_line(&format!("{run} {flags}"), code, text).await;
     }
-    let health = format!("health --seed-host @0 {} --output json", env.access_flags());
+    let config = env.sim.ssh_config().display().to_string();
+    let health = format!("health --seed-host @0 -F {config} --max-latency 5s --output json");
     let output = env.expect_cli(&format!("{health} --dc dc1 --except @0"), 0, "@1").await;
     let report: serde_json::Value = serde_json::from_str(&output.out).unwrap();
     assert_eq!(report["nodes"].as_array().unwrap().len(), 1, "{report}");
