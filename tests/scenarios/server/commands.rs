@@ -51,14 +51,20 @@ async fn output_and_exit_codes_equal_local_ones() {
         ("run -c prod --host 127.0.0.254 --command true", 3),
         ("plan restart -c prod --strict", 0),
         ("run -c prod --rack rack9 --command true", 3),
-        ("doctor -c prod --except 127.0.0.254", 3),
         ("topology -c prod", 0),
         ("node show -c prod", 0),
-        ("node log 127.0.0.254 -c prod", 3),
         ("restart --help", 0),
     ] {
         let (local, remote) = both(line, code).await;
         assert_eq!(comparable(&remote), comparable(&local), "{line}");
+    }
+    // A server that refuses a report sends the error without the progress messages.
+    for line in ["doctor -c prod --except 127.0.0.254", "node log 127.0.0.254 -c prod"] {
+        let (local, remote) = both(line, 3).await;
+        let mut expected = comparable(&local);
+        expected.retain(|it| !it.starts_with("quorate: "));
+        assert_eq!(comparable(&remote), expected, "{line}");
+        remote.assert_stderr("127.0.0.254");
     }
     let (local, remote) =
         both("run -c prod -j 1 --impact none --command true --output json", 0).await;
