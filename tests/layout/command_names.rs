@@ -22,6 +22,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("cli/src/args/setting_flags.rs", "conf-dir"),
     // Spellings to suggest for an unknown flag, if the command has them.
     ("cli/src/usage_errors.rs", "in-dc new-host seeds"),
+    // A verb of the service manager.
+    ("core/views/src/node_diagnosis.rs", "restart"),
     // The host's own `--confirm`.
     ("cli/src/shell/preparation.rs", "confirm"),
     ("cli/src/usage_errors.rs", "confirm"),

@@ -167,6 +167,9 @@ async fn change_compaction_uses_jmx_login_and_verifies() {
     // A dry run does not start the jar.
     env.install_program("java", "exit 1");
     let dry = [words(r#"{"class": "Leveled"}"#), vec!["--dry-run"]].concat();
+    // It checks names against the schema, where this simulation has only `items`.
+    let dry: Vec<_> =
+        dry.iter().map(|&word| if word == "orders" { "items" } else { word }).collect();
     env.run_job_on_seed("change-compaction", &dry).await.code(0).assert_stdout(": shop ");
     env.install_program("java", &jmxterm);
     let ignored = env.run_job_on_seed("change-compaction", &words(r#"{"class": "Other"}"#)).await;
