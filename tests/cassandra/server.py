@@ -137,6 +137,9 @@ def own_processes_only(node: Node) -> Iterator[None]:
 def healing_leaves_a_marked_node_alone(cluster: Cluster, quorate: Quorate) -> None:
     """The jobs run without the server, which learns of the mark only from the nodes."""
     seed, neighbour, node = cluster.nodes[:3]
+    # Without a user keyspace, there is no quorum that the neighbour's restart could cost.
+    replication = {"class": "NetworkTopologyStrategy", "dc1": 3}
+    cluster.execute(f"CREATE KEYSPACE IF NOT EXISTS marked WITH replication = {replication}")
     login = ("-F", str(cluster.ssh_config), "--seed-host", seed.address)
 
     def on_node(verb: str, *args: str, code: int = 0) -> str:
