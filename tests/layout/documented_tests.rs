@@ -1,5 +1,5 @@
-//! Checks that each row of docs/faults.md and docs/hostile-plugins.md names a test, and that those
-//! tests exist.
+//! Checks that each row of docs/contributing/faults.md and docs/contributing/hostile-plugins.md
+//! names a test, and that those tests exist.
 use crate::workspace::root;
 use std::{collections::BTreeSet, fs};
 use syn::{Attribute, Item};
@@ -75,7 +75,7 @@ fn rows_and_their_tests_are_found() {
 
 #[test]
 fn every_documented_fault_has_a_test() {
-    for page in ["docs/faults.md", "docs/hostile-plugins.md"] {
+    for page in ["docs/contributing/faults.md", "docs/contributing/hostile-plugins.md"] {
         assert_rows_name_tests(page);
     }
 }

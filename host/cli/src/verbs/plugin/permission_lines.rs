@@ -1,6 +1,7 @@
 //! The sentences of the consent screen: one for each declaration and each permission.
 //!
-//! Every sentence needs a row in docs/hostile-plugins.md, which names the test that enforces it.
+//! Every sentence needs a row in docs/contributing/hostile-plugins.md, which names the test that
+//! enforces it.
 use super::short_text::{MAX_LINE_CHARS, list_or_count, pattern_list, truncate, whole_list};
 use quorate_contract::{ClusterChange, Impact, Manifest, Permission};
 use quorate_engine::{Capability, LockEntry, named_permissions};

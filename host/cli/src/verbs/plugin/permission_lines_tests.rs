@@ -98,7 +98,7 @@ fn every_sentence_has_a_hostile_test() {
     let wide = json!({"cluster-change": "create"});
     let lines = [screen(&grants, narrow), screen(&grants, wide)].concat();
 
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/hostile-plugins.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/contributing/hostile-plugins.md");
     let page = std::fs::read_to_string(path).unwrap();
     for row in page.lines().filter(|row| row.starts_with("| \"")) {
         let runs_guest = row.contains("`tests/scenarios/") || row.contains("/wasm/tests/");
