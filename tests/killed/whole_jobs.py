@@ -43,7 +43,10 @@ class Call:
         return self.log.read_text(errors="replace")
 
     def fail(self, what: str) -> None:
-        raise AssertionError(f"{what}: {' '.join(map(str, self.words[1:]))}\n{self.said()[-6000:]}")
+        """Shows the end of the other calls on this cluster too, since the cause is often there."""
+        others = sorted(set(self.log.parent.glob("log-*")) - {self.log})
+        ends = "".join(f"\n{log.name}:\n{log.read_text(errors='replace')[-1500:]}" for log in others)
+        raise AssertionError(f"{what}: {' '.join(map(str, self.words[1:]))}\n{self.said()[-6000:]}{ends}")
 
     def until(self, *texts: str) -> None:
         """Waits for a line that has all these texts."""

@@ -10,6 +10,7 @@ use quorate_schedule::{
 };
 use std::{
     collections::BTreeSet,
+    mem::discriminant,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
@@ -263,7 +264,7 @@ impl LeaseKeeper {
         }
         // Unless the lease was held, one node that reports it stolen proves nothing yet.
         let was_held = matches!(self.votes.state(started_at), LeaseState::Held { .. });
-        let mut reported = false;
+        let mut reported = None;
         while let Some(answered) = answers.join_next().await {
             let Ok((node, queried_at, answer)) = answered else { continue };
             self.votes.record_response(node, queried_at, answer);
@@ -273,14 +274,15 @@ impl LeaseKeeper {
                 LeaseState::Stolen(_) => was_held,
                 LeaseState::Missing(_) => false,
             };
-            if !reported && counts {
-                reported = true;
+            // A theft can reach the last nodes after the first ones have confirmed the lease.
+            if counts && reported != Some(discriminant(&state)) {
+                reported = Some(discriminant(&state));
                 self.report(state);
             }
         }
         let state = self.votes.state(self.clock.now());
         let is_stolen = matches!(state, LeaseState::Stolen(_));
-        if !reported || matches!(state, LeaseState::Missing(_)) {
+        if reported != Some(discriminant(&state)) {
             self.report(state);
         }
         is_stolen

@@ -14,7 +14,10 @@ use quorate_runner::LeaseConfig;
 use quorate_schedule::{HoldReason, Instruction, JobEnd, NodePhase, Policy, StopCause, Transition};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicUsize, Ordering},
+    },
     time::Duration,
 };
 use tokio::time::{sleep, timeout};
@@ -198,6 +201,30 @@ async fn stolen_lease_stops_starts_and_confirms_running_node() {
     let cause = job.stopping().unwrap();
     assert_eq!(*cause, StopCause::LeaseStolen(anna()));
     assert_eq!(cause.to_string(), "anna@bastion2 took the cluster lock for job x7");
+}
+
+/// The first answers of that renewal still confirm the lease. The nodes report the theft only once,
+/// because the job then asks as another run.
+#[tokio::test(start_paused = true)]
+async fn lease_stolen_during_a_renewal_stops_the_job() {
+    for grants in 0..=3 {
+        let (env, leases) = leased_job(5, Box::new(mine));
+        let theft = async {
+            while env.trace.starting_with("act ").is_empty() {
+                sleep(Duration::from_millis(100)).await;
+            }
+            let requests = AtomicUsize::new(0);
+            *leases.answer.lock().unwrap() =
+                Box::new(move |node| match requests.fetch_add(1, Ordering::Relaxed) {
+                    request if request < grants => mine(node),
+                    ..5 => Ok(LeaseResponse::Stolen(anna())),
+                    _ => Ok(LeaseResponse::Held(anna())),
+                });
+        };
+        let (end, ()) = tokio::join!(timeout(Duration::from_secs(600), env.drive()), theft);
+        assert!(matches!(end, Ok(Ok(Some(JobEnd::Stopped { .. })))), "{grants} grants: {end:?}");
+        assert_eq!(view(&env).job.stopping(), Some(&StopCause::LeaseStolen(anna())));
+    }
 }
 
 #[tokio::test(start_paused = true)]
