@@ -1,5 +1,5 @@
 //! The command `assassinate`: forces an endpoint out of gossip, without streaming.
-//! `docs/how-to/assassinate.md` describes the procedure.
+//! `docs/how-to/remove-node.md` describes the procedure.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
