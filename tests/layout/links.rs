@@ -102,7 +102,7 @@ fn index_lists_every_page() {
     assert!(missing.is_empty(), "add these pages to docs/README.md: {missing:?}");
 }
 
-/// The messages are the code spans in the first column of the page's tables.
+/// The messages are the code spans in the first column of the pages' tables.
 #[test]
 fn troubleshooting_quotes_real_messages() {
     let is_product = |path: &PathBuf| {
@@ -113,7 +113,8 @@ fn troubleshooting_quotes_real_messages() {
     };
     let files = tracked_files().into_iter().filter(is_product);
     let sources = Vec::from_iter(files.map(|path| product_text(&read(&path))));
-    let page = read(Path::new("docs/troubleshooting.md"));
+    let paths = ["docs/troubleshooting.md", "docs/how-to/job-stuck.md", "docs/how-to/node-down.md"];
+    let page = paths.map(|path| read(Path::new(path))).concat();
     let cells = page.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next());
     let mut messages = Vec::from_iter(cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)));
     assert!(messages.len() > 30, "these can't be all messages: {messages:?}");

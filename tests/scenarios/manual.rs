@@ -3,11 +3,15 @@
 //!
 //! A page announces an exit code other than 0 with a comment, `# exits 4`. Programs and files of
 //! the reader's own get stand-ins here. `RUN_BY_SUITES` lists the only lines that are left out.
+//! An `output` block shows what the command before it prints; see `shown_output`.
 mod backups;
+mod emergencies;
 mod lifecycle;
 mod page;
+mod page_names;
 mod reader;
 mod report;
+mod shown_output;
 
 use crate::procedure_helpers::per_node;
 use quorate_sim::{
@@ -83,6 +87,7 @@ fn every_page_is_followed() {
     let tests = [
         include_str!("manual.rs"),
         include_str!("manual/backups.rs"),
+        include_str!("manual/emergencies.rs"),
         include_str!("manual/lifecycle.rs"),
         include_str!("manual/report.rs"),
     ]
@@ -249,7 +254,7 @@ async fn repair() {
     reader.env.shutdown_unharmed().await;
 }
 
-/// The pages copy the key and the host keys. Only the simulator's port and user are added.
+/// Puts the key and the host keys into `~/.ssh`, and gives the server the nodes' port and user.
 fn prepare_server_login(reader: &Reader) {
     let config = fs::read_to_string(reader.env.sim.ssh_config()).unwrap();
     let config = config.lines().filter(|line| !line.contains("File"));
@@ -265,7 +270,11 @@ async fn self_healing() {
     let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
     prepare_server_login(&reader);
     reader.write("server-ca.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+    let server = reader.use_server().await;
+    reader.prepare("cp ~/.ssh/id_ed25519 ~/.ssh/known_hosts ~/.quorate/secrets/").await;
+    reader.prepare("quorate cluster add prod --seed-host 10.0.0.1 --sudo").await;
     reader.follow("docs/how-to/self-healing.md").await;
+    Reader::stop_service(server).await;
     let read = |name| fs::read_to_string(reader.path(name)).unwrap();
     assert!(read("join-token").starts_with("qrj_"));
     assert!(read("quorate-check-in").contains("https://quorate.example.com:8742"));
@@ -274,13 +283,15 @@ async fn self_healing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
 async fn server() {
     let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
-    install_aws(&reader);
+    let store = backups::use_local_store(&mut reader);
     prepare_server_login(&reader);
     reader.follow("docs/how-to/server.md").await;
     reader.assert_printed("weekly-repair");
-    assert_eq!(fs::read_dir(reader.path("store/backups")).unwrap().count(), 1);
+    reader.assert_printed("backed up as nightly-");
+    assert_eq!(fs::read_dir(store).unwrap().count(), 1);
     assert_eq!(reader.env.launch_counts(), [1; 3]);
     reader.env.shutdown_unharmed().await;
 }
@@ -288,7 +299,9 @@ async fn server() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dashboard() {
     let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    let server = reader.use_server().await;
     reader.follow("docs/how-to/dashboard.md").await;
+    Reader::stop_service(server).await;
     reader.assert_printed("qrt_");
     reader.env.shutdown_unharmed().await;
 }
@@ -322,8 +335,8 @@ async fn prod_with_spare() -> Reader {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn grow() {
     let mut reader = prod_with_spare().await;
-    reader.follow_blocks("docs/how-to/grow.md", &[0]).await;
-    reader.assert_printed("undone only by `quorate shrink`");
+    reader.follow_blocks("docs/how-to/grow.md", &[0, 1]).await;
+    reader.assert_printed("undone only by `quorate shrink -c prod`");
     reader.env.shutdown_with_ring(&[0, 1, 2, 3]).await;
 }
 
@@ -334,7 +347,7 @@ async fn replace() {
     let seen_up = format!("INFO InetAddress /{}:7000 is now UP\n", reader.env.sim.address(2));
     fs::write(reader.env.sim.disk(0).log(), seen_up).unwrap();
     reader.env.kill_node(2).await;
-    reader.follow_blocks("docs/how-to/replace.md", &[0]).await;
+    reader.follow_blocks("docs/how-to/replace.md", &[0, 1]).await;
     reader.assert_printed("and repaired");
     reader.env.shutdown_with_ring(&[0, 1, 3]).await;
 }
@@ -351,14 +364,14 @@ async fn flatten() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn maintenance() {
+async fn snapshots_and_compaction() {
     let mut reader = small_prod(1).await;
     let jmxterm = r#"read -r open; [ -e options ] || echo '{"class":"a.Tiered"}' >options
         read -r line
         case $line in get*) cat options ;; set*) echo "${line##* }" >options ;; esac"#;
     reader.env.install_program("java", jmxterm);
     reader.replace("/opt/jmxterm.jar", "/dev/null");
-    reader.follow("docs/how-to/maintenance.md").await;
+    reader.follow("docs/how-to/snapshots-and-compaction.md").await;
     for (command, calls) in
         [("snapshot", 1), ("cleanup", 1), ("upgradesstables", 1), ("compact", 2)]
     {
@@ -392,7 +405,7 @@ async fn windows_and_notifications() {
     reader.script("bin/mail", "cat >~/mail");
     let hook = start_chat_hook(&reader).await;
     reader.replace("quorate restart", &reader.env.with_addresses("quorate restart --host @0"));
-    reader.follow("docs/how-to/windows-and-notifications.md").await;
+    reader.follow_blocks("docs/how-to/unattended.md", &[2, 3]).await;
     assert!(fs::read_to_string(reader.path("mail")).unwrap().contains("completed"));
     assert!(received(hook).await.contains("completed"));
     reader.env.shutdown_unharmed().await;
@@ -401,6 +414,7 @@ async fn windows_and_notifications() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_repairs_and_backups() {
     let mut reader = small_prod(2).await;
+    reader.prepare("quorate repair -c prod --table shop").await;
     reader.follow("docs/how-to/check-repairs-and-backups.md").await;
     reader.assert_printed("\"state\":\"ok\"");
     reader.env.shutdown_unharmed().await;
@@ -411,7 +425,7 @@ async fn cron_and_ci() {
     let mut reader = prod().await;
     let hook = start_chat_hook(&reader).await;
     reader.replace("quorate restart", &reader.env.with_addresses("quorate restart --host @0"));
-    reader.follow("docs/how-to/cron-and-ci.md").await;
+    reader.follow_blocks("docs/how-to/unattended.md", &[0, 1]).await;
     let report = fs::read_to_string(reader.path("report.json")).unwrap();
     assert_eq!(serde_json::from_str::<serde_json::Value>(&report).unwrap()["state"], "done");
     assert!(received(hook).await.contains("repair"));
@@ -474,7 +488,7 @@ async fn shrink() {
 async fn remove_node() {
     let mut reader = prod_with_four_nodes().await;
     reader.env.kill_node(3).await;
-    reader.follow("docs/how-to/remove-node.md").await;
+    reader.follow_blocks("docs/how-to/remove-node.md", &[0]).await;
     reader.env.shutdown_with_ring(&[0, 1, 2]).await;
 }
 
@@ -483,7 +497,7 @@ async fn assassinate() {
     let mut reader = Reader::with_prod(SimSpec { spares: 1, ..Reader::spec(V5_0_4) }).await;
     reader.env.sim.add_ghost(3, Duration::from_hours(73));
     reader.replace("10.0.0.9", &reader.env.sim.address(3));
-    reader.follow("docs/how-to/assassinate.md").await;
+    reader.follow_blocks("docs/how-to/remove-node.md", &[1]).await;
     reader.assert_printed("DELETE FROM system.peers_v2 WHERE peer = ");
     assert_eq!(reader.env.nodetool_counts("assassinate").iter().sum::<usize>(), 1);
     reader.env.shutdown_unharmed().await;

@@ -74,7 +74,7 @@ async fn add_dc() {
         Reader::with_prod(SimSpec { spares: 1, ..Reader::small_spec(V5_0_4, 1, 1) }).await;
     reader.write("dc2.txt", &reader.env.with_addresses("@1 dc=dc2 rack=a\n"));
     reader.replace("--clients-are-local", "--clients-are-local --whole");
-    reader.follow("docs/how-to/add-dc.md").await;
+    reader.follow_blocks("docs/how-to/data-centers.md", &[0]).await;
     reader.env.shutdown_with_ring(&[0, 1]).await;
 }
 
@@ -90,9 +90,9 @@ async fn move_dc() {
     let login = "--cql-username anna --cql-password-from file:$HOME/password";
     reader.prepare(&format!("quorate cluster add prod --seed-host 10.0.0.1 {login}")).await;
     reader.write("dc3.txt", &reader.env.with_addresses("@1 dc=dc3 rack=a\n"));
-    reader.replace("--from dc1", "--from dc1 --whole --quiet-time 1s");
+    reader.replace("--dc dc1", "--dc dc1 --whole --quiet-time 1s");
     reader.replace("JOB", "last");
-    reader.follow("docs/how-to/move-dc.md").await;
+    reader.follow_blocks("docs/how-to/data-centers.md", &[2, 3, 4]).await;
     assert_eq!(reader.env.sim.tokens(1).len(), 16);
     assert!(reader.env.sim.can_log_in("anna", "made-up-1"));
     for keyspace in ["shop", "system_auth"] {
@@ -107,8 +107,8 @@ async fn move_dc() {
 #[ignore = "slow"]
 async fn remove_dc() {
     let mut reader = Reader::with_prod(Reader::small_spec(V5_0_4, 2, 1)).await;
-    reader.replace("--from dc1", "--from dc1 --whole --quiet-time 1s");
-    reader.follow("docs/how-to/remove-dc.md").await;
+    reader.replace("--dc dc1", "--dc dc1 --whole --quiet-time 1s");
+    reader.follow_blocks("docs/how-to/data-centers.md", &[1]).await;
     reader.env.shutdown_with_ring(&[1]).await;
 }
 
@@ -135,7 +135,7 @@ async fn replace_all() {
 async fn replace_with_provider() {
     let (mut reader, provider) = prod_with_provider(Reader::spec(V5_0_4), 1).await;
     reader.env.kill_node(2).await;
-    reader.follow_blocks("docs/how-to/replace.md", &[1]).await;
+    reader.follow_blocks("docs/how-to/replace.md", &[2]).await;
     assert_eq!(provider.nodes(), [0, 1, 3]);
     reader.env.shutdown_with_ring(&[0, 1, 3]).await;
 }
@@ -146,7 +146,7 @@ async fn replace_with_provider() {
 async fn grow_with_provider() {
     let (mut reader, _provider) = prod_with_provider(Reader::small_spec(V5_0_4, 1, 1), 2).await;
     reader.replace("--new-machines 3", "--new-machines 2 --settle 1ms");
-    reader.follow_blocks("docs/how-to/grow.md", &[1]).await;
+    reader.follow_blocks("docs/how-to/grow.md", &[2]).await;
     reader.assert_printed("waiting before the next join");
     let cleanups = reader.env.nodetool_counts("cleanup");
     assert!(matches!(cleanups, [1, 1, 0] | [1, 0, 1]), "{cleanups:?}");

@@ -1,5 +1,5 @@
-//! Finds the command lines of a Markdown page.
-use std::{fs, path::PathBuf};
+//! Finds the command lines of a Markdown page, and the output that it shows for them.
+use std::{fs, ops::Range, path::PathBuf};
 
 /// The languages of code blocks that hold no commands.
 const NOT_COMMANDS: [&str; 7] = ["json", "python", "text", "rust", "sql", "sudoers", "toml"];
@@ -11,6 +11,8 @@ pub struct CommandLine {
     /// The index of its block among the page's blocks with commands.
     pub block: usize,
     pub text: String,
+    /// The indexes of the page's lines in the `output` block that follows the command.
+    pub output: Option<Range<usize>>,
 }
 
 impl CommandLine {
@@ -49,23 +51,53 @@ pub fn command_lines(page: &str) -> Vec<CommandLine> {
         if let Some(name) = line.trim_start().strip_prefix("```") {
             block = commands.last().map_or(0, |last| last.block + 1);
             language = if language.is_some() { None } else { Some(name) };
+            if language == Some("output") {
+                let lines = page.lines().skip(line_number).take_while(|line| *line != "```");
+                let last = commands.last_mut().filter(|last| last.output.is_none());
+                let last = last.unwrap_or_else(|| panic!("line {line_number}: no command"));
+                last.output = Some(line_number..line_number + lines.count());
+            }
             continue;
         }
         let text = match language {
             Some("sh") => line.trim_start().to_owned(),
             Some("crontab") => Vec::from_iter(line.split_whitespace().skip(5)).join(" "),
+            Some("output") | None => continue,
             Some(other) => {
                 assert!(NOT_COMMANDS.contains(&other), "line {line_number}: language {other:?}");
                 continue;
             }
-            None => continue,
         };
         match commands.last_mut() {
             Some(last) if last.is_unfinished() => last.text += &format!("\n{text}"),
-            _ => commands.push(CommandLine { line_number, block, text }),
+            _ => commands.push(CommandLine { line_number, block, text, output: None }),
         }
     }
     commands
+}
+
+/// Returns the lines of the `output` block that follows this block of commands.
+pub fn output_lines(page: &str, block: usize) -> Vec<&str> {
+    Vec::from_iter(page.lines())[output_range(page, block)].to_vec()
+}
+
+fn output_range(page: &str, block: usize) -> Range<usize> {
+    let last = command_lines(page).into_iter().rfind(|command| command.block == block);
+    last.unwrap().output.unwrap()
+}
+
+fn with_output(page: &str, block: usize, output: &[&str]) -> String {
+    let (lines, range) = (Vec::from_iter(page.lines()), output_range(page, block));
+    [&lines[..range.start], output, &lines[range.end..], &[""]].concat().join("\n")
+}
+
+/// Replaces that `output` block in the file. Other tests may read or change the page meanwhile.
+pub fn write_output(path: &str, block: usize, output: &[&str]) {
+    let docs = fs::File::open(repository_path("docs")).unwrap();
+    docs.lock().unwrap();
+    let draft = repository_path("docs/.draft");
+    fs::write(&draft, with_output(&read(path), block, output)).unwrap();
+    fs::rename(draft, repository_path(path)).unwrap();
 }
 
 /// Returns the text of the first code block in this language.
@@ -89,6 +121,17 @@ fn commands_are_found_with_their_exit_codes() {
     assert_eq!(Vec::from_iter(found), [(3, "c \\\nd", 4), (5, "e", 0), (11, "g h", 0)]);
     assert_eq!(Vec::from_iter(commands.iter().map(|it| it.block)), [0, 0, 1]);
     assert_eq!(inline_commands(page), ["quorate a"]);
+}
+
+#[test]
+fn output_belongs_to_the_last_command_before_it() {
+    let page = "```sh\na\nb\n```\n```output\n```\n```sh\nc\n```\nIt prints:\n```output\nd\n```\n";
+    let outputs = command_lines(page).into_iter().map(|command| command.output);
+    assert_eq!(Vec::from_iter(outputs), [None, Some(5..5), Some(11..12)]);
+    let filled = with_output(page, 0, &["e", "f"]);
+    assert_eq!(output_lines(&filled, 0), ["e", "f"]);
+    assert_eq!(output_lines(&filled, 1), ["d"]);
+    assert_eq!(with_output(&filled, 0, &[]), page);
 }
 
 #[test]

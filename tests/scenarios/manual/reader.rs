@@ -1,5 +1,9 @@
 //! A reader of the manual, who types the command lines of a page into a shell.
-use super::page::{self, CommandLine};
+use super::{
+    page::{self, CommandLine},
+    page_names::PageNames,
+    shown_output,
+};
 use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
     CliOutput, RunningCli, SuccessorGuard, TestEnv, send_signal, wait_for_exit, write_script,
@@ -28,7 +32,7 @@ pub const RUN_BY_SUITES: [(&str, &str); 8] = [
         "real-backups",
     ),
     (
-        "quorate restore-node -c prod --host 10.0.0.3 --tag nightly-2rwq63lq \
+        "quorate restore-node -c prod --node 10.0.0.3 --tag nightly-2rwq63lq \
          --yes-through install",
         "real-backups",
     ),
@@ -46,6 +50,7 @@ pub struct Reader {
     placeholders: Vec<(String, String)>,
     /// Everything that the page's commands have printed.
     transcript: String,
+    names: PageNames,
 }
 
 impl Reader {
@@ -65,7 +70,10 @@ impl Reader {
     /// Starts a cluster that `~/.ssh/config` knows, and that the pages call 10.0.0.1 to 10.0.0.3.
     pub async fn new(spec: SimSpec) -> Self {
         let env = TestEnv::from_spec(spec).await;
-        let mut reader = Self { env, placeholders: Vec::new(), transcript: String::new() };
+        let mut names = PageNames::default();
+        names.set_network(&env.sim.address(0), "10.0.0.1");
+        names.add_path(env.home.path().to_str().unwrap(), "/home/anna");
+        let mut reader = Self { env, placeholders: Vec::new(), transcript: String::new(), names };
         reader.write(".ssh/config", &fs::read_to_string(reader.env.sim.ssh_config()).unwrap());
         fs::create_dir(reader.path("bin")).unwrap();
         symlink(env!("CARGO_BIN_EXE_quorate"), reader.path("bin/quorate")).unwrap();
@@ -113,8 +121,14 @@ impl Reader {
         self.placeholders.push((placeholder.into(), value.into()));
     }
 
+    /// Like `replace`, and shows the placeholder wherever a command prints the path.
+    pub fn replace_path(&mut self, placeholder: &str, path: &str) {
+        self.replace(placeholder, path);
+        self.names.add_path(path, placeholder);
+    }
+
     /// Starts a line in a shell that has the variables and the directory of the line before.
-    fn spawn(&self, line: &str) -> Child {
+    pub fn spawn(&self, line: &str) -> Child {
         let replace = |line: String, (from, to): &(String, String)| line.replace(from, to);
         let line = self.placeholders.iter().fold(line.to_owned(), replace);
         let script = format!(
@@ -147,16 +161,21 @@ impl Reader {
         let (mut service, mut background_jobs) = (None, Vec::new());
         for command in commands {
             let line = command.without_comment();
-            if RUN_BY_SUITES.iter().any(|(listed, _)| *listed == line) {
+            let is_left_out = RUN_BY_SUITES.iter().any(|(listed, _)| *listed == line);
+            let is_demo = line.contains("--keep-running");
+            let is_server = line.starts_with("nohup quorate serve ");
+            let ends_here = !(is_left_out || is_demo || is_server);
+            assert!(ends_here || command.output.is_none(), "cannot check the output of `{line}`");
+            if is_left_out {
                 continue;
             }
             if command.text.contains("# on the other machine") {
                 let home = other_machine.path().join(".quorate");
                 self.prepare(&format!("export QUORATE_HOME='{}'", home.display())).await;
             }
-            if line.contains("--keep-running") {
+            if is_demo {
                 service = Some(self.start_demo(line).await);
-            } else if line.starts_with("nohup quorate serve ") {
+            } else if is_server {
                 service = Some(self.start_server().await);
             } else if line.contains("--detach") {
                 // The job stays on its first node until the page watches it.
@@ -172,8 +191,7 @@ impl Reader {
             }
         }
         if let Some(service) = service {
-            send_signal(&service.child, "TERM");
-            service.finish().await.code(0);
+            Self::stop_service(service).await;
         }
     }
 
@@ -183,7 +201,30 @@ impl Reader {
         println!("{shown}");
         assert_eq!(output.code, command.exit_code(), "{path}:{}", command.line_number);
         self.transcript += &format!("{}{}", output.out, output.err);
+        self.names.add_jobs(&shown);
+        if command.output.is_some() {
+            self.check_output(path, command, &output);
+        }
         output
+    }
+
+    /// Compares the page's block with standard output, or with standard error if that is all. The
+    /// two are not mixed, because their order is unknown.
+    fn check_output(&self, path: &str, command: &CommandLine, output: &CliOutput) {
+        let stream = if output.out.is_empty() { &output.err } else { &output.out };
+        let (text, page) = (self.names.translate(stream), page::read(path));
+        let printed = Vec::from_iter(text.trim_end().lines().map(str::trim_end));
+        let shown = page::output_lines(&page, command.block);
+        if shown_output::matches(&shown, &printed) {
+            return;
+        }
+        let (line, old) = (command.line_number, shown.join("\n"));
+        let difference = format!("{path}:{line} shows\n{old}\n--- but it printed\n{text}");
+        let updates = std::env::var_os("UPDATE_EXPECTED").is_some();
+        assert!(updates, "{difference}\nUPDATE_EXPECTED=1 rewrites the block");
+        let lines = shown_output::rewrite(&shown, &printed);
+        let lines = lines.unwrap_or_else(|| panic!("{difference}\nchoose another excerpt"));
+        page::write_output(path, command.block, &lines);
     }
 
     /// Starts a demo that keeps running, and takes the page's placeholders from what it prints.
@@ -193,7 +234,8 @@ impl Reader {
         let words = shlex::split(&suggestion).unwrap();
         let value = |flag: &str| &words[words.iter().position(|word| word == flag).unwrap() + 1];
         self.replace("127.111.153.1", value("--seed-host"));
-        self.replace("/tmp/quorate-sim-XXXXXX/ssh_config", value("-F"));
+        self.names.set_network(value("--seed-host"), "127.111.153.1");
+        self.replace_path("/tmp/quorate-sim-XXXXXX/ssh_config", value("-F"));
         demo
     }
 
@@ -204,6 +246,20 @@ impl Reader {
         let line = server.wait_for_line("listening on ").await;
         self.replace("http://127.0.0.1:8742", line.trim_end().trim_start_matches("listening on "));
         server
+    }
+
+    /// Starts a server for a page that expects one. Later lines use it with the admin's token.
+    pub async fn use_server(&mut self) -> RunningCli {
+        let server = self.start_server().await;
+        let token = "QUORATE_TOKEN_FILE=~/.quorate/server/admin-token";
+        self.prepare(&format!("export QUORATE_SERVER=http://127.0.0.1:8742 {token}")).await;
+        server
+    }
+
+    /// Stops a server or a demo, which must exit with 0.
+    pub async fn stop_service(service: RunningCli) {
+        send_signal(&service.child, "TERM");
+        service.finish().await.code(0);
     }
 
     /// Asserts that a command of the page has printed `text`.
