@@ -263,6 +263,8 @@ async fn machines_delete_keeps_members_and_needs_the_ring() {
         .await;
     env.expect_cli("cancel last", 0, "").await;
     env.expect_cli("doctor -c prod", 0, "1 machine with no node in the ring").await;
+    env.expect_cli("cluster set prod --protect --no-check", 0, "").await;
+    env.expect_cli("machines delete --job last", 3, "not confirmed").await;
     env.expect_cli("cluster set prod --nodetool false --jmx off --no-check", 0, "").await;
     env.expect_cli("machines list -c prod", 1, "unknown").await;
     env.expect_cli("machines delete --job last --yes", 3, "while the ring cannot be read").await;

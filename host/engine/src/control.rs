@@ -4,6 +4,7 @@ pub(crate) mod cleanup_jobs;
 pub(crate) mod export_import;
 pub(crate) mod find_job;
 mod instructed_view;
+mod protected_limit;
 pub(crate) mod send_instruction;
 pub(crate) mod set_tunables;
 mod unused_machines;

@@ -1,6 +1,7 @@
 //! Requests that speak CQL as an application does: `cql` and `stress`, which are no jobs, and the
 //! statements of a job's command.
 
+mod consent;
 pub(crate) mod coordinators;
 pub(crate) mod job_statements;
 pub(crate) mod output;

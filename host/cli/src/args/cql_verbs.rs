@@ -54,6 +54,9 @@ pub(crate) struct StatementArgs {
     /// Time limit of each statement, up to 10m
     #[arg(long = "timeout", value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     pub(crate) statement_timeout: u64,
+    /// Consent to changes on this protected cluster, without a question
+    #[arg(long, value_name = "CLUSTER", value_delimiter = ',')]
+    pub(crate) confirm: Vec<String>,
     /// Output format
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,

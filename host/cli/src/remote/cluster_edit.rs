@@ -1,8 +1,8 @@
 //! Applies the flags of `cluster add` and `cluster set` to the settings that a server has sent.
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_spec::{
-    ClusterSpec, PROVIDER_SETTING, SettingValue, find_setting, merge_provider_settings,
-    remove_provider_setting,
+    ClusterSpec, PROTECT_SETTING, PROVIDER_SETTING, SettingValue, find_setting,
+    merge_provider_settings, remove_provider_setting,
 };
 
 /// Removes a key of `--unset`. Returns `false` if it is not there.
@@ -22,6 +22,10 @@ fn unset(spec: &mut ClusterSpec, key: &str) -> bool {
                     .settings
                     .insert(PROVIDER_SETTING.into(), SettingValue::List(entries))
                     .is_some()
+        }
+        // A server keeps the protection if the key is only left out.
+        None if key == PROTECT_SETTING => {
+            spec.settings.insert(key.into(), SettingValue::Switch(false)).is_some()
         }
         None if key == "labels" => !std::mem::take(&mut spec.labels).is_empty(),
         None if key == "arguments" => !std::mem::take(&mut spec.arguments).is_empty(),

@@ -15,7 +15,7 @@ use crate::{
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_fleet::DEFAULT_POOL;
 use quorate_rest::{Cluster, Health, NodeHealth, Suspension};
-use quorate_spec::{ClusterSpec, PROTECT_SETTING, SettingValue, check_cluster_name};
+use quorate_spec::{ClusterSpec, PROTECT_SETTING, check_cluster_name};
 use quorate_views::{counted, table};
 use serde_json::{Value, json};
 
@@ -75,14 +75,9 @@ fn add(client: &ApiClient, edit: &ClusterEditArgs, replace: bool) -> Result<(), 
     let name = &edit.name;
     check_cluster_name(name)
         .map_err(|why| EngineError::usage(format!("invalid cluster name: {why}")))?;
-    let mut spec = edited(ClusterSpec::default(), read_flags(client, edit)?)?;
+    let spec = edited(ClusterSpec::default(), read_flags(client, edit)?)?;
     match read(client, name) {
-        Ok((old, etag)) if replace => {
-            if old.json["settings"][PROTECT_SETTING] == true {
-                spec.settings.insert(PROTECT_SETTING.into(), SettingValue::Switch(true));
-            }
-            save(client, edit, &spec, ("if-match", &etag), true)?;
-        }
+        Ok((_, etag)) if replace => save(client, edit, &spec, ("if-match", &etag), true)?,
         Ok(_) => {
             return Err(EngineError::usage(format!("a cluster named {name} already exists"))
                 .hint(format!("change it with `quorate cluster set {name}`, or add --replace")));

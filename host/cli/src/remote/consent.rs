@@ -8,23 +8,35 @@ use quorate_engine::EngineError;
 use quorate_fleet::TaskRequest;
 use quorate_schedule::Impact;
 
-/// Sends a request, and again after each consent that the server wants. Such a refusal has queued
-/// nothing, on any cluster.
+/// Sends a task's request, with each consent that the server wants.
 pub(super) fn send_with_consent<T>(
     request: &TaskRequest,
     mut send: impl FnMut(TaskRequest) -> Result<T, ApiError>,
 ) -> Result<T, ApiError> {
     let mut request = request.clone();
+    ask_and_resend(&[], |typed| {
+        request.confirm.extend(typed);
+        send(request.clone())
+    })
+}
+
+/// Calls `send`, and again with each cluster's name that the operator types after `details`. A
+/// refusal for lack of consent has begun nothing, on any cluster.
+pub(super) fn ask_and_resend<T>(
+    details: &[String],
+    mut send: impl FnMut(Option<String>) -> Result<T, ApiError>,
+) -> Result<T, ApiError> {
+    let mut typed = None;
     loop {
-        let failure = match send(request.clone()) {
+        let failure = match send(typed) {
             Err(failure) if failure.code.as_deref() == Some("consent-needed") => failure,
             answer => return answer,
         };
         let cluster = failure.error.at.clone();
-        if let Err(error) = ask_instead_of((*failure.error).clone(), &cluster, &[]) {
+        if let Err(error) = ask_instead_of((*failure.error).clone(), &cluster, details) {
             return Err(ApiError { error: Box::new(error), ..failure });
         }
-        request.confirm.push(cluster);
+        typed = Some(cluster);
     }
 }
 

@@ -1,6 +1,7 @@
-//! `cql` and `stress` through a server. A request is sent once, and its stream is never resumed.
+//! `cql` and `stress` through a server. A request runs at most once, and no stream is resumed.
 use super::{
     api_client::{ApiClient, ApiError, encoded, error_with_exit_code, with_query},
+    consent::ask_and_resend,
     requests::{from_spec, refused_flags},
     server_jobs::on_thread,
     task_stream::{Frame, MAX_SILENCE, read_frame},
@@ -34,7 +35,8 @@ pub(super) async fn cql(client: &ApiClient, args: &StatementArgs) -> Result<u8, 
             verbs::cql::print_output(&output, args.output);
         }
     };
-    tokio::join!(receive(client, path, json!(request), sender, broken), print).0.map(|()| 0)
+    let run = receive(client, path, json!(request), request.consent_details()?, sender, broken);
+    tokio::join!(run, print).0.map(|()| 0)
 }
 
 pub(super) async fn stress(client: &ApiClient, args: &StressArgs) -> Result<u8, EngineError> {
@@ -52,7 +54,7 @@ pub(super) async fn stress(client: &ApiClient, args: &StressArgs) -> Result<u8, 
         });
     };
     let (sender, outputs) = mpsc::channel(1);
-    let run = receive(client, path, json!(request), sender, broken);
+    let run = receive(client, path, json!(request), Vec::new(), sender, broken);
     verbs::stress::follow(run, outputs, args.output, stop).await
 }
 
@@ -84,14 +86,20 @@ fn paths(
 async fn receive(
     client: &ApiClient,
     path: String,
-    body: Value,
+    mut body: Value,
+    consent_details: Vec<String>,
     outputs: mpsc::Sender<CqlOutput>,
     broken: impl Fn(String) -> EngineError,
 ) -> Result<(), EngineError> {
     let client = client.clone();
     let post = move || {
         let headers = [("content-type", "application/json")];
-        Ok(client.send("POST", &path, &headers, body.to_string().as_str()))
+        Ok(ask_and_resend(&consent_details, |typed| {
+            if let Some(cluster) = typed {
+                body["confirm"] = json!([cluster]);
+            }
+            client.send("POST", &path, &headers, body.to_string().as_str())
+        }))
     };
     let response = match on_thread(post).await? {
         Ok(response) => response,

@@ -104,12 +104,21 @@ pub(super) fn check_schedule(client: &ApiClient, cluster: &str, request: &TaskRe
         Ok(report) => {
             let checks = &report.result["checks"];
             let has_warnings = checks["warnings"].as_array().is_some_and(|all| !all.is_empty());
+            // The plan's warnings name an outage, and the reason why no checks ran.
+            let of_plan = report.result["warnings"].as_array().into_iter().flatten();
+            let mut lines = Vec::from_iter(of_plan.filter_map(|text| text.as_str()));
+            lines.extend(checks["text"].as_str().filter(|_| has_warnings || !report.fine));
             let verdict = match report.fine {
                 false => "its job would fail now",
-                true if has_warnings => "its dry run has warnings",
-                true => return,
+                true if checks.is_null() => "its command was not checked on the nodes",
+                true if lines.is_empty() => return,
+                true => "its dry run has warnings",
             };
-            format!("{verdict}:\n{}", checks["text"].as_str().unwrap_or_default())
+            if lines.is_empty() {
+                verdict.into()
+            } else {
+                format!("{verdict}:\n{}", lines.join("\n"))
+            }
         }
         Err(error) => format!("its dry run failed: {error}"),
     };

@@ -3,8 +3,8 @@
 use super::line::CQL_VERB;
 use crate::{command_catalog::CommandCatalog, manifest_flags::arg_id, node_commands::command_at};
 use clap::ArgMatches;
-use quorate_contract::ClusterChange;
-use quorate_spec::{Consequence, NO_CLUSTER, is_read_only_cql};
+use quorate_contract::{ArgumentRole, ClusterChange};
+use quorate_spec::{CommandRoles, Consequence, NO_CLUSTER, is_read_only_cql};
 
 /// A way in which a line names clusters.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,6 +66,16 @@ impl<'a> Call<'a> {
     fn creates_cluster(&self, commands: &CommandCatalog) -> bool {
         let ([name] | ["plan", name]) = self.path[..] else { return false };
         commands.find(name).is_some_and(|it| it.cluster_change == Some(ClusterChange::Create))
+    }
+
+    /// Returns `true` if the command deletes a cluster, and the line lacks its confirmation.
+    pub(super) fn is_unconfirmed_deletion(&self, commands: &CommandCatalog) -> bool {
+        let Some(command) = commands.find(self.path[0]) else { return false };
+        let is_missing = |name: &str| self.texts(&arg_id(name)).is_empty();
+        command.cluster_change == Some(ClusterChange::Delete)
+            && CommandRoles::of(command)
+                .argument(ArgumentRole::Confirmation)
+                .is_some_and(is_missing)
     }
 
     /// Returns `false` if the line names its cluster in some way, or creates one.

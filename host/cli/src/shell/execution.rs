@@ -181,8 +181,8 @@ impl Execution<'_> {
             }
             tell("");
         }
-        for name in names.iter().filter(|_| matches!(self.confirmation, Confirmation::Typed)) {
-            ask_for_name(name)?;
+        if matches!(self.confirmation, Confirmation::Typed) && !prepared.asks_itself {
+            names.into_iter().try_for_each(ask_for_name)?;
         }
         Ok(())
     }

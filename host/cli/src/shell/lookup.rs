@@ -35,6 +35,7 @@ pub(super) struct ClusterInfo {
     /// Its nodes as they were last seen.
     pub(super) nodes: Vec<String>,
     pub(super) seeds: Vec<String>,
+    pub(super) is_protected: bool,
 }
 
 impl ClusterInfo {
@@ -54,6 +55,18 @@ pub(super) struct JobInfo {
     pub(super) cassandra_name: String,
     /// Its command and its state.
     pub(super) description: String,
+}
+
+/// The part of a cluster's coverage that names its tables.
+#[derive(serde::Deserialize)]
+struct CoveredTables {
+    tables: Vec<TableName>,
+}
+
+#[derive(serde::Deserialize)]
+struct TableName {
+    keyspace: String,
+    table: String,
 }
 
 /// Reads the name of a cluster, which the check for production depends on.
@@ -128,6 +141,7 @@ impl Lookup {
                 cassandra_name: cluster.cluster_name.clone(),
                 nodes: cluster.nodes.iter().map(|node| node.address.clone()).collect(),
                 seeds: Vec::new(),
+                is_protected: cluster.settings[quorate_spec::PROTECT_SETTING] == true,
             })
         };
         client.list("/clusters")?.iter().map(read).collect()
@@ -224,6 +238,25 @@ impl Lookup {
         Ok(keyspaces.map(|keyspace| keyspace.name.as_str().to_owned()).collect())
     }
 
+    /// Returns a cluster's replicated tables, as the server or `repairs status` last read them.
+    pub(super) fn tables(&self, cluster: &str) -> Result<Vec<String>, EngineError> {
+        let mut names = Vec::new();
+        if let Some(client) = &self.client {
+            let path = format!("/clusters/{}/coverage", encoded(cluster));
+            let rows = client.get::<CoveredTables>(&path)?.into_object().tables;
+            names.extend(rows.iter().map(|row| format!("{}.{}", row.keyspace, row.table)));
+        } else if let Some(ring) = self.newest_topology(cluster)? {
+            let history =
+                self.runtime.block_on(async { session()?.history(ring.identity()).await })?;
+            let rows = history.iter().flat_map(|history| history.table_statuses(&[], 0));
+            names.extend(rows.map(|row| format!("{}.{}", row.keyspace, row.table)));
+        }
+        // Without CQL, one row stands for all tables of a keyspace.
+        names.retain(|name| !name.ends_with('*'));
+        names.sort();
+        Ok(names)
+    }
+
     /// Returns the data center and the rack of each node, from the same sources as the keyspaces.
     pub(super) fn racks(&self, cluster: &str) -> Result<Vec<(String, String)>, EngineError> {
         if let Some(client) = &self.client {
@@ -264,6 +297,7 @@ fn local_clusters() -> Result<Vec<ClusterInfo>, EngineError> {
             cassandra_name: ring.map(|ring| ring.cluster_name.clone()),
             nodes: ring.iter().flat_map(|it| &it.nodes).map(|it| it.address.clone()).collect(),
             seeds: seeds.map(|seeds| seeds.texts()).unwrap_or_default(),
+            is_protected: saved.as_ref().is_ok_and(|saved| saved.spec.is_protected()),
             labels: saved.map(|it| it.spec.labels),
         }
     };

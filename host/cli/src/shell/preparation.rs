@@ -1,6 +1,6 @@
 //! Turns a line into the arguments of a child process for one site, and finds out what it changes.
 use super::{
-    effect::{Call, Effect},
+    effect::{Call, Effect, Subject},
     line::{Line, PROGRAM},
     lookup::Lookup,
     production::ProductionChange,
@@ -38,7 +38,9 @@ pub(super) struct PreparedLine {
     pub(super) production: ProductionChange,
     /// The arguments that print its plan; `None` if the verb has no plan.
     pub(super) plan: Option<Vec<String>>,
-    /// The place in `words` for the job's `--confirm`, and its name in this command.
+    /// The child process asks for the cluster's name, so the shell does not.
+    pub(super) asks_itself: bool,
+    /// The place in `words` for quorate's `--confirm`, and its name in this command.
     consent_flag: Option<(usize, String)>,
 }
 
@@ -56,6 +58,7 @@ fn parse(
 ) -> Result<Option<ArgMatches>, EngineError> {
     use ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand, DisplayVersion};
     let words = join_jvm_options(tree, &os_words(words));
+    let words = crate::default_subcommand::with_default_subcommand(tree, words);
     match without_required_arguments(tree.clone()).try_get_matches_from(&words) {
         Ok(matches) => Ok(Some(matches)),
         Err(error) => match error.kind() {
@@ -90,6 +93,7 @@ pub(super) fn prepare(
         is_change: false,
         production: ProductionChange::default(),
         plan: None,
+        asks_itself: false,
         consent_flag: None,
     };
     if verb == "help" {
@@ -135,9 +139,11 @@ pub(super) fn prepare(
         probe()?;
     }
     let Effect::Change(mut subjects) = effect else { return Ok(prepared) };
-    if call.is_command(&commands) {
-        prepared.find_consent_flag(command, 0);
-    }
+    prepared.find_consent_flag(command, 0);
+    prepared.asks_itself = is_alone
+        && site.server.is_none()
+        && matches!(subjects[..], [Subject::Cluster(_)])
+        && call.is_unconfirmed_deletion(&commands);
     if call.path == ["schedule", "add"] {
         let commands = lookup.commands()?;
         let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
@@ -167,7 +173,8 @@ impl PreparedLine {
 
     /// Returns the child's arguments, with which it does not ask for these clusters again.
     pub(super) fn words_with_consent(&self, clusters: &[String]) -> Vec<String> {
-        let mut words = self.words.clone();
+        let (mut words, mut clusters) = (self.words.clone(), clusters.to_vec());
+        clusters.retain(|name| self.production.protected.contains(name));
         if let Some((index, long)) = self.consent_flag.as_ref().filter(|_| !clusters.is_empty()) {
             words.insert(*index, format!("--{long}={}", clusters.join(",")));
         }

@@ -12,6 +12,8 @@ use std::{collections::BTreeSet, net::IpAddr};
 pub(super) struct ProductionChange {
     /// The production clusters; none if the change needs no confirmation.
     pub(super) clusters: BTreeSet<String>,
+    /// All protected clusters of the site. An older server has none, and refuses `--confirm`.
+    pub(super) protected: BTreeSet<String>,
     /// Lines that describe the job or the schedule which the change names.
     pub(super) details: Vec<String>,
     /// The id of the job that the change names.
@@ -64,6 +66,8 @@ impl ProductionChange {
             return Ok(change);
         }
         let clusters = lookup.clusters().map_err(refusal)?;
+        let protected = clusters.iter().filter(|cluster| cluster.is_protected);
+        change.protected.extend(protected.map(|cluster| cluster.name.clone()));
         for mut subject in subjects {
             let mut job = None;
             match &subject {

@@ -1,8 +1,9 @@
 //! `cql`: runs statements on one node of a cluster, and prints their results.
 use crate::{
     args::{ConnectionArgs, NodeFilterArgs, OutputFormat, StatementArgs},
+    consent::ask_instead_of,
     flags_to_spec,
-    terminal_client::{SurveyClient, home},
+    terminal_client::{SurveyClient, home, home_path},
     ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{Caller, Coordinators, CqlChannel, CqlOutput, CqlRequest, EngineError};
@@ -14,6 +15,13 @@ pub(crate) async fn cql(args: StatementArgs) -> Result<u8, EngineError> {
     let (caller, spec) = caller_and_spec(&args.connection, &args.filter);
     let request = read_request(&args, &caller)?;
     let nodes = Coordinators::find(&caller, spec, home).await?;
+    // A user without a home directory has no saved clusters.
+    if let Ok(home) = home_path()
+        && let Some(refusal) = request.find_missing_consent(&nodes, &home)?
+    {
+        let cluster = refusal.at.clone();
+        ask_instead_of(refusal, &cluster, &request.consent_details()?)?;
+    }
     // A signal ends the process. Each result is printed as it arrives, which shows what has run.
     let (_never, stop) = watch::channel(false);
     let (channel, mut outputs) = CqlChannel::new(stop);
@@ -52,6 +60,7 @@ pub(crate) fn read_request(
         limit: args.limit,
         page_size: args.page_size,
         timeout_ms: args.statement_timeout,
+        confirm: args.confirm.clone(),
     };
     request.check()?;
     Ok(request)

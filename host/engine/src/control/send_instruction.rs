@@ -107,6 +107,7 @@ impl Session {
         if let Some(why) = refusal {
             return Err(refused(&why));
         }
+        self.check_protected_limit(job, &instruction, None).await?;
         let (by, now) = (self.caller.operator(), self.clock.now());
         let stored =
             self.store.instruct(job, status.last_instruction_id, &by, now, instruction).await?;

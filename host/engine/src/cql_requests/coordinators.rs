@@ -1,8 +1,9 @@
 //! Chooses the nodes that receive statements, and connects to them.
 use super::schema_agreement::{self, up_addresses};
 use crate::{
-    Caller, EngineError, inspect::cluster_survey::ClusterSurvey,
-    preflight::open_file_limit::prepare_connections, prepare::targets::resolve_targets,
+    Caller, EngineError, clusters::protection::find_protected,
+    inspect::cluster_survey::ClusterSurvey, preflight::open_file_limit::prepare_connections,
+    prepare::targets::resolve_targets,
 };
 use quorate_cql::{ConsistencyLevel, CqlFirstCluster, SessionOpener, StatementSession};
 use quorate_ports::{CqlError, CqlErrorKind, CqlNode};
@@ -11,6 +12,7 @@ use quorate_spec::Spec;
 use quorate_store::Home;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    path::Path,
     sync::Arc,
     time::Duration,
 };
@@ -79,6 +81,14 @@ impl Coordinators {
 
     pub(super) fn topology(&self) -> &Topology {
         &self.survey.clusters[0].discovered.topology
+    }
+
+    /// Returns the name under which the ring is saved in `home`, if that cluster is protected.
+    pub(super) fn protected_name(&self, home: &Path) -> Result<Option<String>, EngineError> {
+        let ClusterSurvey { caller, named_cluster, clusters, .. } = &self.survey;
+        let hosts = self.nodes.iter().map(|(_, node)| node.host.as_str());
+        let hosts = Vec::from_iter(hosts.chain([clusters[0].discovered.seed.key.0.as_str()]));
+        find_protected(caller, home, named_cluster.as_ref(), self.topology(), &hosts)
     }
 
     /// Opens a session to the first node that accepts one. Returns it with that node's host.

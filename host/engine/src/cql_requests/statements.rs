@@ -45,6 +45,9 @@ pub struct CqlRequest {
     /// The time limit of one statement, with all its pages.
     #[schemars(range(min = 1, max = MAX_TIMEOUT_MS))]
     pub timeout_ms: u64,
+    /// The protected clusters that the statements may change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub confirm: Vec<String>,
 }
 
 impl Default for CqlRequest {
@@ -56,6 +59,7 @@ impl Default for CqlRequest {
             limit: 1_000,
             page_size: 100,
             timeout_ms: 60_000,
+            confirm: Vec::new(),
         }
     }
 }

@@ -28,7 +28,7 @@ use quorate_schedule::{
     ClusterHealth, Guard, Policy, PreflightIssue, PreflightReport, ReadPath, ServiceIssue,
     ServiceIssueKind, pick_observers, preflight_issues,
 };
-use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec, Targets, shell_quote};
+use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec};
 use quorate_store::Home;
 use quorate_views::{concurrent_activity, counted, findings, transient_findings};
 use std::{
@@ -51,6 +51,8 @@ pub struct ClusterSurvey {
     filter: NodeFilter,
     guarantee: GuaranteeSettings,
     pub(super) lease_dir: Option<String>,
+    /// The named cluster, if the request selects one.
+    pub(crate) named_cluster: Option<NamedCluster>,
     /// The `--service` of the named cluster.
     service: Option<String>,
     /// The `--conf-dir` of the named cluster.
@@ -126,7 +128,7 @@ impl ClusterSurvey {
         needs_ring: bool,
     ) -> Result<Self, EngineError> {
         // Before the saved settings are added, which a suggested command need not repeat.
-        let hint_flags = hint_flags(&spec);
+        let hint_flags = spec.cluster_flags();
         if spec.cluster.is_none() {
             return Self::open(caller, &spec, None, needs_ring).await;
         }
@@ -197,12 +199,13 @@ impl ClusterSurvey {
             host_map,
             guarantee,
             lease_dir,
+            named_cluster: expected.cloned(),
             service: expected.and_then(|cluster| cluster.service(spec)),
             conf_dir: spec.cluster.as_ref().and_then(|cluster| cluster.conf_dir.clone()),
             no_repair_alarm: expected.map(|it| it.no_repair_alarm(spec)).unwrap_or_default(),
             provider: None,
             dead_ring,
-            hint_flags: hint_flags(spec),
+            hint_flags: spec.cluster_flags(),
             clusters,
         };
         if !survey.filter.is_empty() {
@@ -322,9 +325,10 @@ impl ClusterSurvey {
         let mut notes = [transient_findings(topology), others, notes.clone()].concat();
         match marks {
             Ok(marks) => health.marks = marks,
-            Err(why) => notes.push(why),
+            Err(why) => notes.push(why.to_string()),
         }
         let unwell = nodes.iter().filter(|id| !health.is_node_healthy(**id));
+        let unwell = unwell.filter(|id| !health.marks.contains_key(id));
         if let Some(id) = unwell.min_by_key(|id| topology.node(**id).status.is_up_normal()) {
             let (node, flags) = (&keys[id.index()].0, &self.hint_flags);
             notes.push(format!("to look for the cause, run `quorate node show {node}{flags}`"));
@@ -424,16 +428,6 @@ impl ClusterSurvey {
         let issues = preflight_issues(&preflight);
         Ok(DoctorReport { keys: context.keys(), preflight, issues, unsettled, notes })
     }
-}
-
-/// Returns the flags that select and reach the spec's cluster, each after a blank.
-fn hint_flags(spec: &Spec) -> String {
-    let Spec { cluster, targets, addressing, login, nodetool, cql, .. } = spec.clone();
-    let Targets { seeds, inventory, .. } = targets;
-    let bare = Spec::new("", Targets { seeds, inventory, ..Targets::default() });
-    let words = Spec { addressing, login, nodetool, cql, ..bare }.to_words().into_iter().skip(1);
-    let name = cluster.into_iter().flat_map(|cluster| ["-c".to_owned(), cluster.name]);
-    name.chain(words).flat_map(|word| [" ".to_owned(), shell_quote(&word)]).collect()
 }
 
 /// Turns the findings about the service that are no fault of a node into notes: what can't be

@@ -1,8 +1,8 @@
 //! Gets the operator's consent to prepared jobs: the name of a protected cluster, or else time to
 //! cancel before an outage. No job of a request begins until all have it.
 use crate::{
-    EngineError, EngineErrorCode, Session,
-    clusters::protection::find_protected,
+    EngineError, Session,
+    clusters::protection::{consent_needed_error, find_protected},
     prepare::{build_jobs::PreparedJob, launch_request::LaunchRequest},
 };
 use quorate_schedule::ClusterChange;
@@ -30,12 +30,8 @@ fn missing_consent_error(request: &LaunchRequest, name: &str, class: Consequence
     let command = request.command.manifest();
     let is_taken = command.arguments.iter().any(|argument| argument.name == "confirm");
     let flag = if is_taken { "--quorate-confirm" } else { "--confirm" };
-    let what = format!("cluster {name} is protected, and this job {}", class.text());
-    let mut error = EngineError::usage(what)
-        .at(name)
-        .hint(format!("read its plan with --dry-run; to consent, add {flag} {name}"));
-    error.code = EngineErrorCode::ConsentNeeded;
-    error
+    consent_needed_error(name, &format!("this job {}", class.text()))
+        .hint(format!("read its plan with --dry-run; to consent, add {flag} {name}"))
 }
 
 fn class_of(request: &LaunchRequest, job: &PreparedJob) -> Consequence {
@@ -62,16 +58,10 @@ pub(super) async fn obtain(
     check_strict(request, jobs)?;
     let (mut questions, mut warnings) = (Vec::new(), Vec::new());
     for job in jobs {
-        let protected = match class_of(request, job).needs_consent() {
-            true => find_protected(session, request.cluster.as_ref(), &job.created, &job.seed)?,
-            false => None,
-        };
-        let outage = job.full_outage.as_ref().filter(|_| !request.spec.force);
         // The preflight has checked the name that a deletion asks for.
         let is_deletion = job.created.policy.cluster_change() == Some(ClusterChange::Delete);
-        match (protected, outage) {
-            (Some(name), Some(outage)) => return Err(outage_refusal(&name, outage)),
-            (Some(name), None) if !is_deletion && !is_given(request, &name) => {
+        match (check_protection(request, session, job)?, unforced_outage(request, job)) {
+            (Some(name), _) if !is_deletion && !is_given(request, &name) => {
                 questions.push((name, job));
             }
             _ if job.causes_outage => warnings.extend(job.warnings.iter().cloned()),
@@ -91,9 +81,28 @@ pub(super) async fn obtain(
     }
 }
 
-fn outage_refusal(name: &str, outage: &str) -> EngineError {
-    EngineError::not_started(format!("cluster {name} is protected, and {outage}"))
-        .hints([SAFE_ALTERNATIVES, "to accept the outage, add --force"])
+fn unforced_outage<'a>(request: &LaunchRequest, job: &'a PreparedJob) -> Option<&'a String> {
+    job.full_outage.as_ref().filter(|_| !request.spec.force)
+}
+
+/// Returns the protected cluster that wants consent to the job, and refuses an outage of it.
+fn check_protection(
+    request: &LaunchRequest,
+    Session { caller, home, .. }: &Session,
+    job: &PreparedJob,
+) -> Result<Option<String>, EngineError> {
+    if !class_of(request, job).needs_consent() {
+        return Ok(None);
+    }
+    let hosts = job.created.hosts.iter().map(|host| host.host.as_str());
+    let hosts = Vec::from_iter(hosts.chain([job.seed.as_str()]));
+    let selected = request.cluster.as_ref();
+    let protected = find_protected(caller, home.root(), selected, &job.created.topology, &hosts)?;
+    if let Some((name, outage)) = protected.as_ref().zip(unforced_outage(request, job)) {
+        return Err(EngineError::not_started(format!("cluster {name} is protected, and {outage}"))
+            .hints([SAFE_ALTERNATIVES, "to accept the outage, add --force"]));
+    }
+    Ok(protected)
 }
 
 /// Makes the refusals of [`obtain`] that no answer lifts, for a dry run.
@@ -103,10 +112,7 @@ pub(crate) fn check_refusals(
     job: &PreparedJob,
 ) -> Result<(), EngineError> {
     check_strict(request, std::slice::from_ref(job))?;
-    let applies = !request.spec.force && class_of(request, job).needs_consent();
-    let Some(outage) = job.full_outage.as_ref().filter(|_| applies) else { return Ok(()) };
-    let protected = find_protected(session, request.cluster.as_ref(), &job.created, &job.seed)?;
-    protected.map_or(Ok(()), |name| Err(outage_refusal(&name, outage)))
+    check_protection(request, session, job).map(drop)
 }
 
 /// With `--strict`, refuses jobs whose guarantee no order of nodes can keep.

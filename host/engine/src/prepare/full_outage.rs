@@ -4,7 +4,7 @@ use quorate_schedule::{Guard, Impact, Policy};
 use std::collections::BTreeSet;
 
 /// Describes the outage that a job may cause because its quorum check is off.
-pub(super) fn describe(
+pub(crate) fn describe(
     topology: &Topology,
     guard: &Guard,
     policy: &Policy,

@@ -18,7 +18,7 @@ use hyper::StatusCode;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
 use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings, pool_of};
 use quorate_rest as rest;
-use quorate_spec::{ClusterSpec, check_cluster_name};
+use quorate_spec::{ClusterSpec, PROTECT_SETTING, SettingValue, check_cluster_name};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -125,6 +125,18 @@ fn check_tag_is_free(fleet: &Fleet, name: &str, spec: &ClusterSpec) -> Result<()
         .with_hint("each cluster needs a tag of its own"))
 }
 
+/// Keeps the protection unless the new settings turn it off. The client may not know the setting.
+fn with_protection(mut spec: ClusterSpec, old: Option<&Cluster>) -> ClusterSpec {
+    let is_protected = match spec.settings.remove(PROTECT_SETTING) {
+        Some(value) => value != SettingValue::Switch(false),
+        None => old.is_some_and(|old| old.spec.is_protected()),
+    };
+    if is_protected {
+        spec.settings.insert(PROTECT_SETTING.into(), SettingValue::Switch(true));
+    }
+    spec
+}
+
 pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let (name, precondition) = (call.name().to_owned(), call.precondition());
     check_cluster_name(&name).map_err(|why| Refusal::invalid("name", why))?;
@@ -136,6 +148,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     call.commit(move |fleet, _, _| {
         let old = fleet.clusters.get(&name);
         precondition.check(&what, old.map(|old| old.version))?;
+        let spec = with_protection(spec, old);
         check_tag_is_free(fleet, &name, &spec)?;
         fleet.check_move(&name, &spec)?;
         let version = fleet.next_version();

@@ -36,6 +36,13 @@ pub(super) async fn cql(call: Call) -> Result<Reply, Problem> {
     let statements = request.check()?;
     let is_change = !statements.iter().all(|statement| is_read_only_cql(statement));
     call.token.check_cql(is_change)?;
+    if cluster.spec.is_protected()
+        && let Some(refusal) = request.missing_consent(&cluster.name)
+    {
+        // No answer would lift a suspension.
+        cluster.check_not_suspended(call.state.now())?;
+        return Err(Problem::rejected(refusal));
+    }
     let slot = call.state.cql_slots.for_cql()?;
     let record = Record::CqlRequested {
         cluster: cluster.name.clone(),

@@ -307,7 +307,11 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
         state.commit(Some(by.clone()), |_, _| Ok((records.into(), ()))).await
     };
     let (mut texts, mut delivery) = (Vec::new(), InstructionDelivery::Followed);
+    let is_protected = state.fleet().cluster_for(&call.token, &task.cluster)?.spec.is_protected();
     for (instruction, text) in parse(&call, &session, &task, request).await? {
+        if is_protected {
+            session.check_protected_limit(&job, &instruction, Some(&task.cluster)).await?;
+        }
         // The audit record precedes the effect.
         let change = TaskChange::Instructed { text: text.clone(), halt: None };
         if matches!(instruction, Instruction::Retry(_)) {
