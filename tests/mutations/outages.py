@@ -71,6 +71,14 @@ OUTAGES = [
         by="schedule/random/no_start_breaks_the_guarantee",
     ),
     Mutation(
+        "marked-node-counts-as-up",
+        "a node goes down beside one that started at boot during its maintenance",
+        "host/core/schedule/src/scheduler/observations.rs",
+        ".chain(marked)",
+        ".chain(marked.take(0))",
+        by="runner/maintenance/marked_up_node_holds_the_job_through_reboots",
+    ),
+    Mutation(
         "other-actions-are-not-found",
         "a continued job drains a node beside an action that another job left behind",
         OTHER_JOBS,

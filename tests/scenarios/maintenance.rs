@@ -4,8 +4,8 @@ use crate::{
     server::ServerEnv,
     test_env::{RunningCli, TestEnv},
 };
-use quorate_sim::{CqlSpec, SimRelease, SimSpec};
-use std::fs;
+use quorate_sim::{CqlSpec, NodetoolFault, Sim, SimRelease, SimSpec};
+use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, time::Duration};
 
 async fn installed() -> TestEnv {
     let spec = TestEnv::installed_spec(SimRelease::V5_0_4);
@@ -32,7 +32,8 @@ async fn mark_binds_other_jobs_and_the_server() {
         let refusal = env.run_job(command, &["--node", target]).await.code(3);
         refusal.assert_stderr(why).assert_stderr("new fan").assert_stderr(&hint);
     }
-    env.inspect("health", &["--quick"]).await.code(1).assert_stdout(&hint);
+    let health = env.inspect("health", &["--quick"]).await.code(1).assert_stdout(&hint);
+    assert!(!health.out.contains("look for the cause"), "{}", health.out);
     assert!(env.sim.is_live(1) && !env.sim.is_live(2));
     let alarm = format!("unhealthy: {node}");
     assert!(!fs::read_to_string(server.home.path().join("log")).unwrap().contains(&alarm));
@@ -89,6 +90,75 @@ async fn start_refuses_blocked_old_and_empty_nodes() {
 
     fs::remove_dir_all(env.sim.disk(2).home().join("data")).unwrap();
     env.run_job("node-start", &["--node", &blocked]).await.code(3).assert_stderr("no data files");
+    fs::remove_file(env.sim.disk(2).yaml()).unwrap();
+    env.expect_line("node-start --node @2", 3, "cannot check that @2 still has its data").await;
     assert!(!env.sim.is_live(1) && !env.sim.is_live(2));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stop_that_fails_early_leaves_no_mark() {
+    let env = installed().await;
+    let long = format!("node-stop --node @2 --reason {}", "x".repeat(201));
+    env.expect_line(&long, 2, "--reason may have at most 200").await;
+    let fault = NodetoolFault::Refuses { command: "drain".into(), code: 2, stderr: "no".into() };
+    env.sim.break_nodetool(2, Some(fault)).unwrap();
+    env.expect_line("node-stop --node @2", 1, "@2 still serves").await;
+    assert!(!env.inspect("health", &[]).await.out.contains("maintenance"));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_that_starts_at_boot_still_counts_as_down() {
+    let env = installed().await;
+    env.kill_node(2).await;
+    env.expect_line("node-stop --node @2", 0, "in maintenance").await;
+    env.sim.start_node(2);
+    let is_seen = |sim: &Sim| {
+        sim.serves_clients(2) && (0..2).all(|node| sim.observed_up(node, 2) == Some(true))
+    };
+    env.sim.wait_until(Duration::from_secs(60), is_seen).await.unwrap();
+    env.expect_line("node-stop --node @1", 3, "up in dc1; @2 is in maintenance").await;
+    let mut job = RunningCli::new(env.spawn_job("run", &["--command", "true"]));
+    job.wait_for_line_with_all(&["waiting", "is in maintenance"]).await;
+    age_marks(&env);
+    env.expect_line("node-start --node @2", 0, "if it was down longer than the hint").await;
+    job.finish().await.code(0);
+    env.shutdown().await;
+}
+
+/// Returns the directory of the cluster lock on a node.
+fn lock_directory(env: &TestEnv, node: usize) -> PathBuf {
+    let shared = env.sim.home(node).with_file_name("shared");
+    fs::read_dir(shared).unwrap().next().unwrap().unwrap().path()
+}
+
+/// Dates the beginning of each mark decades back, by dropping the first digit of that time.
+fn age_marks(env: &TestEnv) {
+    let files = (0..3).flat_map(|node| fs::read_dir(lock_directory(env, node)).unwrap());
+    for file in Vec::from_iter(files.map(Result::unwrap)) {
+        let name = file.file_name().into_string().unwrap();
+        if let Some((head, content)) = name.rsplit_once(',').filter(|_| name.starts_with("mark,")) {
+            let older = file.path().with_file_name(format!("{head},{}", &content[1..]));
+            fs::rename(file.path(), older).unwrap();
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn start_needs_readable_marks_and_names_the_repair() {
+    let env = installed().await;
+    kill_days_ago(&env, 2, 1).await;
+    env.expect_line("node-stop --node @2", 0, "in maintenance").await;
+    let set_mode = |node, mode| {
+        fs::set_permissions(lock_directory(&env, node), PermissionsExt::from_mode(mode)).unwrap();
+    };
+    (0..2).for_each(|node| set_mode(node, 0o755));
+    env.expect_line("restart --node @2", 3, "down, add --accept-missing-leases").await;
+    // The holder whose Cassandra is down gives the second answer.
+    set_mode(0, 0o1777);
+    env.expect_line("restart --node @2", 3, "which is in maintenance").await;
+    set_mode(1, 0o1777);
+    env.expect_line("node-start --node @2", 0, "next: run `quorate repair --node @2").await;
     env.shutdown().await;
 }

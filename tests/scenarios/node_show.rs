@@ -33,6 +33,7 @@ async fn answers_until_the_whole_ring_is_down() {
     let health = env.run_cli(&["health", "-c", "prod", "--quick"]).await.code(1);
     health.assert_stdout(&format!("`quorate node show {seed} -c prod`"));
     let output = node(&["show", &seed]).await.code(1).assert_stdout("refused its configuration");
+    let output = output.assert_stdout("conf/cassandra.yaml");
     output.assert_stdout(&format!("  quorate node start {seed} -c prod\n"));
 
     env.sim.stop_node(1);

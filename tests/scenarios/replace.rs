@@ -48,7 +48,9 @@ async fn replaced_seed_streams_its_data() {
     let line = "replace --node @2 --yes-through join";
     env.expect_line(line, 1, "old data in").await;
     env.sim.wipe(2);
+    env.expect_line("node-stop --node @2", 0, "in maintenance").await;
     env.expect_line(line, 0, "replaced @2 and repaired").await;
+    assert!(!env.inspect("health", &[]).await.out.contains("maintenance"));
     assert_eq!(per_node(|node| env.written_seeds(node)), per_node(|_| env.sim.address(2)));
     env.shutdown_with_ring(&[0, 1, 2]).await;
 }

@@ -1,6 +1,6 @@
 //! Offers the commands that begin and end a node's maintenance as subcommands of the verb `node`.
 //! `node-WORD --node NODE` becomes `node WORD NODE`; the first spelling stays, but is hidden.
-use clap::{Arg, Command};
+use clap::{Arg, ArgAction, Command};
 use quorate_contract::{CommandRole, Manifest};
 use quorate_spec::CommandRoles;
 
@@ -33,11 +33,12 @@ pub(crate) fn mount(mut tree: Command, word: &str, command: Command) -> Command 
     let adapt = |arg: Arg| match arg.get_long() {
         Some(NODE_VERB) => {
             let positional = arg.long(None).alias(None).value_name("NODE").num_args(1);
-            positional.required(true).help("The node").long_help(None).help_heading(None)
+            let positional = positional.action(ArgAction::Set).required(true);
+            positional.help("The node").long_help(None).help_heading(None)
         }
         // With several values, it would take the node for a seed.
         Some("seed-host") => arg.num_args(1),
-        Some("dc" | "rack" | "except") => arg.hide(true),
+        Some("dc" | "rack" | "except" | "canary" | "max-concurrency") => arg.hide(true),
         _ => arg,
     };
     if tree.find_subcommand(NODE_VERB).is_none() {

@@ -26,6 +26,7 @@ fn subcommand_means_the_command_with_its_node() {
         assert_eq!(called("mine", line).unwrap(), expected);
     }
     assert_eq!(called("mine", "node stop --seed-host a"), None);
+    assert_eq!(called("mine", "node stop b c --seed-host a"), None);
 }
 
 #[test]

@@ -181,6 +181,8 @@ pub(crate) async fn run_preflight(
     };
     prepared.warnings.extend(warnings?);
     prepared.warnings.extend(unchecked_joins::check(session, created, &context).await?);
+    let next_steps = Box::pin(context.check_returning_nodes(created)).await?;
+    crate::maintenance::add_next_steps(&mut prepared.created, next_steps);
     Ok(())
 }
 

@@ -1,20 +1,24 @@
 //! Reads a cluster's maintenance marks, and refuses a new job that they rule out.
 use crate::{
-    EngineError, inspect::fault_evidence::node_facts::empty_data_directory,
-    installation::RemoteShell, preflight::lease_check::shared_directory,
+    EngineError,
+    preflight::{lease_check::shared_directory, measure_downtime::DEFAULT_HINT_WINDOW},
+    prepare::launch_request::LaunchRequest,
 };
-use quorate_contract::CommandRole;
+use quorate_contract::{ArgumentRole, CommandRole, ResultNote};
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
 use quorate_ports::LoginTransport;
 use quorate_ring::{Liveness, NodeId, Topology};
-use quorate_runner::MarkStore;
-use quorate_schedule::{Impact, MaintenanceMark, lease_nodes};
-use quorate_spec::Spec;
+use quorate_runner::{MarkError, MarkStore};
+use quorate_schedule::MaintenanceMark;
+use quorate_spec::{CommandRoles, Spec};
 use quorate_views::maintenance_line;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
+
+/// A mark is stored in the names of files, and shown in one line.
+const MAX_REASON_CHARS: usize = 200;
 
 pub(crate) fn down_nodes(topology: &Topology) -> BTreeSet<NodeId> {
     topology.ids().filter(|id| topology.node(*id).status.liveness == Liveness::Down).collect()
@@ -26,48 +30,68 @@ pub(crate) async fn read_marks(
     lease_dir: Option<&str>,
     topology: &Topology,
     hosts: &[NodeHost],
-) -> Result<BTreeMap<NodeId, MaintenanceMark>, String> {
-    let holders = &lease_nodes(topology) - &down_nodes(topology);
-    let store = MarkStore {
-        leases: logins.clone(),
-        shared_dir: shared_directory(topology, lease_dir),
-        holders: holders.iter().map(|id| hosts[id.index()].clone()).collect(),
-    };
-    store.read_members(topology).await
+) -> Result<BTreeMap<NodeId, MaintenanceMark>, MarkError> {
+    let directory = shared_directory(topology, lease_dir);
+    MarkStore::of_ring(logins.clone(), directory, topology, hosts).read_members(topology).await
 }
 
-/// The down nodes that a new job finds in maintenance.
+/// The nodes that a new job finds in maintenance.
 #[derive(Default)]
 pub(crate) struct MarkedNodes {
+    marks: BTreeMap<NodeId, MaintenanceMark>,
     /// A description of each mark, with the command that ends it.
     lines: BTreeMap<NodeId, String>,
-    /// The reason why the marks are unknown. That refuses no job, or nobody could start a cluster
-    /// whose lease nodes are down.
-    error: Option<String>,
+    /// The reason why the marks are unknown.
+    error: Option<MarkError>,
+    /// `--accept-missing-leases`.
+    accepts_missing: bool,
 }
 
 impl MarkedNodes {
-    /// Reads the marks. Asks no node if none is down.
+    /// Reads the marks. An ordinary job that finds no node down leaves that to its runner.
     pub(crate) async fn read(
         logins: &Arc<dyn LoginTransport>,
-        spec: &Spec,
+        LaunchRequest { spec, command, is_dry_run, .. }: &LaunchRequest,
         (topology, hosts): (&Topology, &[NodeHost]),
         now: u64,
     ) -> Self {
-        let (down, mut found) = (down_nodes(topology), Self::default());
-        if down.is_empty() || matches!(spec.site, ExecutionSite::Local { nodetool: true, .. }) {
+        let mut found = Self { accepts_missing: spec.lease.accept_missing, ..Self::default() };
+        let roles = CommandRoles::of(command.manifest());
+        let is_needed = *is_dry_run
+            || roles.has(CommandRole::BeginsMaintenance)
+            || roles.has(CommandRole::EndsMaintenance)
+            || !down_nodes(topology).is_empty();
+        if !is_needed || matches!(spec.site, ExecutionSite::Local { nodetool: true, .. }) {
             return found;
         }
         match read_marks(logins, spec.login.lease_dir.as_deref(), topology, hosts).await {
-            Ok(marks) => {
-                for (node, mark) in marks.iter().filter(|(node, _)| down.contains(node)) {
-                    let line = maintenance_line(&hosts[node.index()].key.0, mark, now);
-                    found.lines.insert(*node, line);
-                }
-            }
+            Ok(marks) => found.marks = marks,
             Err(why) => found.error = Some(why),
         }
+        for (node, mark) in &found.marks {
+            found.lines.insert(*node, maintenance_line(&hosts[node.index()].key.0, mark, now));
+        }
         found
+    }
+
+    /// Names the repair for a node that is up again, and whose long maintenance the job ends. Its
+    /// files no longer show for how long it was down.
+    pub(crate) fn note_long_maintenance(&self, job: &mut JobDefinition, now: u64) {
+        if !job.command.roles().has(CommandRole::EndsMaintenance) {
+            return;
+        }
+        let is_long =
+            |mark: &MaintenanceMark| now.saturating_sub(mark.since) / 1000 > DEFAULT_HINT_WINDOW;
+        let up = &job.targets - &down_nodes(&job.topology);
+        let steps =
+            up.iter().filter(|node| self.marks.get(node).is_some_and(is_long)).map(|node| {
+                let key = &job.hosts[node.index()].key;
+                format!(
+                    "run `quorate repair --node {key}` if it was down longer than the hint window"
+                )
+            });
+        let steps = steps.collect();
+        add_next_steps(job, steps);
     }
 
     /// Adds the marks to a refusal, which a down node may have caused.
@@ -78,27 +102,38 @@ impl MarkedNodes {
     /// Checks a new job. Returns warnings.
     ///
     /// # Errors
-    /// The job could start a marked node, or would wait for the end of a maintenance.
+    /// The job could start a node that may be marked, or would wait for the end of a maintenance.
     pub(crate) fn check(&self, job: &JobDefinition, now: u64) -> Result<Vec<String>, EngineError> {
         let JobDefinition { policy, topology, targets, hosts, .. } = job;
-        let is_own = |node: NodeId| match manages_marks(job) {
-            true => targets.contains(&node),
-            false => policy.takes_over(node, targets),
-        };
-        let others = BTreeSet::from_iter(self.lines.keys().copied().filter(|node| !is_own(*node)));
-        let lines = others.iter().map(|node| self.lines[node].clone());
-        let warnings = lines.chain(self.error.clone()).collect();
+        let binds = |node: &NodeId| !job.overrides_mark_of(*node);
+        let marked = BTreeSet::from_iter(self.lines.keys().copied().filter(binds));
+        let lines = marked.iter().map(|node| self.lines[node].clone());
+        let warnings = lines.chain(self.error.as_ref().map(ToString::to_string)).collect();
+        // A job waits for a marked node that is up, because its mark can end at once.
+        let down = down_nodes(topology);
+        let others = &marked & &down;
         // The maintenance may be over when the window opens. The runner looks again then.
         if !policy.windows.is_open(now) {
             return Ok(warnings);
         }
+        if let Some(why) = self.error.as_ref().filter(|_| !self.accepts_missing)
+            && let Some(node) =
+                down.iter().find(|id| binds(id) && policy.may_bring_up(topology, targets, **id))
+        {
+            let key = &hosts[node.index()].key;
+            let what =
+                format!("the job could start Cassandra on {key}, which may be in maintenance");
+            return Err(EngineError::not_started(what)
+                .causes([why.to_string()])
+                .hint("if nobody works on the nodes that are down, add --accept-missing-leases"));
+        }
         // A stop that waited would come at a moment that nobody expects.
-        let out = if policy.leaves_down { down_nodes(topology) } else { others.clone() };
+        let out = if policy.leaves_down { &down | &marked } else { others.clone() };
         if let Some((node, reason)) = policy.held_target(topology, targets, &out) {
             let (key, reason) = (&hosts[node.index()].key, reason.text(topology));
             let error =
                 EngineError::not_started(format!("the cluster cannot spare {key}: {reason}"));
-            let crashed = out.difference(&others).next().map(|node| &hosts[node.index()].key);
+            let crashed = out.difference(&marked).next().map(|node| &hosts[node.index()].key);
             let hint = crashed.map(|key| format!("to see why, run `quorate node show {key}`"));
             return Err(self.explain(error).hints(hint));
         }
@@ -115,23 +150,26 @@ impl MarkedNodes {
     }
 }
 
-fn manages_marks(job: &JobDefinition) -> bool {
-    let roles = job.command.roles();
-    roles.has(CommandRole::BeginsMaintenance) || roles.has(CommandRole::EndsMaintenance)
+/// Adds steps to the last line of a job that has stages.
+pub(crate) fn add_next_steps(job: &mut JobDefinition, steps: Vec<String>) {
+    if let Some(stage) = job.policy.stages.last_mut() {
+        stage.planned.notes.extend(steps.into_iter().map(ResultNote::next_step));
+    }
 }
 
-/// Checks a job that begins or ends a maintenance. Returns warnings.
+/// Checks a job that begins or ends a maintenance.
 ///
 /// # Errors
-/// The job could not keep the mark, or would start a node that has lost its data.
-pub(crate) async fn check_own_nodes(
-    logins: &dyn LoginTransport,
-    spec: &Spec,
-    job: &JobDefinition,
-) -> Result<Vec<String>, EngineError> {
-    let mut warnings = Vec::new();
-    if !manages_marks(job) {
-        return Ok(warnings);
+/// The job could not keep the mark.
+pub(crate) fn check_own_nodes(spec: &Spec, job: &JobDefinition) -> Result<(), EngineError> {
+    if !job.manages_marks() {
+        return Ok(());
+    }
+    let reason = job.command.text(ArgumentRole::MaintenanceReason).unwrap_or_default();
+    if reason.chars().count() > MAX_REASON_CHARS {
+        let flag = job.command.roles().flag(ArgumentRole::MaintenanceReason);
+        let what = format!("{flag} may have at most {MAX_REASON_CHARS} characters");
+        return Err(EngineError::usage(what));
     }
     if spec.impact.is_some() || job.execution_site != ExecutionSite::Node {
         let what =
@@ -139,31 +177,11 @@ pub(crate) async fn check_own_nodes(
         return Err(EngineError::usage(what));
     }
     for node in &job.targets {
-        let host = &job.hosts[node.index()];
-        let key = &host.key;
+        let key = &job.hosts[node.index()].key;
         if job.policy.leaves_down && job.topology.node(*node).host_id.is_none() {
             let what = format!("cannot mark {key}: the ring shows no host id for it");
             return Err(EngineError::not_started(what));
         }
-        if job.policy.leaves_down || job.policy.impact != Impact::Down {
-            continue;
-        }
-        let (shell, conf_dir) = (RemoteShell(logins, host), job.conf_dir().unwrap_or_default());
-        let empty = empty_data_directory(&shell, conf_dir).await;
-        if let Err(why) = &empty {
-            warnings.push(format!(
-                "the data disks of {key} are not checked: {why}; check --sudo and --conf-dir"
-            ));
-        }
-        if let Ok(Some(directory)) = empty {
-            let what = format!("{key} has no data files in {directory}, so reads could miss rows");
-            return Err(EngineError::not_started(what)
-                .hint("check that its data disks are mounted")
-                .hint(format!("if that data is lost, run `quorate replace --node {key}`"))
-                .hint(
-                    "if the directory never had data, start the service by hand, and try again",
-                ));
-        }
     }
-    Ok(warnings)
+    Ok(())
 }

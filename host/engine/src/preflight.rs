@@ -2,8 +2,9 @@
 //! refuses it; the others become warnings.
 mod gc_grace_refusal;
 pub(crate) mod lease_check;
-mod measure_downtime;
+pub(crate) mod measure_downtime;
 pub(crate) mod open_file_limit;
+mod returning_nodes;
 pub(crate) mod unchecked_joins;
 
 use crate::{

@@ -9,6 +9,7 @@ mod instruction_intake;
 mod job_results;
 mod lease_renewal;
 mod maintenance;
+mod mark_watch;
 mod node_runs;
 mod other_job_actions;
 mod process_watches;
@@ -165,7 +166,7 @@ pub async fn drive(
         must_ask: watch::Sender::default(),
         admitted_down: watch::Sender::default(),
         lease_need: watch::Sender::default(),
-        marks: maintenance::MarkAccess::new(fences.clone()),
+        marks: maintenance::MarkAccess::new(fences.as_ref()),
         other_job_checks: other_job_actions::OtherJobChecks::new(fences),
         suspend_count: Arc::default(),
         grant_waiters: BTreeMap::new(),
@@ -346,7 +347,10 @@ impl Driver {
                     event
                 }
                 Wakeup::Message(DriverMessage::OtherActions(check, nodes)) => {
-                    self.other_actions_event(check, nodes)
+                    self.event_of_check(check, JobEvent::OtherActions(nodes))
+                }
+                Wakeup::Message(DriverMessage::Marked(check, nodes)) => {
+                    self.event_of_check(check, JobEvent::Marked(nodes))
                 }
                 // The operator retried the node before its previous attempt had ended.
                 Wakeup::Message(DriverMessage::RunEnded { node, attempt, .. })

@@ -7,7 +7,7 @@ use crate::{
     ssh_transport::SshTransport,
 };
 use quorate_ports::{
-    BoxFuture, Fence, Lease, LeaseIdentity, LeaseResponse, Leases, MarkEntry, NodeHost,
+    BoxFuture, Fence, KnownWork, Lease, LeaseIdentity, LeaseResponse, Leases, MarkEntry, NodeHost,
     RunningAction, SharedDir, TransportError, TransportErrorKind,
 };
 use quorate_ssh::{TransportFault, one_line};
@@ -64,14 +64,15 @@ impl Leases for SshTransport {
         place: &'a SharedDir,
         ids: &'a [String],
         stays_connected: bool,
-    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
+    ) -> BoxFuture<'a, Result<KnownWork, TransportError>> {
         Box::pin(async move {
             let connection = self.nodes.connections.get(&node.host).await.map_err(at_host(node))?;
             let output = run_lease_script(&self.nodes, node, remote::running(place, ids)).await;
             if !stays_connected {
                 self.nodes.connections.evict(connection, &node.host).await;
             }
-            output.map(|output| running(&output)).map_err(at_host(node))
+            let output = output.map_err(at_host(node))?;
+            Ok(KnownWork { actions: running(&output), marks: remote::parse_marks(output.lines()) })
         })
     }
 

@@ -13,7 +13,7 @@ pub(crate) struct LeaseArgs {
     pub(crate) steal_lease: Option<String>,
     /// Run even if the cluster lock cannot be stored on enough nodes
     ///
-    /// The risk: two jobs can then run at the same time.
+    /// The risk: two jobs can then run at the same time, and a node in maintenance can be started.
     #[arg(long)]
     pub(crate) accept_missing_leases: bool,
 }

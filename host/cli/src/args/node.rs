@@ -24,6 +24,7 @@ pub(crate) enum NodeVerb {
 // Elsewhere --seed-host takes several words. Here it would take the node for a seed.
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("seed_host", |arg| arg.num_args(1)))]
+#[command(mut_arg("host", |arg| arg.hide(true)))]
 pub(crate) struct NodeShowArgs {
     /// The node; without it, one line for each node
     #[arg(value_name = "NODE")]
@@ -39,6 +40,7 @@ pub(crate) struct NodeShowArgs {
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("seed_host", |arg| arg.num_args(1)))]
+#[command(mut_arg("host", |arg| arg.hide(true)))]
 pub(crate) struct NodeLogArgs {
     /// The node
     #[arg(value_name = "NODE")]

@@ -372,6 +372,10 @@ pub enum CallError {
 }
 
 impl CallError {
+    /// The code of a read that has failed because Cassandra is starting. A component gets it as the
+    /// `gate` of an error with the code `nodetool`, which released plugins expect.
+    pub const STARTING: &'static str = "starting";
+
     /// Returns `true` if it is unknown whether the action ran.
     pub fn is_lost(&self) -> bool {
         match self {

@@ -16,6 +16,21 @@ pub fn consequence_of(
 }
 
 impl JobDefinition {
+    /// Returns `true` if the job begins or ends a maintenance.
+    pub fn manages_marks(&self) -> bool {
+        use quorate_contract::CommandRole::{BeginsMaintenance, EndsMaintenance};
+        let roles = self.command.roles.as_ref();
+        roles.is_some_and(|roles| roles.has(BeginsMaintenance) || roles.has(EndsMaintenance))
+    }
+
+    /// Returns `true` if the job may work on this node although that is in maintenance.
+    pub fn overrides_mark_of(&self, node: quorate_ring::NodeId) -> bool {
+        match self.manages_marks() {
+            true => self.targets.contains(&node),
+            false => self.policy.takes_over(node, &self.targets),
+        }
+    }
+
     /// Returns the most that the job does to its cluster.
     pub fn consequence(&self) -> Consequence {
         consequence_of(&self.command.roles(), &self.command.arguments, &self.policy)

@@ -31,6 +31,15 @@ impl Lease {
     }
 }
 
+/// The work of jobs and operators that one node knows of.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KnownWork {
+    /// The fenced actions that run on the node.
+    pub actions: Vec<RunningAction>,
+    /// The maintenance marks that the node stores. They come along to save a request.
+    pub marks: Vec<MarkEntry>,
+}
+
 /// Reads and writes leases, fences and maintenance marks on nodes.
 pub trait Leases: Send + Sync {
     /// Acquires or renews the lease on one node. The lease expires ten minutes later.
@@ -74,7 +83,7 @@ pub trait Leases: Send + Sync {
         shared_dir: &'a SharedDir,
         ids: &'a [String],
         stays_connected: bool,
-    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>>;
+    ) -> BoxFuture<'a, Result<KnownWork, TransportError>>;
 
     /// Removes a job's fence from a node. The fence of a running action ends with that action.
     fn remove_fence<'a>(

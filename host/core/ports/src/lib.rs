@@ -39,7 +39,7 @@ pub use cql::{
 pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir};
 pub use files::{FileCall, FileOperation, FileResponse, UploadFile, check_path};
 pub use jmx::{BeanError, Jmx, JmxError, JmxFuture, JmxUnavailable, NodetoolCheck};
-pub use lease::{Lease, Leases};
+pub use lease::{KnownWork, Lease, Leases};
 pub use logins::LoginTransport;
 pub use node_reports::{OwnState, SchemaReport};
 pub use outputs::{NodeOutput, OutputStream, Outputs, OutputsError};

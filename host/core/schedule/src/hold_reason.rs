@@ -213,6 +213,15 @@ impl ReplicaSetHold {
 }
 
 impl HoldReason {
+    /// Returns a down node that causes the hold, unless the job itself has stopped that node.
+    pub fn down_node(&self) -> Option<NodeId> {
+        if let Self::RingChange(ChangeViolation::NodeOut { node, cause, .. }) = self {
+            return cause.is_shown_down().then_some(*node);
+        }
+        let Self::ReplicaSet(set) = self else { return None };
+        set.out.iter().find(|(_, cause)| cause.is_shown_down()).map(|(node, _)| *node)
+    }
+
     /// Returns what must happen for the hold to clear.
     pub fn cleared_by(&self) -> ClearedBy {
         match self {

@@ -144,9 +144,16 @@ impl LeaseState {
 /// that differ by two nodes have three of the five in common.
 pub fn lease_nodes(topology: &Topology) -> BTreeSet<NodeId> {
     let host_id = |id: &NodeId| topology.node(*id).host_id.clone();
-    let mut known: Vec<_> = topology.ids().filter_map(|id| Some((host_id(&id)?, id))).collect();
-    known.sort();
-    known.into_iter().take(MAX_LEASE_NODES).map(|(_, id)| id).collect()
+    choose_lease_nodes(topology.ids().filter_map(|id| Some((host_id(&id)?, id)))).collect()
+}
+
+/// Chooses the [`lease_nodes`] among all nodes, each of which comes after its host id.
+pub fn choose_lease_nodes<Id: Ord, Node>(
+    nodes: impl Iterator<Item = (Id, Node)>,
+) -> impl Iterator<Item = Node> {
+    let mut nodes = Vec::from_iter(nodes);
+    nodes.sort_by(|one, other| one.0.cmp(&other.0));
+    nodes.into_iter().take(MAX_LEASE_NODES).map(|(_, node)| node)
 }
 
 /// Returns how many of `total` nodes must grant the lease: all but one, and more than half. Two

@@ -67,8 +67,8 @@ pub use instruction::{Instruction, IssuedInstruction, JobSetting};
 pub use job::{Job, JobError, NodeRun};
 pub use lease_reservation::{BorrowRefusal, LeaseNeed, Reservation};
 pub use lease_state::{
-    LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MAX_LEASE_NODES, MissingLease, lease_nodes,
-    votes_to_prove_free,
+    LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MAX_LEASE_NODES, MissingLease,
+    choose_lease_nodes, lease_nodes, votes_to_prove_free,
 };
 pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};

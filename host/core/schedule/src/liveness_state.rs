@@ -34,6 +34,8 @@ pub enum Suspicion {
     ReportedDown,
     /// An action of another job runs on the node, and may take it down at any time.
     OtherJob,
+    /// The node is in maintenance, so its operator may switch it off at any time.
+    Maintenance,
 }
 
 impl Suspicion {
@@ -45,6 +47,7 @@ impl Suspicion {
             Self::HeartbeatStalled => "has a stalled gossip heartbeat",
             Self::ReportedDown => "was reported down by a CQL event",
             Self::OtherJob => "still runs a command of another job",
+            Self::Maintenance => "is in maintenance",
         }
     }
 }

@@ -1,5 +1,5 @@
 //! Maintenance marks: an operator has stopped a node on purpose, and nothing else may start it.
-use crate::{Guard, HoldReason, Impact, OutCause, Policy, Verdict, may_start};
+use crate::{Guard, HoldReason, Impact, OutCause, Policy, Suspicion, Verdict, may_start};
 use alloc::{collections::BTreeSet, string::String, vec, vec::Vec};
 use quorate_ring::{Liveness, NodeId, Topology};
 use serde::{Deserialize, Serialize};
@@ -100,7 +100,7 @@ impl Policy {
             && passes.any(|(policy, nodes)| policy.impact == Impact::Down && nodes.contains(&node))
     }
 
-    /// Finds a target that the guard holds for as long as the nodes `out` stay down.
+    /// Finds a target that the guard holds for as long as the nodes `out` stay down or marked.
     pub fn held_target(
         &self,
         topology: &Topology,
@@ -115,7 +115,11 @@ impl Policy {
             let guard = Guard::new(topology, &policy);
             let (none, mut outages) = (guard.no_outages(), guard.no_outages());
             for node in out {
-                let cause = OutCause::Observed(Some(topology.node(*node).status));
+                let status = topology.node(*node).status;
+                let cause = match status.is_up_normal() {
+                    true => OutCause::Suspected(Suspicion::Maintenance),
+                    false => OutCause::Observed(Some(status)),
+                };
                 outages.mark_out(&guard, *node, cause);
             }
             let could_start = |node: &NodeId| {

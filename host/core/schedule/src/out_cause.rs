@@ -23,6 +23,11 @@ impl OutCause {
         matches!(self, Self::Observed(_) | Self::Suspected(_))
     }
 
+    /// Returns `true` if an observer shows the node as down.
+    pub fn is_shown_down(&self) -> bool {
+        matches!(self, Self::Observed(Some(status)) if status.liveness == Liveness::Down)
+    }
+
     /// Describes the cause, as a phrase that follows the node's name.
     pub fn text(&self) -> String {
         match self {

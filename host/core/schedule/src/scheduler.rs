@@ -241,6 +241,11 @@ impl Scheduler {
         self.observed.other_actions.begin_check(&self.job)
     }
 
+    /// Holds every start until [`JobEvent::Marked`] comes.
+    pub fn await_marks(&mut self) {
+        self.observed.other_actions.await_marks();
+    }
+
     /// Restores the claim of an interrupted run. The runner calls this before any run requests
     /// replicas.
     pub fn restore_claim(&mut self, run: NodeId, replicas: &BTreeSet<NodeId>) {

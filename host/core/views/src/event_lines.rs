@@ -228,7 +228,11 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
             Some((None, format!("strategy groups: {proposed}{dropped}")))
         }
         Transition::Held { node, reason } => {
-            some(node, format!("waiting: {}", reason_text(&view.definition, topology, reason)))
+            let hint = crate::own_flags::down_node_clause(topology, reason);
+            some(
+                node,
+                format!("waiting: {}{hint}", reason_text(&view.definition, topology, reason)),
+            )
         }
         Transition::Healthy { node } => some(node, "health checks pass".into()),
         Transition::Unconfirmed { node, gate } => {

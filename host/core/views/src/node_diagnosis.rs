@@ -47,7 +47,7 @@ const ERROR_MARKS: [(DownCause, &[&str]); 6] = [
     (DownCause::Heap, &["Java heap space", "GC overhead limit"]),
     (DownCause::CommitLog, &["CommitLogReadException", "CommitLogReplayException"]),
     (DownCause::CorruptSstable, &["CorruptSSTableException"]),
-    (DownCause::DiskError, &["FSReadError", "FSWriteError"]),
+    (DownCause::DiskError, &["FSReadError", "FSWriteError", "FSNoDiskAvailableForWriteError"]),
     (
         DownCause::BadConfiguration,
         &["ConfigurationException", "Invalid yaml", "Fatal configuration error"],
@@ -157,7 +157,7 @@ impl DownCause {
             Self::Reboot => "the machine rebooted, and Cassandra did not start with it",
             Self::Unreachable => "its machine does not answer",
             Self::NoAccess => "quorate cannot query it, but Cassandra may be running",
-            Self::Unknown => "no cause was found",
+            Self::Unknown => "its logs and disks show no cause",
         }
     }
 }
@@ -172,6 +172,8 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
     };
     let start = match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
         true => job_or_service("node start", "start"),
+        // No other job starts a node in maintenance.
+        false if node.mark.is_some() => on_node("node start"),
         false => job_or_service("restart --node", "restart"),
     };
     let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
@@ -210,12 +212,22 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
             ("Check the disk, its mount and its permissions. Then start the node", start),
             ("If its data is lost, plan its replacement", replace),
         ],
-        DownCause::BadConfiguration => vec![("Correct the file on the node. Then start it", start)],
+        DownCause::BadConfiguration => {
+            vec![("Edit its configuration on the node. Then start it", start)]
+        }
         DownCause::FatalError => vec![read_log, ("Remove the cause. Then start it", start)],
         DownCause::CleanStop | DownCause::Drained | DownCause::Reboot => {
             vec![("If nobody is working on it, start it", start)]
         }
         DownCause::Decommissioned => Vec::new(),
+        // No other node says that it is down, so the fault may be in quorate's settings.
+        DownCause::Unreachable if node.member.is_none() => {
+            let saved = ("If its cluster is saved, add -c NAME", "quorate cluster list".into());
+            let mut steps = Vec::from_iter((!flags.contains(" -c ")).then_some(saved));
+            steps.push(("Check quorate's SSH settings", on_node("doctor --node")));
+            steps.push(("If the machine is off, switch it on. Then start Cassandra", start));
+            steps
+        }
         DownCause::Unreachable => vec![
             ("Check its power and its network. When it is back, start it", start),
             ("If the machine is lost, plan its replacement", replace),
@@ -229,7 +241,7 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
     }
 }
 
-/// Returns the limits of a stopped node's diagnosis.
+/// Returns the notes on a stopped node's diagnosis.
 pub(crate) fn caveats(node: &NodeReading) -> Vec<String> {
     let (traces, cause) = (&node.traces, diagnose(node).map(|(cause, _)| cause));
     let is_newer = |age_s: Option<u64>| age_s.is_some() && age_s < traces.log_age_s;
@@ -257,5 +269,8 @@ pub(crate) fn caveats(node: &NodeReading) -> Vec<String> {
         ),
     ];
     let due = caveats.into_iter().filter(|(holds, _)| *holds && node.answer == NodeAnswer::Stopped);
-    due.map(|(_, text)| text.into()).collect()
+    let directory = traces.conf_dir.as_ref().filter(|_| cause == Some(DownCause::BadConfiguration));
+    let file =
+        directory.map(|directory| format!("its configuration is {directory}/cassandra.yaml"));
+    file.into_iter().chain(due.map(|(_, text)| text.into())).collect()
 }

@@ -20,12 +20,21 @@ fn cause(node: NodeReading) -> Value {
 }
 
 #[test]
+fn drained_node_in_maintenance_needs_node_start() {
+    let mark = Some(quorate_schedule::MaintenanceMark::new(None, None, None, "ann", 0));
+    let drained = stopped(|traces| traces.stop_line = Some("DRAINED".into()));
+    let json = report(vec![NodeReading { answer: NodeAnswer::NoClients, mark, ..drained }]).json();
+    assert_eq!(json["nodes"][0]["next"][0]["command"], "quorate node start n1 -c prod");
+}
+
+#[test]
 fn fatal_errors_are_told_apart() {
     for (line, kind) in [
         ("Exception encountered during startup: Invalid yaml", "bad-configuration"),
         ("CommitLogReadHandler$CommitLogReadException: Mutation checksum failure", "commit-log"),
         ("CorruptSSTableException: Corrupted: /d/nb-1-big-Data.db", "corrupt-sstable"),
         ("FSWriteError: java.io.IOException: No space left on device", "full-disk"),
+        ("FSNoDiskAvailableForWriteError: java.io.IOException: unwritable", "disk-error"),
         ("FSReadError: java.io.IOException: Input/output error", "disk-error"),
         ("java.lang.OutOfMemoryError: Java heap space", "heap"),
         ("Unable to gossip with any peers", "fatal-error"),
@@ -46,6 +55,13 @@ fn machine_events_count_only_at_the_end_of_the_log() {
             assert_eq!(cause(node), if counts { kind } else { "unknown" }, "{age_s}");
         }
     }
+}
+
+#[test]
+fn failed_login_alone_suggests_no_replacement() {
+    let node = NodeReading { answer: NodeAnswer::Unreachable("refused".into()), ..stopped(|_| {}) };
+    let text = NodeReport { flags: String::new(), ..report(vec![node]) }.text();
+    assert!(text.contains("add -c NAME") && !text.contains("replace"), "{text}");
 }
 
 #[test]

@@ -93,6 +93,8 @@ pub struct ProcessTraces {
     pub log_age_s: Option<u64>,
     /// The time since the machine booted.
     pub boot_age_s: Option<u64>,
+    /// The directory of `cassandra.yaml`.
+    pub conf_dir: Option<String>,
     /// The time since the configuration changed.
     pub configuration_age_s: Option<u64>,
     /// The time since the last heap dump.

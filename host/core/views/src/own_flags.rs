@@ -14,6 +14,17 @@ pub(crate) fn reason_text(job: &JobDefinition, topology: &Topology, reason: &Hol
     }
 }
 
+/// Returns the hint for a hold that a down node causes.
+pub fn down_node_hint(topology: &Topology, reason: &HoldReason) -> Option<String> {
+    let address = topology.node(reason.down_node()?).address;
+    Some(format!("to look for the cause, run `quorate node show {address}`"))
+}
+
+/// Returns that hint as the last clause of a line, or the empty text.
+pub(crate) fn down_node_clause(topology: &Topology, reason: &HoldReason) -> String {
+    down_node_hint(topology, reason).map(|hint| format!("; {hint}")).unwrap_or_default()
+}
+
 /// Says why a job stops.
 pub(crate) fn cause_text(job: &JobDefinition, cause: &StopCause) -> String {
     match (&job.command.roles, cause) {

@@ -2,7 +2,7 @@
 use crate::{
     event_lines::{confirmation_text, timeout_text},
     job_progress::interrupted_text,
-    own_flags::{cause_text, reason_text},
+    own_flags::{cause_text, down_node_clause, reason_text},
     stage_text::position_text,
     timestamp,
 };
@@ -107,6 +107,10 @@ pub fn explain(
     now: u64,
     running: bool,
 ) -> String {
+    let is_waiting = view.job.nodes().get(&node).is_some_and(|run| run.phase == NodePhase::Waiting);
+    if is_waiting && !running && view.job.cancelled().is_some() {
+        return format!("{} will not run: the job is cancelled", view.key(node));
+    }
     let Some(position) =
         position_text(view, now).filter(|_| view.definition.targets.contains(&node))
     else {
@@ -199,7 +203,7 @@ fn reason_with_range(job: &JobDefinition, topology: &Topology, reason: &HoldReas
     {
         text.push_str(&format!("; token range ({start}, {end}] at {}", set.level));
     }
-    text
+    text + &down_node_clause(topology, reason)
 }
 
 /// [`explain`] as JSON: `job`, `node`, `state`, and `reason` where it waits.

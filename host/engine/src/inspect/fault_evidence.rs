@@ -88,11 +88,12 @@ impl Collector<'_> {
         let mut lease_nodes = lease_hosts(topology, &self.hosts);
         lease_nodes.retain(|host| !unfit.iter().any(|id| self.hosts[id.index()] == *host));
         let directory = shared_directory(topology, self.survey.lease_dir.as_deref());
-        let store = MarkStore {
-            leases: self.survey.logins.clone(),
-            shared_dir: directory.clone(),
-            holders: lease_nodes.clone(),
-        };
+        let store = MarkStore::of_ring(
+            self.survey.logins.clone(),
+            directory.clone(),
+            topology,
+            &self.hosts,
+        );
         let (holders, _) = lease_holders(self.survey.logins.clone(), lease_nodes, directory).await;
         evidence.lease_holders = holders.into_iter().map(|it| it.holder).collect();
 
@@ -111,7 +112,7 @@ impl Collector<'_> {
             let by_address = |(node, mark)| (self.address(node), mark);
             match store.read_members(topology).await {
                 Ok(marks) => evidence.marks = marks.into_iter().map(by_address).collect(),
-                Err(why) => evidence.marks_error = Some(why),
+                Err(why) => evidence.marks_error = Some(why.to_string()),
             }
         }
         if request.wants_seeds {

@@ -42,7 +42,7 @@ impl ClusterSurvey {
             );
             let mut notes = Vec::new();
             notes.extend(loads.as_ref().err().map(|why| format!("the loads are unknown: {why}")));
-            notes.extend(marks.as_ref().err().map(|why| format!("maintenance is unknown: {why}")));
+            notes.extend(marks.as_ref().err().map(ToString::to_string));
             let (loads, mut marks) =
                 (BTreeMap::from_iter(loads.unwrap_or_default()), marks.unwrap_or_default());
             let nodes = Vec::from_iter(selected.into_iter().map(|id| {

@@ -10,7 +10,7 @@ use node_route::{NodeRoute, is_silence};
 use quorate_cql::{AnsweredPort, CqlOptions};
 use quorate_ports::{CqlError, CqlErrorKind, NodeHost, NodeKey};
 use quorate_runner::MarkStore;
-use quorate_schedule::{CqlPortState, MAX_LEASE_NODES};
+use quorate_schedule::{CqlPortState, choose_lease_nodes};
 use quorate_spec::Spec;
 use ring_source::RingSource;
 use std::{
@@ -85,24 +85,25 @@ impl PortProber {
         self.tunnels.nodes()
     }
 
-    /// Returns the store of maintenance marks, without the nodes at the addresses `down`. Its
-    /// connections close when it is dropped.
+    /// Returns the store of maintenance marks. Its connections close when it is dropped.
     ///
     /// # Errors
     /// The ring was never read, or the SSH settings are unusable.
-    pub fn mark_store(&self, down: &[String]) -> Result<MarkStore, EngineError> {
+    pub fn mark_store(&self) -> Result<MarkStore, EngineError> {
         let unknown = || EngineError::unreadable("the ring has not been read yet");
         let shared_dir = self.source.shared_directory().ok_or_else(unknown)?;
-        let mut nodes = self.nodes();
-        nodes.sort_by(|one, other| one.host_id.cmp(&other.host_id));
-        nodes.truncate(MAX_LEASE_NODES);
-        nodes.retain(|node| !down.contains(&node.address));
+        let nodes = self.nodes().into_iter().map(|node| (node.host_id.clone(), node));
         let host = |node: ProbeTarget| NodeHost {
             host: node.route.host.clone(),
             key: NodeKey(node.address),
         };
-        let holders = nodes.into_iter().map(host).collect();
-        Ok(MarkStore { leases: self.source.new_ssh_client()?, shared_dir, holders })
+        let holders = choose_lease_nodes(nodes).map(host).collect();
+        Ok(MarkStore {
+            leases: self.source.new_ssh_client()?,
+            shared_dir,
+            holders,
+            accepts_missing: false,
+        })
     }
 
     /// Sends `OPTIONS` on a new connection, and closes it. With `log_in`, also tries the saved CQL

@@ -75,7 +75,7 @@ impl PreflightContext<'_> {
         self.verdicts(nodes, true).await.into_iter().filter_map(note).collect()
     }
 
-    async fn verdicts(
+    pub(super) async fn verdicts(
         &self,
         nodes: &BTreeSet<NodeId>,
         logs_in: bool,

@@ -151,6 +151,7 @@ impl LeaseSettings {
                 leases: logins.clone(),
                 shared_dir: shared_directory(&view.definition.topology, self.dir.as_deref()),
                 own_nonce: job_nonce(view),
+                accepts_missing: self.options.accept_missing,
             },
         )
     }

@@ -14,7 +14,7 @@ const DAY: u64 = 86_400;
 /// Cassandra's default of `gc_grace_seconds`.
 const DEFAULT_GC_GRACE: u64 = 10 * DAY;
 /// Cassandra's default of `max_hint_window`, in seconds.
-const DEFAULT_HINT_WINDOW: u64 = 3 * 3600;
+pub(crate) const DEFAULT_HINT_WINDOW: u64 = 3 * 3600;
 
 /// The smallest non-zero `gc_grace_seconds` and its table; `None` if it could not be read.
 pub(super) type GcGrace = Option<(u64, String)>;
@@ -112,7 +112,10 @@ impl Downtime {
         if seconds > limit {
             DowntimeVerdict::TooLong(format!("{down}, longer than {grace}"))
         } else if seconds > self.hint_window_seconds {
-            let window = format_seconds(self.hint_window_seconds);
+            let window = match self.hint_window_seconds {
+                0 => "hints are turned off".into(),
+                seconds => format_seconds(seconds),
+            };
             DowntimeVerdict::Warn(format!(
                 "{down}, longer than the hint window ({window}): it has missed writes, and needs \
                  a repair once it is up (`quorate repair --node NODE`). It must not be down \
@@ -125,6 +128,10 @@ impl Downtime {
 }
 
 fn hint_window_seconds(installation: &Installation) -> Option<u64> {
+    let is_off = |text: &str| ["false", "no", "off"].contains(&text.to_lowercase().as_str());
+    if installation.setting("hinted_handoff_enabled").is_some_and(is_off) {
+        return Some(0);
+    }
     let Some(text) = installation.setting("max_hint_window") else {
         return Some(installation.setting("max_hint_window_in_ms")?.parse::<u64>().ok()? / 1000);
     };

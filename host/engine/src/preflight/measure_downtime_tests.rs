@@ -143,6 +143,15 @@ fn start_that_completed_resets_the_age() {
 }
 
 #[test]
+fn short_downtime_needs_a_repair_without_hints() {
+    let node = TestNode::new();
+    node.write(SEGMENT, 60, "");
+    node.write("etc/cassandra/cassandra.yaml", 0, "hinted_handoff_enabled: false\n");
+    let verdict = node.verdict(&None);
+    assert!(matches!(verdict, DowntimeVerdict::Warn(text) if text.contains("are turned off")));
+}
+
+#[test]
 fn unknown_age_is_reported() {
     let verdict = TestNode::new().verdict(&None);
     assert!(

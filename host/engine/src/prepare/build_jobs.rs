@@ -24,6 +24,7 @@ use crate::{
         policy::{self, ClusterPolicy},
         secret_arguments,
         strategy_facts::read_strategy_facts,
+        table_arguments,
         targets::{default_host, resolve_targets},
         upload_arguments,
     },
@@ -210,6 +211,9 @@ async fn prepare_job(
         }
         new_hosts = machines;
     };
+    let keyspaces = found.topology.keyspaces.iter().map(|known| known.name.as_str().to_owned());
+    let keyspaces = Vec::from_iter(keyspaces);
+    table_arguments::check_names(request.command.manifest(), &request.spec.arguments, &keyspaces)?;
     let variables = request.variables.by_node(&*access.logins, &found.topology, &hosts).await?;
     let stages = request.validate_stages(plan)?;
     let draft = request.draft_policy(session, &stages).await?;
@@ -221,7 +225,7 @@ async fn prepare_job(
         false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
     }
     let (ring, now) = ((&found.topology, &hosts[..]), session.clock.wall_now());
-    let marked = MarkedNodes::read(&access.logins, &request.spec, ring, now).await;
+    let marked = MarkedNodes::read(&access.logins, request, ring, now).await;
     ring_changes::check_changes(&found.topology, &policy, &targets, &request.roles)
         .map_err(|error| marked.explain(error))?;
     let cluster = found.topology.cluster.as_str();
@@ -241,7 +245,8 @@ async fn prepare_job(
     warnings.extend(found.skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}")));
     warnings.extend(found.notes);
     warnings.extend(ring_changes::mixed_releases_warning(&found.topology, &policy));
-    if policy.observes() {
+    // The start of a node that is down costs no replica.
+    if policy.observes() && !request.roles.has(quorate_contract::CommandRole::EndsMaintenance) {
         warnings.extend(request.restart_warning());
         warnings.extend(findings(&found.topology, &guard, &policy));
     }
@@ -285,8 +290,9 @@ async fn prepare_job(
     };
     created.policy.leaves_down =
         request.roles.has(quorate_contract::CommandRole::BeginsMaintenance);
+    check_own_nodes(&request.spec, &created)?;
     warnings.extend(marked.check(&created, now)?);
-    warnings.extend(Box::pin(check_own_nodes(&*access.logins, &request.spec, &created)).await?);
+    marked.note_long_maintenance(&mut created, now);
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     if let Some(strategy) = &strategy {
         read_strategy_facts(access, &found.seed, &strategy.manifest().needs, &mut created).await?;

@@ -5,7 +5,7 @@ use crate::{
 };
 use quorate_contract::{ArgumentRole, ChangeKind, Stage};
 use quorate_ring::{DataCenter, Liveness, Node, NodeId, NodeStatus, Rack, Topology};
-use quorate_schedule::Policy;
+use quorate_schedule::{HoldReason, Policy};
 use quorate_spec::{CommandRoles, Spec};
 use std::collections::BTreeSet;
 
@@ -242,7 +242,9 @@ pub(crate) fn check_changes(
     }
     let what = "the topology change is not safe";
     let causes = violations.iter().map(|violation| violation.text(topology));
-    Err(EngineError::not_started(what).causes(causes).with_own_flags(roles))
+    let mut holds = violations.iter().cloned().map(HoldReason::RingChange);
+    let hint = holds.find_map(|reason| quorate_views::down_node_hint(topology, &reason));
+    Err(EngineError::not_started(what).causes(causes).hints(hint).with_own_flags(roles))
 }
 
 /// Returns a warning if the job changes a ring whose nodes run several patch releases.

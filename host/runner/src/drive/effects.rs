@@ -30,6 +30,7 @@ impl Driver {
         self.must_ask.send_replace(self.scheduler.needs_readmission().clone());
         self.admitted_down.send_replace(self.scheduler.admitted_while_down().clone());
         self.publish_lease_need();
+        self.publish_down_nodes();
         self.check_other_jobs();
         // This precedes any start, so that a node about to go down stops being a reporter.
         if self.deps.cluster.cql().is_some()
@@ -61,10 +62,10 @@ impl Driver {
                 if let Transition::Confirmed { node } = transition {
                     self.remove_fence(node);
                 }
-                if let Transition::Held { reason, .. } = &transition {
-                    self.explain_maintenance(reason);
-                }
                 if let Transition::Finished { .. } = transition {
+                    for text in Box::pin(self.withdraw_unused_marks()).await {
+                        batch.records.push(JournalEntry { at, record: Record::Warning { text } });
+                    }
                     // No later process removes the fences of a job that has ended.
                     self.wait_for_cleanup().await;
                 }

@@ -1,34 +1,46 @@
 //! Sets, respects and removes maintenance marks around a job's runs.
 //!
 //! A new job has checked the marks already. One may appear later, while the job is paused, stopped
-//! or outside its window. A job that finds no node down reads none.
-use super::{Driver, other_job_actions::FenceConfig};
-use crate::{journal_writer::RunnerJournal, node_probes::mark_store::MarkStore};
+//! or outside its window.
+use super::{
+    Driver,
+    mark_watch::{MarkPlace, MarkWatch, way_out},
+    other_job_actions::FenceConfig,
+};
+use crate::{
+    journal_writer::RunnerJournal,
+    node_probes::mark_store::{MarkError, MarkStore},
+};
 use quorate_contract::{ArgumentRole, CommandRole};
 use quorate_journal::Record;
 use quorate_ports::{Outcome, RunInput};
 use quorate_ring::{Liveness, NodeId};
-use quorate_schedule::{ChangeKind, HoldReason, MaintenanceMark, MarkEntry, OutCause, lease_nodes};
+use quorate_schedule::{ChangeKind, MaintenanceMark, MarkEntry, NodePhase};
 use quorate_views::{maintenance_line, maintenance_text};
 use serde_json::Value;
-use std::collections::BTreeSet;
-use tokio::task::JoinSet;
+use std::{collections::BTreeSet, time::Duration};
+use tokio::{sync::watch, time::timeout};
 
 const FAILURE_CODE: &str = "maintenance";
-const MAX_REASON_CHARS: usize = 200;
+/// The time in which a node must show that it still serves, after a stop that has failed.
+const SERVING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The driver's access to the marks.
 pub(super) struct MarkAccess {
     /// `None` if the job never logs in to a node.
-    place: Option<FenceConfig>,
-    /// The down nodes that caused the last hold.
-    explained: BTreeSet<NodeId>,
-    reads: JoinSet<()>,
+    place: Option<MarkPlace>,
+    /// The nodes that this process has begun to mark.
+    begun: BTreeSet<NodeId>,
+    has_down_node: watch::Sender<bool>,
 }
 
 impl MarkAccess {
-    pub(super) fn new(place: Option<FenceConfig>) -> Self {
-        Self { place, explained: BTreeSet::new(), reads: JoinSet::new() }
+    pub(super) fn new(fences: Option<&FenceConfig>) -> Self {
+        let place =
+            fences.cloned().map(|FenceConfig { leases, shared_dir, accepts_missing, .. }| {
+                MarkPlace { leases, shared_dir, accepts_missing }
+            });
+        Self { place, begun: BTreeSet::new(), has_down_node: watch::Sender::default() }
     }
 }
 
@@ -57,7 +69,7 @@ impl MarkDuty {
     /// Awaits the command's run, with this work around it.
     ///
     /// # Errors
-    /// The node is in maintenance, and the run has not begun. Holds the reason to wait.
+    /// The node may be in maintenance, and the run has not begun. Holds the reason to wait.
     pub(super) async fn around(
         self,
         run: impl Future<Output = Outcome>,
@@ -67,7 +79,10 @@ impl MarkDuty {
             MarkStep::Set { reason, length_ms, by, is_up } => {
                 let mark = match self.set(reason.as_deref(), *length_ms, by, *is_up).await {
                     Ok(mark) => mark,
-                    Err(why) => return Ok(Outcome::failed(FAILURE_CODE, why)),
+                    Err(why) => {
+                        let text = format!("{why}; to use fewer, add --accept-missing-leases");
+                        return Ok(Outcome::failed(FAILURE_CODE, text));
+                    }
                 };
                 Ok(with_suffix(run.await, &maintenance_text(&mark, self.started_at)))
             }
@@ -81,8 +96,10 @@ impl MarkDuty {
                             maintenance_text(&mark, self.started_at)
                         ));
                     }
-                    // A cluster whose lease nodes are all down must still be able to start.
-                    Err(text) => self.journal.write_later(Record::Warning { text }),
+                    Err(why) if self.store.accepts_missing => {
+                        self.journal.write_later(Record::Warning { text: why.to_string() });
+                    }
+                    Err(why) => return Err(format!("{why}; {}", way_out(&self.journal))),
                 }
                 Ok(run.await)
             }
@@ -106,12 +123,12 @@ impl MarkDuty {
     }
 
     /// Returns the serial and the mark of the node's newest entry.
-    async fn read(&self) -> Result<(u64, Option<MaintenanceMark>), String> {
+    async fn read(&self) -> Result<(u64, Option<MaintenanceMark>), MarkError> {
         let entry = self.store.read().await?.remove(&self.host_id);
         Ok(entry.map_or((0, None), |entry| (entry.serial, entry.mark)))
     }
 
-    async fn write(&self, after: u64, mark: Option<MaintenanceMark>) -> Result<(), String> {
+    async fn write(&self, after: u64, mark: Option<MaintenanceMark>) -> Result<(), MarkError> {
         let serial = after.saturating_add(1).max(self.started_at);
         self.store.write(MarkEntry { host_id: self.host_id.clone(), serial, mark }).await
     }
@@ -122,7 +139,7 @@ impl MarkDuty {
         length_ms: Option<u64>,
         by: &str,
         is_up: bool,
-    ) -> Result<MaintenanceMark, String> {
+    ) -> Result<MaintenanceMark, MarkError> {
         let (serial, old) = self.read().await?;
         let mark = match old {
             // Somebody may have extended it since the run was interrupted.
@@ -136,7 +153,7 @@ impl MarkDuty {
     }
 
     /// Returns `true` if there was a mark.
-    async fn remove(&self) -> Result<bool, String> {
+    async fn remove(&self) -> Result<bool, MarkError> {
         let (serial, mark) = self.read().await?;
         // An earlier removal may have reached too few nodes.
         if serial > 0 {
@@ -152,13 +169,8 @@ fn with_suffix(outcome: Outcome, suffix: &str) -> Outcome {
 }
 
 impl Driver {
-    /// Returns the store on the lease nodes that are up, or `started`.
-    fn mark_store(&self, started: Option<NodeId>) -> Option<MarkStore> {
-        let FenceConfig { leases, shared_dir, .. } = self.marks.place.clone()?;
-        let mut holders = lease_nodes(self.scheduler.job().topology());
-        holders.retain(|node| Some(*node) == started || !self.is_shown_down(*node));
-        let holders = holders.into_iter().map(|node| self.locator.target(node)).collect();
-        Some(MarkStore { leases, shared_dir, holders })
+    fn mark_store(&self) -> Option<MarkStore> {
+        Some(self.marks.place.as_ref()?.store(&self.locator))
     }
 
     fn is_shown_down(&self, node: NodeId) -> bool {
@@ -171,7 +183,7 @@ impl Driver {
 
     /// Returns the work on a mark that this run needs, if any.
     pub(super) fn mark_duty(
-        &self,
+        &mut self,
         node: NodeId,
         input: &RunInput,
         is_replay: bool,
@@ -184,11 +196,12 @@ impl Driver {
             let value = |role| roles.value(role, &input.context.arguments);
             let reason = value(ArgumentRole::MaintenanceReason).and_then(Value::as_str);
             let step = MarkStep::Set {
-                reason: reason.map(|text| text.chars().take(MAX_REASON_CHARS).collect()),
+                reason: reason.map(str::to_owned),
                 length_ms: value(ArgumentRole::MaintenanceTime).and_then(Value::as_u64),
                 by: self.definition.operator.as_ref().unwrap_or(&self.deps.operator).clone(),
                 is_up: !is_down,
             };
+            self.marks.begun.insert(node);
             (node, step)
         } else if roles.has(CommandRole::EndsMaintenance) {
             (node, MarkStep::Remove { is_purpose: true })
@@ -204,10 +217,9 @@ impl Driver {
         } else {
             (is_down && !is_replay).then_some((node, MarkStep::Respect))?
         };
-        let started = matches!(step, MarkStep::Remove { .. }).then_some(node);
         Some(Box::new(MarkDuty {
             step,
-            store: self.mark_store(started)?,
+            store: self.mark_store()?,
             host_id: job.topology().node(subject).host_id.as_ref()?.to_string(),
             key: input.node.key.clone(),
             started_at: input.now_ms,
@@ -216,27 +228,65 @@ impl Driver {
         }))
     }
 
-    /// Journals a warning for each node in maintenance that causes this hold.
-    pub(super) fn explain_maintenance(&mut self, reason: &HoldReason) {
-        let HoldReason::ReplicaSet(set) = reason else { return };
-        let down = set.out.iter().filter(|(_, cause)| matches!(cause, OutCause::Observed(_)));
-        let down = BTreeSet::from_iter(down.map(|(node, _)| *node));
-        let new = &down - &self.marks.explained;
-        self.marks.explained = down;
-        if new.is_empty() {
-            return;
-        }
-        let Some(store) = self.mark_store(None) else { return };
-        let (topology, journal) = (self.scheduler.job().topology().clone(), self.journal.clone());
-        while self.marks.reads.try_join_next().is_some() {}
-        self.marks.reads.spawn(async move {
-            // Without the marks, the hold still names the down nodes.
-            let marks = store.read_members(&topology).await.unwrap_or_default();
-            for (node, mark) in marks.iter().filter(|(node, _)| new.contains(node)) {
-                let address = topology.node(*node).address.to_string();
-                let text = maintenance_line(&address, mark, journal.clock.now());
-                journal.write_later(Record::Warning { text });
+    /// Returns the watch that belongs to a check for other jobs, if marks can bind the job.
+    pub(super) fn mark_watch(&self, check: u32) -> Option<MarkWatch> {
+        let (job, first) = (self.scheduler.job(), &self.definition.topology);
+        let place = self.marks.place.clone().filter(|_| job.policy().cluster_change().is_none())?;
+        let is_new = check == 1 && self.topology_read_at.is_some();
+        let was_down = |node: &NodeId| first.node(*node).status.liveness == Liveness::Down;
+        Some(MarkWatch {
+            check,
+            is_required: self.deps.lease_config.is_some() && !place.accepts_missing,
+            place,
+            locator: self.locator.clone(),
+            journal: self.journal.clone(),
+            messages: self.messages.clone(),
+            own: first.ids().filter(|node| self.definition.overrides_mark_of(*node)).collect(),
+            announced: first.ids().filter(|node| is_new && was_down(node)).collect(),
+            has_down_node: self.marks.has_down_node.subscribe(),
+        })
+    }
+
+    /// Tells the watch whether a node is down that the job has not stopped.
+    pub(super) fn publish_down_nodes(&self) {
+        let job = self.scheduler.job();
+        let found = job.down().iter().any(|node| job.nodes().get(node).is_none_or(|run| !run.out));
+        self.marks.has_down_node.send_if_modified(|known| std::mem::replace(known, found) != found);
+    }
+
+    /// Takes back, at the job's end, its marks of nodes that it has not stopped. Returns warnings.
+    pub(super) async fn withdraw_unused_marks(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for node in &self.marks.begun {
+            let phase = self.scheduler.job().nodes().get(node).map(|run| run.phase);
+            if matches!(phase, None | Some(NodePhase::Done | NodePhase::Confirming)) {
+                continue;
             }
-        });
+            let key = self.locator.target(*node).key;
+            warnings.extend(self.withdraw_mark(*node).await.unwrap_or_else(|why| {
+                Some(format!("{why}; if {key} should serve, run `quorate node start {key}`"))
+            }));
+        }
+        warnings
+    }
+
+    /// Removes the job's own mark if the node still serves. Says what became of a mark.
+    async fn withdraw_mark(&self, node: NodeId) -> Result<Option<String>, MarkError> {
+        let host_id = self.scheduler.job().topology().node(node).host_id.as_ref();
+        let (Some(store), Some(host_id)) = (self.mark_store(), host_id) else { return Ok(None) };
+        let entry = store.read().await?.remove(host_id.as_str());
+        let Some(MarkEntry { host_id, serial, mark: Some(mark) }) = entry else { return Ok(None) };
+        let target = self.locator.target(node);
+        let is_unused = mark.since >= self.created_at
+            && !self.may_still_run(node)
+            && matches!(
+                timeout(SERVING_TIMEOUT, self.deps.cluster.own_state(&target)).await,
+                Ok(Ok(state)) if state.serving
+            );
+        if !is_unused {
+            return Ok(Some(maintenance_line(&target.key.0, &mark, self.now())));
+        }
+        store.write(MarkEntry { host_id, serial: serial.saturating_add(1), mark: None }).await?;
+        Ok(Some(format!("{} still serves, so it is not in maintenance", target.key)))
     }
 }

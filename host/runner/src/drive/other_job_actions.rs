@@ -3,17 +3,17 @@
 //! Such an action outlives its quorate and its lease, and may take its node down at any time. No
 //! other job starts a node while this one has the lease, so the nodes are checked once each time
 //! the lease is acquired. Only those with an action are then polled, until it has ended.
-use super::{Driver, LeaseConfig, lease_renewal::possible_fence_ids};
+use super::{Driver, LeaseConfig, lease_renewal::possible_fence_ids, mark_watch::SeenMarks};
 use crate::{
     host_calls::DriverMessage, journal_writer::RunnerJournal, locate::locator::NodeLocator,
 };
 use quorate_journal::Record;
-use quorate_ports::{Leases, Nonce, RunningAction, SharedDir};
+use quorate_ports::{KnownWork, Leases, Nonce, RunningAction, SharedDir};
 use quorate_ring::{Liveness, NodeId};
 use quorate_schedule::{JobEvent, LeaseState};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::{
-    sync::{Semaphore, mpsc::UnboundedSender},
+    sync::{Semaphore, mpsc::UnboundedSender, oneshot},
     task::JoinSet,
     time::{sleep, timeout},
 };
@@ -35,15 +35,18 @@ pub struct FenceConfig {
     pub shared_dir: SharedDir,
     /// Identifies the job's own fences, which do not count.
     pub own_nonce: Nonce,
+    /// Rely on the marks of the nodes that answer, however few (`--accept-missing-leases`).
+    pub accepts_missing: bool,
 }
 
 impl FenceConfig {
     /// Returns the configuration for the fences stored next to a job's lease.
-    pub fn from_lease(LeaseConfig { leases, lease, .. }: &LeaseConfig) -> Self {
+    pub fn from_lease(LeaseConfig { leases, lease, accepts_missing }: &LeaseConfig) -> Self {
         Self {
             leases: leases.clone(),
             shared_dir: lease.shared_dir.clone(),
             own_nonce: lease.identity.nonce,
+            accepts_missing: *accepts_missing,
         }
     }
 }
@@ -69,7 +72,7 @@ impl OtherJobChecks {
     }
 }
 
-type QueryTasks = JoinSet<(NodeId, Result<Vec<RunningAction>, String>)>;
+type QueryTasks = JoinSet<(NodeId, Result<KnownWork, String>)>;
 
 /// One check, and the polls that follow it.
 struct OtherJobCheck {
@@ -84,7 +87,13 @@ struct OtherJobCheck {
 }
 
 impl OtherJobCheck {
-    async fn run(self, nodes: BTreeSet<NodeId>, mut occupied: BTreeSet<NodeId>) {
+    async fn run(
+        self,
+        nodes: BTreeSet<NodeId>,
+        mut occupied: BTreeSet<NodeId>,
+        for_watch: oneshot::Sender<SeenMarks>,
+    ) {
+        let (mut for_watch, mut marks) = (Some(for_watch), SeenMarks::new());
         let mut answers = QueryTasks::new();
         nodes
             .union(&occupied)
@@ -100,6 +109,10 @@ impl OtherJobCheck {
                 let _ =
                     self.messages.send(DriverMessage::OtherActions(self.number, occupied.clone()));
                 reported = Some(occupied.clone());
+                if let Some(for_watch) = for_watch.take() {
+                    // The watch may have read the marks itself.
+                    let _ = for_watch.send(std::mem::take(&mut marks));
+                }
             }
             let (node, answer) = match answers.join_next().await {
                 Some(Ok(answered)) => answered,
@@ -109,6 +122,10 @@ impl OtherJobCheck {
                 Some(Err(_)) | None => return,
             };
             let was_awaited = awaited.remove(&node);
+            let answer = answer.map(|work| {
+                marks.insert(node, work.marks);
+                work.actions
+            });
             match answer {
                 Ok(actions) if actions.is_empty() => drop(occupied.remove(&node)),
                 Ok(actions) if occupied.insert(node) => self.warn_of_actions(node, &actions),
@@ -136,9 +153,9 @@ impl OtherJobCheck {
             let query =
                 fences.leases.running_actions(&target, &fences.shared_dir, &ids, stays_connected);
             let answer = match timeout(TIMEOUT, query).await {
-                Ok(Ok(mut actions)) => {
-                    actions.retain(|action| action.identity.nonce != fences.own_nonce);
-                    Ok(actions)
+                Ok(Ok(mut work)) => {
+                    work.actions.retain(|action| action.identity.nonce != fences.own_nonce);
+                    Ok(work)
                 }
                 Ok(Err(error)) => Err(error.to_string()),
                 Err(_) => Err(format!("{}: no answer within {} s", target.host, TIMEOUT.as_secs())),
@@ -213,7 +230,12 @@ impl Driver {
             connected: connected.clone(),
         };
         let mut task = JoinSet::new();
-        task.spawn(check.run(nodes, self.scheduler.nodes_with_other_actions().clone()));
+        let (for_watch, seen) = oneshot::channel();
+        if let Some(watch) = self.mark_watch(number) {
+            self.scheduler.await_marks();
+            task.spawn(watch.run(nodes.clone(), seen));
+        }
+        task.spawn(check.run(nodes, self.scheduler.nodes_with_other_actions().clone(), for_watch));
         (
             self.other_job_checks.is_current,
             self.other_job_checks.number,
@@ -221,12 +243,8 @@ impl Driver {
         ) = (true, number, task);
     }
 
-    /// Returns the event for a check's result.
-    pub(super) fn other_actions_event(&self, number: u32, nodes: BTreeSet<NodeId>) -> JobEvent {
-        if number == self.other_job_checks.number {
-            JobEvent::OtherActions(nodes)
-        } else {
-            JobEvent::Tick
-        }
+    /// Returns the event of a check, or a tick if a newer check has begun.
+    pub(super) fn event_of_check(&self, number: u32, event: JobEvent) -> JobEvent {
+        if number == self.other_job_checks.number { event } else { JobEvent::Tick }
     }
 }

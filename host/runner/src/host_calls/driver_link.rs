@@ -34,6 +34,8 @@ pub(crate) enum DriverMessage {
     Readmit(NodeId, oneshot::Sender<()>),
     /// The check with this number has found actions of other jobs on these nodes.
     OtherActions(u32, BTreeSet<NodeId>),
+    /// The check with this number has found these nodes in maintenance.
+    Marked(u32, BTreeSet<NodeId>),
     /// Wake this run when it has these replicas.
     ClaimReplicas(NodeId, BTreeSet<NodeId>, oneshot::Sender<()>),
     /// Send this run the arguments that operators have changed.

@@ -412,10 +412,9 @@ impl ConditionWaiter {
     }
 }
 
-/// Marks a start in the message, because released plugins expect one code for all these failures.
 fn refresh_error(error: ClusterError) -> CallError {
-    let mark = if error.kind == ClusterErrorKind::Starting { "[starting] " } else { "" };
-    call_error("nodetool", format!("{mark}{}", error_text(error)))
+    let is_starting = error.kind == ClusterErrorKind::Starting;
+    call_error(if is_starting { CallError::STARTING } else { "nodetool" }, error_text(error))
 }
 
 #[cfg(test)]
@@ -425,10 +424,10 @@ mod tests {
     #[test]
     fn refresh_tells_a_starting_node_from_a_stopped_one() {
         use ClusterErrorKind::{Starting, Stopped};
-        for (kind, expected) in [(Starting, true), (Stopped, false)] {
+        for (kind, expected) in [(Starting, CallError::STARTING), (Stopped, "nodetool")] {
             let error = refresh_error(ClusterError { kind, message: "no".into(), hint: "".into() });
-            let CallError::Other { code, message } = error else { panic!("{error:?}") };
-            assert_eq!((code.as_str(), message.starts_with("[starting]")), ("nodetool", expected));
+            let CallError::Other { code, .. } = error else { panic!("{error:?}") };
+            assert_eq!(code, expected);
         }
     }
 }

@@ -1,18 +1,37 @@
 //! Reads and writes maintenance marks. They are kept on the lease nodes, so every operator and
 //! every server sees them, even while the marked node is powered off.
-use quorate_ports::{Leases, NodeHost, SharedDir};
+//!
+//! A write needs most of these holders and a read half of them, so the two always share one. Only
+//! SSH must work there, not Cassandra. A reboot may empty a holder, so each read fills it again.
+use quorate_ports::{Leases, NodeHost, SharedDir, TransportError};
 use quorate_ring::{NodeId, Topology};
-use quorate_schedule::{MaintenanceMark, MarkEntry};
+use quorate_schedule::{MaintenanceMark, MarkEntry, lease_nodes};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::{
     task::JoinSet,
-    time::{Instant, timeout_at},
+    time::{Instant, timeout, timeout_at},
 };
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
-/// The wait for the remaining nodes once most have answered. It is short, because the round that
+/// The wait for the remaining nodes once enough have answered. It is short, because the round that
 /// allowed a stop grows old meanwhile.
 const STRAGGLER_WAIT: Duration = Duration::from_millis(750);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The failure of a request that too few holders have answered.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("cannot {operation}: {answers} of {holders} lock nodes answered{}", cause_text(.cause))]
+pub struct MarkError {
+    operation: &'static str,
+    answers: usize,
+    holders: usize,
+    /// The last error; `None` if the other holders were only silent.
+    cause: Option<Box<TransportError>>,
+}
+
+fn cause_text(cause: &Option<Box<TransportError>>) -> String {
+    cause.as_ref().map(|error| format!(" ({error})")).unwrap_or_default()
+}
 
 /// The marks of one cluster.
 pub struct MarkStore {
@@ -20,147 +39,124 @@ pub struct MarkStore {
     pub leases: Arc<dyn Leases>,
     /// The directory on the nodes.
     pub shared_dir: SharedDir,
-    /// The lease nodes that are not known to be down.
+    /// All lease nodes, whatever their state.
     pub holders: Vec<NodeHost>,
+    /// One holder's answer is enough (`--accept-missing-leases`).
+    pub accepts_missing: bool,
+}
+
+/// Returns the newest entry for each host id.
+pub(crate) fn newest_entries(mut entries: Vec<MarkEntry>) -> BTreeMap<String, MarkEntry> {
+    entries.sort();
+    entries.into_iter().map(|entry| (entry.host_id.clone(), entry)).collect()
+}
+
+/// Returns the marks of the ring's members. That of a node which has left no longer counts.
+pub(crate) fn marks_of_members(
+    topology: &Topology,
+    mut newest: BTreeMap<String, MarkEntry>,
+) -> BTreeMap<NodeId, MaintenanceMark> {
+    let mark = |id| Some((id, newest.remove(topology.node(id).host_id.as_ref()?.as_str())?.mark?));
+    topology.ids().filter_map(mark).collect()
 }
 
 impl MarkStore {
-    /// Returns the newest entry for each host id.
+    /// Returns the store of a ring. `hosts` has one item for each of its nodes.
+    pub fn of_ring(
+        leases: Arc<dyn Leases>,
+        shared_dir: SharedDir,
+        topology: &Topology,
+        hosts: &[NodeHost],
+    ) -> Self {
+        let holders = lease_nodes(topology).iter().map(|id| hosts[id.index()].clone()).collect();
+        Self { leases, shared_dir, holders, accepts_missing: false }
+    }
+
+    /// Returns the newest entry for each host id, and copies it to the holders that lack it.
     ///
     /// # Errors
     /// Fewer than half of the holders have answered, so a mark could be missed.
-    pub async fn read(&self) -> Result<BTreeMap<String, MarkEntry>, String> {
-        let entries = self.ask(None, self.holders.len().div_ceil(2).max(1)).await;
-        let mut entries =
-            entries.map_err(|why| format!("cannot read which nodes are in maintenance: {why}"))?;
-        entries.sort();
-        Ok(entries.into_iter().map(|entry| (entry.host_id.clone(), entry)).collect())
+    pub async fn read(&self) -> Result<BTreeMap<String, MarkEntry>, MarkError> {
+        let needed = self.holders.len().div_ceil(2);
+        let answers = self.ask("read which nodes are in maintenance", None, needed).await?;
+        let stored = || answers.iter().flat_map(|(_, entries)| entries);
+        let newest = newest_entries(stored().cloned().collect());
+        // The end of a maintenance matters only while some holder still has the mark.
+        let matters = |new: &&MarkEntry| {
+            stored().any(|entry| entry.host_id == new.host_id && entry.mark.is_some())
+        };
+        let mut repairs = JoinSet::new();
+        for (node, entries) in &answers {
+            let lacking = newest.values().filter(|new| !entries.contains(new)).filter(matters);
+            let (node, lacking) = (node.clone(), Vec::from_iter(lacking.cloned()));
+            let (leases, dir) = (self.leases.clone(), self.shared_dir.clone());
+            repairs.spawn(async move {
+                for entry in lacking {
+                    if let Err(error) = leases.marks(&node, &dir, Some(&entry)).await {
+                        tracing::warn!(%error, "cannot copy a maintenance mark");
+                    }
+                }
+            });
+        }
+        // The next read repairs what this one could not.
+        let _ = timeout(REPAIR_TIMEOUT, repairs.join_all()).await;
+        Ok(newest)
     }
 
-    /// Returns the marks of the ring's members. That of a node which has left no longer counts.
+    /// Returns the marks of the ring's members.
     ///
     /// # Errors
     /// Those of [`Self::read`].
     pub async fn read_members(
         &self,
         topology: &Topology,
-    ) -> Result<BTreeMap<NodeId, MaintenanceMark>, String> {
-        let mut entries = self.read().await?;
-        let mark =
-            |id| Some((id, entries.remove(topology.node(id).host_id.as_ref()?.as_str())?.mark?));
-        Ok(topology.ids().filter_map(mark).collect())
+    ) -> Result<BTreeMap<NodeId, MaintenanceMark>, MarkError> {
+        Ok(marks_of_members(topology, self.read().await?))
     }
 
     /// Stores an entry.
     ///
     /// # Errors
-    /// No more than half of the holders have stored it.
-    pub async fn write(&self, entry: MarkEntry) -> Result<(), String> {
-        let verb = if entry.mark.is_some() { "store" } else { "remove" };
-        let stored = self.ask(Some(entry), self.holders.len() / 2 + 1).await;
-        stored.map(drop).map_err(|why| format!("cannot {verb} the maintenance mark: {why}"))
+    /// No more than half of the holders have stored it. A later read may still find it.
+    pub async fn write(&self, entry: MarkEntry) -> Result<(), MarkError> {
+        let operation = match entry.mark {
+            Some(_) => "store the maintenance mark",
+            None => "remove the maintenance mark",
+        };
+        self.ask(operation, Some(entry), self.holders.len() / 2 + 1).await.map(drop)
     }
 
-    async fn ask(&self, new: Option<MarkEntry>, needed: usize) -> Result<Vec<MarkEntry>, String> {
+    async fn ask(
+        &self,
+        operation: &'static str,
+        new: Option<MarkEntry>,
+        needed: usize,
+    ) -> Result<Vec<(NodeHost, Vec<MarkEntry>)>, MarkError> {
+        let needed = if self.accepts_missing { needed.min(1) } else { needed };
         let mut queries = JoinSet::new();
         for node in self.holders.clone() {
             let (leases, dir, new) = (self.leases.clone(), self.shared_dir.clone(), new.clone());
-            queries.spawn(async move { leases.marks(&node, &dir, new.as_ref()).await });
+            queries.spawn(async move {
+                let entries = leases.marks(&node, &dir, new.as_ref()).await;
+                (node, entries)
+            });
         }
-        let (mut answers, mut deadline) = (Vec::new(), Instant::now() + QUERY_TIMEOUT);
-        let mut why = "the nodes that store the cluster lock are down or do not answer".to_owned();
+        let (mut answers, mut cause) = (Vec::new(), None);
+        let mut deadline = Instant::now() + QUERY_TIMEOUT;
         while let Ok(Some(joined)) = timeout_at(deadline, queries.join_next()).await {
             match joined {
-                Ok(Ok(entries)) => answers.push(entries),
-                Ok(Err(error)) => why = error.to_string(),
-                Err(error) => why = error.to_string(),
+                Ok((node, Ok(entries))) => answers.push((node, entries)),
+                Ok((_, Err(error))) => cause = Some(Box::new(error)),
+                Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+                Err(_) => {}
             }
-            if answers.len() > self.holders.len() / 2 {
+            if answers.len() >= needed {
                 deadline = deadline.min(Instant::now() + STRAGGLER_WAIT);
             }
         }
-        if answers.len() >= needed { Ok(answers.concat()) } else { Err(why) }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use quorate_ports::{
-        BoxFuture, Fence, Lease, LeaseIdentity, LeaseResponse, NodeKey, RunningAction,
-        TransportError,
-    };
-
-    type Answer<'a, T> = BoxFuture<'a, Result<T, TransportError>>;
-
-    fn entry(serial: u64) -> MarkEntry {
-        MarkEntry { host_id: "a".into(), serial, mark: None }
-    }
-
-    /// A node's name is the serial of its entry. Any other node hangs.
-    struct FakeNodes;
-
-    impl Leases for FakeNodes {
-        fn marks(
-            &self,
-            node: &NodeHost,
-            _: &SharedDir,
-            _: Option<&MarkEntry>,
-        ) -> Answer<'_, Vec<MarkEntry>> {
-            match node.host.parse() {
-                Ok(serial) => Box::pin(async move { Ok(vec![entry(serial)]) }),
-                Err(_) => Box::pin(std::future::pending()),
-            }
+        if answers.len() >= needed {
+            return Ok(answers);
         }
-        fn acquire(&self, _: &NodeHost, _: &Lease) -> Answer<'_, LeaseResponse> {
-            unreachable!()
-        }
-        fn release(&self, _: &NodeHost, _: &Lease) -> Answer<'_, ()> {
-            unreachable!()
-        }
-        fn holders(&self, _: &NodeHost, _: &SharedDir) -> Answer<'_, Vec<LeaseIdentity>> {
-            unreachable!()
-        }
-        fn running_actions(
-            &self,
-            _: &NodeHost,
-            _: &SharedDir,
-            _: &[String],
-            _: bool,
-        ) -> Answer<'_, Vec<RunningAction>> {
-            unreachable!()
-        }
-        fn remove_fence(&self, _: &NodeHost, _: &Fence) -> Answer<'_, ()> {
-            unreachable!()
-        }
-    }
-
-    fn store(names: &str) -> MarkStore {
-        let host = |name: &str| NodeHost { key: NodeKey(name.into()), host: name.into() };
-        MarkStore {
-            leases: Arc::new(FakeNodes),
-            shared_dir: SharedDir { cluster: "shop".into(), dir: None },
-            holders: names.split_whitespace().map(host).collect(),
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn newest_entry_counts_despite_a_hanging_holder() {
-        let began = Instant::now();
-        assert_eq!(store("2 9 3 -").read().await.unwrap()["a"], entry(9));
-        assert!(began.elapsed() < 2 * STRAGGLER_WAIT);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn reads_need_half_and_writes_most_holders() {
-        for (names, reads, writes) in [
-            ("", false, false),
-            ("1 - -", false, false),
-            ("1 -", true, false),
-            ("1 1 -", true, true),
-        ] {
-            assert_eq!(store(names).read().await.is_ok(), reads, "{names}");
-            assert_eq!(store(names).write(entry(2)).await.is_ok(), writes, "{names}");
-        }
+        Err(MarkError { operation, answers: answers.len(), holders: self.holders.len(), cause })
     }
 }

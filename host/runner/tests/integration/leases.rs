@@ -25,7 +25,7 @@ use tokio::time::{sleep, timeout};
 /// Each node's answer to a lease request, by the node's number.
 type LeaseAnswerFn = Box<dyn Fn(u8) -> Result<LeaseResponse, TransportError> + Send + Sync>;
 
-struct FakeLeases {
+pub(crate) struct FakeLeases {
     trace: Arc<fake::Trace>,
     answer: Mutex<LeaseAnswerFn>,
     /// The actions that run on nodes, by their keys.
@@ -86,11 +86,13 @@ impl Leases for FakeLeases {
         _: &'a SharedDir,
         _: &'a [String],
         _: bool,
-    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
+    ) -> BoxFuture<'a, Result<quorate_ports::KnownWork, TransportError>> {
         Box::pin(async move {
             sleep(Duration::from_millis(20)).await;
             self.trace.push(format!("checked {}", node.key));
-            self.runs.lock().unwrap().get(&node.key.0).cloned().unwrap_or(Ok(Vec::new()))
+            let actions =
+                self.runs.lock().unwrap().get(&node.key.0).cloned().unwrap_or(Ok(Vec::new()))?;
+            Ok(quorate_ports::KnownWork { actions, marks: Vec::new() })
         })
     }
 
@@ -116,12 +118,12 @@ fn anna() -> LeaseHolder {
     }
 }
 
-fn mine(_: u8) -> Result<LeaseResponse, TransportError> {
+pub(crate) fn mine(_: u8) -> Result<LeaseResponse, TransportError> {
     Ok(LeaseResponse::Granted(600_000))
 }
 
 /// A job of nodes of which every pair shares a range.
-fn leased_job(nodes: u8, answer: LeaseAnswerFn) -> (RunnerEnv, Arc<FakeLeases>) {
+pub(crate) fn leased_job(nodes: u8, answer: LeaseAnswerFn) -> (RunnerEnv, Arc<FakeLeases>) {
     leased_job_with(nodes, Policy::default(), answer)
 }
 

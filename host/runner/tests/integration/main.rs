@@ -17,6 +17,7 @@ mod jmx_calls;
 mod journal;
 mod leases;
 mod machine_calls;
+mod maintenance;
 mod nodetool_check;
 mod notices;
 mod outputs;

@@ -281,9 +281,7 @@ impl Monitor {
         if is_in_job || node.is_changing || silent_since.or(until).is_none() {
             return None;
         }
-        let silent = nodes.iter().filter(|(_, probes)| probes.silent_since.is_some());
-        let down = silent.map(|(address, _)| address.clone()).collect();
-        Some(MarkRequest { node, silent_since, until, down })
+        Some(MarkRequest { node, silent_since, until })
     }
 
     /// Completes when a job has verified a node that the probes saw fail during that job. Two more

@@ -1,7 +1,7 @@
 //! Reads one cluster's maintenance marks for its health monitor. Only the probes of a node that is
 //! silent or marked ask for them, so a healthy cluster costs nothing.
 use crate::{live::lock, state::State};
-use quorate_engine::{PortProber, ProbeTarget};
+use quorate_engine::{EngineError, PortProber, ProbeTarget};
 use quorate_schedule::{MaintenanceMark, MarkEntry};
 use std::{collections::BTreeMap, sync::Mutex};
 
@@ -19,8 +19,6 @@ pub(super) struct MarkRequest<'a> {
     pub(super) silent_since: Option<u64>,
     /// The planned end of the node's known mark.
     pub(super) until: Option<u64>,
-    /// The addresses of all nodes that do not answer.
-    pub(super) down: Vec<String>,
 }
 
 #[derive(Default)]
@@ -68,7 +66,7 @@ impl MarkCache {
         if let Err(why) = &result
             && !last.has_failed
         {
-            state.log(&format!("cluster {cluster}: {why}"));
+            state.log(&format!("cluster {cluster}: {}", why.summary()));
         }
         *last = LastRead { began_at, has_failed: result.is_err() };
     }
@@ -78,16 +76,16 @@ impl MarkCache {
         prober: &PortProber,
         request: &MarkRequest<'_>,
         now: u64,
-    ) -> Result<(), String> {
-        let store = prober.mark_store(&request.down).map_err(|error| error.summary())?;
-        let mut entries = store.read().await?;
+    ) -> Result<(), EngineError> {
+        let store = prober.mark_store()?;
+        let mut entries = store.read().await.map_err(EngineError::unreadable)?;
         let own = entries.get(&request.node.host_id);
         let removal = own.and_then(|entry| lapse(entry, request.silent_since.is_none(), now));
         let mark = |node: ProbeTarget| Some((node.address, entries.remove(&node.host_id)?.mark?));
         let marks = prober.nodes().into_iter().filter_map(mark).collect();
         *lock(&self.marks) = Some(marks);
         match removal {
-            Some(entry) => store.write(entry).await,
+            Some(entry) => store.write(entry).await.map_err(EngineError::unreadable),
             None => Ok(()),
         }
     }

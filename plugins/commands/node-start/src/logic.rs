@@ -78,7 +78,7 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     // It may have begun to start at boot, and a large commit log takes long to replay.
     let is_starting = match node.refresh() {
         Ok(facts) => facts.live.and_then(|live| live.mode).as_deref() == Some("STARTING"),
-        Err(failure) => failure.message.contains("[starting]"),
+        Err(failure) => failure.extra.gate.as_deref() == Some("starting"),
     };
     if !is_starting {
         let service = Service::read(args)?;
@@ -138,16 +138,22 @@ mod tests {
 
     #[test]
     fn starting_node_is_only_awaited() {
-        let error = |code: &str| Reply::Error(CallError::new(code, "[starting] no"));
-        let host = Scripted::new([
-            ("refresh n1", error("nodetool")),
-            ("topology", topology([facts("DN")])),
-            ("script [] paths  stopped", error("transport")),
-            ("refresh n1", error("nodetool")),
-            ("wait healthy", Reply::Node(facts("UN"))),
-        ]);
-        let outcome = run(&host.node_in(START, "DN"), &args([]));
-        assert_eq!(outcome, Ok(Outcome::done("started, healthy after 42 s")));
+        let error = |code: &str| Reply::Error(CallError::new(code, "no"));
+        let mut silent = CallError::new("nodetool", "no");
+        silent.extra.gate = Some("starting".into());
+        let mode = Some("STARTING".into());
+        let live = Some(LiveFacts { generation: None, serving: None, mode, boot: None }.into());
+        for answer in [Reply::Error(silent), Reply::Node(NodeFacts { live, ..facts("UN") })] {
+            let host = Scripted::new([
+                ("refresh n1", error("nodetool")),
+                ("topology", topology([facts("DN")])),
+                ("script [] paths  stopped", error("transport")),
+                ("refresh n1", answer),
+                ("wait healthy", Reply::Node(facts("UN"))),
+            ]);
+            let outcome = run(&host.node_in(START, "DN"), &args([]));
+            assert_eq!(outcome, Ok(Outcome::done("started, healthy after 42 s")));
+        }
     }
 
     #[test]

@@ -9,7 +9,6 @@ use quorate_service::{Service, check_may_start};
 const STOP: &str = "stop";
 /// The stage for a node that is down already. It needs neither that node nor the lease.
 const MARK: &str = "mark";
-const MAX_REASON_CHARS: usize = 200;
 
 /// Returns the manifest of `node-stop`.
 pub fn manifest() -> Manifest {
@@ -52,10 +51,6 @@ pub fn manifest() -> Manifest {
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     Service::read(&args)?;
-    if args.text("reason")?.is_some_and(|text| text.chars().count() > MAX_REASON_CHARS) {
-        let why = format!("--reason may have at most {MAX_REASON_CHARS} characters");
-        return Err(Failure::usage(why).for_argument("reason"));
-    }
     if context.targets.len() > 1 {
         return Err(Failure::usage("name exactly one node: `quorate node stop NODE`"));
     }
@@ -76,7 +71,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// Drains and stops the node, unless the stage only marks it.
 ///
 /// # Errors
-/// The step that failed. The mark stays.
+/// The step that failed. The host takes the mark back if the node still serves.
 pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let key = &node.facts().key;
     let summary = match node.context().stage.as_str() {
@@ -140,9 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_several_nodes_and_a_long_reason() {
+    fn refuses_several_nodes() {
         assert!(stage("UN", &["a", "b"], json!({})).unwrap_err().message.contains("one node"));
-        let long = json!({"reason": "x".repeat(MAX_REASON_CHARS + 1)});
-        assert!(stage("UN", &["a"], long).unwrap_err().message.contains("at most"));
     }
 }

@@ -126,7 +126,8 @@ fn leavers<'a>(all: &'a [NodeFacts], names: &[String]) -> Result<Vec<&'a NodeFac
     let mut leavers = nodes::resolve_all(all, "node", names)?;
     if let Some(down) = leavers.iter().find(|node| !node.is_up()) {
         let message = format!(
-            "{} is down, so it cannot stream its data: start it, or use `quorate remove-node`",
+            "{0} is down, so it cannot stream its data: start it (see `quorate node show {0}`), \
+             or use `quorate remove-node`",
             down.address
         );
         return Err(Failure::new("refused", message));

@@ -50,9 +50,13 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples = ["-c prod", "-c prod --table shop --intensity 0.5 --detach"];
+    let examples =
+        ["-c prod", "-c prod --node 10.0.0.3", "-c prod --table shop --intensity 0.5 --detach"];
     CommandHelp {
-        hints: vec![UsageHint::new(&["status"], "did you mean `quorate repairs status`?")],
+        hints: vec![
+            UsageHint::new(&["status"], "did you mean `quorate repairs status`?"),
+            UsageHint::new(&["--full"], "a repair is full unless you add --incremental"),
+        ],
         ..CommandHelp::new(HelpGroup::Data, 10, &examples)
     }
 }
@@ -103,7 +107,7 @@ fn one_node_stage(
         return Err(usage("is not in the data center of --dc"));
     }
     if !node.is_up() {
-        let why = format!("{0} is down: start it with `quorate restart --node {0}`", node.address);
+        let why = format!("{0} is down: start it (see `quorate node show {0}`)", node.address);
         return Err(Failure::new("refused", why));
     }
     Ok(Stage {
@@ -123,8 +127,11 @@ fn primary_ranges_stage(context: &PlanContext, scope: &RepairScope) -> Result<St
     let mut note = coverage::whole_ring();
     let summary = match (targets, nodes.len(), &scope.in_dc) {
         (0, _, Some(center)) if !context.nodes.is_empty() => {
-            return Err(Failure::usage(format!("--dc {center}: no target is in this data center"))
-                .for_argument("in-dc"));
+            let known = BTreeSet::from_iter(context.nodes.iter().map(|node| &*node.data_center));
+            let known = Vec::from_iter(known).join(", ");
+            let why =
+                format!("--dc {center}: no target is in this data center; the ring has {known}");
+            return Err(Failure::usage(why).for_argument("in-dc"));
         }
         (some, all, _) if some < all => {
             note = ResultNote::partial(format!(
@@ -205,7 +212,7 @@ fn check_replicas_are_up(
         return Ok(());
     };
     let why = format!(
-        "the replica {0} is down: start it with `quorate restart --node {0}`, or replace it",
+        "the replica {0} is down: start or replace it (see `quorate node show {0}`)",
         dead.address
     );
     Err(Failure::new("refused", why))

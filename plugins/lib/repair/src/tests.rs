@@ -314,7 +314,7 @@ fn check_of_one_node_needs_its_replicas() {
     };
     let up = |call| (call, Reply::Node(facts("UN")));
     let failure = check("n2", vec![("refresh n2", timeout_reply())]).unwrap_err();
-    assert!(failure.message.contains("is down: start it with `quorate restart"), "{failure}");
+    assert!(failure.message.contains("it (see `quorate node show"), "{failure}");
     check("n2", vec![up("refresh n2"), up("wait no-repair")]).unwrap();
     check("n3", vec![up("wait no-repair")]).unwrap();
 }

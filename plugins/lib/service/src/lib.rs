@@ -107,7 +107,8 @@ impl Service {
     }
 
     fn stop<H: Host + Shell>(&self, node: &Node<H>, drained: bool) -> Result<(), Failure> {
-        node.progress("stopping");
+        let is_up = drained || node.facts().is_up();
+        node.progress(if is_up { "stopping" } else { "making sure that no old process runs" });
         let line = self.argv("stop").join(" ");
         // A service that is told twice to stop, or to start, does it once: what got lost may be
         // repeated.

@@ -108,6 +108,14 @@ reserve() {
   fi
   say "mine $((end - now))"
 }
+list_marks() {
+  for entry in "$commons"/mark,*; do
+    case ${entry##*/} in
+    *[!A-Za-z0-9_.,%+-]*) ;;
+    *) say "${entry##*/}" ;;
+    esac
+  done
+}
 case $want in
 hold)
   enter || fault "$unfit"
@@ -137,12 +145,7 @@ maintenance)
       if [ "${older%%,*}" -lt "$serial" ]; then rm -f "$entry"; fi 2>/dev/null
     done
   fi
-  for entry in "$commons"/mark,*; do
-    case ${entry##*/} in
-    *[!A-Za-z0-9_.,%+-]*) ;;
-    *) say "${entry##*/}" ;;
-    esac
-  done
+  list_marks
   ;;
 release) rm -f "$commons"/bid,"$whose",*,"$turn","$run",* "$commons"/lease,"$whose",*,"$turn","$run",* ;;
 running)
@@ -152,6 +155,7 @@ running)
       if counts "$entry" && runs; then say "running ${entry##*/}"; fi
     done
   done
+  list_marks
   ;;
 leave)
   tick

@@ -78,7 +78,7 @@ pub(crate) fn holders(place: &SharedDir) -> Result<Script, TransportFault> {
     lease_script("look", place, ENTRY_TTL_SECS, "")
 }
 
-/// Lists the fenced actions that run on the node under any of these ids.
+/// Lists the fenced actions that run on the node under any of these ids, and the marks.
 pub(crate) fn running(place: &SharedDir, ids: &[String]) -> Result<Script, TransportFault> {
     let kinds = Vec::from_iter(ids.iter().map(|id| fence_kind(id))).join(" ");
     lease_script("running", place, ENTRY_TTL_SECS, &format!("kinds='{kinds}'"))

@@ -259,6 +259,10 @@ fn error_parts(given: &CallError) -> (String, String, ErrorExtra) {
         CallError::Lost(why) => {
             ("lost", format!("lost, it can't be known whether it ended: {why}"))
         }
+        CallError::Other { code, message } if code == CallError::STARTING => {
+            let extra = ErrorExtra { gate: Some(code.clone()), ..ErrorExtra::default() };
+            return ("nodetool".into(), message.clone(), extra);
+        }
         CallError::Other { code, message } => (code.as_str(), message.clone()),
         CallError::WithOutput { error, .. } => return error_parts(error),
     };
@@ -298,6 +302,13 @@ mod tests {
 
     fn words(argv: &[&str]) -> Vec<String> {
         argv.iter().map(|&word| word.to_owned()).collect()
+    }
+
+    #[test]
+    fn starting_node_keeps_the_released_code() {
+        let error = CallError::Other { code: CallError::STARTING.into(), message: "no".into() };
+        let (code, _, extra) = error_parts(&error);
+        assert_eq!((code.as_str(), extra.gate.as_deref()), ("nodetool", Some("starting")));
     }
 
     #[test]

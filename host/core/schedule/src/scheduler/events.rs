@@ -39,6 +39,8 @@ pub enum JobEvent {
     /// The nodes on which an action of another job runs; see
     /// [`super::Scheduler::check_other_actions`].
     OtherActions(BTreeSet<NodeId>),
+    /// The nodes in maintenance. They count as out, even while they are up.
+    Marked(BTreeSet<NodeId>),
     /// Journalling the node's start took too long, and nothing has reached the node. It waits
     /// again.
     Requeued(NodeId),

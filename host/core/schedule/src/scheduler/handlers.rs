@@ -93,6 +93,7 @@ impl Scheduler {
             JobEvent::SafeToInterrupt(node) => self.readmissions.note_safe_to_interrupt(node),
             JobEvent::ContinuedWithoutGuard(node) => self.readmissions.readmit(node, now),
             JobEvent::OtherActions(nodes) => self.observed.other_actions.end_check(nodes, now),
+            JobEvent::Marked(nodes) => self.observed.other_actions.set_marked(nodes),
             JobEvent::ClaimRequested(node, replicas) => self.claims.request(node, replicas),
             JobEvent::ClaimReleased(node, rest_ms) => {
                 self.claims.release(node, now.saturating_add(rest_ms))

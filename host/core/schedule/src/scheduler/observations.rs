@@ -80,6 +80,7 @@ impl Observations {
         };
         let occupied =
             self.other_actions.occupied().iter().map(|node| (*node, Suspicion::OtherJob));
-        Some(liveness.suspects(queried_at).chain(occupied).filter(is_news).collect())
+        let marked = self.other_actions.marked().iter().map(|node| (*node, Suspicion::Maintenance));
+        Some(liveness.suspects(queried_at).chain(occupied).chain(marked).filter(is_news).collect())
     }
 }

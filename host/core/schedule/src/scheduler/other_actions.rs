@@ -1,4 +1,4 @@
-//! Nodes on which an action of another job still runs.
+//! Nodes on which an action of another job still runs, or on which an operator works.
 use crate::{Guard, Job};
 use alloc::collections::BTreeSet;
 use quorate_ring::NodeId;
@@ -10,6 +10,10 @@ pub(super) struct OtherActions {
     occupied: BTreeSet<NodeId>,
     /// The nodes are being checked for such actions.
     is_checking: bool,
+    /// Nodes in maintenance.
+    marked: BTreeSet<NodeId>,
+    /// The maintenance marks are being read.
+    awaits_marks: bool,
     /// When such an action was last seen to have ended.
     freed_at: u64,
 }
@@ -17,6 +21,18 @@ pub(super) struct OtherActions {
 impl OtherActions {
     pub(super) fn occupied(&self) -> &BTreeSet<NodeId> {
         &self.occupied
+    }
+
+    pub(super) fn marked(&self) -> &BTreeSet<NodeId> {
+        &self.marked
+    }
+
+    pub(super) fn await_marks(&mut self) {
+        self.awaits_marks = true;
+    }
+
+    pub(super) fn set_marked(&mut self, nodes: BTreeSet<NodeId>) {
+        (self.marked, self.awaits_marks) = (nodes, false);
     }
 
     /// Begins a check, and returns the nodes to check.
@@ -49,6 +65,6 @@ impl OtherActions {
 
     /// Returns `true` if a round queried at `queried_at` shows all that other jobs' actions did.
     pub(super) fn trusts_round(&self, queried_at: u64) -> bool {
-        !self.is_checking && queried_at >= self.freed_at
+        !self.is_checking && !self.awaits_marks && queried_at >= self.freed_at
     }
 }

@@ -138,6 +138,7 @@ impl<S: NodeShell> MachineReader<S> {
             paths.and_then(|paths| paths.storage_dir.as_deref()).unwrap_or_default(),
         ];
         let mut traces = ProcessTraces {
+            conf_dir: paths.map(|paths| paths.conf_dir.clone()),
             fatal_line: sample.error.clone().filter(|_| sample.is_fatal),
             closed_by: sample.closed_by.clone().or(sample.unjoined_by.clone()),
             ..ProcessTraces::default()

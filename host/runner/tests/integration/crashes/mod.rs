@@ -148,7 +148,12 @@ impl CrashScenario {
         });
         let ports = Arc::new(FakePorts(process.clone()));
         let shared_dir = SharedDir { cluster: "test".into(), dir: None };
-        let fences = Some(FenceConfig { leases: ports.clone(), shared_dir, own_nonce: Nonce(1) });
+        let fences = Some(FenceConfig {
+            leases: ports.clone(),
+            shared_dir,
+            own_nonce: Nonce(1),
+            accepts_missing: false,
+        });
         let deps = RunnerDeps {
             statements: None,
             secrets: Default::default(),

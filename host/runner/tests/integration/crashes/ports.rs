@@ -497,7 +497,7 @@ impl Leases for FakePorts {
         _: &'a SharedDir,
         _: &'a [String],
         _: bool,
-    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
+    ) -> BoxFuture<'a, Result<quorate_ports::KnownWork, TransportError>> {
         Box::pin(async move {
             let node = self.0.connect(target).await?;
             let (owner, host, command) = ("ben".into(), "laptop".into(), "run".into());
@@ -510,7 +510,8 @@ impl Leases for FakePorts {
                 reservation: None,
             };
             let runs = self.0.world().machines[node].is_occupied;
-            Ok(runs.then_some(RunningAction { identity, pid: 7 }).into_iter().collect())
+            let actions = runs.then_some(RunningAction { identity, pid: 7 }).into_iter().collect();
+            Ok(quorate_ports::KnownWork { actions, marks: Vec::new() })
         })
     }
 

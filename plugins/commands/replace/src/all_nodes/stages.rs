@@ -64,7 +64,8 @@ pub(crate) fn plan(context: &PlanContext, args: &Args) -> Result<PlanDocument, F
 fn check_old_nodes(old: &[&NodeFacts], racks: usize, per_node: usize) -> Result<(), Failure> {
     if let Some(down) = old.iter().find(|node| !node.is_up()) {
         let message = format!(
-            "{0} is down: start it, or first run `quorate replace --node {0}`",
+            "{0} is down: start it (see `quorate node show {0}`), or first run \
+             `quorate replace --node {0}`",
             down.address
         );
         return Err(Failure::new("refused", message));
