@@ -18,12 +18,12 @@ fn last_event(output: &CliOutput) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cql_pages_limits_and_escapes_rows() {
     let env = cluster(1).await;
-    let insert = |id| format!("INSERT INTO items (id, name) VALUES ({id}, 'a;\u{1b}[2J');");
-    let script = Vec::from_iter((1..=3).map(insert)).concat() + "SELECT * FROM items";
+    let insert = |id| format!("INSERT INTO customers (id, name) VALUES ({id}, 'a;\u{1b}[2J');");
+    let script = Vec::from_iter((1..=3).map(insert)).concat() + "SELECT * FROM customers";
     let output = env.inspect("cql", &["-k", "shop", "--page-size", "1", &script]).await.code(0);
     let table = "statement 3 of 4: done\n id | name\n----+-------------\n  1 | a;\\u{1b}[2J\n";
     output.assert_stdout(table).assert_stdout("(3 rows)");
-    let select = "SELECT id FROM shop.items";
+    let select = "SELECT id FROM shop.customers";
     env.inspect("cql", &[select, "--limit", "2"]).await.code(0).assert_stdout("there are more");
     let result = last_event(&env.inspect("cql", &[select, "--limit=3", "--output=json"]).await);
     assert_eq!((&result["rows"], &result["truncated"]), (&json!([[1], [2], [3]]), &json!(false)));
@@ -37,11 +37,11 @@ async fn cql_pages_limits_and_escapes_rows() {
 async fn cql_stops_at_first_error_and_shows_no_password() {
     let env = cluster(1).await;
     let script =
-        "USE shop;\n-- a; b\nSELECT nothing\nFROM items; INSERT INTO items (id) VALUES (1)";
+        "USE shop;\n-- a; b\nSELECT nothing\nFROM customers; INSERT INTO customers (id) VALUES (1)";
     let output = env.inspect("cql", &[script]).await.code(1).assert_stderr("begins on line 3");
     output.assert_stderr("statement 2 of 3 failed: invalid").assert_stderr("statement 1 has run");
-    env.inspect("cql", &["SELECT * FROM shop.items"]).await.code(0).assert_stdout("(0 rows)");
-    let output = env.inspect("cql", &["USE shop;\r\nCOPY items TO 'x'"]).await.code(2);
+    env.inspect("cql", &["SELECT * FROM shop.customers"]).await.code(0).assert_stdout("(0 rows)");
+    let output = env.inspect("cql", &["USE shop;\r\nCOPY customers TO 'x'"]).await.code(2);
     output.assert_stderr("statement 2").assert_stderr("begins on line 2");
     env.inspect("cql", &["SELECT 'a"]).await.code(2).assert_stderr("a quote is not closed");
     let (secret, file) = ("ALTER ROLE b PASSWORD = 'Mn7secret'", env.home.path().join("a.cql"));
@@ -53,8 +53,9 @@ async fn cql_stops_at_first_error_and_shows_no_password() {
         assert!(!(output.out + &output.err).contains("Mn7secret"));
     }
     env.kill_node(2).await;
-    let all = ["SELECT * FROM shop.items", "--consistency", "all"];
+    let all = ["SELECT * FROM shop.customers", "--consistency", "all"];
     env.inspect("cql", &all).await.code(1).assert_stderr("replicas needed: 3, up: 2");
+    env.inspect("cql", &["TRUNCATE shop.orders"]).await.code(5).assert_stderr("level ALL");
     env.shutdown().await;
 }
 
@@ -62,11 +63,12 @@ async fn cql_stops_at_first_error_and_shows_no_password() {
 async fn unanswered_change_is_unknown_and_ends_the_script() {
     let env = cluster(1).await;
     env.sim.cql_fault(0, Some(CqlPortFault::Slow(Duration::from_millis(100))));
-    let insert = "INSERT INTO shop.items (id) VALUES (1); INSERT INTO shop.items (id) VALUES (2)";
+    let insert =
+        "INSERT INTO shop.customers (id) VALUES (1); INSERT INTO shop.customers (id) VALUES (2)";
     let output = env.inspect("cql", &[insert, "--timeout", "10ms"]).await.code(5);
     output.assert_stderr("the result of statement 1 of 2 is unknown");
     env.sim.cql_fault(0, None);
-    let second = "SELECT * FROM shop.items WHERE id = 2";
+    let second = "SELECT * FROM shop.customers WHERE id = 2";
     env.inspect("cql", &[second]).await.code(0).assert_stdout("(0 rows)");
     env.shutdown().await;
 }

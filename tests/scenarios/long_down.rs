@@ -32,7 +32,7 @@ async fn node_dead_for_weeks_starts_only_with_the_flag() {
     let lowered = ["--impact", "load"];
     for (command, flags) in [("restart", &[][..]), ("restart", &lowered), ("run", &start)] {
         let output = env.run_job(command, flags).await.code(3).assert_stderr(&reason);
-        output.assert_stderr("(10 days, shop.items)").assert_stderr("--allow-long-down");
+        output.assert_stderr("(10 days, shop.customers)").assert_stderr("--allow-long-down");
     }
     assert!(!env.sim.is_live(2));
     let output = env.run_job("restart", &["--host", &dead, "--allow-long-down"]).await;

@@ -87,7 +87,7 @@ async fn repair_and_backup_get_the_same_approvals_and_history() {
     server.run(&format!("cluster set prod --arg 'x-backup.x-upload={upload}'")).await.code(0);
     as_ann("x-backup -c prod --x-list").await.code(0);
     let status = server.json("repairs status -c prod").await;
-    assert_eq!(table(&status, "items")["state"], "ok");
+    assert_eq!(table(&status, "customers")["state"], "ok");
     assert_eq!(status["last_backup"], Value::Null);
 
     let mut command = server.command("x-backup -c prod --x-label night --stable 100ms");

@@ -42,26 +42,29 @@ async fn partial_jobs_add_up_and_outlive_cleanup() {
     let env = prod().await;
     let [first, second, third] = [0, 1, 2].map(|node| env.sim.nodes()[node].address);
     run(&env, &format!("{REPAIR} --host {first}")).await.code(0);
-    let one = run(&env, "repairs status -c prod --table shop.items").await.code(0);
-    assert!(one.out.contains("items") && !one.out.contains("system_auth"), "{}", one.out);
-    let typo = run(&env, "repairs status -c prod --table shop.itmes").await.code(2);
-    typo.assert_stderr("did you mean shop.items?");
+    let one = run(&env, "repairs status -c prod --table shop.customers").await.code(0);
+    assert!(one.out.contains("customers") && !one.out.contains("system_auth"), "{}", one.out);
+    let typo = run(&env, "repairs status -c prod --table shop.custmoers").await.code(2);
+    typo.assert_stderr("did you mean shop.customers?");
     let output = run(&env, "repairs status -c prod --keyspace-name shop").await.code(0);
     let output =
         output.assert_stdout("% of the ring is repaired").assert_stdout("knows no complete");
     assert!(!output.out.contains("system_"), "{}", output.out);
     let partial = status(&env).await;
-    assert_eq!(table(&partial, "items")["state"], "new");
+    assert_eq!(table(&partial, "customers")["state"], "new");
 
     run(&env, &format!("{REPAIR} --host {second} --host {third}")).await.code(0);
     run(&env, "cleanup-jobs --max-job-age 0").await.code(0);
     run(&env, "show last").await.assert_stderr("no job");
     cql(&env, "CREATE TABLE shop.later (id int PRIMARY KEY)").await;
     let complete = status(&env).await;
-    let items = table(&complete, "items");
-    assert_eq!((&items["state"], &items["fully_repaired"]), (&json!("ok"), &items["repaired"]));
+    let customers = table(&complete, "customers");
+    assert_eq!(
+        (&customers["state"], &customers["fully_repaired"]),
+        (&json!("ok"), &customers["repaired"])
+    );
     // The first job's ranges are the oldest.
-    assert!(items["repaired"].as_str().unwrap() < partial["at"].as_str().unwrap());
+    assert!(customers["repaired"].as_str().unwrap() < partial["at"].as_str().unwrap());
     assert_eq!(table(&complete, "later")["repaired"], Value::Null);
     env.shutdown().await;
 }
@@ -96,7 +99,11 @@ async fn missing_cql_and_wrong_flags_are_reported() {
     let output = run(&env, without_cql).await.code(1);
     output.assert_stdout("shop.*").assert_stdout("gc_grace are unknown: they are read by CQL");
     run(&env, "repairs status -c prod").await.code(0);
-    run(&env, without_cql).await.code(1).assert_stdout("shop.items").assert_stdout("are those of");
+    run(&env, without_cql)
+        .await
+        .code(1)
+        .assert_stdout("shop.customers")
+        .assert_stdout("are those of");
     let output = run(&env, "repairs status -c prod --keyspace-name shpo").await.code(2);
     output.assert_stderr("there is no keyspace 'shpo'; did you mean shop?");
     run(&env, "repairs status -c prod --keyspace shop").await.code(2).assert_stderr("use --table");

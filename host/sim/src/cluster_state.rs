@@ -95,6 +95,8 @@ pub(crate) struct NodeState {
     pub(crate) native_off: bool,
     /// By the yaml or `nodetool disablebinary`: until `enablebinary`, or the process's end.
     pub(crate) binary_disabled: bool,
+    /// The choice of `enablehandoff` or `disablehandoff`, until the process ends.
+    pub(crate) handoff: Option<bool>,
     /// The process has opened its CQL port, so it leads counter writes. `disablebinary` keeps this.
     pub(crate) rpc_ready: bool,
     /// Started with `join_ring=false`: down for its peers until a start without that.
@@ -193,6 +195,7 @@ impl ClusterState {
                     start_duration: None,
                     native_off: false,
                     binary_disabled: false,
+                    handoff: None,
                     rpc_ready: is_member,
                     awaits_join: false,
                     schema_disagrees: false,
@@ -469,7 +472,7 @@ impl ClusterState {
         let state = &mut self.nodes[node];
         state.generation = (self.epoch_s + at.as_secs()).max(state.generation + 1);
         state.launched = at;
-        state.binary_disabled = false;
+        (state.binary_disabled, state.handoff) = (false, None);
         (state.ring.failed, state.ring.has_empty_plan) = (false, false);
         state.ring.has_ever_failed = false;
         state.started_empty = state.data_is_missing;

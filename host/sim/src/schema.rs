@@ -9,7 +9,7 @@ use quorate_oracle::HeldRange;
 use crate::sim_spec::{KeyspaceSpec, SimSpec};
 use crate::table_rows::TableRows;
 
-/// The tables of [`SimSpec::stores_rows`]: the name, the column beside `id`, and its first values.
+/// The first user tables: the name, the column beside `id`, and its values if rows are stored.
 pub(crate) const STORED_TABLES: [(&str, &str, [&str; 5]); 2] = [
     ("customers", "name", ["Ada", "Bao", "Carlos", "Dina", "Emeka"]),
     ("orders", "item", ["teapot", "lamp", "bicycle", "notebook", "umbrella"]),
@@ -62,10 +62,7 @@ impl UserTable {
             is_stored: spec.stores_rows,
             ..Self::default()
         };
-        match spec.stores_rows {
-            true => STORED_TABLES.map(|(name, column, _)| (name, table(column))).into(),
-            false => vec![("items", table("name"))],
-        }
+        STORED_TABLES.map(|(name, column, _)| (name, table(column))).into()
     }
 
     /// Returns the part of its `CREATE TABLE` that follows the name.

@@ -52,7 +52,7 @@ pub struct SimSpec {
     /// Whether the spares have Cassandra, with a stock configuration and no data.
     pub spares_installed: bool,
     /// Whether CQL reads and writes the SSTables of `customers` and `orders`; this needs
-    /// `data_directories`. Otherwise those files name their node, and CQL has a table `items`.
+    /// `data_directories`. Otherwise those files name their node, and CQL keeps rows in memory.
     pub stores_rows: bool,
 }
 

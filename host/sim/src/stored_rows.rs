@@ -10,7 +10,7 @@ use crate::oracle_placement::token_of;
 use crate::repair_history::{RepairRecord, contains};
 use crate::ring::node_membership::RingState;
 use crate::ring::row_ledger::range_of;
-use crate::schema::{STORED_TABLES, Schema};
+use crate::schema::{STORED_TABLES, Schema, UserTable};
 use crate::table_rows::{TableRows, now_micros};
 
 /// One table on all disks.
@@ -60,6 +60,17 @@ impl<'a> StoredTable<'a> {
         let mut targets = self.disks.iter().enumerate().filter(|(node, _)| is_target(*node));
         targets.try_for_each(|(node, disk)| disk.write_rows(self.name, &self.share(rows, node)))
     }
+}
+
+/// Returns the size that a node reports for a table: that of its SSTables, if they hold its rows.
+pub(crate) fn live_bytes(
+    disk: Option<&NodeDisk>,
+    name: &(String, String),
+    table: &UserTable,
+) -> u64 {
+    let Some(disk) = disk.filter(|_| table.is_stored) else { return table.facts.bytes };
+    let files = disk.sstables(&name.0, &name.1);
+    files.iter().filter_map(|file| file.metadata().ok()).map(|facts| facts.len()).sum()
 }
 
 /// Writes the rows that the cluster begins with.

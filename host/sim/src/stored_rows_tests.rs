@@ -1,7 +1,7 @@
 //! Stored rows on their way through snapshots, imports, the loader, repairs and streams.
 use std::{fs, path::PathBuf, time::Duration};
 
-use crate::stored_rows::StoredTable;
+use crate::stored_rows::{StoredTable, live_bytes};
 use crate::table_rows::{TableRows, now_micros};
 use crate::{KeyspaceSpec, Sim, SimSpec, nodetool, sstableloader};
 
@@ -60,4 +60,23 @@ async fn loader_reaches_every_replica_but_a_tombstone_wins() {
     let schema = sim.world.schema();
     let table = StoredTable::all(&sim.world.disks, &schema).last().unwrap();
     assert_eq!(table.read(|_| true).unwrap().live(None).count(), 4);
+}
+
+#[tokio::test]
+async fn import_refuses_a_folder_with_a_damaged_file() {
+    let sim = start().await;
+    let folder = truncate(&sim);
+    fs::write(folder.join("nb-9-big-Data.db"), "damage\n").unwrap();
+    let import = ["import", "shop", "orders", folder.to_str().unwrap()].map(String::from);
+    assert_eq!(nodetool::run(&sim.world, 0, &import).await.code, 1);
+    assert_eq!(counts(&sim), [0; 3]);
+}
+
+#[tokio::test]
+async fn reported_size_follows_the_files() {
+    let sim = start().await;
+    let size = || live_bytes(Some(sim.disk(0)), &orders(), &sim.world.schema().tables[&orders()]);
+    assert!(size() > 0);
+    truncate(&sim);
+    assert_eq!(size(), 0);
 }

@@ -19,11 +19,11 @@ async fn run(env: &TestEnv, line: &str) -> CliOutput {
     env.run_cli(&Vec::from_iter(line.split(' '))).await
 }
 
-/// Returns whether the history has a repair of `shop.items`, and a complete backup.
+/// Returns whether the history has a repair of `shop.customers`, and a complete backup.
 async fn history(env: &TestEnv) -> (bool, bool) {
     let status = run(env, "repairs status -c prod --output json").await;
     let status: Value = serde_json::from_str(&status.out).unwrap();
-    (!table(&status, "items")["repaired"].is_null(), !status["last_backup"].is_null())
+    (!table(&status, "customers")["repaired"].is_null(), !status["last_backup"].is_null())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

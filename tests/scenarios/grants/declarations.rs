@@ -66,7 +66,7 @@ async fn assert_operator_sets_only_listed_flags(server: &ServerEnv, add: &str) {
         .code(0)
         .assert_stdout("(operator-arguments): --trick");
     let token = server.run("token create ann --role operator").await.code(0).out;
-    let line = "overplans -c prod --trick none --table items";
+    let line = "overplans -c prod --trick none --table customers";
     server
         .run_with("QUORATE_TOKEN", &token, line)
         .await

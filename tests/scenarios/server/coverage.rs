@@ -30,7 +30,7 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     let backup = format!("backup -c prod --upload '{}'", upload_command(&server.env));
     server.run(&format!("{backup} --host {}", server.env.sim.seed())).await.code(0);
     let status = server.json("repairs status -c prod --keyspace-name shop").await;
-    assert_eq!(table(&status, "items")["state"], "ok");
+    assert_eq!(table(&status, "customers")["state"], "ok");
     assert_eq!(status["last_backup"], Value::Null);
     server.run(&backup).await.code(0);
     let job = server.json("show last").await;

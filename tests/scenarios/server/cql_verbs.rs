@@ -21,8 +21,8 @@ async fn cql_needs_permission_and_is_audited_without_passwords() {
     let plain = token("plain --role operator --allow-shell").await;
     let reader = token("reader --role viewer --allow-cql").await;
     let run = async |token: &str, line: &str| server.run_with("QUORATE_TOKEN", token, line).await;
-    let select = "cql -c prod 'SELECT * FROM shop.items'";
-    let insert = "cql -c prod \"USE shop; INSERT INTO items (id, name) VALUES (7, 'seven')\"";
+    let select = "cql -c prod 'SELECT * FROM shop.customers'";
+    let insert = "cql -c prod \"USE shop; INSERT INTO customers (id, name) VALUES (7, 'seven')\"";
     run(&plain, select).await.code(3).assert_stderr("--allow-cql");
     run(&plain, "stress -c prod").await.code(3).assert_stderr("--allow-stress");
     run(&reader, insert).await.code(3).assert_stderr("may run only SELECT");
@@ -36,7 +36,7 @@ async fn cql_needs_permission_and_is_audited_without_passwords() {
     write(&file, "USE shop; ALTER ROLE bob WITH PASSWORD = 'Mn7secret'", 0o600);
     let failed = server.run(&format!("cql -c prod -f {}", file.display())).await.code(1);
     assert!(!failed.assert_stderr("statement 1 has run").err.contains("Mn7secret"));
-    let audit = server.run("audit").await.code(0).assert_stdout("SELECT * FROM shop.items");
+    let audit = server.run("audit").await.code(0).assert_stdout("SELECT * FROM shop.customers");
     audit.assert_stdout("ALTER ROLE bob WITH PASSWORD = '***'");
     assert!(files_containing(server.home.path(), "Mn7secret").is_empty());
     server.shutdown().await;

@@ -127,22 +127,22 @@ async fn cql_line_is_a_statement_and_writes_are_changes() {
     let run = async |flags: &[&str], line: &str| {
         env.run_cli(&[&["shell", "-c", "shop", "-e", line], flags].concat()).await
     };
-    let insert = "cql -k shop INSERT INTO items (\nid, name\n) VALUES (1, 'a | \"b\" > #c')";
-    for line in [insert, "stress", "cql SELECT * FROM shop.items; TRUNCATE shop.items"] {
+    let insert = "cql -k shop INSERT INTO customers (\nid, name\n) VALUES (1, 'a | \"b\" > #c')";
+    for line in [insert, "stress", "cql SELECT * FROM shop.customers; TRUNCATE shop.customers"] {
         run(&[], line).await.code(2).assert_stderr("add --confirm shop");
     }
-    run(&["--confirm", "shop"], insert).await.code(0).assert_stderr("INSERT INTO items");
-    let select = "cql SELECT name FROM shop.items WHERE id = 1";
+    run(&["--confirm", "shop"], insert).await.code(0).assert_stderr("INSERT INTO customers");
+    let select = "cql SELECT name FROM shop.customers WHERE id = 1";
     run(&[], select).await.code(0).assert_stdout("a | \"b\" > #c");
     run(&[], &format!("{select} | json")).await.code(0).assert_stdout("\"rows\":[[\"a | ");
-    let line = "cql -c shop ALTER ROLE b WITH PASSWORD = 'hunter2'; DROP TABLE shop.items";
+    let line = "cql -c shop ALTER ROLE b WITH PASSWORD = 'hunter2'; DROP TABLE shop.customers";
     run(&["--confirm", "shop"], line).await.code(2).assert_stderr("other users can see");
     // The CLI refuses this statement in its arguments, so it has come from standard input.
     let script = env.home.path().join("role.txt");
     fs::write(&script, line).unwrap();
     let role = env.run_cli(&["shell", "--confirm", "shop", "-f", script.to_str().unwrap()]).await;
     assert_has(&role.err, "PASSWORD = '***'");
-    assert_has(&role.err, "DROP TABLE shop.items");
+    assert_has(&role.err, "DROP TABLE shop.customers");
     assert!(role.code != 2 && !format!("{role:?}").contains("hunter2"), "{role:?}");
     env.shutdown().await;
 }

@@ -8,7 +8,7 @@ use crate::sim_spec::SimRelease;
 
 pub(super) fn describe(context: &QueryContext<'_>) -> Result<Selection, ErrorResponse> {
     let world = context.world;
-    // Without stored rows, CQL does not know the tables that a backup finds on the disks.
+    // Without stored rows, a snapshot's `schema.cql` does not match these definitions.
     if !world.spec.stores_rows || world.version_of(context.node) < SimRelease::V4_0_17 {
         let why = "line 1:0 no viable alternative at input 'DESCRIBE'";
         return Err(ErrorResponse::Syntax(why.into()));

@@ -14,7 +14,7 @@ mod port_state;
 mod pushed_events;
 mod query_paging;
 mod replica_check;
-mod settings_table;
+pub(crate) mod settings_table;
 mod statement_parser;
 mod table_contents;
 mod table_schemas;

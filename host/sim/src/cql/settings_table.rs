@@ -44,7 +44,7 @@ pub(super) fn cell(context: &QueryContext<'_>, row: usize, column: &str) -> Cell
 }
 
 /// Since 4.1, the table has both names of a renamed setting, whichever the yaml uses.
-fn add_renamed(settings: &mut Settings, version: SimRelease) {
+pub(crate) fn add_renamed(settings: &mut Settings, version: SimRelease) {
     for (new, default, old, unit) in RENAMED {
         let from_old = settings.get(old).map(|number| format!("{number}{unit}"));
         let value = settings.get(new).cloned().or(from_old).unwrap_or_else(|| default.into());

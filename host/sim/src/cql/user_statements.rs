@@ -19,8 +19,7 @@ use crate::table_rows::{TableRows, now_micros};
 
 pub(super) const VOID: i32 = 1;
 const SCHEMA_CHANGE: i32 = 5;
-/// The protocol's number of the consistency level `ALL`.
-const ALL: u16 = 5;
+const TRUNCATE_ERROR: i32 = 0x1003;
 
 /// The body of a result, or an error.
 pub(super) type Answer = Result<Vec<u8>, ErrorResponse>;
@@ -175,11 +174,10 @@ pub(super) fn truncate(context: &QueryContext<'_>, name: &(String, String)) -> A
     let schema = &mut *context.world.schema();
     let (_, table) = find_table(schema, name)?;
     let members = context.cluster.nodes_in(RingState::owns_tokens);
-    let live = members.iter().filter(|node| context.cluster.is_live(**node)).count();
-    if live < members.len() {
-        let details = BodyWriter::default().short(ALL).size(members.len()).size(live).finish();
-        let message = "Cannot achieve consistency level ALL".into();
-        return Err(ErrorResponse::Detailed(0x1000, message, details));
+    if !members.iter().all(|node| context.cluster.is_live(*node)) {
+        // `TruncateStatement` wraps the `UnavailableException`.
+        let message = "Error during truncate: Cannot achieve consistency level ALL".into();
+        return Err(ErrorResponse::Detailed(TRUNCATE_ERROR, message, Vec::new()));
     }
     match table.is_stored {
         true => members.iter().try_for_each(|node| context.world.disks[*node].truncate(name))?,

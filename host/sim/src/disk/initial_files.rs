@@ -106,7 +106,8 @@ fn tables(spec: &SimSpec) -> Vec<DiskTable> {
         for name in names {
             let id = random.uuid(1).replace('-', "");
             let folder = Path::new(&keyspace.name).join(format!("{name}-{id}"));
-            let definition = known.iter().find(|own| own.0 == *name).map(|own| own.1.to_cql());
+            let stored = known.iter().find(|own| own.0 == *name && own.1.is_stored);
+            let definition = stored.map(|own| own.1.to_cql());
             tables.push(DiskTable { keyspace: keyspace.name.clone(), name, folder, definition });
         }
     }

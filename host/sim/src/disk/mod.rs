@@ -48,7 +48,7 @@ pub(crate) struct DiskTable {
     /// `KEYSPACE/NAME-ID`, below every data directory.
     folder: PathBuf,
     /// The columns and options as CQL, if the files hold rows that CQL can see.
-    definition: Option<String>,
+    pub(crate) definition: Option<String>,
 }
 
 impl NodeDisk {
@@ -115,6 +115,7 @@ impl NodeDisk {
 
     /// Reads what a starting Cassandra reads. With `None` the process dies, and its log says why.
     pub(crate) fn launch(&self) -> Option<StartConfig> {
+        self.append_log("INFO", &format!("Configuration location: file:{}", self.yaml().display()));
         let opened = self.open();
         let (level, text) = match &opened {
             Ok(opened) => ("INFO", format!("Cassandra version: {}", opened.version)),

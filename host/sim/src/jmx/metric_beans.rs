@@ -2,6 +2,7 @@
 use super::java_value::Java;
 use crate::nodetool::CallContext;
 use crate::ring::finished_ranges::transfers_table;
+use crate::stored_rows::live_bytes;
 use std::collections::BTreeSet;
 
 /// A bean's name and its attributes.
@@ -79,7 +80,7 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     add(&transfers, "LiveSSTableCount", gauge(state.ring.finished.sstables));
     let (schema, disk) = (call.world.schema(), call.world.disks.get(call.node));
     let keyspaces = || schema.keyspaces.iter().map(|placed| &placed.0.name);
-    // The tables that a node has on its disk from the start are not in the schema.
+    // The system tables on the disk are not in the schema.
     let on_disk = disk.iter().flat_map(|disk| &disk.tables);
     let on_disk = on_disk.map(|table| (table.keyspace.as_str(), table.name));
     let in_schema = schema.tables.keys().map(|(keyspace, name)| (keyspace.as_str(), name.as_str()));
@@ -89,10 +90,12 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     }
     for keyspace in keyspaces() {
         let mut bytes = 0;
-        for ((_, name), table) in schema.tables.iter().filter(|(name, _)| name.0 == *keyspace) {
+        for (key @ (_, name), table) in schema.tables.iter().filter(|(name, _)| name.0 == *keyspace)
+        {
+            let size = live_bytes(disk, key, table);
             let group = format!("Table,keyspace={keyspace},scope={name}");
-            add(&group, "LiveDiskSpaceUsed", counter(table.facts.bytes));
-            bytes += table.facts.bytes;
+            add(&group, "LiveDiskSpaceUsed", counter(size));
+            bytes += size;
         }
         let group = format!("Keyspace,keyspace={keyspace}");
         add(&group, "LiveDiskSpaceUsed", vec![("Value", Java::Long(bytes))]);

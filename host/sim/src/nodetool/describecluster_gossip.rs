@@ -6,9 +6,11 @@ use std::time::Duration;
 use super::{CallContext, MEANINGLESS};
 use crate::cluster_state::ProcessPhase;
 use crate::ring::node_membership::RingState;
+use crate::schema::SimTable;
 use crate::seeded_rng::uuid_text;
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
+use crate::stored_rows::live_bytes;
 
 /// Cassandra's default `request_timeout`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -193,7 +195,10 @@ impl CallContext<'_> {
                 "Keyspace{colon} {keyspace}\n\tRead Count: 0\n\tRead Latency: NaN ms\n\tWrite Count: 0\n\tWrite Latency: NaN ms\n\tPending Flushes: 0"
             );
             let own = schema.tables.iter().filter(|(name, _)| name.0 == *keyspace);
-            let mut tables: Vec<_> = own.map(|(name, it)| (name.1.as_str(), it.facts)).collect();
+            let mut tables = Vec::from_iter(own.map(|(name, table)| {
+                let bytes = live_bytes(self.world.disks.get(self.node), name, table);
+                (name.1.as_str(), SimTable { bytes, ..table.facts })
+            }));
             tables.extend(tables.is_empty().then(|| ("t", Default::default())));
             total += tables.len();
             for (name, facts) in tables {

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use crate::clients;
 use crate::cluster_state::{ClusterState, NodeState, ProcessPhase};
+use crate::cql::settings_table::add_renamed;
 use crate::node_properties::SimMember;
 use crate::oracle_placement::fraction;
 use crate::shared_state::World;
@@ -162,7 +163,7 @@ pub(crate) fn is_call_of(argv: &[String], command: &str) -> bool {
     arguments(argv).words.first() == Some(&command)
 }
 
-const COMMANDS: [&str; 54] = [
+const COMMANDS: [&str; 57] = [
     "assassinate",
     "bootstrap",
     "cleanup",
@@ -175,12 +176,15 @@ const COMMANDS: [&str; 54] = [
     "describecluster",
     "describering",
     "disablebinary",
+    "disablehandoff",
     "drain",
     "enablebinary",
+    "enablehandoff",
     "failuredetector",
     "flush",
     "getcompactionthroughput",
     "getendpoints",
+    "getmaxhintwindow",
     "getseeds",
     "gossipinfo",
     "import",
@@ -305,6 +309,14 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
 }
 
 impl CallContext<'_> {
+    /// Returns a setting of the running process; empty if it has none.
+    fn setting(&self, key: &str) -> String {
+        let disk = self.world.disks.get(self.node);
+        let mut settings = disk.map(|disk| disk.loaded_settings()).unwrap_or_default();
+        add_renamed(&mut settings, self.version());
+        settings.remove(key).unwrap_or_default()
+    }
+
     fn render(&self, command: &str) -> ToolReply {
         match command {
             "status" => self.status(),
@@ -336,7 +348,15 @@ impl CallContext<'_> {
             }
             "statusgossip" => ToolReply::out(running(self.cluster.gossips(self.node))),
             "statusbackup" => ToolReply::out(running(false)),
-            "statushandoff" => ToolReply::out("Hinted handoff is running\n"),
+            "statushandoff" => {
+                let in_yaml = self.setting("hinted_handoff_enabled") != "false";
+                let state = running(self.state().handoff.unwrap_or(in_yaml));
+                ToolReply::out(format!("Hinted handoff is {state}"))
+            }
+            "getmaxhintwindow" => {
+                let ms = self.setting("max_hint_window_in_ms");
+                ToolReply::out(format!("Current max hint window: {ms} ms\n"))
+            }
             "getcompactionthroughput" => {
                 let mb = self.cluster.node(self.node).compaction_throughput;
                 ToolReply::out(format!("Current compaction throughput: {mb} MB/s\n"))
@@ -394,6 +414,7 @@ fn apply_change(
     let state = cluster.node_mut(node);
     match command {
         "disablebinary" => state.binary_disabled = true,
+        "disablehandoff" | "enablehandoff" => state.handoff = Some(command == "enablehandoff"),
         "enablebinary" => match state.phase {
             ProcessPhase::Draining => return Some(not_started("the node is draining")),
             ProcessPhase::Drained => return Some(not_started("the node was drained")),
@@ -528,4 +549,24 @@ async fn fault_reply(fault: NodetoolFault, argv: &[String]) -> Option<ToolReply>
             ToolReply { code: 0, out, err: Vec::new() }
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Sim, SimSpec};
+
+    #[tokio::test]
+    async fn handoff_can_be_switched_and_has_a_window() {
+        let sim = Sim::start(SimSpec::uniform(1, 1, 1)).await.unwrap();
+        for (command, expected) in [
+            ("disablehandoff", ""),
+            ("statushandoff", "Hinted handoff is not running\n"),
+            ("enablehandoff", ""),
+            ("statushandoff", "Hinted handoff is running\n"),
+            ("getmaxhintwindow", "Current max hint window: 10800000 ms\n"),
+        ] {
+            let reply = super::run(&sim.world, 0, &[command.into()]).await;
+            assert_eq!(String::from_utf8_lossy(&reply.out), expected);
+        }
+    }
 }

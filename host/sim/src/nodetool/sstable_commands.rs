@@ -172,7 +172,13 @@ fn import(disk: &NodeDisk, version: SimRelease, rest: &[&str]) -> CommandOutput 
         if version < SimRelease::V5_0_4
             || Path::new(folder).ends_with(format!("{keyspace}/{table}"))
         {
-            disk.import(tables(disk, &[keyspace, table])?[0], Path::new(folder))?;
+            let table = tables(disk, &[keyspace, table])?[0];
+            // `SSTableImporter` verifies a whole folder before it moves a file.
+            if table.definition.is_some() && NodeDisk::read_folder(Path::new(folder)).is_err() {
+                let what = "Some directories failed to import, check server logs for details:";
+                return Err(ToolReply::new(1, "", format!("{what}\n{folder}\n")));
+            }
+            disk.import(table, Path::new(folder))?;
         }
     }
     Ok(String::new())
