@@ -98,7 +98,8 @@ impl DryRunReport {
         text.extend(self.not_checked.iter().map(|gap| row("not checked", gap)));
         text.extend(self.problems.iter().map(|problem| row("problem", &problem.line(limit))));
         match self.problems.len() {
-            0 => text + "\nThe checks found no problem.",
+            0 if self.warnings.is_empty() => text + "\nThe checks found no problem.",
+            0 => format!("{text}\nThe checks gave {}.", counted(self.warnings.len(), "warning")),
             count => format!("{text}\nThe checks found {}.", counted(count, "problem")),
         }
     }

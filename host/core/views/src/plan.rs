@@ -143,7 +143,10 @@ impl PlanView<'_> {
                 waves.lines().filter(|line| !line.is_empty()).map(|line| format!("     {line}\n")),
             );
         }
-        text + "\nThe real job may choose other nodes for a stage."
+        if self.created.targets.len() > 1 {
+            text += "\nThe real job may choose other nodes for a stage.";
+        }
+        text
     }
 
     fn waves_text(&self, waves: &WavePlan) -> String {

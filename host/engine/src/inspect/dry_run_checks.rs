@@ -13,8 +13,8 @@ use crate::{
 use quorate_contract::ArgumentRole;
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
 use quorate_ports::{LogLevel, NodeKey, Outcome};
-use quorate_schedule::NodePhase;
-use quorate_views::{CheckRemark, CheckedStage, DryRunReport};
+use quorate_schedule::{Impact, NodePhase, WavePlan};
+use quorate_views::{CheckRemark, CheckedStage, DryRunReport, counted};
 use std::collections::BTreeMap;
 
 /// Checks one prepared job. A check that cannot run counts as a problem.
@@ -49,13 +49,39 @@ pub(super) async fn check_job(
     let mut rest = Vec::from_iter(job.policy.stages.iter().map(|stage| &*stage.planned.name));
     rest.retain(|name| report.stages.iter().all(|stage| stage.name != *name));
     report.not_checked.push(match rest.join(", ") {
-        _ if report.stages.is_empty() => {
-            format!("the steps and checks of `{}` itself: none of them ran", job.command.name)
-        }
+        _ if report.stages.is_empty() => "the command's own steps, which can still fail".into(),
         names if names.is_empty() => "the command's real work, which can still fail".into(),
         names => format!("these stages did not run, and can still fail: {names}"),
     });
     report
+}
+
+/// Says whether the plan has blocked nodes. Stages count up to the first with an impact, which may
+/// change what blocks the later ones.
+pub(super) fn add_plan_verdict(report: &mut DryRunReport, job: &JobDefinition, waves: &WavePlan) {
+    let JobDefinition { topology, policy, targets, .. } = job;
+    let (blocked, guards_stops) = if policy.stages.is_empty() {
+        (waves.held.len(), policy.impact == Impact::Down && policy.is_guarded())
+    } else {
+        let nodes = policy.predict_stage_nodes(topology, targets);
+        let light = policy.stages.iter().take_while(|stage| stage.impact == Impact::None).count();
+        let plans = WavePlan::for_stages(topology, policy, &nodes).into_iter().take(light + 1);
+        let guards_stops = policy.stages.get(light).is_some_and(|stage| {
+            stage.impact == Impact::Down && !stage.unguarded && stage.change.is_none()
+        });
+        (plans.flatten().map(|plan| plan.held.len()).max().unwrap_or(0), guards_stops)
+    };
+    if blocked > 0 {
+        let text = format!("the job would wait: the plan has {}", counted(blocked, "blocked node"));
+        report.warnings.insert(0, CheckRemark::of_job(text));
+    } else if let [target] = Vec::from_iter(targets)[..]
+        && guards_stops
+        && topology.node(*target).status.is_up_normal()
+    {
+        let name = &job.hosts[target.index()].key;
+        let text = format!("the quorum check passes: the cluster can spare {name} now");
+        report.notes.insert(0, CheckRemark::of_job(text));
+    }
 }
 
 async fn read_load(access: &ClusterAccess, prepared: &PreparedJob) -> Result<u64, String> {

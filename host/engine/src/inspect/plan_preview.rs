@@ -1,5 +1,5 @@
 //! `plan` and `--dry-run`: preview the waves of a job, and change nothing.
-use super::dry_run_checks::check_job;
+use super::dry_run_checks::{add_plan_verdict, check_job};
 use crate::{
     Caller, EngineError, Session,
     clusters::named_cluster::explain_saved_flags,
@@ -65,11 +65,15 @@ impl Session {
         let all = prepare_jobs(&request, self, &access).await?;
         for mut prepared in all {
             check_second_view(&*access.cluster, &mut prepared).await?;
-            let checks = match is_dry_run {
+            let mut checks = match is_dry_run {
                 true => Some(Box::pin(check_job(self, &request, &access, &mut prepared)).await),
                 false => None,
             };
-            each(JobPreview { checks, ..build_preview(prepared, &self.caller).await? });
+            let preview = build_preview(prepared, &self.caller).await?;
+            if let Some(checks) = &mut checks {
+                add_plan_verdict(checks, &preview.created, &preview.waves);
+            }
+            each(JobPreview { checks, ..preview });
             if self.caller.stop_was_requested() {
                 break;
             }
