@@ -51,7 +51,7 @@ def finish_last_job(quorate: Quorate, *flags: str) -> None:
     words = [str(quorate.binary), "continue", "--plain", "-v", "last", "--yes-through", "load", *flags]
     with quorate.spawn("continue", words) as run:
         run.succeeds(JOB_TIMEOUT)
-    assert run.matching("next: run `quorate repair --table rich`"), run.tail()
+    assert run.matching("next: run `quorate repair --table rich"), run.tail()
     assert not run.matching("partial result|do not truncate"), run.tail()
 
 

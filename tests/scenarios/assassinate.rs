@@ -44,7 +44,7 @@ async fn dead_member_needs_consent_and_a_repair() {
     env.kill_node(3).await;
     env.expect_line(ASSASSINATE, 3, &format!("--confirm-host-id {}", env.sim.host_id(3))).await;
     env.sim.survive_assassinations(3, 1);
-    env.expect_line(&forced, 0, "assassinated @3; now run `quorate repair`").await;
+    env.expect_line(&forced, 0, "assassinated @3; now run `quorate repair --seed-host ").await;
     assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
     assert_eq!(env.nodetool_counts("cleanup"), [1; 3]);
     assert!(!env.sim.missing_rows().is_empty());

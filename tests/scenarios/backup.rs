@@ -43,7 +43,7 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
     assert_eq!(env.order_rows().concat(), [""; 0]);
     env.run_cli(&["logs", &job]).await.code(0).assert_stdout(r#"TRUNCATE "shop"."orders";"#);
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
-    output.assert_stdout("s; next: run `quorate repair --table shop`");
+    output.assert_stdout("s; next: run `quorate repair --table shop.orders --seed-host ");
     assert_eq!(env.order_rows(), rows);
     assert_eq!(env.snapshot_counts(), [0; 2]);
     env.shutdown_unharmed().await;

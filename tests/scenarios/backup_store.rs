@@ -129,6 +129,7 @@ async fn bad_flags_are_refused_before_any_job() {
         (&["purge"][..], "purge needs --keep-last"),
         (&["purge", "--keep-last", "0"], "must be at least 1"),
         (&["lsit"], "unknown action"),
+        (&["--tag", "t"], "for one --tag, use `show`"),
         (&["verify", "--dry-run"], "only for `backups purge`"),
     ] {
         backups(&env, &store, words).await.code(2).assert_stderr(message);

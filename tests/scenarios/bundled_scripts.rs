@@ -31,7 +31,7 @@ async fn status_and_flush_reach_every_node() {
     let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(node_stdout(&env, &status, 2).matches("\nUN ").count(), 3);
     let typo = env.run_job_on_seed("flush", &["--table", "shop", "--table", "system_aut"]).await;
-    typo.code(1).assert_stdout("did you mean system_auth?");
+    typo.code(2).assert_stderr("did you mean system_auth?");
     env.run_job("flush", &ORDERS).await.code(0);
     assert_ran_once(&env, &[0, 1, 2], "flush -- shop orders");
     env.run_job_on_seed("flush", &["--table", "system_auth", "--table", "shop"]).await.code(0);
@@ -167,9 +167,6 @@ async fn change_compaction_uses_jmx_login_and_verifies() {
     // A dry run does not start the jar.
     env.install_program("java", "exit 1");
     let dry = [words(r#"{"class": "Leveled"}"#), vec!["--dry-run"]].concat();
-    // It checks names against the schema, where this simulation has only `items`.
-    let dry: Vec<_> =
-        dry.iter().map(|&word| if word == "orders" { "items" } else { word }).collect();
     env.run_job_on_seed("change-compaction", &dry).await.code(0).assert_stdout(": shop ");
     env.install_program("java", &jmxterm);
     let ignored = env.run_job_on_seed("change-compaction", &words(r#"{"class": "Other"}"#)).await;

@@ -40,6 +40,8 @@ async fn bash_completes_commands_and_their_flags() {
         text(&Command::new("bash").args(["--norc", "-c", &line]).output().unwrap())
     };
     assert_eq!(complete("quorate rest").trim(), "restart\nrestore\nrestore-cluster\nrestore-node");
+    assert_eq!(complete("quorate repair --dc-f").trim(), "");
+    assert_eq!(complete("quorate repair --keys").trim(), "");
     assert_eq!(complete("quorate restart --output-d").trim(), "--output-directory");
     assert_eq!(complete("quorate plan run --comm").trim(), "--command");
     assert!(complete("quorate jobs --output j").contains("json"));

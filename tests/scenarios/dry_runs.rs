@@ -1,7 +1,7 @@
 //! `--dry-run`: the checks find what would fail the job, and change nothing.
 use crate::{
     backup_store::create_store,
-    test_env::{TestEnv, wait_for_exit, wait_for_file},
+    test_env::{TestEnv, send_signal, wait_for_exit, wait_for_file},
 };
 use quorate_sim::SimRelease::V4_1_9;
 use std::{
@@ -24,7 +24,8 @@ async fn checks_names_lists_sizes_and_leaves_nothing() {
         ("snapshot --tag t", "keyspace 'shpo'"),
         ("backup --upload true", "no keyspace 'shpo'"),
     ] {
-        env.expect_line(&format!("{command} --table shpo --dry-run"), 1, cause).await;
+        env.expect_line(&format!("{command} --table shpo --dry-run"), 2, "mean shop?").await;
+        env.expect_line(&format!("{command} --keyspace-name shpo --dry-run"), 1, cause).await;
         env.expect_line(&format!("{command} --table shop --dry-run"), 0, ": shop ").await;
     }
     assert_eq!(env.snapshot_counts(), [0; 2]);
@@ -48,9 +49,37 @@ async fn works_beside_a_job_and_runs_nothing_undeclared() {
     wait_for_exit(job).await.code(0);
 
     let words = ["--dry-run", "--impact", "none", "--", "touch", ran.to_str().unwrap()];
-    env.run_job("run", &words).await.code(0).assert_stdout("none of them ran");
+    env.run_job("run", &words).await.code(0).assert_stdout("the command's own steps");
     assert!(!ran.exists());
     env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn warns_if_a_down_node_would_block_the_job() {
+    let env = TestEnv::installed(V4_1_9).await;
+    for command in ["restart", "flatten"] {
+        env.run_job_on_seed(command, &["--dry-run"]).await.code(0).assert_stdout("can spare");
+    }
+    env.kill_node(2).await;
+    for command in ["restart", "flatten"] {
+        let output = env.run_job_on_seed(command, &["--dry-run"]).await.code(0);
+        output.assert_stdout("the job would wait").assert_stdout("The checks gave ");
+    }
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn interrupt_ends_a_check_that_hangs() {
+    let env = TestEnv::small(V4_1_9, 1).await;
+    env.sim.hold("tablestats");
+    let dry_run = env.spawn_job("flush", &["--dry-run"]);
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    send_signal(&dry_run, "INT");
+    wait_for_exit(dry_run).await.code(1).assert_stdout("the checks were interrupted");
+    let left = files_below(&env.sim.home(0).join(".quorate/actions"));
+    assert!(left.iter().all(|path| path.ends_with("over")), "{left:?}");
+    env.sim.release_all();
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

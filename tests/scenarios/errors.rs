@@ -12,6 +12,8 @@ fn normalize_stderr(env: &TestEnv, err: &str) -> String {
     }
     // Both are asked at the same time; either may answer first.
     text.replace(&env.home.path().display().to_string(), "~")
+        .replace(&env.sim.ssh_config().display().to_string(), "ssh_config")
+        .replace(" --jmx off`", "`")
         .replace("nodetool describecluster", "nodetool status")
 }
 

@@ -245,7 +245,7 @@ async fn wiped_member_is_sent_to_replace() {
     let env = TestEnv::with_spares(V5_0_4, 0).await;
     env.kill_node(2).await;
     env.sim.wipe(2);
-    env.expect_line("grow --new-host @2", 3, "`quorate replace --node @2`").await;
+    env.expect_line("grow --new-host @2", 3, "`quorate replace --node @2 --seed-host ").await;
     env.shutdown().await;
 }
 
@@ -254,7 +254,7 @@ async fn wiped_member_is_sent_to_replace() {
 #[ignore = "slow"]
 async fn join_copies_the_donor_and_can_be_undone() {
     let env = TestEnv::with_spares(V5_0_4, 1).await;
-    let undo = "@3 has joined the ring; to undo: `quorate shrink --node @3`";
+    let undo = "@3 has joined the ring; to undo: `quorate shrink --node @3 --seed-host ";
     fs::set_permissions(env.sim.disk(0).yaml(), fs::Permissions::from_mode(0o640)).unwrap();
     let stopped = env.expect_line("grow --new-host @3 --no-cleanup --stop-after 1", 4, undo).await;
     let copied = env.with_addresses("copied the configuration of @0, with num_tokens 2");

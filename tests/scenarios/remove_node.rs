@@ -28,7 +28,7 @@ async fn removes_and_repairs_despite_kills() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn refuses_live_and_hibernating_node() {
     let env = TestEnv::one_rack(V4_1_9, 4).await;
-    env.expect_line(REMOVE, 3, "@3 is up: use `quorate shrink`").await;
+    env.expect_line(REMOVE, 3, "@3 is up: use `quorate shrink --seed-host ").await;
     // A replacement at the same address starts only if its peers have loaded it as a seed.
     env.expect_line("seeds --seed @0 --seed @3", 0, "2 stages done").await;
     env.write_seeds("@0");
@@ -73,7 +73,7 @@ async fn two_dead_nodes_are_removed_in_turn() {
     env.wait_until(|sim| (0..3).all(|node| sim.observed_up(node, 4) == Some(false))).await;
     env.expect_line(REMOVE, 3, "if it is dead: --also-dead @4").await;
     let first = format!("{REMOVE} --also-dead @4 --no-repair");
-    env.expect_line(&first, 0, "removed @3; now run `quorate repair`").await;
+    env.expect_line(&first, 0, "removed @3; now run `quorate repair --seed-host ").await;
     assert!(env.conf_text(3, "cassandra.yaml").contains("deleted_by_quorate_job"));
     let second = "remove-node --node @4 --keep-seeds --yes-through remove";
     env.expect_line(second, 0, "removed @4").await;

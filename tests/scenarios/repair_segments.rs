@@ -39,10 +39,16 @@ async fn segments_follow_the_data_and_not_the_tokens() {
     assert!(incremental.len() == 6 && incremental.iter().all(|it| it.marks_repaired));
     for flags in ["--skip-twcs", "--skip-twcs --via nodetool", "--exclude-table events"] {
         let found = segments(&env, flags, "leaving out tables of shop: events").await;
-        assert!(found.len() == 1 && found[0].tables == ["items"], "{flags}: {found:?}");
+        assert!(
+            found.len() == 1 && found[0].tables == ["customers", "orders"],
+            "{flags}: {found:?}"
+        );
     }
     env.expect_line(&format!("{SHOP} --skip-twcs"), 0, "partial result: the repair leaves").await;
     env.expect_line(&format!("{SHOP} --exclude-table evnets"), 1, "no such table").await;
+    let line = "repair --intensity 1 --exclude-table events --table shop";
+    env.expect_line(line, 0, "leaving out tables of shop: events").await;
+    env.expect_line(&format!("{line}.customers"), 2, "choose its whole keyspace").await;
     env.shutdown_unharmed().await;
 }
 
@@ -156,7 +162,7 @@ async fn partial_repairs_state_their_share() {
 async fn repair_of_a_dead_node_names_its_start() {
     let env = TestEnv::new(1, 3, 1).await;
     env.kill_node(2).await;
-    env.expect_line("repair --node @2", 3, "quorate restart --node").await;
+    env.expect_line("repair --node @2", 3, "quorate node start").await;
     env.expect_line("repair --node @0", 1, "the replica @2 is down").await;
     env.shutdown().await;
 }

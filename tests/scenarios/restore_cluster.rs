@@ -37,7 +37,7 @@ async fn empty_hosts_get_tokens_and_rows_of_their_racks() {
         hosts.display(),
         new.access_flags()
     );
-    new.expect_cli(&line, 0, "run `quorate repair` on the new cluster").await;
+    new.expect_cli(&line, 0, "run `quorate repair -c ").await;
 
     assert_eq!([0, 1].map(|node| contents(&new, node)), expected);
     assert_eq!((new.sim.cluster_name(), new.sim.ring()), ("copy".to_owned(), vec![0, 1]));

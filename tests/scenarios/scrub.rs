@@ -52,7 +52,7 @@ async fn node_lacking_data_stays_out_until_repaired() {
 
     (0..3).for_each(|node| env.sim.break_nodetool(node, None).unwrap());
     let restarted = env.run_job("restart", &["--host", &host]).await.code(1);
-    restarted.assert_stdout(&format!("`quorate repair --node {host}`"));
+    restarted.assert_stdout(&format!("`quorate repair --node {host} --seed-host "));
     assert!(env.sim.is_live(lacking) && !env.sim.serves_clients(lacking));
     env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
     assert_eq!(count(1), 3);

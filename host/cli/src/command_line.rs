@@ -5,6 +5,7 @@ use crate::{
     },
     clock::now,
     command_catalog::{CommandCatalog, LATER_VERBS},
+    default_subcommand::with_default_subcommand,
     error_output, flags_to_spec, help,
     invoked_name::ProgramName,
     logging, manifest_flags, node_commands,
@@ -196,7 +197,7 @@ pub(crate) fn wants_json(words: &[OsString]) -> bool {
 /// Parses a command line. A named cluster may supply a command's required arguments, so with one
 /// it is the engine that checks for them.
 pub(crate) fn parse(tree: &clap::Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
-    let words = &usage_errors::join_jvm_options(tree, words);
+    let words = &with_default_subcommand(tree, usage_errors::join_jvm_options(tree, words));
     let error = match tree.clone().try_get_matches_from(words) {
         Err(error) if error.kind() == clap::error::ErrorKind::MissingRequiredArgument => error,
         parsed => return parsed,
@@ -307,6 +308,26 @@ mod tests {
         }
         let raw = |id: &clap::Id| matches.get_raw(id.as_str()).map(Vec::from_iter);
         matches.ids().map(|id| format!("{id}={:?}", raw(id))).collect()
+    }
+
+    #[test]
+    fn group_with_only_flags_runs_its_reading_subcommand() {
+        let manifests = quorate_engine::bundled_manifests().unwrap();
+        let commands = CommandCatalog { manifests, unusable: Vec::new() };
+        let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
+        for (line, expected) in [
+            ("repairs -c a", Some("status")),
+            ("schedule -c a", Some("list")),
+            ("node -c a", Some("show")),
+            ("cluster -v remove a", Some("remove")),
+            ("cluster", None),
+            ("cluster remov", None),
+            ("plan -c a", None),
+        ] {
+            let words = Vec::from_iter(format!("quorate {line}").split(' ').map(OsString::from));
+            let called = parse(&tree, &words).ok().map(|matches| values(&matches).remove(1));
+            assert_eq!(called.as_deref(), expected, "{line}");
+        }
     }
 
     #[test]

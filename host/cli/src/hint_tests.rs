@@ -132,6 +132,17 @@ fn every_command_line_in_a_hint_parses() {
 }
 
 #[test]
+fn hints_get_a_cluster_wherever_it_is_taken() {
+    fn takes_cluster(verb: &Command) -> bool {
+        verb.get_arguments().any(|arg| arg.get_id() == "without")
+            || verb.get_subcommands().any(takes_cluster)
+    }
+    for verb in whole_tree().get_subcommands().filter(|verb| !verb.is_hide_set()) {
+        assert_eq!(quorate_spec::works_on_cluster(verb.get_name()), takes_cluster(verb), "{verb}");
+    }
+}
+
+#[test]
 fn wrong_hints_are_found() {
     let mut tree = whole_tree();
     for source in [

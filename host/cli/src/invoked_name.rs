@@ -1,4 +1,6 @@
 //! The name that this program was invoked by: `quorate`, `cstar` or `cstarpar`.
+use crate::hint_cluster::{with_cluster, with_cluster_of};
+use quorate_journal::JobView;
 use std::{ffi::OsString, path::Path, sync::OnceLock};
 
 /// The names that this program can be invoked by.
@@ -67,12 +69,19 @@ impl ProgramName {
 }
 
 /// Rewrites suggested commands such as `quorate show JOB` to the name that this program was invoked
-/// by. cstarpar has no other commands, so there the name stays `quorate`.
+/// by. cstarpar has no other commands, so there the name stays `quorate`. Also adds the cluster and
+/// the server.
 pub(crate) fn with_invoked_name(text: &str) -> String {
+    let text = &with_cluster(text);
     match INVOKED_AS.get() {
         Some(ProgramName::Cstar) if SERVER_FLAG.get().is_none() => with_cstar_name(text),
         _ => with_server_flag(text),
     }
+}
+
+/// Like [`with_invoked_name`], for a text about one job.
+pub(crate) fn about_job(view: &JobView, text: &str) -> String {
+    with_invoked_name(&with_cluster_of(&view.definition, text))
 }
 
 /// Stores the value of `--server` for use in suggested commands.
@@ -99,7 +108,11 @@ fn insert_server(text: &str, value: &str) -> String {
     pieces.fold(first, |done, piece| {
         let word = piece.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').next();
         let commands = SERVER_COMMANDS.get().into_iter().flatten().map(String::as_str);
-        match SERVER_DEPENDENT_VERBS.split(' ').chain(commands).any(|verb| Some(verb) == word) {
+        let line = piece.split(['`', '\n']).next().unwrap_or_default();
+        let is_line = done.ends_with('`') || line.contains(" --cluster ");
+        let is_known =
+            SERVER_DEPENDENT_VERBS.split(' ').chain(commands).any(|verb| Some(verb) == word);
+        match is_known || is_line && quorate_spec::works_on_cluster(line) {
             true => format!("{done}quorate --server {value} {piece}"),
             false => format!("{done}quorate {piece}"),
         }
@@ -154,6 +167,8 @@ mod tests {
         let expected = "`quorate --server U queue`; quorate shows it; `quorate serve`; \
                         quorate --server U set k1";
         assert_eq!(insert_server(text, "U"), expected);
+        assert_eq!(insert_server(expected, "U"), expected);
+        assert_eq!(insert_server("`quorate own -c a`", "U"), "`quorate --server U own -c a`");
     }
 
     #[test]

@@ -8,12 +8,14 @@ mod command_catalog;
 mod command_line;
 mod consent;
 mod control;
+mod default_subcommand;
 mod error_output;
 mod error_report;
 mod exit_code;
 mod flag_names;
 mod flags_to_spec;
 mod help;
+mod hint_cluster;
 #[cfg(test)]
 mod hint_tests;
 mod invoked_name;
@@ -129,6 +131,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     logging::init(&matches)?;
     last_job_check::check_last_job(&matches).await?;
     if let Some(call) = CommandCall::from_matches(&plugins, &matches)? {
+        hint_cluster::remember_flags(call.spec.cluster_flags());
         return command::run_call(call.with_report_output()).await;
     }
     match command_line::parse_verb(&matches)? {

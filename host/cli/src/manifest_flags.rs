@@ -8,7 +8,10 @@ use crate::flag_names::is_reserved;
 use clap::{Arg, ArgAction, ArgGroup, Args, Command};
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
 use quorate_schedule::Policy;
-use quorate_spec::{CommandRoles, legacy_names, parse_long_duration};
+use quorate_spec::{
+    CommandRoles, legacy_names, narrows_tables, parse_long_duration, released_spelling,
+    takes_tables,
+};
 
 /// The heading of a command's own arguments.
 pub(crate) const OWN_HEADING: &str = "Command";
@@ -25,7 +28,11 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     command = NodeFilterArgs::augment_args(HostArgs::augment_args(command));
     command = AddressingArgs::augment_args(command);
     for argument in &manifest.arguments {
-        command = command.arg(to_clap_arg(argument).help_heading(OWN_HEADING));
+        // The engine checks the conflicts that depend on values.
+        let conflicts =
+            argument.conflicts.iter().filter(|other| !narrows_tables(manifest, argument, other));
+        let arg = to_clap_arg(argument).conflicts_with_all(conflicts.map(|other| arg_id(other)));
+        command = command.arg(arg.help_heading(OWN_HEADING));
     }
     command = DryRunArgs::augment_args(VariablesArgs::augment_args(command));
     command =
@@ -51,6 +58,11 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     // A new cluster is not protected, and a deletion has its own confirmation.
     if manifest.cluster_change.is_some() {
         command = hide(command, &["confirm"]);
+    }
+    // A command that requires its nodes by name leaves nothing to narrow.
+    let names_nodes = |own: &Argument| own.required && own.value_name.as_deref() == Some("NODE");
+    if manifest.arguments.iter().any(names_nodes) {
+        command = hide(command, &NodeFilterArgs::IDS);
     }
     if manifest.no_canary.is_some() {
         command = hide(command, &["canary"]);
@@ -169,10 +181,16 @@ fn rename_conflicting_flag(mut command: Command, name: &str, own_id: &str) -> Co
     let alias = find_id(|arg, name| aliases(arg).contains(&name));
     let short = find_id(|arg, name| arg.get_short().is_some_and(|short| name == short.to_string()));
     if let Some(long) = long {
-        if long == "host" || NodeFilterArgs::IDS.contains(&long.as_str()) {
-            command = hide(command, &[long.as_str()]);
-        }
-        command = command.mut_arg(long, |arg| arg.long(format!("quorate-{name}")));
+        let chooses_nodes = long == "host" || NodeFilterArgs::IDS.contains(&long.as_str());
+        let (released, prefixed) = (released_spelling(name), format!("quorate-{name}"));
+        command = command.mut_arg(long, |arg| match chooses_nodes {
+            // Errors name the flag as operators type it.
+            true if aliases(&arg) == [released] => {
+                arg.hide(true).long(released.to_owned()).alias(None).alias(prefixed)
+            }
+            true => arg.hide(true).long(prefixed),
+            false => arg.long(prefixed),
+        });
     }
     if let Some(alias) = alias {
         command = command.mut_arg(alias, |arg| {
@@ -209,8 +227,7 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     let mut arg = Arg::new(arg_id(&argument.name))
         .help(argument.help.clone())
         .hide(argument.hidden)
-        .required(argument.required)
-        .conflicts_with_all(argument.conflicts.iter().map(|name| arg_id(name)));
+        .required(argument.required);
     if !argument.trailing && !argument.positional {
         arg = arg.long(argument.shown_name().to_owned());
         arg = arg.aliases(argument.shown_as.is_some().then(|| argument.name.clone()));
@@ -220,7 +237,11 @@ fn to_clap_arg(argument: &Argument) -> Arg {
         arg = arg.short(char::from(*letter));
     }
     if let Some(default) = &argument.default {
-        arg = arg.default_value(default.clone());
+        arg = match argument.positional {
+            // The engine fills it in. Here it would pass for the value of the flag or the cluster.
+            true => arg.help(format!("{} [default: {default}]", argument.help)),
+            false => arg.default_value(default.clone()),
+        };
     }
     if !argument.choices.is_empty() {
         let is_explained = argument.choices.iter().all(|choice| argument.help.contains(choice));
@@ -252,7 +273,7 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     if argument.trailing {
         arg = arg.last(true).num_args(0..).value_name("ARG");
     } else if argument.repeated {
-        arg = arg.action(ArgAction::Append);
+        arg = arg.action(ArgAction::Append).value_delimiter(takes_tables(argument).then_some(','));
     }
     match &argument.value_name {
         Some(name) => arg.value_name(name.clone()),

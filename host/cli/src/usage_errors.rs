@@ -1,5 +1,5 @@
 //! Words clap's usage errors for operators, and adds hints for common mistakes.
-use crate::{flag_names::has_long, manifest_flags::arg_id};
+use crate::{flag_names::has_long, manifest_flags::arg_id, node_commands::NODE_VERB};
 use clap::{
     Command,
     error::{ContextKind, ContextValue, ErrorKind},
@@ -10,14 +10,15 @@ use std::{borrow::Cow, ffi::OsString};
 
 /// Flags that operators know from other tools, each with the flags that they may mean here. The
 /// first that the command has is suggested.
-const USUAL_FLAGS: [(&[&str], &[&str]); 11] = [
-    (&["--datacenter", "--data-center"], &["dc"]),
-    (&["--exclude", "--skip"], &["except"]),
+const USUAL_FLAGS: [(&[&str], &[&str]); 12] = [
+    (&["--datacenter", "--data-center", "--dc-filter"], &["dc"]),
+    (&["--keyspace", "--keyspaces", "--keyspace-name", "--ks", "-k"], &["table", "keyspace"]),
+    (&["--exclude", "--skip"], &["except", "exclude-table"]),
     (&["--user", "--username", "-u", "-l"], &["ssh-username"]),
     (&["--key", "--identity-file", "-i"], &["ssh-identity-file"]),
     (&["--password", "-p"], &["ssh-password-from"]),
     (&["--seed", "--seeds"], &["seed-host"]),
-    (&["--node", "--nodes", "--hosts", "-H"], &["new-host", "node", "seed-host"]),
+    (&["--node", "--nodes", "--host", "--hosts", "-H"], &["new-host", "node", "seed-host"]),
     (&["--jump", "--bastion"], &["ssh-jump"]),
     (&["--parallel", "--concurrency"], &["max-concurrency"]),
     (&["--become"], &["sudo"]),
@@ -70,7 +71,8 @@ pub(crate) fn render(
     let hint = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(flag)) if error.kind() == ErrorKind::UnknownArgument => manifest
             .and_then(|manifest| declared_hint(flag, manifest, words))
-            .or_else(|| unknown_flag_hint(flag, command, words)),
+            .or_else(|| unknown_flag_hint(flag, command, words))
+            .or_else(|| hidden_tip_hint(error, command)),
         _ => unknown_command_hint(error, command, all),
     };
     match hint {
@@ -82,8 +84,47 @@ pub(crate) fn render(
 
 fn unknown_command_hint(error: &clap::Error, parent: &Command, all: &[Manifest]) -> Option<String> {
     let typed = error.get(ContextKind::InvalidSubcommand)?.to_string();
-    let meant = &all.iter().find(|manifest| manifest.help.suggest_for.contains(&typed))?.name;
-    parent.find_subcommand(meant).map(|_| format!("did you mean `{meant}`?"))
+    if parent.get_name() == NODE_VERB
+        && all.iter().any(|own| own.name == typed && own.cluster_change.is_none())
+    {
+        return Some(format!("for one node, write `quorate {typed} --node NODE`"));
+    }
+    if let Some(meant) = all.iter().find(|manifest| manifest.help.suggest_for.contains(&typed)) {
+        return parent
+            .find_subcommand(&meant.name)
+            .map(|_| format!("did you mean `{}`?", meant.name));
+    }
+    let ContextValue::Strings(similar) = error.get(ContextKind::SuggestedSubcommand)? else {
+        return None;
+    };
+    let is_hidden = |name: &String| parent.find_subcommand(name).is_some_and(Command::is_hide_set);
+    // The most similar one is the last.
+    similar.iter().any(is_hidden).then(|| match similar.iter().rfind(|name| !is_hidden(name)) {
+        Some(meant) => format!("did you mean `{meant}`?"),
+        None => "--help lists the commands".into(),
+    })
+}
+
+/// Returns the spelling that help shows for a flag; `None` if it shows none.
+fn shown_spelling<'a>(command: &'a Command, name: &str) -> Option<&'a str> {
+    command.get_arguments().find(|arg| has_long(arg, name) && !arg.is_hide_set())?.get_long()
+}
+
+/// Returns the shown flag that one of [`USUAL_FLAGS`] may mean.
+fn usual_flag<'a>(command: &'a Command, flag: &str) -> Option<&'a str> {
+    let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
+    meant.iter().find_map(|name| shown_spelling(command, name))
+}
+
+/// Returns a hint in place of clap's tip, if that names a spelling which help does not show.
+fn hidden_tip_hint(error: &clap::Error, command: &Command) -> Option<String> {
+    let tip = error.get(ContextKind::SuggestedArg)?.to_string();
+    let name = tip.trim_start_matches('-');
+    let shown = shown_spelling(command, name);
+    (shown != Some(name)).then(|| match usual_flag(command, &tip).or(shown) {
+        Some(meant) => format!("did you mean --{meant}?"),
+        None => "--help lists the options".into(),
+    })
 }
 
 /// Returns the hint that a manifest has for an unknown flag or a stray word.
@@ -134,8 +175,9 @@ fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Optio
                 .into(),
         );
     }
-    let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
-    meant.iter().find(|long| find(long).is_some()).map(|long| format!("did you mean --{long}?"))
+    // In nodetool's `-pr`, clap reports only the first letter.
+    let is_whole = words[at].split('=').next() == Some(flag);
+    usual_flag(command, flag).filter(|_| is_whole).map(|long| format!("did you mean --{long}?"))
 }
 
 /// Returns a hint for a word that belongs to no flag.

@@ -7,7 +7,7 @@ use std::fs;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dry_run_fails_and_schedule_only_warns() {
     let server = ServerEnv::start(1).await;
-    let typo = "repair -c prod --table shpo";
+    let typo = "repair -c prod --table shop.shpo";
     server.run(&format!("{typo} --dry-run")).await.code(1).assert_stdout("found 1 problem");
     let add = format!("schedule add mend --cron '0 3 29 2 *' --zone UTC -- {typo}");
     server.run(&add).await.code(0).assert_stderr("its job would fail now").assert_stderr("shpo");
@@ -118,7 +118,9 @@ async fn scheduled_repair_leaves_twcs_out_by_default() {
     let sim = &server.env.sim;
     sim.set_table("shop", "events", SimTable { bytes: 0, is_twcs: true });
     let repair = "repair -c prod --keyspace-name shop --intensity 1";
-    for (name, flag, tables) in [("a", "", &["items"][..]), ("b", " --include-twcs", &[])] {
+    for (name, flag, tables) in
+        [("a", "", &["customers", "orders"][..]), ("b", " --include-twcs", &[])]
+    {
         let add = format!("schedule add {name} --cron '0 3 29 2 *' --zone UTC -- {repair}{flag}");
         server.run(&add).await.code(0);
         let before = sim.repairs().len();

@@ -116,6 +116,8 @@ async fn production_needs_its_name_and_ctrl_c_leaves_the_job() {
     let node = server.env.sim.seed();
     shell.assert_completes(&format!("skip {job} \t"), &node).await;
     shell.assert_completes("topology --ranges sh\t", "--ranges shop ").await;
+    server.run("repairs status -c prod").await;
+    shell.assert_completes("flush --table shop.or\t", "--table shop.orders ").await;
     assert_has(&shell.run("pause last").await, "paused");
     shell.run("use none").await;
     shell.send("resume last\r").await;
@@ -157,6 +159,8 @@ async fn local_job_continues_after_ctrl_c() {
     shell.assert_completes("restart --host \t", &env.sim.seed()).await;
     fs::write(go, "").unwrap();
     assert_has(&shell.run("watch last --plain").await, "all 2 nodes done");
+    shell.run("repairs status").await;
+    shell.assert_completes("flush --table shop.or\t", "--table shop.orders ").await;
     shell.exit().await;
     env.shutdown().await;
 }

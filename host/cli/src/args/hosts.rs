@@ -17,7 +17,7 @@ pub(crate) struct HostArgs {
     /// clusters. To work on only some nodes, add --node or --node-file.
     #[arg(long, value_name = "HOST", value_delimiter = ',', num_args = 1..)]
     pub(crate) seed_host: Vec<String>,
-    /// Only these nodes
+    /// Only these nodes, separated by commas
     ///
     /// Without --seed-host or --cluster, the ring is also read from them.
     #[arg(long = "node", alias = "host", value_name = "NODE", value_delimiter = ',', num_args = 1..)]

@@ -173,6 +173,14 @@ pub(crate) fn examples(verb: &str, command: &Command, manifests: &[Manifest]) ->
         _ if manifest.is_some() => Vec::new(),
         _ => EXAMPLES.iter().filter(is_of_verb).take(3).map(|line| (*line).to_owned()).collect(),
     };
+    let planned = manifests.iter().find(|own| verb.strip_prefix("plan ") == Some(&own.name));
+    if let Some(own) = planned.filter(|own| lines.is_empty() && !own.help.examples.is_empty()) {
+        let line =
+            |flags: &String| wrap(&format!("quorate {verb} {flags}").replace(" --dry-run", ""));
+        lines.extend(own.help.examples.iter().map(line));
+        lines.dedup();
+        return lines;
+    }
     // An example of `plan` may name a command that a script with other arguments overrides.
     let mut flags =
         lines.iter().flat_map(|line| line.split(' ')).filter_map(|it| it.strip_prefix("--"));

@@ -172,7 +172,7 @@ fn flag_reference_is_current() {
     let mut page = "# Flags\n\n\
         <!-- Generated: UPDATE_EXPECTED=1 cargo test --workspace flag_reference -->\n\n\
         Every command that runs on nodes takes the [shared flags](#shared-flags) and its own. \
-        A `TIME` is a number with `ms`,\n`s`, `m` or `h`. Without a unit, it is in seconds.\n\n\
+        A `TIME` is a number with `ms`,\n`s`, `m`, `h` or `d`. Without a unit, it is in seconds.\n\n\
         ## Shared flags\n"
         .to_owned();
     for (heading, flags) in shared_flags() {

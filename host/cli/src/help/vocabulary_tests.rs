@@ -89,6 +89,37 @@ fn help_shows_one_spelling_for_each_subject() {
 }
 
 #[test]
+fn usage_errors_suggest_only_shown_spellings() {
+    let manifests = quorate_engine::bundled_manifests().unwrap();
+    let commands = CommandCatalog { manifests, unusable: Vec::new() };
+    let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
+    for (line, expected) in [
+        ("repair --dc-filtr a", "did you mean --dc?"),
+        ("repair --keyspace-nam a", "did you mean --table?"),
+        ("repair --exclude a", "did you mean --exclude-table?"),
+        ("repair --rak a", "--help lists the options"),
+        ("remove-node --rak a", "--help lists the options"),
+        ("repair --host", "required for '--host <"),
+        ("restart --hots a", "did you mean --node?"),
+        ("restart --rak a", "exists: '--rack'"),
+        ("cleanup --job 1", "did you mean --sstable-jobs?"),
+        ("node-sto", "did you mean `node`?"),
+        ("node restart a", "`quorate restart --node NODE`"),
+    ] {
+        let words = Vec::from_iter(format!("quorate {line}").split(' ').map(OsString::from));
+        let error = tree.try_get_matches_from_mut(&words).unwrap_err();
+        let text = usage_error(&error, &mut tree, &commands.manifests, &words);
+        assert!(text.contains(expected), "{line}: {text}");
+    }
+}
+
+#[test]
+fn tables_take_commas_like_nodes() {
+    let manifest = plugin(json!([{"name": "data", "value-name": "KS[.TABLE]", "repeated": true}]));
+    assert_eq!(spec_of(&manifest, "own --data a,b.c").quoted_texts("data"), ["a", "b.c"]);
+}
+
+#[test]
 fn second_spelling_is_found_unless_hidden() {
     for (argument, expected) in [
         (json!({"name": "in-dc"}), &["quorate own: --in-dc instead of --dc"][..]),
@@ -111,6 +142,9 @@ fn released_spellings_are_printed_as_new_ones() {
     assert_eq!(spec_of(&manifest, new), spec);
     assert_eq!(spec.to_words_for(&FlagSpellings::of(&manifest)).join(" "), new);
     assert_eq!(spec.to_words().join(" "), old);
+    let stored = ["--jobs", "--keyspace", "--strategy all", "a risk"].map(String::from);
+    let shown = FlagSpellings::of(&manifest).shown_list(&stored);
+    assert_eq!(shown, "--threads, --quorum-keyspace, --strategy all, a risk");
 }
 
 #[test]
@@ -123,6 +157,7 @@ fn own_flags_win_and_printed_lines_keep_both_meanings() {
         ["in-dc", "node", "rack"].map(|name| spec.quoted_texts(name).concat()),
         ["a", "b", "c"]
     );
+    assert_eq!(spec_of(&manifest, &line.replace("--host", "--quorate-node")), spec);
     let targets = json!({"hosts": ["d"], "data-centers": ["e"], "racks": ["f"], "except": ["g"]});
     assert_eq!(json!(spec.targets), targets);
     assert_eq!(spec.to_words_for(&FlagSpellings::of(&manifest)).join(" "), line);

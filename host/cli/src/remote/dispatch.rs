@@ -11,7 +11,7 @@ use crate::{
     args::{Cli, PluginVerb, Verb},
     command_catalog::{CommandCatalog, YIELDING_VERBS},
     command_line::{self, CommandCall, first_word, with_commands},
-    help,
+    help, hint_cluster,
     invoked_name::ProgramName,
     logging,
     node_commands::NODE_VERB,
@@ -41,6 +41,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         _ => {}
     }
     if let Some(call) = CommandCall::from_matches(&commands, &matches)? {
+        hint_cluster::remember_flags(call.spec.cluster_flags());
         let call = call.with_report_output();
         let (target, request) = requests::for_command(client, &call)?;
         super::consent::warn_of_outage(&call).await?;

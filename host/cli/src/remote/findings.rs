@@ -33,7 +33,12 @@ pub(super) fn run(args: FindingsArgs, client: &ApiClient) -> Result<(), EngineEr
                 (it.format, decide(it, Choice::Decline, None)?, declined_text)
             }
         };
-    print_as(format, &describe(&finding), json!({ "finding": finding }));
+    crate::hint_cluster::remember_name(&finding.cluster);
+    print_as(
+        format,
+        &crate::hint_cluster::with_cluster(&describe(&finding)),
+        json!({ "finding": finding }),
+    );
     Ok(())
 }
 

@@ -193,6 +193,7 @@ fn report_end(
     has_several_jobs: bool,
 ) -> u8 {
     let FollowedTask { task, view, .. } = followed;
+    crate::hint_cluster::remember_name(task.cluster());
     let (id, is_json) = (task.id(), output == OutputFormat::Json);
     let tell = |text: &str| match is_json {
         true => eprint_line(&with_invoked_name(text)),
@@ -226,7 +227,11 @@ fn report_end(
         }
         (Some((error, code)), _) if code != stopped => report_error(&error, is_json),
         (None, Some(view)) => {
-            print_job_end(output, view, view.job.end(), has_several_jobs);
+            let mut shown = view.clone();
+            if task.state() == "cancelled" {
+                quorate_views::show_as_cancelled(&mut shown);
+            }
+            print_job_end(output, &shown, view.job.end(), has_several_jobs);
             // A run that was queued and never began leaves the result of the one before it.
             let is_withdrawn = !followed.has_run && task.state() != "done";
             if is_withdrawn { stopped } else { job_exit_code(view, view.job.end()) }

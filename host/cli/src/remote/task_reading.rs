@@ -43,6 +43,7 @@ fn task_lines(task: &Task, has_job: bool) -> Vec<(&'static str, String)> {
 /// Prints a task and its job. Returns the exit code.
 pub(super) fn show(client: &ApiClient, args: &ShowArgs) -> Result<u8, EngineError> {
     let History { task, records } = History::read(client, &Task::find(client, &args.job)?)?;
+    crate::hint_cluster::remember_name(task.cluster());
     let (mut json, has_job) = (job_json(&task), !records.is_empty());
     match args.output {
         OutputFormat::Text => task_lines(&task, has_job).iter().for_each(|(name, text)| {

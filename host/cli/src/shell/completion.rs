@@ -36,6 +36,7 @@ pub(super) enum Names {
     DataCenters(Owner),
     Racks(Owner),
     Keyspaces(Owner),
+    Tables(Owner),
 }
 
 /// The way in which a line names the cluster whose nodes or keyspaces are wanted.
@@ -237,9 +238,12 @@ impl Arguments<'_> {
             _ if placeholder == "DC" => Names::DataCenters(owner),
             _ if placeholder == "RACK" => Names::Racks(owner),
             _ if placeholder == "NODE" => Names::Nodes(owner),
-            _ if ["KEYSPACE", "KS[.TABLE]"].contains(&placeholder)
-                || takes_keyspace(command, arg) =>
-            {
+            _ if ["KS.TABLE", "[KS.]TABLE"].contains(&placeholder) => Names::Tables(owner),
+            _ if placeholder == quorate_spec::KEYSPACE_OR_TABLE => {
+                let kinds = [Names::Keyspaces(owner.clone()), Names::Tables(owner)];
+                return kinds.map(|names| self.source.names(self.site, names)).concat();
+            }
+            _ if placeholder == "KEYSPACE" || takes_keyspace(command, arg) => {
                 Names::Keyspaces(owner)
             }
             _ => {
@@ -335,11 +339,15 @@ mod tests {
             ("skip k1 ", "Nodes(Job(\"k1\"))"),
             ("continue k1 --retry ", "Nodes(Job(\"k1\"))"),
             ("repair --cluster=x --keyspace-name ", "Keyspaces(Cluster(\"x\"))"),
-            ("repairs status -c x --table ", "Keyspaces(Cluster(\"x\"))"),
-            ("backup -c x --table ", "Keyspaces(Cluster(\"x\"))"),
+            ("repair --exclude-table ", "Tables(Selected)"),
+            ("change-compaction --table ", "Tables(Selected)"),
             ("topology -c x --ranges=", "Keyspaces(Cluster(\"x\"))"),
         ] {
             assert_eq!(completed(line), [format!("{line}{expected}")]);
+        }
+        for line in ["repairs status -c x --table ", "backup -c x --table "] {
+            let both = ["Keyspaces", "Tables"].map(|kind| format!("{line}{kind}(Cluster(\"x\"))"));
+            assert_eq!(completed(line), both);
         }
     }
 

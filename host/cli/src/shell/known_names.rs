@@ -185,6 +185,13 @@ impl<'a> NameQuery<'a> {
             Names::Racks(owner) => {
                 return Some(grouped(self.racks(site, owner)?.iter().map(|(dc, rack)| (rack, dc))));
             }
+            Names::Tables(owner) => {
+                let cluster = self.cluster(site, owner)?;
+                self.get(&known.others, site, &format!(" tables {cluster}"), move |lookup| {
+                    let describe = |name| (name, format!("Table of {cluster}"));
+                    Ok(lookup.tables(&cluster)?.into_iter().map(describe).collect())
+                })
+            }
             Names::Keyspaces(owner) => {
                 let cluster = self.cluster(site, owner)?;
                 self.get(&known.others, site, &format!(" keyspaces {cluster}"), move |lookup| {

@@ -3,12 +3,12 @@ use crate::{
     args::{DisplayArgs, OutputFormat},
     clock::now,
     exit_code::job_exit_code,
-    invoked_name::with_invoked_name,
+    invoked_name::{about_job, with_invoked_name},
     ui::stdout_stderr::{print_answer, print_line, print_result_line},
 };
-use quorate_contract::ArgumentRole;
+use quorate_contract::{ArgumentRole, CommandRole};
 use quorate_journal::{JobView, JournalEntry, LogLevel, Record};
-use quorate_schedule::JobEnd;
+use quorate_schedule::{JobEnd, Outcome, Transition};
 use quorate_views::{
     PluginReport, end_paragraph, ended_json, error_summary, event_json, event_line,
     interrupted_lines, report_json,
@@ -28,8 +28,15 @@ pub(super) fn record_line(
         entry.record,
         Record::Warning { .. } | Record::Log { level: LogLevel::Warn | LogLevel::Error, .. }
     );
-    let is_quiet = show.is_question && show.verbose == 0 && is_early && !warns;
-    event_line(view, entry, show.verbose).filter(|_| !is_quiet)
+    // Also in a pipe, two lines for each node would bury the answer.
+    let is_routine = matches!(
+        entry.record,
+        Record::Step(
+            Transition::Started { .. } | Transition::Ended { outcome: Outcome::Done(_), .. }
+        )
+    ) && view.definition.command.roles().has(CommandRole::OnlyReads);
+    let is_quiet = (show.is_question || is_routine) && show.verbose == 0 && is_early && !warns;
+    event_line(view, entry, show.verbose).filter(|_| !is_quiet).map(|line| about_job(view, &line))
 }
 
 /// Prints a record, if the verbosity calls for it.
@@ -83,11 +90,11 @@ pub(crate) fn print_job_end(
         let event = ended_json(view, now(), end, job_exit_code(view, end));
         return print_result_line(&with_invoked_name(&event.to_string()));
     }
-    error_summary(view).iter().for_each(|line| print_result_line(&with_invoked_name(line)));
+    error_summary(view).iter().for_each(|line| print_result_line(&about_job(view, line)));
     let job = &view.definition.job;
-    print_result_line(&with_invoked_name(&format!("job {job}: {}", end_paragraph(view, end))));
+    print_result_line(&about_job(view, &format!("job {job}: {}", end_paragraph(view, end))));
     if end.is_none() {
-        interrupted_lines(view).iter().for_each(|line| print_line(line));
+        interrupted_lines(view).iter().for_each(|line| print_line(&about_job(view, line)));
     }
 }
 
@@ -107,6 +114,19 @@ mod tests {
         assert!(!prints(1, progress()));
         assert!(prints(QUIET_QUESTION_MS, progress()));
         assert!(prints(1, Record::Warning { text: "a node is down".into() }));
+    }
+
+    #[test]
+    fn hint_names_only_the_cluster_of_its_job() {
+        let topology = ClusterFixture::new("dc1 r1 3").shop_keyspace().topology();
+        let mut view = view_of(created_record(topology, quorate_schedule::Policy::default()), 0);
+        let mut spec = quorate_spec::Spec::new("own", Default::default());
+        spec.targets.seeds = vec!["here".into(), "elsewhere".into()];
+        view.definition.spec = Some(quorate_journal::StoredSpec::Known(spec.into()));
+        let record = Record::Warning { text: "run `quorate repair`".into() };
+        let line = record_line(&DisplayArgs::default(), &view, &JournalEntry { at: 1, record });
+        let [one, two] = [0, 1].map(|index| view.key(quorate_ring::NodeId(index)));
+        assert!(line.unwrap().ends_with(&format!("`quorate repair --seed-host {one},{two}`")));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::{
         job_access::JobAccess,
         signals::{self, SignalReceiver, StopRequests, StopSignal},
     },
+    invoked_name::about_job,
     ui::{
         displayed_job::DisplayedJob,
         job_lines::record_line,
@@ -317,7 +318,7 @@ impl<C: Clock> JobMonitor<C> {
             OutputFormat::Text => {
                 waiting_lines(&job.view, now)
                     .iter()
-                    .for_each(|line| self.print_job_line(job, line));
+                    .for_each(|line| self.print_job_line(job, &about_job(&job.view, line)));
             }
             OutputFormat::Json => print_line(&waiting_json(&job.view, now).to_string()),
         }

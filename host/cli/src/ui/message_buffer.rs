@@ -1,5 +1,5 @@
 //! Buffers messages for the operator while the board occupies the screen.
-use crate::ui::stdout_stderr::eprint_line;
+use crate::{invoked_name::with_invoked_name, ui::stdout_stderr::eprint_line};
 use std::sync::{Mutex, PoisonError};
 
 /// Prints messages at once, or buffers them while the board occupies the screen.
@@ -11,7 +11,7 @@ impl MessageBuffer {
     pub(crate) fn report(&self, line: &str) {
         match &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner) {
             Some(lines) => lines.push(line.to_owned()),
-            None => eprint_line(&format!("quorate: {line}")),
+            None => eprint_line(&format!("quorate: {}", with_invoked_name(line))),
         }
     }
 

@@ -2,7 +2,7 @@
 use crate::{
     args::{ContinueArgs, DisplayArgs},
     exit_code::combined_exit_code,
-    flags_to_spec,
+    flags_to_spec, hint_cluster,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::eprint_line,
 };
@@ -15,6 +15,11 @@ pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
     // `continue_job` reports an unknown job.
     if let Ok(job) = session.store.find(&options.job).await {
         quorate_server::check_is_not_migrated(&session.home, &job.0)?;
+        // It also reports a journal that cannot be read.
+        let first = session.store.read_from(&job, 0, 1).await.unwrap_or_default();
+        if let Ok(view) = quorate_journal::JobView::fold(&first) {
+            hint_cluster::remember_flags(hint_cluster::flags_of(&view.definition));
+        }
     }
     Ok(combined_exit_code(&session.continue_job(&options).await?))
 }

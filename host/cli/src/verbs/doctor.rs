@@ -4,6 +4,7 @@ use crate::{
     clock::now,
     error_output::ExitStatus,
     flags_to_spec,
+    invoked_name::with_invoked_name,
     terminal_client::{SurveyClient, home},
     ui::stdout_stderr::print_line,
     verbs::topology::reject_job_only_flags,
@@ -34,7 +35,7 @@ pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, EngineError> {
             notes: &notes,
         };
         match args.output {
-            OutputFormat::Text => print_line(view.text().trim_end()),
+            OutputFormat::Text => print_line(&with_invoked_name(view.text().trim_end())),
             OutputFormat::Json => print_line(&view.json().to_string()),
         }
         fine &= view.is_fine();

@@ -2,6 +2,7 @@
 use crate::{
     args::{DisplayArgs, ExplainArgs, OutputFormat},
     clock::now,
+    invoked_name::about_job,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::print_line,
 };
@@ -14,12 +15,18 @@ pub(crate) async fn explain(args: &ExplainArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(&args.job).await?;
     let running = JobLock::is_held(&session.home, &job)?;
-    let mut view = session.view(&job).await?;
+    let cancelled = if running { None } else { session.cancelled_view(&job).await? };
+    let mut view = match cancelled {
+        Some(view) => view,
+        None => session.view(&job).await?,
+    };
     let node = Session::find_node(&view, &args.node)?;
     let now = now();
     let reason = view.job.explain(now).remove(&node);
     match args.output {
-        OutputFormat::Text => print_line(&text(&view, node, reason.as_ref(), now, running)),
+        OutputFormat::Text => {
+            print_line(&about_job(&view, &text(&view, node, reason.as_ref(), now, running)))
+        }
         OutputFormat::Json => {
             print_line(&explain_json(&view, node, reason.as_ref(), now, running).to_string())
         }

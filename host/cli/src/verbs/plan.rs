@@ -3,6 +3,7 @@ use crate::{
     args::{DisplayArgs, OutputFormat},
     clock::clock,
     error_output::ExitStatus,
+    invoked_name::with_invoked_name,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::{eprint_line, print_line},
 };
@@ -34,7 +35,9 @@ pub(crate) async fn plan(
             PlanView { created, waves, warnings, verbose, wall_clock_ms: clock().wall_now() };
         is_fine &= checks.as_ref().is_none_or(DryRunReport::is_fine);
         match show.output {
-            OutputFormat::Text => print_line(view.text_with(checks.as_ref()).trim_end()),
+            OutputFormat::Text => {
+                print_line(&with_invoked_name(view.text_with(checks.as_ref()).trim_end()))
+            }
             OutputFormat::Json => print_line(&view.json_with(checks.as_ref()).to_string()),
         }
     };

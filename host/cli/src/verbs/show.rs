@@ -1,13 +1,13 @@
 //! `show`: prints a job, the state of each of its nodes, and its timeline.
 use crate::{
     args::{DisplayArgs, OutputFormat, ShowArgs},
+    hint_cluster::with_cluster_of,
     invoked_name::with_server_flag,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::{print_answer, print_line},
 };
 use quorate_engine::EngineError;
 use quorate_journal::JournalEntry;
-use quorate_ports::{Instruction, IssuedInstruction};
 use quorate_store::JobLock;
 use quorate_views::{PluginReport, Timeline, TimelineExtent, job_json, job_report};
 use serde_json::Value;
@@ -34,16 +34,14 @@ pub(crate) fn print_job(
 ) -> Result<(), EngineError> {
     let extent = if args.timeline { TimelineExtent::Full } else { TimelineExtent::Recent };
     let mut timeline = Timeline::from_journal(records, extent)?;
-    // The journal lacks a cancel that was given while no process ran the job.
-    if is_cancelled && timeline.view.job.cancelled().is_none() {
-        let (at, instruction) = (timeline.view.last_record_at, Instruction::Cancel { kill: false });
-        let issued = IssuedInstruction { id: 0, at, by: String::new(), instruction };
-        timeline.view.job.apply_offline_instruction(issued, at);
+    if is_cancelled {
+        quorate_views::show_as_cancelled(&mut timeline.view);
     }
     match args.output {
         OutputFormat::Text => {
-            print_line(&with_server_flag(&job_report(&timeline.view, running)));
-            print_line(&with_server_flag(timeline.text().trim_end()));
+            for text in [&job_report(&timeline.view, running), timeline.text().trim_end()] {
+                print_line(&with_server_flag(&with_cluster_of(&timeline.view.definition, text)));
+            }
             let report = PluginReport::new(timeline.view.results.report());
             if !report.items.is_empty() {
                 print_answer(&format!("\nreport\n{}", report.text()));

@@ -339,6 +339,11 @@ impl Task {
         self.request.command_line_for(self.spellings.as_ref())
     }
 
+    /// Joins the stored flags of an approval, spelled as in the task's command line.
+    pub fn flag_list(&self, stored: &[String]) -> String {
+        self.spellings.as_ref().map_or_else(|| stored.join(", "), |own| own.shown_list(stored))
+    }
+
     pub(crate) fn new(
         number: u64,
         cluster: &str,

@@ -104,7 +104,7 @@ impl Fleet {
                     "cannot approve revision {} of task {}: it now asks for {}: {}",
                     revision.unwrap_or(1),
                     task.id,
-                    approval.flags.join(", "),
+                    task.flag_list(&approval.flags),
                     task.command_line()
                 );
                 let hint = format!(

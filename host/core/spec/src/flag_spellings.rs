@@ -75,6 +75,18 @@ impl FlagSpellings {
         self.shown.get(name).map_or(name, String::as_str)
     }
 
+    /// Joins flags that are stored with their released names, and spells them as help does.
+    pub fn shown_list(&self, stored: &[String]) -> String {
+        let shown = |flag: &String| {
+            let Some(name) = flag.strip_prefix("--") else { return flag.clone() };
+            match RESPELLED_FLAGS.iter().find(|(_, released)| *released == name) {
+                Some((new, _)) => self.shared_flag(&format!("--{new}")),
+                None => format!("--{}", self.own_flag(name)),
+            }
+        };
+        Vec::from_iter(stored.iter().map(shown)).join(", ")
+    }
+
     /// Returns the spelling that reaches a flag of quorate in this command. Both have dashes.
     pub fn shared_flag(&self, flag: &str) -> String {
         let name = flag.trim_start_matches('-');

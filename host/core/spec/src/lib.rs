@@ -29,6 +29,8 @@ mod provider;
 mod roles;
 mod saved_flag_hints;
 mod secret_reference;
+mod suggested_lines;
+mod table_flags;
 mod targets;
 mod to_command_line;
 mod validation;
@@ -67,6 +69,8 @@ pub use provider::{
 };
 pub use roles::{CommandRoles, legacy_names, remove_ungranted_roles, rename_flags};
 pub use secret_reference::SecretReference;
+pub use suggested_lines::{with_cluster_flags, works_on_cluster};
+pub use table_flags::{KEYSPACE_OR_TABLE, excludes_tables, narrows_tables, takes_tables};
 pub use targets::{Addressing, Targets};
 pub use to_command_line::{
     duration_text, failure_budget_text, keep_text, max_out_text, replication_text, shell_quote,

@@ -1,4 +1,5 @@
 //! Fills in the arguments that a named cluster saves for commands.
+use crate::prepare::table_arguments::go_together;
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
 use quorate_spec::{
     ArgumentValue, ClusterSpec, CommandRoles, SHARED_ARGUMENTS, SettingValue, Spec,
@@ -43,12 +44,19 @@ pub(super) fn apply_arguments<'a>(
     let mut given: Vec<String> = spec.arguments.keys().cloned().collect();
     let trailing = manifest.arguments.iter().filter(|it| it.trailing && !spec.words.is_empty());
     given.extend(trailing.map(|it| it.name.clone()));
+    saved.retain(|(_, argument, _)| !without.contains(&argument.name));
+    let mut merged = spec.arguments.clone();
+    for (_, argument, value) in &saved {
+        merged.entry(argument.name.clone()).or_insert_with(|| ArgumentValue::Texts(value.texts()));
+    }
     for (keys, argument, value) in saved {
-        if !given.iter().any(|name| is_replaced_by(manifest, argument, name))
-            && !without.contains(&argument.name)
-        {
+        let replaces = |name: &String| {
+            is_replaced_by(manifest, argument, name)
+                && !go_together(manifest, &merged, [name, &argument.name])
+        };
+        if !given.iter().any(replaces) {
             let value = to_argument(argument, value).map_err(|why| {
-                (keys, format!("saved --{} of `{}`: {why}", argument.name, manifest.name))
+                (keys, format!("saved --{} of `{}`: {why}", argument.shown_name(), manifest.name))
             })?;
             spec.arguments.insert(argument.name.clone(), value);
             if let Some(cluster) = &mut spec.cluster {
@@ -143,6 +151,29 @@ mod tests {
         assert_eq!(apply(shared(), &[]), Some(json!({"unit": ["sv {verb}"]})));
         assert_eq!(apply(shared(), &["service"]), Some(json!({})));
         assert_eq!(apply(json!({"arguments": {"up": {"wipe": true}}}), &[]), None);
+    }
+
+    #[test]
+    fn exclusion_replaces_single_tables_but_no_keyspace() {
+        let all = crate::bundled_manifests().unwrap();
+        let repair = all.iter().find(|manifest| manifest.name == "repair").unwrap();
+        let exclusion = || json!({"exclude-table": ["log"]});
+        for (saved, typed, expected) in [
+            (json!({"table": "shop"}), exclusion(), ["exclude-table", "table"].as_slice()),
+            (exclusion(), json!({"table": ["shop"]}), &["exclude-table", "table"]),
+            (exclusion(), json!({"table": ["shop.log"]}), &["table"]),
+            (
+                json!({"table": "t", "keyspace-name": "shop"}),
+                exclusion(),
+                &["exclude-table", "keyspace-name"],
+            ),
+        ] {
+            let mut spec = Spec::new("repair", Targets::default());
+            spec.arguments = serde_json::from_value(typed).unwrap();
+            let cluster = serde_json::from_value(json!({"arguments": {"repair": saved}})).unwrap();
+            apply_arguments(&cluster, &mut spec, repair).unwrap();
+            assert_eq!(Vec::from_iter(spec.arguments.into_keys()), expected);
+        }
     }
 
     #[test]

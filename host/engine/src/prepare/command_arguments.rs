@@ -2,12 +2,13 @@
 //! arguments are read here, because a component cannot read local files.
 use crate::{
     EngineError,
-    prepare::{secret_arguments, upload_arguments},
+    prepare::{secret_arguments, table_arguments::go_together, upload_arguments},
     session::input_files::InputFiles,
 };
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, Manifest};
 use quorate_spec::{
-    ArgumentValue, CommandRoles, ExecutionSite, Spec, parse_long_duration, shell_quote,
+    ArgumentValue, CommandRoles, ExecutionSite, FlagSpellings, Spec, Targets, narrows_tables,
+    parse_long_duration, shell_quote,
 };
 use serde_json::Value;
 use std::{collections::BTreeMap, fs};
@@ -60,10 +61,14 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
             ArgumentValue::Flag(_) | ArgumentValue::Texts(_) => None,
         };
         if let Some(invalid) = invalid {
-            return Err(EngineError::usage(format!("--{name} {invalid}")).for_argument(name));
+            let flag = argument.shown_name();
+            return Err(EngineError::usage(format!("--{flag} {invalid}")).for_argument(name));
         }
-        let conflicts =
-            |other: &&Argument| argument.conflicts.contains(&other.name) && is_given(spec, other);
+        let conflicts = |other: &&Argument| {
+            argument.conflicts.contains(&other.name)
+                && is_given(spec, other)
+                && !go_together(manifest, &spec.arguments, [name, &other.name])
+        };
         if is_given(spec, argument)
             && let Some(other) = manifest.arguments.iter().find(conflicts)
         {
@@ -72,6 +77,12 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
                 argument.shown_name(),
                 other.shown_name()
             ))
+            .hints(narrows_tables(manifest, argument, &other.name).then(|| {
+                format!(
+                    "to leave out a table, choose its whole keyspace: --{} KEYSPACE",
+                    other.shown_name()
+                )
+            }))
             .for_argument(name));
         }
     }
@@ -256,8 +267,8 @@ pub(crate) fn parse_strategy_arguments(
     }
 }
 
-/// Returns the command as one shortened line for lists and headers: its name and the given
-/// arguments, without the contents of files.
+/// Returns the command as one shortened line for lists and headers: its name, the chosen nodes and
+/// the given arguments, without the contents of files.
 pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
     let name = match &spec.site {
         ExecutionSite::Node => manifest.name.clone(),
@@ -265,6 +276,7 @@ pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
     };
     let mut words = vec![name];
     words.extend(spec.local_command_line.iter().map(|line| shell_quote(line)));
+    words.extend(node_flags(manifest, &spec.targets));
     for argument in manifest.arguments.iter().filter(|argument| is_given(spec, argument)) {
         if !argument.positional {
             words.push(format!("--{}", if argument.trailing { "" } else { argument.shown_name() }));
@@ -274,6 +286,20 @@ pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
         }
     }
     shortened_line(&words)
+}
+
+/// Returns the flags that choose nodes. Long lists are cut, to leave room for the arguments.
+fn node_flags(manifest: &Manifest, targets: &Targets) -> Vec<String> {
+    let spellings = FlagSpellings::of(manifest);
+    let Targets { hosts, data_centers, racks, except, .. } = targets;
+    let flag = |(name, values): (&str, &Vec<String>)| {
+        let first = shell_quote(values.first()?);
+        let more = if values.len() > 1 { ",…" } else { "" };
+        Some(format!("{} {first}{more}", spellings.shared_flag(name)))
+    };
+    let lists =
+        [("--node", hosts), ("--dc", data_centers), ("--rack", racks), ("--except", except)];
+    lists.into_iter().filter_map(flag).collect()
 }
 
 /// Quotes a value. A file keeps only its name if the path would take up half of the summary, as
@@ -311,6 +337,15 @@ fn split_command_line(line: &str) -> Result<Value, EngineError> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn summary_names_the_chosen_nodes() {
+        let manifest = json!({"name": "own", "version": "1", "summary": "s", "impact": "none"});
+        let targets = json!({"seeds": ["s"], "hosts": ["a", "b"], "data-centers": ["dc1"]});
+        let spec = Spec::new("own", serde_json::from_value(targets).unwrap());
+        let summary = command_summary(&serde_json::from_value(manifest).unwrap(), &spec);
+        assert_eq!(summary, "own --node a,… --dc dc1");
+    }
 
     #[test]
     fn value_must_be_one_of_the_choices() {

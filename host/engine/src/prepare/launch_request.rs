@@ -24,7 +24,7 @@ use crate::{
 use quorate_contract::{ArgumentRole, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_nodetool::NodetoolCall;
 use quorate_ports::{CommandHost, JobId};
-use quorate_spec::{CommandRoles, Consequence, ExecutionSite, Spec};
+use quorate_spec::{CommandRoles, Consequence, ExecutionSite, Spec, takes_tables};
 use serde_json::Value;
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
@@ -40,7 +40,7 @@ pub(crate) struct LaunchRequest {
     /// The hosts to run on; empty means all.
     pub(super) named_hosts: Vec<String>,
     pub(crate) command: Arc<dyn CommandHost>,
-    pub(super) roles: CommandRoles,
+    pub(crate) roles: CommandRoles,
     pub(super) arguments: BTreeMap<String, Value>,
     /// The hosts that are to join the cluster.
     pub(super) new_hosts: Vec<NewHost>,
@@ -151,7 +151,9 @@ impl LaunchRequest {
     /// commands without declared roles, such as cstar's scripts, the flag keeps its meaning.
     fn check_keyspace_flag(&self) -> Result<(), EngineError> {
         let Manifest { name, impact, .. } = self.command.manifest();
-        let own = Vec::from_iter(self.roles.arguments(ArgumentRole::Keyspaces));
+        let mut own = Vec::from_iter(self.roles.arguments(ArgumentRole::Keyspaces));
+        let tables = self.command.manifest().arguments.iter().filter(|flag| takes_tables(flag));
+        own.extend(tables.map(|flag| flag.name.as_str()));
         let misleads = self.roles.is_declared
             && !self.spec.guarantee.keyspaces.is_empty()
             && !own.iter().any(|flag| self.spec.arguments.contains_key(*flag))

@@ -251,7 +251,7 @@ fn argument_field(
         (argument.kind == ArgumentKind::Duration, "Such as `90s` or `10m`"),
         (is_list && !argument.choices.is_empty(), &listed),
         (is_list, "One per line"),
-        (!others.is_empty(), &conflicts),
+        (!others.is_empty() && !quorate_spec::excludes_tables(argument), &conflicts),
         (argument.secret, "`file:NAME` of a secret on the server, never the secret itself"),
         (lacks_shell, "It needs a token with --allow-shell"),
         (is_restricted && !lacks_shell, "Most values need a token with --allow-shell"),

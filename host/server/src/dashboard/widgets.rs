@@ -1,7 +1,7 @@
 //! The parts that several pages share. A state always has a symbol and a word beside its colour.
 use super::fields::{Fields, path};
 use crate::problem::Problem;
-use maud::{Markup, Render, html};
+use maud::{Markup, PreEscaped, Render, html};
 use quorate_fleet::TaskError;
 use quorate_views::{PhaseCounts, clock_time, date_time, duration, timestamp};
 use std::collections::BTreeMap;
@@ -67,6 +67,12 @@ pub(super) fn sentence(text: &str) -> Markup {
             }
         } @else { (text) }
     }
+}
+
+/// Adds a cluster to the command lines that [`sentence`] has rendered in `content`.
+pub(super) fn with_cluster(name: &str, content: Markup) -> Markup {
+    let flags = html! { " -c " (quorate_spec::shell_quote(name)) };
+    PreEscaped(quorate_spec::with_cluster_flags(&content.0, ["<code>", "</code>"], &flags.0))
 }
 
 pub(super) fn notice(tone: Tone, content: impl Render) -> Markup {
@@ -349,4 +355,17 @@ pub(super) fn paginate<'a, T>(all: &'a [T], size: usize, query: &Fields) -> (&'a
     };
     let text = format!("{}–{end} of {}", start + 1, all.len());
     (&all[start..end], pager(link("Previous", page - 1), &text, link("Next", page + 1)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cluster_is_added_to_lines_but_not_to_text() {
+        let shown = with_cluster("prod", sentence("`quorate health` <code>quorate health</code>"));
+        let expected =
+            "<code>quorate health -c prod</code> &lt;code&gt;quorate health&lt;/code&gt;";
+        assert_eq!(shown.0, expected);
+    }
 }

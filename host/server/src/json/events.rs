@@ -60,7 +60,7 @@ fn queued(task: &Task) -> Event {
             event("task-changed", Audience::Audit, format!("task {id} is changed"), details)
         }
         (Some(approval), None) => {
-            let flags = approval.flags.join(", ");
+            let flags = task.flag_list(&approval.flags);
             let approve = task.approve_command();
             let text = format!(
                 "task {id} needs an approval for {flags}: {line}; if you agree, run `{approve}`"

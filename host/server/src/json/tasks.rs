@@ -21,7 +21,7 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> rest::Reason {
     let text = match reason {
         WaitReason::Approval(approval) => format!(
             "{} weakens a safety check; somebody other than {} must run `{}`",
-            approval.flags.join(", "),
+            task.flag_list(&approval.flags),
             approval.requested_by,
             task.approve_command()
         ),

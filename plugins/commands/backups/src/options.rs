@@ -32,7 +32,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
     let [store, bandwidth] = StoreOptions::arguments("50M");
     vec![
         Argument {
-            required: true,
+            default: Some("list".into()),
             positional: true,
             reading_values: vec!["list".into(), "show".into()],
             irreversible_values: vec!["purge".into()],

@@ -29,8 +29,11 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples =
-        ["-c prod --dry-run", "-c prod --canary", "-c prod --service 'systemctl {verb} cassandra'"];
+    let examples = [
+        "-c prod --dry-run",
+        "-c prod --rack rack1 --canary",
+        "-c prod --service 'systemctl {verb} cassandra'",
+    ];
     CommandHelp::new(HelpGroup::Nodes, 10, &examples)
 }
 

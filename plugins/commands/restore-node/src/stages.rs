@@ -76,7 +76,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ));
     }
     let reads = match args.flag("no-repair")? {
-        true => "Until `quorate repair --node` has run, reads may miss writes, even at QUORUM",
+        true => "Until `quorate repair --node NODE` has run, reads may miss writes, even at QUORUM",
         false => {
             check_repairable(&context.nodes)?;
             "It counts as down during a first repair, and accepts no clients until the end of a \

@@ -52,12 +52,14 @@ pub fn manifest() -> Manifest {
         argument("from-cluster", Text, "Accept a backup from the cluster with this name")
             .with_value_name("NAME"),
     ];
+    let mut transfer =
+        Transfer::arguments("Keyspace or table to restore (required without --stream)");
+    // With this role, the host would refuse a keyspace that is only in the backup.
+    for table in transfer.iter_mut().filter(|argument| argument.name == "table") {
+        table.roles.retain(|role| *role != ArgumentRole::Keyspaces);
+    }
     Manifest {
-        arguments: [
-            own,
-            Transfer::arguments("Keyspace or table to restore (required without --stream)"),
-        ]
-        .concat(),
+        arguments: [own, transfer].concat(),
         dry_run_stages: vec!["preview".into()],
         lighter_stages: ["check", "download", "schema", "tables", "statements", "load", "clear"]
             .map(Into::into)
@@ -170,14 +172,12 @@ fn table_flags(names: &[String]) -> String {
     names.iter().flat_map(|name| [" --table ", name]).collect()
 }
 
-/// Names the repair that must follow. Too many keyspaces for one line become the whole cluster.
+/// Names the repair that must follow. Too many tables for one line become their keyspaces, or the
+/// whole cluster.
 fn repair_note(transfer: &Transfer) -> ResultNote {
-    let flags = if transfer.keyspaces.len() <= 10 {
-        table_flags(&transfer.keyspaces)
-    } else {
-        String::new()
-    };
-    ResultNote::next_step(format!("run `quorate repair{flags}` on this cluster"))
+    let flags = [transfer.names(), &transfer.keyspaces[..]].map(table_flags);
+    let flags = flags.into_iter().find(|flags| flags.len() <= 400).unwrap_or_default();
+    ResultNote::next_step(format!("run `quorate repair{flags}`"))
 }
 
 /// Plans the stages `check`, `download`, `tables`, `load` and `clear`. If every node is restored,

@@ -15,7 +15,7 @@ pub(crate) struct RepairScope {
     // After `checked`: the tables that are named singly, as `KEYSPACE.TABLE`.
     #[argument(role = Identifier, role = Keyspaces, value_name = "KS[.TABLE]")]
     pub(crate) table: Vec<String>,
-    /// Leave out this table; not with --table.
+    /// Leave out this table of the chosen keyspaces.
     #[argument(conflicts = "table", role = Identifier, value_name = "[KS.]TABLE")]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).

@@ -8,7 +8,10 @@ use crate::{
         cluster_status::{ClusterStatus, latency_text},
         fields::{path, query_string},
         page::{Page, PageContext},
-        widgets::{Input, Tone, card, dialog, empty, labels, notice, relative, sentence, table},
+        widgets::{
+            Input, Tone, card, dialog, empty, labels, notice, relative, sentence, table,
+            with_cluster,
+        },
     },
     live::ring_snapshot::RingSnapshot,
     problem::Problem,
@@ -91,7 +94,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
         }
         @if let Some(ring) = &status.ring { (findings(ring)) (keyspaces(ring)) }
     };
-    Ok(Page::live(format!("{name}: {}", status.condition.badge().1), "/", body))
+    Ok(Page::live(format!("{name}: {}", status.condition.badge().1), "/", with_cluster(name, body)))
 }
 
 fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {

@@ -6,7 +6,7 @@ use crate::{
         page::{Page, PageContext},
         widgets::{
             Action, Badge, Tone, card, cluster_link, copyable, empty, job_link, notice, paginate,
-            relative, sentence, table, time,
+            relative, sentence, table, time, with_cluster,
         },
     },
     json::findings::{demoted_rules, hold_text, holds_of, repair_line},
@@ -117,7 +117,7 @@ fn finding_card(context: &PageContext, fleet: &Fleet, finding: &Finding, now: u6
                 p { "The server acts after its next reading of the cluster." }
             } @else {
                 h3 { "Why the server does not act" }
-                ul { @for hold in &holds { li { (sentence(&hold_text(hold))) } } }
+                ul { @for hold in &holds { li { (with_cluster(&finding.cluster, sentence(&hold_text(hold)))) } } }
             }
             @if let Some(task) = &finding.failed_task { p { "Job " (job_link(task)) " has failed." } }
             (buttons(context, fleet, finding))

@@ -10,8 +10,8 @@ use crate::{
         followed_jobs::FollowedJob,
         page::{Page, PageContext},
         widgets::{
-            Badge, Tone, card, clock, cluster_link, empty, error_notice, notice, progress_bar,
-            relative, sentence, whole_seconds,
+            Badge, Tone, card, clock, cluster_link, copyable, empty, error_notice, notice,
+            progress_bar, relative, sentence, whole_seconds, with_cluster,
         },
     },
     problem::Problem,
@@ -22,6 +22,7 @@ use quorate_journal::JobView;
 use quorate_schedule::JobEnd;
 use quorate_views::{
     JobOverview, StageOverview, Timeline, end_paragraph, has_partial_result, listed_state,
+    undo_commands,
 };
 use std::collections::BTreeMap;
 
@@ -75,6 +76,7 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
                 }
                 @let end = if is_running { now } else { view.last_record_at };
                 (job_timeline::render(view, periods, end))
+                @if !is_running { (undo(view)) }
                 (events(timeline))
                 (warnings(&overview))
             }
@@ -106,7 +108,7 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
         (details)
     };
     let title = format!("{}{progress}: {} on {}", badge.1, task.request.command, task.cluster);
-    Page::live(title, "/jobs", body)
+    Page::live(title, "/jobs", with_cluster(&task.cluster, body))
 }
 
 fn without_job(task: &Task) -> Markup {
@@ -210,6 +212,23 @@ fn stage(stage: &StageOverview<'_>, is_running: bool) -> Markup {
             }
         }
     }
+}
+
+fn undo(view: &JobView) -> Markup {
+    let commands = undo_commands(view);
+    if commands.is_empty() {
+        return html! {};
+    }
+    let body = html! {
+        .body {
+            @for (index, command) in commands.iter().enumerate() {
+                p { "Undo " (command.description()) "." }
+                @if let Some(line) = &command.line { (copyable(&format!("undo-{index}"), line)) }
+            }
+        }
+    };
+    let advice = sentence("add `--server` with this server's address");
+    card("undo", "Undo", html! { span.muted { (advice) } }, body)
 }
 
 fn events(timeline: &Timeline) -> Markup {

@@ -3,7 +3,9 @@ use crate::{
     dashboard::{
         command_form::PlannedRequest,
         page::PageContext,
-        widgets::{Badge, Input, Tone, card, copyable, dialog, notice, sentence, time},
+        widgets::{
+            Badge, Input, Tone, card, copyable, dialog, notice, sentence, time, with_cluster,
+        },
     },
     problem::Problem,
     requests::tokens::random_text,
@@ -164,7 +166,7 @@ pub(in crate::dashboard) fn render(
 ) -> Result<Markup, Problem> {
     let (plan, line) = (&report.result, command_line(&cluster.name, command, &request, server));
     let flags = [request.weakening_flags(&cluster.spec), request.declared_risks(command)];
-    let weakening = flags.concat().join(", ");
+    let weakening = quorate_spec::FlagSpellings::of(command).shown_list(&flags.concat());
     let needs_approval = !weakening.is_empty() && context.rights.role != Role::Admin;
     let class: Consequence =
         serde_json::from_value(plan["effect"].clone()).map_err(|_| Problem::internal())?;
@@ -235,5 +237,10 @@ pub(in crate::dashboard) fn render(
             }
         }
     };
-    Ok(card("plan-card", "Plan", html! { span.muted { "Nothing was changed" } }, body))
+    Ok(card(
+        "plan-card",
+        "Plan",
+        html! { span.muted { "Nothing was changed" } },
+        with_cluster(&cluster.name, body),
+    ))
 }

@@ -95,7 +95,7 @@ pub(super) fn approve_button(task: &Task) -> Markup {
         approval.requested_by,
         task.command_line(),
         task.cluster,
-        approval.flags.join(", ")
+        task.flag_list(&approval.flags)
     );
     let revision = task.revision();
     let target = format!("{}?revision={revision}", path(&["jobs", &task.id, "approve"]));

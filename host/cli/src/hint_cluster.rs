@@ -1,0 +1,46 @@
+//! The cluster that is added to the command lines in this process's messages.
+use quorate_journal::{JobDefinition, StoredSpec};
+use quorate_spec::{shell_quote, with_cluster_flags};
+use std::sync::{Mutex, PoisonError};
+
+/// The marks around a suggested line.
+const BACKTICKS: [&str; 2] = ["`"; 2];
+
+/// The flags of the cluster that messages are about; empty if there is none.
+static FLAGS: Mutex<String> = Mutex::new(String::new());
+
+/// Stores the flags of the cluster that the following messages are about.
+pub(crate) fn remember_flags(flags: String) {
+    *FLAGS.lock().unwrap_or_else(PoisonError::into_inner) = flags;
+}
+
+/// Like [`remember_flags`], for a saved cluster.
+pub(crate) fn remember_name(name: &str) {
+    remember_flags(format!(" -c {}", shell_quote(name)));
+}
+
+/// Adds the remembered cluster to the lines in a text. A JSON object stays as it is.
+pub(crate) fn with_cluster(text: &str) -> String {
+    let flags = FLAGS.lock().unwrap_or_else(PoisonError::into_inner);
+    with_cluster_flags(text, BACKTICKS, if text.starts_with('{') { "" } else { &flags })
+}
+
+/// Adds a job's cluster to the lines in a text.
+pub(crate) fn with_cluster_of(job: &JobDefinition, text: &str) -> String {
+    match text.contains('`') {
+        true => with_cluster_flags(text, BACKTICKS, &flags_of(job)),
+        false => text.to_owned(),
+    }
+}
+
+/// Returns the flags that select and reach a job's cluster.
+pub(crate) fn flags_of(job: &JobDefinition) -> String {
+    let Some(StoredSpec::Known(mut spec)) = job.spec.clone() else { return String::new() };
+    // Several hosts may have selected other clusters too.
+    if spec.cluster.is_none() && spec.targets.seeds.len() != 1 {
+        let hosts = job.hosts.iter().zip((0..).map(quorate_ring::NodeId));
+        let members = hosts.filter(|(_, id)| !job.topology.gone.contains(id));
+        spec.targets.seeds = members.take(2).map(|(host, _)| host.key.0.clone()).collect();
+    }
+    spec.cluster_flags()
+}
