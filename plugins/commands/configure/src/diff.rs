@@ -2,6 +2,7 @@
 //!
 //! The diff has no context lines and no directories. Both differ from node to node, and would keep
 //! equal edits from being folded into one output.
+use crate::old_values::MASK;
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 use std::ops::Range;
 
@@ -30,7 +31,6 @@ const HARMLESS_WORDS: [&str; 7] = [
     "credentials_update_interval",
     "credentials_validity",
 ];
-const MASK: &str = "***";
 
 /// Returns the last part of a path.
 pub(crate) fn file_name(path: &str) -> &str {
@@ -38,9 +38,11 @@ pub(crate) fn file_name(path: &str) -> &str {
 }
 
 /// Returns the diff of two versions of a file, with secrets masked; empty if their lines are equal.
-pub(crate) fn unified(path: &str, old: &str, new: &str) -> String {
+/// `mask_old` masks further values in the old lines.
+pub(crate) fn unified(path: &str, old: &str, new: &str, mask_old: fn(&mut [String])) -> String {
     let (old, new) = (Vec::from_iter(old.lines()), Vec::from_iter(new.lines()));
-    let (shown_old, shown_new) = (mask_secrets(&old), mask_secrets(&new));
+    let (mut shown_old, shown_new) = (mask_secrets(&old), mask_secrets(&new));
+    mask_old(&mut shown_old);
     let mut lines = Vec::new();
     for edit in capture_diff_slices(Algorithm::Myers, &old, &new) {
         let (tag, removed, added) = edit.as_tag_tuple();
@@ -144,7 +146,11 @@ fn mask_value(line: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{mask_difference, unified};
+    use super::mask_difference;
+
+    fn unified(path: &str, old: &str, new: &str) -> String {
+        super::unified(path, old, new, |_| {})
+    }
 
     #[test]
     fn hunks_have_line_numbers_and_parent_keys() {

@@ -2,6 +2,7 @@
 use crate::{
     diff, job_copies, jvm_faults,
     jvm_files::{ENV_SCRIPT, JvmFiles},
+    old_values::{mask_options, mask_settings},
     owner,
     reading::{MAX_TEXT_BYTES, read_yaml, refused},
     request::{ConfigureRequest, FileSource, FileUpload},
@@ -64,7 +65,7 @@ impl FileDraft {
                     undo = FileUndo::Restore;
                 }
             }
-            let diff = diff::unified(&facts.path, old.text(), new.text());
+            let diff = diff::unified(&facts.path, old.text(), new.text(), mask_settings);
             let content = DraftContent::Text { bytes: new.text().into(), diff };
             drafts.push(Self::from_edit(host, facts, content, differences, undo)?);
         }
@@ -85,7 +86,7 @@ impl FileDraft {
             let undo = FileUndo::of_jvm(&old, &new);
             for (before, file) in concerned {
                 let (facts, differences) = (file.facts.clone(), file.differences.clone());
-                let diff = diff::unified(&facts.path, &before.text, &file.text);
+                let diff = diff::unified(&facts.path, &before.text, &file.text, mask_options);
                 let content = DraftContent::Text { bytes: file.bytes(), diff };
                 drafts.push(Self::from_edit(host, facts, content, differences, undo.clone())?);
             }

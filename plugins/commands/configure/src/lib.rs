@@ -9,6 +9,7 @@ mod job_copies;
 mod jvm_faults;
 mod jvm_files;
 mod jvm_unlocks;
+mod old_values;
 mod owner;
 mod reading;
 mod request;

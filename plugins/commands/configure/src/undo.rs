@@ -6,13 +6,15 @@ use crate::{
     diff::names_secret,
     jmx::JmxSetter,
     jvm_files::JvmFiles,
+    old_values::may_record_option,
     request::{ALLOW_UNKNOWN, ConfigureRequest, REMOVE_FILE, RESTORE_FILE, SKIP_JVM_CHECK},
     settings::IDENTITY_PROPERTIES,
 };
 use quorate_confedit::{Yaml, jvm};
 use quorate_lifecycle::{
+    setting_access::may_record,
     setting_edits::{self, SettingEdit},
-    settings::{other_names, top},
+    settings::other_names,
 };
 use quorate_sdk::ResultNote;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,14 +62,14 @@ impl FileUndo {
 
     fn if_printable(edits: impl Iterator<Item = (&'static str, String)>) -> Self {
         let edits = Vec::from_iter(edits);
-        // A URL may have a login, and the options of an agent a key under any name.
-        let is_printable = |text: &str| {
-            let has_agent_options = ["-javaagent:", "-agent"].iter().any(|it| text.starts_with(it))
-                && text.contains('=');
-            !(names_secret(text) || text.contains('@') || has_agent_options)
-                && text.len() <= MAX_VALUE_BYTES
+        let is_printable = |name: &str, text: &str| {
+            let is_harmless = match name {
+                "jvm" => may_record_option(text),
+                _ => text.split_once('=').is_some_and(|(key, value)| may_record(key, value)),
+            };
+            is_harmless && !names_secret(text) && text.len() <= MAX_VALUE_BYTES
         };
-        match edits.iter().all(|(name, text)| *name == "unset" || is_printable(text)) {
+        match edits.iter().all(|(name, text)| *name == "unset" || is_printable(name, text)) {
             true => Self::Edits(edits),
             false => Self::Restore,
         }
@@ -91,10 +93,8 @@ fn written_scalar(yaml: &Yaml, key: &str) -> Option<String> {
 fn inverse_edits(old: &Yaml, new: &Yaml, edits: &[SettingEdit]) -> Option<Vec<SettingEdit>> {
     let mut inverse = BTreeMap::new();
     for (key, _) in edits {
-        // A parent that came with its child goes with it.
-        let key = if old.has(top(key)) { key.as_str() } else { top(key) };
         // To set the old name of a setting removes its other names.
-        let name = other_names(key).into_iter().find(|name| old.has(name)).unwrap_or(key);
+        let name = other_names(key).into_iter().find(|name| old.has(name)).unwrap_or(key.as_str());
         let value = old.one_line(name).ok()?;
         if value != new.one_line(name).ok()? {
             inverse.insert(name.to_owned(), written_scalar(old, name).or(value));

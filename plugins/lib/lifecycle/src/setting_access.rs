@@ -42,6 +42,10 @@ const PLAIN_CHILDREN: [(&str, &str); 4] = [
     ("auto_repair", "enabled repair_check_interval repair_task_min_duration"),
 ];
 
+/// Nested keys that hold a path, an address, or the name of a class or a format.
+const NAME_CHILDREN: &str = "algorithm audit_logs_dir class_name keystore log_dir \
+    outbound_keystore seeds store_type truststore";
+
 /// Parts of the names of nested and unknown keys whose values may be secret.
 const SECRET_WORDS: [&str; 8] =
     ["pass", "pwd", "secret", "credential", "token", "private", "command", "parameters"];
@@ -76,6 +80,20 @@ fn may_be_secret(key: &str) -> bool {
     let name = key.to_ascii_lowercase();
     // No top-level key of Cassandra is a secret, although some have such words.
     !is_known(key) && (name.ends_with("key") || SECRET_WORDS.iter().any(|word| name.contains(word)))
+}
+
+/// Returns `true` only if the value is known to be no secret, so that a journal may store it.
+///
+/// A name cannot prove that: a class's parameters, an `archive_command` and a vendor's settings may
+/// hold a secret under any name. No top-level value of Cassandra does, unless it is a map.
+pub fn may_record(key: &str, value: &str) -> bool {
+    let is_name = key
+        .split_once('.')
+        .is_some_and(|(name, child)| is_known(name) && has_word(NAME_CHILDREN, child));
+    let is_map = value.contains('{') || value.contains(": ");
+    let is_harmless = !may_run_code(key) || (is_known(key) || is_name) && !is_map;
+    matches!(value, "true" | "false")
+        || is_harmless && !may_be_secret(key) && !holds_secret(value) && !value.contains("://")
 }
 
 /// Returns a key's value, unless it is a map or may hold a secret.
@@ -186,6 +204,26 @@ mod tests {
             audit_logging_options audit_logging_options.enabled audit_logging_options.logger";
         check(valid, "5.0.4").unwrap();
         check("a_future_key", "5.0.99").unwrap();
+    }
+
+    #[test]
+    fn only_known_values_are_recorded() {
+        for (key, value, expected) in [
+            ("credentials_validity", "2s", true),
+            ("authenticator", "PasswordAuthenticator", true),
+            ("client_encryption_options.keystore", "/etc/store", true),
+            ("client_encryption_options.cipher_suites", "[a, b]", true),
+            ("vendor.enabled", "true", true),
+            ("authenticator", "{class_name: a, parameters: {bind: s}}", false),
+            ("seed_provider", "[parameters: [login: s]]", false),
+            ("audit_logging_options.archive_command", "curl -u a:s", false),
+            ("server_encryption_options.outbound_keystore_password", "s", false),
+            ("server_encryption_options.ssl_context_factory", "s", false),
+            ("transparent_data_encryption_options.key_provider", "s", false),
+            ("vendor_licence", "1234", false),
+        ] {
+            assert_eq!(may_record(key, value), expected, "{key}");
+        }
     }
 
     #[test]

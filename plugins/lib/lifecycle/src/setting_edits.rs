@@ -1,6 +1,7 @@
 //! Edits of cassandra.yaml and their checks, for `configure` and the interface `settings-change`.
 use crate::{
     Release,
+    setting_access::may_record,
     settings::{self, Support, top},
 };
 use quorate_confedit::{Refusal, Yaml};
@@ -89,8 +90,11 @@ pub fn apply(yaml: &mut Yaml, edits: &[SettingEdit]) -> Result<Vec<String>, Refu
             let before = yaml.clone();
             yaml.set(key, value)?;
             if yaml.text() != before.text() {
-                let old = before.scalar(key).map_or("(other)", |old| old.unwrap_or("(unset)"));
-                let old = if settings::holds_secret(old) { "(other)" } else { old };
+                let old = match before.scalar(key) {
+                    Ok(None) => "(unset)",
+                    Ok(Some(old)) if may_record(key, old) => old,
+                    Ok(Some(_)) | Err(_) => "(other)",
+                };
                 differences.push(format!("{key} {old} -> {value}"));
             }
         }

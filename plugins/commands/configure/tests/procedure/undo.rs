@@ -45,7 +45,7 @@ fn undo_brings_back_values_options_and_files() {
         ),
         (
             json!({"set": ["client_encryption_options.enabled=true"]}),
-            json!({"unset": ["client_encryption_options"]}),
+            json!({"unset": ["client_encryption_options.enabled"]}),
         ),
         (json!({"jvm": ["-Da=1"], "unset": ["-ea"]}), json!({"jvm": ["-ea"], "unset": ["-Da=1"]})),
         // Only one of the two files had this option.
@@ -58,9 +58,27 @@ fn undo_brings_back_values_options_and_files() {
 }
 
 #[test]
+fn undo_of_a_new_child_keeps_a_later_sibling() {
+    let (node, change) = (machine(), json!({"set": ["client_encryption_options.enabled=true"]}));
+    let undo = planned_note(&node, &change)["arguments"].take();
+    let later = json!({"set": ["client_encryption_options.optional=true"]});
+    for (job, arguments) in [("a", change), ("b", later), ("c", undo)] {
+        node.state().job = Some(job);
+        assert_contains(&node.run("roll", &arguments), "done: configured");
+    }
+    let text = &settled(&node)[YAML];
+    assert!(text.contains("optional: true") && !text.contains(" enabled: true"), "{text}");
+}
+
+#[test]
 fn old_secrets_stay_on_the_node() {
+    let audit = format!("{OLD}audit_logging_options:\n  archive_command: send hunter2\n");
+    let ldap = format!("{OLD}authenticator:\n  parameters:\n    bind: hunter2\n");
     let tls = format!("{OLD}client_encryption_options:\n  api_key: hunter2\n");
     for (path, text, change) in [
+        (YAML, &*audit, json!({"set": ["audit_logging_options.archive_command=none"]})),
+        (YAML, &*ldap, json!({"unset": ["authenticator"]})),
+        ("/c/jvm-server.options", "-Dlicence=hunter2\n", json!({"jvm": ["-Dlicence=none"]})),
         ("/c/jvm-server.options", "-DlicenseKey=hunter2\n", json!({"jvm": ["-DlicenseKey=none"]})),
         (YAML, &*tls, json!({"unset": ["client_encryption_options"]})),
         (YAML, &*tls, json!({"set": ["client_encryption_options.api_key=none"]})),
