@@ -142,6 +142,7 @@ export async function stagesShowAPlannedStopAndAFailure() {
   await confirm(page, "Continue");
   await see(page, "#state", "done");
   assert.equal(await page.locator("#nodes a.ok").count(), 3);
+  await see(page, "#undo", "--set concurrent_reads=32");
   // Only the stop after the canary has left it half done.
   const events = (await api("GET", "audit?tail=true&limit=200")).items.map((it) => it.event.text);
   assert.equal(events.filter((it) => it.includes(taskOf(page)) && it.includes("half done")).length, 1);

@@ -9,7 +9,7 @@ const FALLBACK: &str = "using nodetool instead of JMX";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_starts_one_jvm_a_node_for_reads() {
     let env = TestEnv::new(1, 3, 1).await;
-    let output = env.expect_line("restart", 0, "reading the nodes started 3 JVMs").await;
+    let output = env.expect_line("restart -vv", 0, "reading the nodes started 3 JVMs").await;
     assert!(!output.err.contains(FALLBACK), "{}", output.err);
     for node in 0..3 {
         let calls = env.sim.nodetool_arguments(node);

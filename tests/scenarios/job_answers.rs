@@ -10,6 +10,7 @@ const READS: [&str; 4] = ["--impact", "none", "--command", "echo $((6 * 7))nd an
 async fn status_prints_the_ring() {
     let env = TestEnv::new(1, 3, 1).await;
     let output = env.run_job("status", &[]).await.code(0).assert_stdout("Datacenter: dc1");
+    assert!(!output.out.contains("work begun"), "{}", output.out);
     assert!(output.out.lines().last().unwrap().contains("all 3 nodes done"), "{}", output.out);
     env.shutdown().await;
 }

@@ -38,6 +38,9 @@ async fn last_is_refused_if_it_has_finished_while_another_job_runs() {
     env.run_cli(&["cancel", "slow"]).await.code(0);
     env.run_cli(&["jobs", "--state", "cancelled"]).await.code(0).assert_stdout("\nslow ");
     env.run_cli(&["show", "slow"]).await.code(0).assert_stdout("state    cancelled");
+    env.run_cli(&["watch", "slow"]).await.code(0).assert_stdout("continue slow --reopen");
+    let node = env.sim.nodes()[0].address.to_string();
+    env.run_cli(&["explain", "slow", &node]).await.code(0).assert_stdout("job is cancelled");
     env.shutdown().await;
 }
 

@@ -48,6 +48,12 @@ async fn failed_task_prints_its_error_and_can_be_cancelled() {
     server.run("continue last").await.code(3).assert_stderr(&command);
     server.run(&format!("cancel {job}")).await.code(0);
     server.run(&format!("show {job}")).await.code(0).assert_stdout("state    cancelled");
+    server.run(&format!("watch {job}")).await.assert_stdout(" --reopen");
+    let mut explained = String::new();
+    for node in server.env.sim.nodes() {
+        explained += &server.run(&format!("explain {job} {}", node.address)).await.code(0).out;
+    }
+    assert_eq!(explained.matches("the job is cancelled").count(), 2, "{explained}");
     server.run("jobs --state cancelled").await.code(0).assert_stdout(" 0%  prod: run");
     server.shutdown().await;
 }

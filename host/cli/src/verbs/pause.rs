@@ -12,5 +12,8 @@ pub(crate) async fn pause(prefix: &str) -> Result<u8, EngineError> {
 
 /// Returns the message for a job that was paused.
 pub(crate) fn confirmation(job: &JobId) -> String {
-    format!("job {job} is paused; running nodes will finish. Resume with `quorate resume {job}`")
+    format!(
+        "job {job} is paused; running nodes will finish their command, or in a repair their \
+         segment. Resume with `quorate resume {job}`"
+    )
 }

@@ -52,6 +52,8 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
             print(&format!("job {job} is still running"));
             continue;
         }
+        let cancelled = session.cancelled_view(job).await?;
+        let view = cancelled.unwrap_or(view);
         print_job_end(output, &view, view.job.end(), has_several_jobs);
     }
     Ok(0)

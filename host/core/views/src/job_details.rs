@@ -78,6 +78,11 @@ fn header_text(view: &JobView, running: bool) -> String {
     if is_interrupted_between_runs(view, running) {
         let _ = writeln!(text, "next     run `quorate continue {}`", view.definition.job);
     }
+    if running && view.job.paused().is_some() {
+        let has_pieces = view.job.stage().is_some_and(|stage| stage.planned.claims);
+        let what = if has_pieces { "running nodes begin no new work" } else { "no node begins" };
+        let _ = writeln!(text, "paused   {what} until `quorate resume {}`", view.definition.job);
+    }
     if let percent @ ..100 = job_percent(view) {
         let stage = reported_percent(view).filter(|_| view.job.stage().is_some());
         let stage = stage.map(|percent| format!(" ({percent} % of this stage)"));

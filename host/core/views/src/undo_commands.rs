@@ -6,17 +6,27 @@ use std::{collections::BTreeMap, fmt::Write};
 
 /// The undo of all nodes that have equal notes.
 #[derive(Serialize)]
-pub(crate) struct UndoCommand<'a> {
+pub struct UndoCommand<'a> {
     /// `None` if the change cannot be undone.
-    line: Option<String>,
+    pub line: Option<String>,
     nodes: Vec<String>,
     /// `false` if the nodes only may have the change.
     certain: bool,
     text: &'a str,
 }
 
+impl UndoCommand<'_> {
+    /// Describes the nodes and the limits of the undo, to follow the word "undo".
+    pub fn description(&self) -> String {
+        let refusal = if self.line.is_some() { "" } else { "not possible " };
+        let doubt = if self.certain { "" } else { " that may have the change" };
+        let remark = if self.text.is_empty() { String::new() } else { format!(" ({})", self.text) };
+        format!("{refusal}on {}{doubt}{remark}", counted(self.nodes.len(), "node"))
+    }
+}
+
 /// Returns the commands. Nodes in doubt come first, since a node that is down holds up the others.
-pub(crate) fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
+pub fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
     let Some(StoredSpec::Known(spec)) = &view.definition.spec else { return Vec::new() };
     let mut groups = BTreeMap::<_, Vec<String>>::new();
     for (node, note, certain) in view.notes.undo_notes() {
@@ -40,14 +50,9 @@ pub(crate) fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
 /// Returns the lines for the header of `show`. Each command has a line of its own.
 pub(crate) fn undo_text(view: &JobView) -> String {
     let mut out = String::new();
-    for UndoCommand { line, nodes, certain, text } in undo_commands(view) {
-        let nodes = counted(nodes.len(), "node");
-        let doubt = if certain { "" } else { " that may have the change" };
-        let remark = if text.is_empty() { String::new() } else { format!(" ({text})") };
-        let _ = match line {
-            Some(line) => writeln!(out, "undo     on {nodes}{doubt}{remark}:\n         {line}"),
-            None => writeln!(out, "undo     not possible on {nodes}{doubt}{remark}"),
-        };
+    for command in undo_commands(view) {
+        let line = command.line.as_ref().map(|line| format!(":\n         {line}"));
+        let _ = writeln!(out, "undo     {}{}", command.description(), line.unwrap_or_default());
     }
     out
 }

@@ -4,6 +4,17 @@ use quorate_journal::JobView;
 use quorate_ports::JobId;
 
 impl Session {
+    /// Returns the view of a job that no process runs, if the job is cancelled.
+    ///
+    /// # Errors
+    /// Its journal or its instructions cannot be read.
+    pub async fn cancelled_view(&self, job: &JobId) -> Result<Option<JobView>, EngineError> {
+        if self.job_status(job).await?.summary.state(false) != "cancelled" {
+            return Ok(None);
+        }
+        Ok(Some(self.instructed_view(job).await?.0))
+    }
+
     /// Returns that view, and the records that it has beyond the journal. The plain view does not
     /// show that a job was cancelled while no process ran it.
     pub(crate) async fn instructed_view(

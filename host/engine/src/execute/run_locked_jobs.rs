@@ -127,9 +127,12 @@ impl JobExecutor<'_> {
         }
         let views = propagate_panic(display.await)?;
         let jvms = self.nodetool.take_call_count();
-        // A job that polls nothing has only read the ring, which is not worth a line.
-        if views.iter().any(|view| view.job.policy().observes()) {
-            client.report(&format!("reading the nodes started {}", counted(jvms as usize, "JVM")));
+        let text = format!("reading the nodes started {}", counted(jvms as usize, "JVM"));
+        // A few JVMs are no load that the operator needs to hear of.
+        if jvms >= 100 {
+            client.report(&text);
+        } else {
+            tracing::info!("{text}");
         }
         ends.sort_by_key(|(index, _)| *index);
         let (mut outcomes, mut failure) = (Vec::new(), None);

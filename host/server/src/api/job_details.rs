@@ -2,11 +2,11 @@
 use super::call::Call;
 use crate::{files::output_files, http::reply::Reply, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
-use quorate_fleet::{Phase, Refusal, Role, Task};
+use quorate_fleet::{Phase, Refusal, Role, Task, TaskResult};
 use quorate_journal::JobView;
 use quorate_ports::{JobId, NodeKey, OutputStream};
 use quorate_rest as rest;
-use quorate_views::{explain as explain_text, explain_json, job_json};
+use quorate_views::{explain as explain_text, explain_json, job_json, show_as_cancelled};
 
 /// The size limit of one piece of output.
 pub(super) const MAX_OUTPUT_BYTES: u64 = 1 << 20;
@@ -21,7 +21,13 @@ async fn task_and_job(call: &Call) -> Result<(Task, JobView), Problem> {
             Err(Refusal::conflict("no-job", message, &format!("see `quorate show {}`", task.id))
                 .into())
         }
-        view => Ok((task, view?)),
+        view => {
+            let mut view = view?;
+            if task.phase == Phase::Ended && task.result == Some(TaskResult::Cancelled) {
+                show_as_cancelled(&mut view);
+            }
+            Ok((task, view))
+        }
     }
 }
 

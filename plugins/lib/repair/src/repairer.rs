@@ -376,7 +376,7 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             return Ok((Claimed::default(), pace));
         }
         if self.total <= MAX_SEGMENTS_WITH_WAIT_PROGRESS || self.done == 0 {
-            self.progress("waiting for its replicas");
+            self.progress("waiting for its turn");
         }
         let is_light = segment.work.is_tiny && !self.scope.fail_when_busy;
         loop {

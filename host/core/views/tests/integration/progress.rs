@@ -8,6 +8,7 @@ use quorate_schedule::{
 };
 use quorate_views::{
     Board, JobOverview, JobRow, JobSummary, LiveStatus, Palette, error_summary, job_json,
+    job_report,
 };
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -44,6 +45,20 @@ fn done() -> Outcome {
 fn board(view: &JobView) -> String {
     let board = Board { width: 100, height: 24, paint: Palette::Plain, selected: None };
     board.draw(view, &LiveStatus::default(), 11_000).join("\n")
+}
+
+#[test]
+fn pause_says_that_nodes_with_claims_wait() {
+    let stages = json!([{"name": "work", "impact": "none", "claims": true}]);
+    let mut view = job(3, with_stages(Policy::default(), stages));
+    step(&mut view, 0, Transition::StageStarted { nodes: [NodeId(0)].into() });
+    start(&mut view, NodeId(0));
+    let line = "paused   running nodes begin no new work until `quorate resume ";
+    assert!(!job_report(&view, true).contains(line));
+    let issued =
+        IssuedInstruction { id: 1, at: 1, by: "ann".into(), instruction: Instruction::Pause };
+    step(&mut view, 1, Transition::Instructed { issued, refused: None });
+    assert!(job_report(&view, true).contains(line));
 }
 
 #[test]

@@ -77,6 +77,23 @@ fn forms_need_their_own_login_and_site() {
 }
 
 #[test]
+fn job_page_shows_the_undo_of_a_change_as_text() {
+    let server = TestServer::empty(|options| options.shared = None);
+    server.add_idle_cluster("idle", json!({}));
+    let admin = server.admin();
+    let sample = include_str!("../../../../../tests/golden/unreleased/journals/result-notes.jsonl");
+    let page = |journal: &str| {
+        let task = admin.submit("idle", command("status"));
+        server.write_journal(&task, &journal.replace("result-notes", &task));
+        admin.log_in().open(&format!("/jobs/{task}"))
+    };
+    page(sample).lacks("Undo");
+    page(&sample.replace(r#""planned":true"#, r#""planned":false"#).replace("a=1", "a=<b>"))
+        .contains("Undo on 1 node (needs a restart).")
+        .contains("quorate bounce --set 'a=&lt;b&gt;'");
+}
+
+#[test]
 fn buttons_control_schedules_and_tasks() {
     let server = TestServer::start();
     let (admin, browser) = (server.admin(), server.admin().log_in());
