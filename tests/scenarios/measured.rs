@@ -1,5 +1,5 @@
-//! Figures for `docs/measurements.md`, by CQL and by nodetool in the same run. `bench-cql`
-//! prints them.
+//! Benchmarks that compare CQL with nodetool in the same run. The suite `bench-cql` prints their
+//! figures.
 use crate::test_env::{TestEnv, peak_memory_kb};
 use quorate_sim::{CqlSpec, SimSpec, Timings};
 use serde_json::Value;

@@ -364,7 +364,7 @@ async fn polled_once(run: &mut BoxFuture<'_, Outcome>) -> bool {
     std::future::poll_fn(|context| Poll::Ready(run.as_mut().poll(context).is_pending())).await
 }
 
-/// The figures of `docs/reference/plugins.md`.
+/// Prints the figures under "Plugins" in `docs/measurements.md`.
 #[tokio::test]
 #[ignore = "tells times and memory, which nothing can be expected of"]
 async fn measure_cost_per_language() {
