@@ -39,10 +39,12 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
     env.run_cli(&["continue", &job, "--retry-failed"])
         .await
         .code(4)
+        .assert_stdout(r#"TRUNCATE "shop"."orders";"#)
         .assert_stdout("--yes-through load");
     assert_eq!(env.order_rows().concat(), [""; 0]);
     env.run_cli(&["logs", &job]).await.code(0).assert_stdout(r#"TRUNCATE "shop"."orders";"#);
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
+    assert!(!output.out.contains("TRUNCATE \""), "it would delete the restored rows");
     output.assert_stdout("s; next: run `quorate repair --table shop.orders --seed-host ");
     assert_eq!(env.order_rows(), rows);
     assert_eq!(env.snapshot_counts(), [0; 2]);

@@ -50,6 +50,8 @@ async fn backup_is_complete_only_with_every_node() {
         .code(0)
         .assert_stdout("partial result: the backup covers only 1 of 2 nodes");
     assert_eq!(states(&env, &store).await, ["incomplete", "partial"]);
+    let listed = backups(&env, &store, &["list"]).await.code(0).assert_stdout("m   1/2    -  ");
+    listed.assert_stderr(&format!("`quorate continue {job} ")).assert_stderr("the missing nodes");
     backups(&env, &store, &["purge", "--keep-last", "1"]).await.code(0).assert_stdout("removed 0");
 
     fs::remove_file(outage).unwrap();

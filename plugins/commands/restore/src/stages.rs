@@ -264,10 +264,10 @@ fn merge_warning(targets: usize, nodes: usize) -> String {
         );
     }
     format!(
-        "{MERGE_WARNING} Do not truncate unless `quorate logs JOB` shows TRUNCATE statements; run \
-         those first, with `quorate cql` or cqlsh, to undo a DELETE and keep only the backup's \
-         rows. Truncate only if no node was skipped since: TRUNCATE also empties a skipped node, \
-         which is never loaded"
+        "{MERGE_WARNING} To undo a DELETE and keep only the backup's rows, first run the TRUNCATE \
+         statements that the job prints, with `quorate cql` or cqlsh. They are also in `quorate \
+         logs JOB`. Do not truncate any other table. Do not truncate if a node was skipped, \
+         because that node would stay empty"
     )
 }
 
