@@ -11,6 +11,7 @@ mod crashes;
 mod dead_nodes;
 mod drive;
 mod fake;
+mod fake_leases;
 mod files;
 mod instructions;
 mod jmx_calls;

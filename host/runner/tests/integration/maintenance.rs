@@ -1,7 +1,7 @@
 //! The store of maintenance marks, and the marks' effect on a running job.
 use crate::{
     fake::{RunnerEnv, topology},
-    leases::{leased_job, mine},
+    fake_leases::{leased_job, mine},
 };
 use quorate_ports::{
     BoxFuture, Fence, KnownWork, Lease, LeaseIdentity, LeaseResponse, Leases, MaintenanceMark,
