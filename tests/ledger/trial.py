@@ -102,7 +102,7 @@ class Trial:
         """Cancels the interrupted job, and lets it end the work that it has begun, well or not."""
         self.operation.abort()
         cancelled = self.bed.console.succeed("cancel", "last")
-        for words in advised_commands(cancelled.matching("it has unfinished nodes")):
+        for words in advised_commands(cancelled.matching("which starts no other node")):
             run = self.bed.console.run(words)
             assert run.process.returncode in (0, 1, IS_PAUSED), f"the command does not run: {run.tail()}"
 

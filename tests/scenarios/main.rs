@@ -9,6 +9,7 @@ mod backup_listing;
 mod backup_store;
 mod bundled_manifests;
 mod bundled_scripts;
+mod cancelled_backup;
 mod cassandra_6;
 mod cluster_lifecycle;
 mod clusters;

@@ -16,7 +16,9 @@ pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
     let job = &handle.job;
     let response = handle.session.instruct(job, Instruction::Cancel { kill: args.kill }).await?;
     match response.describe(job) {
-        _ if response == InstructionDelivery::Stored => print_idle_job(&handle.view().await?),
+        _ if response == InstructionDelivery::Stored => {
+            print_idle_job(&handle.view().await?, args.kill)
+        }
         None => print_line(&with_server_flag(&confirmation(job, args.kill))),
         Some(text) => eprint_line(&with_server_flag(&text)),
     }
@@ -38,13 +40,21 @@ pub(crate) fn print_leftovers(view: &JobView) {
 }
 
 /// Says what is left to do for a cancelled job that no process runs.
-fn print_idle_job(view: &JobView) {
+fn print_idle_job(view: &JobView, kills: bool) {
     let job = &view.definition.job;
-    print_line(&format!("job {job} is cancelled"));
-    let has_nodes_in = |phase| view.job.in_phase(phase).next().is_some();
-    if has_nodes_in(NodePhase::Running) || has_nodes_in(NodePhase::Confirming) {
+    let count = |phase| view.job.in_phase(phase).count();
+    let unfinished = count(NodePhase::Running) + count(NodePhase::Confirming);
+    if unfinished == 0 {
+        print_line(&format!("job {job} is cancelled"));
+    } else {
+        let nodes = quorate_views::counted(unfinished, "node");
+        print_line(&format!(
+            "job {job} will start no more nodes, but its work on {nodes} is unfinished, and a \
+             command may still run there"
+        ));
+        let purpose = if kills { "kill such commands" } else { "finish that work" };
         eprint_line(&with_server_flag(&format!(
-            "it has unfinished nodes, and is not running; the request takes effect on them with \
+            "the job is not running; the request takes effect there only later: to {purpose}, run \
              `quorate continue {job}`, which starts no other node"
         )));
     }

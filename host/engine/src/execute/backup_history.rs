@@ -5,6 +5,7 @@ use quorate_journal::coverage::ClusterHistory;
 use quorate_ports::{BackupHistory, BoxFuture, CallError, JobId};
 use quorate_ring::RingIdentity;
 use quorate_schedule::{JobEnd, NodePhase};
+use quorate_store::JobLock;
 
 /// The histories and jobs of a session's home.
 pub(crate) struct SessionHistory(pub(crate) Session);
@@ -23,7 +24,9 @@ impl SessionHistory {
             return Ok(JobState::Unknown);
         }
         let is_over = view.job.cancelled().is_some() || view.job.end() == Some(&JobEnd::Completed);
-        let is_running = view.job.nodes().values().any(|run| run.phase == NodePhase::Running);
+        // The journal of an interrupted job shows running nodes until someone continues it.
+        let is_running = view.job.in_phase(NodePhase::Running).next().is_some()
+            && (view.handed_over || JobLock::is_held(&self.0.home, job)?);
         Ok(if is_over && !is_running { JobState::Closed } else { JobState::Open })
     }
 }

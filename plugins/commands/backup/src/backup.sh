@@ -67,6 +67,11 @@ find_missing() {
         }'
 }
 
+check_snapshot() {
+    snapshot_files "$@" | cmp -s - "$work/snapshot" ||
+        fail "the snapshot $TAG has been cleared or changed since it was taken: make a new backup"
+}
+
 read_draft() {
     [ -f "$work/draft.json" ] || fail "the snapshot $TAG has been cleared: make a new backup"
     cat "$work/draft.json"
@@ -119,8 +124,7 @@ upload_data() {
     trap remove_trees EXIT
     trap 'exit 1' HUP INT TERM
     for data; do link_trees "$data"; done
-    snapshot_files "$@" | cmp -s - "$work/snapshot" ||
-        fail "the snapshot $TAG has been cleared or changed since it was taken: make a new backup"
+    check_snapshot "$@"
     mkdir -p "$work/manifest"
     while IFS= read -r place; do list_tree "$place"; done <"$work/places" >"$list"
     sort -u -o "$list" "$list"

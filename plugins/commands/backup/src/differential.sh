@@ -173,8 +173,7 @@ put_new_objects() {
 
 upload_objects() {
     open_store
-    snapshot_files "$@" | cmp -s - "$work/snapshot" ||
-        fail "the snapshot $TAG has been cleared or changed since it was taken: make a new backup"
+    check_snapshot "$@"
     describe_snapshot >"$scratch/files"
     suffix=$(random_suffix)
     echo "$suffix" >>"$work/suffixes"
@@ -190,6 +189,8 @@ upload_objects() {
     done
     if [ -s "$scratch/new" ]; then
         put_new_objects
+        # The upload of a cancelled job may outlive its snapshot, and must not count then.
+        check_snapshot "$@"
         mend_objects || echo "not mended"
     fi
     {
