@@ -1,5 +1,5 @@
 #!/bin/sh
-# C* description: Delete old snapshots
+# C* description: Delete snapshots by age or by name
 # C* strategy: all
 # C* cluster-parallel: true
 # C* dc-parallel: true
@@ -9,7 +9,9 @@
 # C* position: 70
 # C* example: -c prod --older-than 30d --dry-run
 # C* example: -c prod --older-than 30d
-# C* argument: {"option": "--days", "shown-as": "--older-than", "name": "DAYS", "value-name": "TIME", "description": "Delete snapshots older than this; a plain number means days", "default": "7d", "roles": ["identifier"]}
+# C* example: -c prod --tag before-change
+# C* argument: {"option": "--tag", "name": "TAGS", "value-name": "PATTERNS", "description": "Delete only snapshots whose name matches; see `quorate list-snapshots`", "default": "*", "roles": ["identifier"]}
+# C* argument: {"option": "--days", "shown-as": "--older-than", "name": "DAYS", "value-name": "TIME", "description": "Delete snapshots older than this; a plain number means days, and auto means 7d, or 0 with --tag", "default": "auto", "roles": ["identifier"]}
 # C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "value-name": "PATTERNS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'", "roles": ["identifier"]}
 # C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no", "roles": ["only-reads"]}
 # C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)", "roles": ["conf-dir"]}
@@ -27,14 +29,29 @@ ages() {
     -mmin "+$minutes" -exec printf 'old%s\n' {} + -o -exec printf 'new%s\n' {} + \)
 }
 
-# Prints the names that are old in every table: nodetool clears a name in all tables at once.
+# Prints the chosen names that are old in every table: nodetool clears a name in all tables at once.
 old_tags() {
   # find returns to the directory that it started in, which an account of sudo may not be able to.
   all=$({ [ -r . ] && [ -x . ] || cd /; } && each_table ages) || exit
   printf '%s\n' "$all" | awk -F / '
     $1 == "old" { old[$NF] = 1 }
     $1 == "new" { new[$NF] = 1 }
-    END { for (tag in old) if (!(tag in new)) print tag }' | sort
+    END { for (tag in old) if (!(tag in new)) print tag }' | sort | while IFS= read -r tag; do
+    ! matches "$tag" "$TAGS" || printf '%s\n' "$tag"
+  done
+}
+
+# `backup` keeps this draft until it has uploaded its snapshot.
+refuse_unfinished_backup() {
+  for draft in "$directory"/.quorate-*/backups/draft.json; do
+    tag=${draft%/backups/draft.json}
+    tag=${tag##*/.quorate-}
+    case $newline$tags$newline in *"$newline$tag$newline"*)
+      [ ! -f "$draft" ] || is_kept "$tag" ||
+        fail "the snapshot $tag belongs to an unfinished backup: finish its job, or cancel that job and add --older-than 0"
+      ;;
+    esac
+  done
 }
 
 # From 5.0 on, nodetool does not look behind links.
@@ -47,25 +64,40 @@ clear_behind_link() {
   done
 }
 
-is_kept() (
+is_kept() { matches "$1" "$KEEP_TAGS"; }
+
+# matches NAME PATTERNS
+matches() (
   set -f
   IFS=', '
-  for pattern in $KEEP_TAGS; do
+  for pattern in $2; do
     case $1 in $pattern) return 0 ;; esac
   done
   return 1
 )
 
-case $DAYS in *[0-9]) age=${DAYS}d ;; *) age=$DAYS ;; esac
+# A name with a blank would count as two names, and so delete other snapshots.
+case $TAGS in '' | *[!,]' '*) fail "--tag takes names or patterns with commas between them, not '$TAGS'" ;; esac
+case $DAYS in
+auto) if [ "$TAGS" = '*' ]; then age=7d; else age=0d; fi ;;
+*[0-9]) age=${DAYS}d ;;
+*) age=$DAYS ;;
+esac
 minutes=$(minutes_of --older-than "$age")
 [ "$minutes" = 0 ] || [ "$minutes" -ge 60 ] ||
   fail "--older-than must be 0 or at least 1h: m means minutes, so write months as days, such as 90d"
 check_choice --dry-run "$DRY_RUN"
 tags=$(old_tags)
 if [ -z "$tags" ]; then
-  echo "no snapshot is older than $age"
+  case $minutes:$TAGS in
+  "$minutes:*") echo "no snapshot is older than $age" ;;
+  0:*) printf 'no snapshot matches %s\n' "$TAGS" ;;
+  *) printf 'no snapshot that matches %s is older than %s\n' "$TAGS" "$age" ;;
+  esac
   exit
 fi
+# Without an age, nothing else keeps a pattern away from a backup that is running.
+[ "$DAYS:$minutes" != auto:0 ] || each_table refuse_unfinished_backup
 printf '%s\n' "$tags" | while IFS= read -r tag; do
   if is_kept "$tag"; then
     printf 'keeping %s\n' "$tag"

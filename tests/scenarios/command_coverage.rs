@@ -22,6 +22,7 @@ const SCENARIOS: &[(&str, &str)] = &[
     ("flatten", "flatten::flatten_keeps_rows_and_host_id"),
     ("flush", "bundled_scripts::status_and_flush_reach_every_node"),
     ("grow", "grow::install_and_join_survive_kills"),
+    ("list-snapshots", "snapshots::list_includes_a_node_that_is_down"),
     ("move-dc", "data_centers::num_tokens_changes_in_a_live_cluster"),
     ("node-start", "maintenance::mark_binds_other_jobs_and_the_server"),
     ("node-stop", "maintenance::mark_binds_other_jobs_and_the_server"),

@@ -1,4 +1,4 @@
-//! `snapshot` and `clear-snapshots`, and what the script of that name in cstar's documents does.
+//! Taking, listing and clearing snapshots, and what `clear-snapshots` of cstar's documents does.
 use crate::{
     scripts::{install_script, node_stdout},
     test_env::TestEnv,
@@ -74,6 +74,39 @@ async fn bundled_script_clears_only_old_snapshot() {
         assert_snapshots(&env, &["fresh"]);
         env.shutdown().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tag_clears_only_its_snapshot_at_any_age() {
+    let env = with_snapshots(SimRelease::V4_1_9).await;
+    let clear = async |words: &[&str]| env.run_job("clear-snapshots", words).await;
+    for wrong in ["", "old one"] {
+        clear(&["--tag", wrong]).await.code(1).assert_stdout("--tag takes names");
+    }
+    clear(&["--tag", "fres"]).await.code(0).assert_stdout("no snapshot matches fres");
+    clear(&["--tag", "fresh", "--older-than", "7d"]).await.code(0);
+    assert_snapshots(&env, &["fresh", "old"]);
+    clear(&["--tag", "fresh"]).await.code(0);
+    assert_snapshots(&env, &["old"]);
+
+    let job = env.run_job("backup", &["--upload", "false"]).await.code(1).job_id();
+    clear(&["--tag", "b*"]).await.code(1).assert_stdout("belongs to an unfinished backup");
+    assert_snapshots(&env, &[&format!("backup-{job}"), "old"]);
+    clear(&["--tag", "b*", "--older-than", "0"]).await.code(0);
+    assert_snapshots(&env, &["old"]);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn list_includes_a_node_that_is_down() {
+    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
+    (0..2).for_each(|node| env.sim.disk(node).take_snapshot("old", TEN_DAYS));
+    env.kill_node(1).await;
+    let listed = env.run_job("list-snapshots", &["--table", "shop.orders"]).await.code(0);
+    listed.assert_stdout(" UTC  10d  ").assert_stdout("  shop.orders  2/2\n");
+    env.sim.sshd_down(1).await;
+    env.run_job("list-snapshots", &[]).await.code(1).assert_stdout("were not read");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

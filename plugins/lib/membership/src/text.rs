@@ -37,6 +37,15 @@ pub fn utc(ms: u64) -> String {
     format!("{year}-{month:02}-{:02} {hour:02}:{minute:02}:{second:02} UTC", day + 1)
 }
 
+/// Formats the time since `then_ms` in one unit, rounded down: `90m`, `47h`, `2d`.
+pub fn age(then_ms: u64, now_ms: u64) -> String {
+    match now_ms.saturating_sub(then_ms) / 60_000 {
+        minutes @ ..120 => format!("{minutes}m"),
+        minutes @ 120..2880 => format!("{}h", minutes / 60),
+        minutes => format!("{}d", minutes / 1440),
+    }
+}
+
 fn days_in_month(year: u64, month: u64) -> u64 {
     let is_leap = year.is_multiple_of(4) && !year.is_multiple_of(100) || year.is_multiple_of(400);
     match month {
