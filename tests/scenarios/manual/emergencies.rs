@@ -88,6 +88,7 @@ async fn truncated_rows_return_beside_newer_ones() {
     assert!(orders(&reader).await.contains("(1 row)"));
     reader.replace("/var/lib/cassandra", "$CASSANDRA_HOME/data");
     reader.follow_blocks("docs/how-to/deleted-data.md", &[0, 4, 5, 6]).await;
+    reader.assert_printed("\ntruncated-");
     assert!(orders(&reader).await.contains("(6 rows)"));
     assert_eq!(reader.env.snapshot_counts(), [2, 2]);
     reader.env.assert_each_ran("import", 1);
