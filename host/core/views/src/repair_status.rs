@@ -158,9 +158,12 @@ impl RepairStatus {
         lines.extend(self.unrepaired_note().map(|note| format!("note: {note}")));
         lines.push(match &self.last_backup {
             Some(CompleteBackup { began_at, job }) => {
-                format!("last complete backup: {} (job {job})", self.age(Some(*began_at)))
+                format!("last backup of all keyspaces: {} (job {job})", self.age(Some(*began_at)))
             }
-            None => "last complete backup: none known".into(),
+            None => "last backup of all keyspaces: none known\n\
+                     note: a backup with --table does not count, because it cannot restore a whole \
+                     node; see all backups with `quorate backups list`"
+                .into(),
         });
         lines.join("\n")
     }

@@ -8,6 +8,7 @@ mod purge_choice;
 mod report;
 mod retention;
 mod stages;
+mod unfinished;
 mod verify;
 
 pub use stages::{manifest, plan, run};

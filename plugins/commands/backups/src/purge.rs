@@ -77,7 +77,7 @@ pub(crate) fn expire<H: Host + Script + Files + Backups>(
     let text = match is_json {
         true => json_line(&json!({"dry_run": is_dry_run, "removed": removed, "kept": kept})),
         false if expired.is_empty() => format!("{summary}\n"),
-        false => format!("{summary}:\n{}", backup_table(&expired)),
+        false => format!("{summary}:\n{}", backup_table(&expired, node.host().now_ms())),
     };
     print(node, text)?;
     Ok(Outcome::done(summary))

@@ -1,11 +1,13 @@
 //! The output of `backups list` and `backups show`, and the choice of a backup.
-use crate::options::Options;
+use crate::{options::Options, unfinished};
 use quorate_backup_store::{Backup, BackupState, OWN_RING, Part, Store};
-use quorate_membership::text::{bytes, utc};
+use quorate_membership::text::{age, bytes, utc};
 use quorate_sdk::{Backups, Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
 use serde_json::{Value, json};
 
-const HEADING: &str = "TAG|STATE|STARTED|NODES|SIZE|UPLOADED|CONTENT";
+const HEADING: &str = "TAG|STATE|STARTED|AGE|NODES|SIZE|UPLOADED|CONTENT";
+/// Only the newest backups get a next step, and a count that takes a request for each node.
+const MAX_EXAMINED: usize = 5;
 
 /// Prints text on the run's standard output.
 pub(crate) fn print<H: Host + Script>(node: &Node<H>, text: String) -> Result<(), Failure> {
@@ -66,14 +68,27 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
             json_line(&json!({"backups": Vec::from_iter(backups.iter().map(with_ring))}))
         }
         Some(text) => text + "\n",
-        None if rings.iter().all(|ring| *ring == OWN_RING) => backup_table(backups),
         None => {
-            let row = |backup: &Backup| {
-                let mut row = backup_row(backup);
-                row.insert(2, ring_name(backup));
-                row
-            };
-            table(&HEADING.replace("STATE", "STATE|RING"), backups.iter().map(row))
+            let (node, has_others) = (store.node(), rings.iter().any(|ring| *ring != OWN_RING));
+            let (now_ms, mut rows) = (node.host().now_ms(), Vec::new());
+            for (index, backup) in backups.iter().enumerate() {
+                let is_recent = index + MAX_EXAMINED >= backups.len();
+                let uploaded = (is_recent && backup.state() == BackupState::Incomplete)
+                    .then(|| unfinished::uploaded_nodes(store, backup));
+                let mut row = backup_row(backup, uploaded.transpose()?, now_ms);
+                if has_others {
+                    row.insert(2, ring_name(backup));
+                }
+                rows.push(row);
+                if is_recent
+                    && inventory.ring_of(backup).is_none_or(|ring| ring == OWN_RING)
+                    && let Some(note) = unfinished::note(node.host(), backup)
+                {
+                    node.warn(&note);
+                }
+            }
+            let state = if has_others { "STATE|RING" } else { "STATE" };
+            table(&HEADING.replace("STATE", state), rows.into_iter())
         }
     };
     print(store.node(), text)?;
@@ -104,7 +119,9 @@ pub(crate) fn show<H: Host + Script + Files + Backups>(
             json_line(&all)
         } else {
             let head = "NODE|DC|RACK|HOST ID|VERSION|TOKENS|FILES|SIZE|UPLOADED";
-            backup_table(std::slice::from_ref(&backup)) + "\n" + &table(head, nodes.map(node_row))
+            let uploaded = records.iter().filter(|record| record.part.is_some()).count();
+            let row = backup_row(&backup, Some(uploaded), store.node().host().now_ms());
+            table(HEADING, [row].into_iter()) + "\n" + &table(head, nodes.map(node_row))
         }
     };
     print(store.node(), text)?;
@@ -166,16 +183,19 @@ fn node_row((member, part): (&NodeFacts, Option<&Part>)) -> Vec<String> {
     row
 }
 
-pub(crate) fn backup_table<'a>(backups: impl IntoIterator<Item = &'a Backup>) -> String {
-    table(HEADING, backups.into_iter().map(backup_row))
+pub(crate) fn backup_table(backups: &[Backup], now_ms: u64) -> String {
+    table(HEADING, backups.iter().map(|backup| backup_row(backup, None, now_ms)))
 }
 
-fn backup_row(backup: &Backup) -> Vec<String> {
+/// `uploaded` is the number of nodes that an unfinished backup has, if they were counted.
+fn backup_row(backup: &Backup, uploaded: Option<usize>, now_ms: u64) -> Vec<String> {
     let Backup { start, finish, .. } = backup;
     let mut row = vec![start.tag.clone(), backup.state_word().into()];
     if backup.state() != BackupState::Unreadable {
-        row.push(utc(start.started_ms));
-        row.extend(finish.as_ref().map_or(["-"; 3].map(Into::into), |it| {
+        row.extend([utc(start.started_ms), age(start.started_ms, now_ms)]);
+        let uploaded = uploaded.map_or("?".into(), |count| count.to_string());
+        let unfinished = [format!("{uploaded}/{}", start.members), "-".into(), "-".into()];
+        row.extend(finish.as_ref().map_or(unfinished, |it| {
             [format!("{}/{}", it.nodes, start.members), bytes(it.bytes), bytes(it.uploaded_bytes)]
         }));
         row.push(backup.content());

@@ -77,11 +77,8 @@ fn run_stage<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         "tables" => restore.check_tables(),
         "statements" => {
             let statements = restore.schema_report()?.truncate_statements();
-            restore.step("print_statements").stdin(statements).check()?;
-            Ok(Outcome::done(format!(
-                "see the statements with `quorate logs {}`",
-                node.context().job
-            )))
+            restore.step("print_statements").stdin(statements.clone()).check()?;
+            Ok(show_statements(node, &statements))
         }
         "load" => restore.load(),
         "clear" => {
@@ -91,6 +88,19 @@ fn run_stage<H: Host + Nodetool + Replicas + Script + Files + Cql + CqlChange>(
         }
         other => Err(Failure::usage(format!("restore has no stage '{other}'"))),
     }
+}
+
+/// Logs the statements, so that they stand right above the job's stop. The job's report would
+/// repeat them after the load, when they would delete the restored rows.
+fn show_statements<H: Host>(node: &Node<H>, statements: &str) -> Outcome {
+    const MAX_LINES: usize = 30;
+    if statements.lines().count() > MAX_LINES {
+        let job = &node.context().job;
+        return Outcome::done(format!("the list is long: see it with `quorate logs {job}`"));
+    }
+    node.info("to keep only the backup's rows, follow these lines BEFORE the stage load begins:");
+    statements.lines().for_each(|line| node.info(line));
+    Outcome::done("printed the statements")
 }
 
 /// Returns `true` if every node of the ring takes part in the stage.

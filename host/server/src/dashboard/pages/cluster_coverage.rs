@@ -82,7 +82,7 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
                     "The last complete backup began " (relative(it.began_at, now)) ", in job "
                     (job_link(&it.job.0)) ". "
                 },
-                None => "No complete backup is known. ",
+                None => "No complete backup is known. A backup with --table does not count. ",
             }
             @match coverage.backup_deadline {
                 Some(at) if at > now => { "It is overdue " (relative(at, now)) "." },
