@@ -4,6 +4,7 @@ use crate::{
     clock::clock,
     error_output::ExitStatus,
     flags_to_spec,
+    invoked_name::with_invoked_name,
     terminal_client::{SurveyClient, home},
     ui::stdout_stderr::{eprint_line, print_line},
     verbs::topology::reject_job_only_flags,
@@ -40,8 +41,10 @@ pub(crate) async fn repairs(RepairsVerb::Status(args): RepairsVerb) -> Result<u8
             session.repair_status(&survey, index, &args.keyspace_name, &args.table).await?;
         let name = cluster.topology.cluster.as_str();
         print_line(&match args.output {
-            OutputFormat::Text if index > 0 => format!("\n{}", status.text(name)),
-            OutputFormat::Text => status.text(name),
+            OutputFormat::Text if index > 0 => {
+                format!("\n{}", with_invoked_name(&status.text(name)))
+            }
+            OutputFormat::Text => with_invoked_name(&status.text(name)),
             OutputFormat::Json => status.json(name).to_string(),
         });
         if !status.is_better_than(limit) {
