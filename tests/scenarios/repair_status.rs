@@ -44,6 +44,7 @@ async fn partial_jobs_add_up_and_outlive_cleanup() {
     run(&env, &format!("{REPAIR} --host {first}")).await.code(0);
     let one = run(&env, "repairs status -c prod --table shop.customers").await.code(0);
     assert!(one.out.contains("customers") && !one.out.contains("system_auth"), "{}", one.out);
+    one.assert_stdout("--table does not count").assert_stdout("`quorate backups list -c prod`");
     let typo = run(&env, "repairs status -c prod --table shop.custmoers").await.code(2);
     typo.assert_stderr("did you mean shop.customers?");
     let output = run(&env, "repairs status -c prod --keyspace-name shop").await.code(0);

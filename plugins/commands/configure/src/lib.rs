@@ -4,6 +4,7 @@
 mod change;
 mod diff;
 mod drafts;
+mod identity;
 mod jmx;
 mod job_copies;
 mod jvm_faults;
