@@ -127,7 +127,7 @@ async fn cql_asks_before_changes_and_stress_does_not() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn server_wants_consent_for_cql_changes() {
+async fn server_refusals_of_cql_and_tasks_become_questions() {
     let server = ServerEnv::without_cluster(node_with_cql().await, &[]).await;
     server.add_cluster("prod", &server.env).await;
     server.run("cluster set prod --no-check --protect").await.code(0);
@@ -138,6 +138,10 @@ async fn server_wants_consent_for_cql_changes() {
     let variables =
         [("QUORATE_SERVER", server.url.as_str()), ("QUORATE_TOKEN_FILE", token.to_str().unwrap())];
     let mut shell = Terminal::open(&server.env, "", &variables).await;
+    shell.send("restart -c prod\r").await;
+    assert!(shell.expect("name (prod): ").await.contains("this job stops nodes"));
+    shell.send("\r").await;
+    shell.prompt().await;
     shell.send(&format!("{insert}\r")).await;
     shell.expect("name (prod): ").await;
     shell.send("prod\r").await;
@@ -165,11 +169,11 @@ async fn shell_sends_consent_only_for_protected_clusters() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn schedule_add_warns_of_skipped_checks_and_outages() {
     let server = ServerEnv::start(1).await;
-    let add = "schedule add s --replace --cron '0 3 29 2 *' --zone UTC --";
+    let add = "schedule add --cron '0 3 29 2 *' --zone UTC";
     let output =
-        server.run(&format!("{add} restart -c prod --service 'my {{verb}}'")).await.code(0);
+        server.run(&format!("{add} a -- restart -c prod --service 'my {{verb}}'")).await.code(0);
     output.assert_stderr("was not checked").assert_stderr("because --service");
-    let output = server.run(&format!("{add} run -c prod --all -- true")).await.code(0);
+    let output = server.run(&format!("{add} b -- run -c prod --all -- true")).await.code(0);
     output.assert_stderr("the whole cluster may be down");
     server.shutdown().await;
 }

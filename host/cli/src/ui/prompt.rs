@@ -1,5 +1,5 @@
 //! Prompts on the terminal for secrets and confirmations.
-use crate::ui::stdout_stderr::escape_controls;
+use crate::ui::stdout_stderr::{drain_stderr, escape_controls};
 use crossterm::{
     event::{Event, KeyCode, KeyEventKind, KeyModifiers, poll, read},
     terminal::{disable_raw_mode, enable_raw_mode},
@@ -66,6 +66,8 @@ pub(crate) fn confirm(question: &str) -> bool {
 /// Asks a question and returns the answer; `None` if the terminal cannot be used. Input that was
 /// typed or pasted before the question appeared is discarded.
 pub(crate) fn ask_line(question: &str) -> Option<String> {
+    // The lines that explain the question may still be queued.
+    drain_stderr();
     let mut terminal = OpenOptions::new().write(true).open("/dev/tty").ok()?;
     let _quiet = RawModeGuard::new()?;
     while poll(Duration::ZERO).unwrap_or(false) {

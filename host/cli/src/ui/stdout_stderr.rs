@@ -218,6 +218,11 @@ pub(crate) fn flush_stderr() {
     ERR.wait_for_head_start();
 }
 
+/// Waits until the queue of standard error is written, unless its reader has stalled.
+pub(crate) fn drain_stderr() {
+    ERR.drain(STALLED_READER_TIMEOUT, || true);
+}
+
 fn wait_for_stdout() {
     // An immediate stop waits neither for a reader nor for the order of lines.
     if !is_exiting_now() {
