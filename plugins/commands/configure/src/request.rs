@@ -1,5 +1,5 @@
 //! Declares, parses and validates the arguments of `configure`, before a job is created.
-use crate::{jmx::JmxSetter, jvm_files::is_jvm_file, settings};
+use crate::{identity::identity_error, jmx::JmxSetter, jvm_files::is_jvm_file, settings};
 use quorate_confedit::{Yaml, jvm};
 use quorate_lifecycle::{
     Paths, Release,
@@ -231,10 +231,6 @@ impl ConfigureRequest {
         let keys = self.keys.iter();
         keys.map(|(key, value)| JmxSetter::new(key, value.as_ref().ok_or_else(only_set)?)).collect()
     }
-}
-
-fn identity_error(name: &str) -> Failure {
-    Failure::usage(format!("{name} is part of a node's identity; configure cannot change it"))
 }
 
 impl FileUpload {

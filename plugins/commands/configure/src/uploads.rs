@@ -2,7 +2,7 @@
 //! in the node's turn, between the write and the drain.
 use crate::{
     change::FileChangeSet,
-    jvm_faults,
+    identity, jvm_faults,
     jvm_files::{JvmFiles, TextFile},
     reading::{read_yaml, refused},
     request::ConfigureRequest,
@@ -79,7 +79,11 @@ fn require_same_identity(
     let new = new.map_err(|refusal| refused(path, &refusal))?;
     match new.iter().find(|setting| !old.contains(setting)) {
         Some((key, _)) => {
-            Err(Failure::new("refused", format!("{path}: --file must not change {key}")))
+            let advice = match settings::IDENTITY_KEYS.contains(key) {
+                true => identity::advice(key),
+                false => "Change it with --set.".into(),
+            };
+            Err(Failure::new("refused", format!("{path}: --file must not change {key}. {advice}")))
         }
         None => Ok(()),
     }

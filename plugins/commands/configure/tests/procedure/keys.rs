@@ -24,6 +24,16 @@ fn rejected_key_is_refused_with_a_hint() {
 }
 
 #[test]
+fn refused_identity_names_the_next_steps() {
+    let mended = json!({"unset": ["num_tokns"], "set": ["num_tokens=16"]});
+    for arguments in [mended, json!({"file": file("num_tokens: 4\n", YAML)})] {
+        let end = machine().run("roll", &arguments);
+        assert_contains(&end, "Then run `quorate node start NODE`");
+        assert_contains(&end, "`quorate move-dc --help`");
+    }
+}
+
+#[test]
 fn key_that_may_work_only_warns() {
     let node = machine();
     node.state().version = "4.1.99";
