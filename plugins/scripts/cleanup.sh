@@ -7,7 +7,7 @@
 # C* dry-run: true
 # C* roles: none
 # C* needs-stable-ring: true
-# C* group: data
+# C* group: sstables
 # C* position: 90
 # C* example: -c prod
 # C* example: -c prod --table shop --dc dc1

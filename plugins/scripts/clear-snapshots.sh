@@ -10,7 +10,7 @@
 # C* example: -c prod --older-than 30d --dry-run
 # C* example: -c prod --older-than 30d
 # C* example: -c prod --tag before-change
-# C* argument: {"option": "--tag", "name": "TAGS", "value-name": "PATTERNS", "description": "Delete only snapshots whose name matches; see `quorate list-snapshots`", "default": "*", "roles": ["identifier"]}
+# C* argument: {"option": "--tag", "name": "TAGS", "value-name": "PATTERNS", "description": "Delete only snapshots whose name matches; see `quorate list-snapshots`", "default": "(any)", "roles": ["identifier"]}
 # C* argument: {"option": "--days", "shown-as": "--older-than", "name": "DAYS", "value-name": "TIME", "description": "Delete snapshots older than this; a plain number means days, and auto means 7d, or 0 with --tag", "default": "auto", "roles": ["identifier"]}
 # C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "value-name": "PATTERNS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'", "roles": ["identifier"]}
 # C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no", "roles": ["only-reads"]}
@@ -78,8 +78,10 @@ matches() (
 
 # A name with a blank would count as two names, and so delete other snapshots.
 case $TAGS in '' | *[!,]' '*) fail "--tag takes names or patterns with commas between them, not '$TAGS'" ;; esac
+auto_age=0d
+[ "$TAGS" != '(any)' ] || TAGS='*' auto_age=7d
 case $DAYS in
-auto) if [ "$TAGS" = '*' ]; then age=7d; else age=0d; fi ;;
+auto) age=$auto_age ;;
 *[0-9]) age=${DAYS}d ;;
 *) age=$DAYS ;;
 esac

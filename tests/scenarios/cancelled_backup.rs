@@ -6,7 +6,8 @@ use quorate_sim::SimRelease;
 async fn next_backup_clears_its_snapshots() {
     let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
     env.sim.hold("help");
-    let mut child = env.spawn_job("backup", &["--upload", "nodetool help", "--transfers", "1"]);
+    let held = format!("nodetool help >/dev/null; {}", upload_command(&env));
+    let mut child = env.spawn_job("backup", &["--upload", &held, "--transfers", "1"]);
     env.wait_until(|sim| sim.held_calls() > 0).await;
     child.kill().await.unwrap();
     assert_eq!(env.snapshot_counts(), [1; 2]);

@@ -20,7 +20,9 @@ pub(crate) fn read<H: Host + Script + Files>(
     let settings = Paths::find(node, args)?.directory_settings(node)?;
     let directories = settings.with_working_directory(node)?.sstables()?;
     let call = step(node, include_str!("list.sh"), "list_snapshots", &directories);
-    let output = answer(call.env("WANTED", TableChoice::read(args)?.names().join(" ")))?;
+    let output = answer(
+        call.env("WANTED", TableChoice::parse(&[], &args.texts("table")?)?.names().join(" ")),
+    )?;
     let total = output.lines().last().and_then(|line| line.strip_prefix("total ")?.parse().ok());
     let total = total.ok_or_else(|| Failure::new("exit", "the list of snapshots is cut off"))?;
     let lines = output.lines().filter_map(|line| line.strip_prefix("snapshot "));

@@ -34,7 +34,7 @@ pub fn manifest() -> Manifest {
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     Paths::check(&args)?;
-    TableChoice::read(&args)?;
+    TableChoice::parse(&[], &args.texts("table")?)?;
     let read = Stage::at_once(READ, "Find and measure the snapshots");
     let select = Select { done_of: Some(READ.into()), ..Select::default() };
     let list = Stage { select, once: true, ..Stage::at_once("list", "Print the table") };
