@@ -129,7 +129,7 @@ pub(crate) fn for_survey(args: &SurveyArgs) -> (Spec, Passwords) {
     spec.cql = args.cql.clone().into();
     let NodetoolArgs { nodetool_timeout: timeout_ms, call: given } = &args.nodetool;
     spec.nodetool = NodetoolSettings { timeout_ms: *timeout_ms, ..nodetool_options(given) };
-    crate::hint_cluster::remember_flags(spec.cluster_flags());
+    crate::hint_cluster::remember_request(&spec);
     (spec, passwords(&args.ssh.password, given))
 }
 

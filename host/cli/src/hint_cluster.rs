@@ -1,6 +1,6 @@
 //! The cluster that is added to the command lines in this process's messages.
 use quorate_journal::{JobDefinition, StoredSpec};
-use quorate_spec::{shell_quote, with_cluster_flags};
+use quorate_spec::{Spec, shell_quote, with_cluster_flags};
 use std::sync::{Mutex, PoisonError};
 
 /// The marks around a suggested line.
@@ -12,6 +12,22 @@ static FLAGS: Mutex<String> = Mutex::new(String::new());
 /// Stores the flags of the cluster that the following messages are about.
 pub(crate) fn remember_flags(flags: String) {
     *FLAGS.lock().unwrap_or_else(PoisonError::into_inner) = flags;
+}
+
+/// Like [`remember_flags`], for a request whose ring is not read yet.
+pub(crate) fn remember_request(spec: &Spec) {
+    remember_flags(request_flags(spec.clone()));
+}
+
+/// Leaves the seed to the reader if the request's hosts may belong to several clusters.
+fn request_flags(mut spec: Spec) -> String {
+    let targets = &mut spec.targets;
+    let has_list =
+        targets.hosts.len() > 1 || targets.host_file.is_some() || targets.inventory.is_some();
+    if spec.cluster.is_none() && (targets.seeds.len() > 1 || targets.seeds.is_empty() && has_list) {
+        targets.seeds = vec!["HOST".into()];
+    }
+    spec.cluster_flags()
 }
 
 /// Like [`remember_flags`], for a saved cluster.
@@ -43,4 +59,23 @@ pub(crate) fn flags_of(job: &JobDefinition) -> String {
         spec.targets.seeds = members.take(2).map(|(host, _)| host.key.0.clone()).collect();
     }
     spec.cluster_flags()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn hosts_of_several_clusters_are_never_suggested() {
+        for (targets, flags) in [
+            (json!({"seeds": ["a"], "hosts": ["b", "c"]}), " --seed-host a"),
+            (json!({"seeds": ["a", "b"]}), " --seed-host HOST"),
+            (json!({"hosts": ["a", "b"]}), " --seed-host HOST"),
+            (json!({"inventory": "f"}), " --seed-host HOST --inventory f"),
+        ] {
+            let spec = Spec::new("own", serde_json::from_value(targets).unwrap());
+            assert_eq!(request_flags(spec), flags);
+        }
+    }
 }

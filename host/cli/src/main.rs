@@ -131,7 +131,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     logging::init(&matches)?;
     last_job_check::check_last_job(&matches).await?;
     if let Some(call) = CommandCall::from_matches(&plugins, &matches)? {
-        hint_cluster::remember_flags(call.spec.cluster_flags());
+        hint_cluster::remember_request(&call.spec);
         return command::run_call(call.with_report_output()).await;
     }
     match command_line::parse_verb(&matches)? {

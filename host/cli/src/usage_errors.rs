@@ -1,5 +1,9 @@
 //! Words clap's usage errors for operators, and adds hints for common mistakes.
-use crate::{flag_names::has_long, manifest_flags::arg_id, node_commands::NODE_VERB};
+use crate::{
+    flag_names::has_long,
+    manifest_flags::{arg_id, takes_keyspace},
+    node_commands::NODE_VERB,
+};
 use clap::{
     Command,
     error::{ContextKind, ContextValue, ErrorKind},
@@ -12,8 +16,8 @@ use std::{borrow::Cow, ffi::OsString};
 /// first that the command has is suggested.
 const USUAL_FLAGS: [(&[&str], &[&str]); 12] = [
     (&["--datacenter", "--data-center", "--dc-filter"], &["dc"]),
-    (&["--keyspace", "--keyspaces", "--keyspace-name", "--ks", "-k"], &["table", "keyspace"]),
-    (&["--exclude", "--skip"], &["except", "exclude-table"]),
+    (&["--keyspace", "--keyspaces", "--ks", "-k"], &["table", "keyspace"]),
+    (&["--exclude", "--skip"], &["except"]),
     (&["--user", "--username", "-u", "-l"], &["ssh-username"]),
     (&["--key", "--identity-file", "-i"], &["ssh-identity-file"]),
     (&["--password", "-p"], &["ssh-password-from"]),
@@ -121,7 +125,10 @@ fn hidden_tip_hint(error: &clap::Error, command: &Command) -> Option<String> {
     let tip = error.get(ContextKind::SuggestedArg)?.to_string();
     let name = tip.trim_start_matches('-');
     let shown = shown_spelling(command, name);
-    (shown != Some(name)).then(|| match usual_flag(command, &tip).or(shown) {
+    let is_data =
+        command.get_arguments().any(|arg| has_long(arg, name) && takes_keyspace(command, arg));
+    let subject = if is_data { "--keyspace" } else { tip.as_str() };
+    (shown != Some(name)).then(|| match usual_flag(command, subject).or(shown) {
         Some(meant) => format!("did you mean --{meant}?"),
         None => "--help lists the options".into(),
     })

@@ -6,7 +6,7 @@ use std::fs;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dry_run_fails_and_schedule_only_warns() {
-    let server = ServerEnv::start(1).await;
+    let server = ServerEnv::start(2).await;
     let typo = "repair -c prod --table shop.shpo";
     server.run(&format!("{typo} --dry-run")).await.code(1).assert_stdout("found 1 problem");
     let add = format!("schedule add mend --cron '0 3 29 2 *' --zone UTC -- {typo}");

@@ -27,6 +27,26 @@ async fn question_prints_its_answer_without_a_board() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tables_are_completed_locally_and_on_a_server() {
+    let env = TestEnv::from_spec(TestEnv::cql_spec(1, Default::default())).await;
+    let server = ServerEnv::without_cluster(env, &[]).await;
+    let (env, token) = (&server.env, admin_token(&server));
+    server.add_cluster("prod", env).await;
+    server.run("repairs -c prod").await.code(0);
+    env.expect_cli(&format!("cluster add prod --seed-host @0 {}", env.access_flags()), 0, "").await;
+    env.expect_cli("status -c prod", 0, "").await;
+    env.expect_cli("repairs -c prod", 0, "").await;
+    let remote =
+        [("QUORATE_SERVER", &*server.url), ("QUORATE_TOKEN_FILE", token.to_str().unwrap())];
+    for variables in [&[][..], &remote[..]] {
+        let mut shell = Terminal::open(env, "", variables).await;
+        shell.assert_completes("flush -c prod --table shop.or\t", "--table shop.orders ").await;
+        shell.exit().await;
+    }
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_is_shared_and_has_no_secrets() {
     let env = TestEnv::new(1, 1, 1).await;
     let (mut one, mut other) =
@@ -116,8 +136,6 @@ async fn production_needs_its_name_and_ctrl_c_leaves_the_job() {
     let node = server.env.sim.seed();
     shell.assert_completes(&format!("skip {job} \t"), &node).await;
     shell.assert_completes("topology --ranges sh\t", "--ranges shop ").await;
-    server.run("repairs status -c prod").await;
-    shell.assert_completes("flush --table shop.or\t", "--table shop.orders ").await;
     assert_has(&shell.run("pause last").await, "paused");
     shell.run("use none").await;
     shell.send("resume last\r").await;
@@ -159,8 +177,6 @@ async fn local_job_continues_after_ctrl_c() {
     shell.assert_completes("restart --host \t", &env.sim.seed()).await;
     fs::write(go, "").unwrap();
     assert_has(&shell.run("watch last --plain").await, "all 2 nodes done");
-    shell.run("repairs status").await;
-    shell.assert_completes("flush --table shop.or\t", "--table shop.orders ").await;
     shell.exit().await;
     env.shutdown().await;
 }

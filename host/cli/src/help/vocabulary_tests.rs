@@ -96,7 +96,7 @@ fn usage_errors_suggest_only_shown_spellings() {
     for (line, expected) in [
         ("repair --dc-filtr a", "did you mean --dc?"),
         ("repair --keyspace-nam a", "did you mean --table?"),
-        ("repair --exclude a", "did you mean --exclude-table?"),
+        ("repair --exclude a", "exists: '--exclude-table'"),
         ("repair --rak a", "--help lists the options"),
         ("remove-node --rak a", "--help lists the options"),
         ("repair --host", "required for '--host <"),

@@ -41,7 +41,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         _ => {}
     }
     if let Some(call) = CommandCall::from_matches(&commands, &matches)? {
-        hint_cluster::remember_flags(call.spec.cluster_flags());
+        hint_cluster::remember_request(&call.spec);
         let call = call.with_report_output();
         let (target, request) = requests::for_command(client, &call)?;
         super::consent::warn_of_outage(&call).await?;

@@ -3,6 +3,7 @@ use crate::{
     args::{DisplayArgs, OutputFormat},
     clock::clock,
     error_output::ExitStatus,
+    hint_cluster::with_cluster_of,
     invoked_name::with_invoked_name,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::{eprint_line, print_line},
@@ -36,7 +37,8 @@ pub(crate) async fn plan(
         is_fine &= checks.as_ref().is_none_or(DryRunReport::is_fine);
         match show.output {
             OutputFormat::Text => {
-                print_line(&with_invoked_name(view.text_with(checks.as_ref()).trim_end()))
+                let text = with_cluster_of(created, &view.text_with(checks.as_ref()));
+                print_line(&with_invoked_name(text.trim_end()));
             }
             OutputFormat::Json => print_line(&view.json_with(checks.as_ref()).to_string()),
         }

@@ -52,9 +52,8 @@ impl Spec {
         }) {
             return String::new();
         }
-        let inventory_group = targets.inventory_group;
-        let bare =
-            Self::new("", Targets { seeds, inventory, inventory_group, ..Targets::default() });
+        // An inventory's group would add its hosts to those that the line names.
+        let bare = Self::new("", Targets { seeds, inventory, ..Targets::default() });
         let access = Self { addressing, login, nodetool, cql, ..bare };
         let mut words = access.to_words_for(&FlagSpellings::default()).split_off(1);
         if let Some(name) = name {
@@ -98,6 +97,7 @@ mod tests {
         let mut spec = Spec::new("own", Targets::default());
         (spec.login.user, spec.login.jump) = (Some("a b".into()), Some("gate".into()));
         assert_eq!(spec.cluster_flags(), "");
+        spec.targets.inventory_group = Some("db".into());
         (spec.targets.hosts, spec.force) = (vec!["n1".into(), "n2".into()], true);
         assert_eq!(spec.cluster_flags(), " --seed-host n1 --ssh-username 'a b' --ssh-jump gate");
         spec.nodetool.args = Some("-DkeyStorePassword=hunter2".into());
