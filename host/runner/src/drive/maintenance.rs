@@ -108,7 +108,7 @@ impl MarkDuty {
                 if !matches!(outcome, Outcome::Done(_)) {
                     return Ok(outcome);
                 }
-                let text = match self.remove().await {
+                let text = match self.remove(*is_purpose).await {
                     Ok(true) => return Ok(with_suffix(outcome, "its maintenance has ended")),
                     Ok(false) => return Ok(outcome),
                     Err(why) => format!("{why}; to try again, run `quorate node start {key}`"),
@@ -153,10 +153,10 @@ impl MarkDuty {
     }
 
     /// Returns `true` if there was a mark.
-    async fn remove(&self) -> Result<bool, MarkError> {
+    async fn remove(&self, is_purpose: bool) -> Result<bool, MarkError> {
         let (serial, mark) = self.read().await?;
-        // An earlier removal may have reached too few nodes.
-        if serial > 0 {
+        // An earlier removal may have reached too few nodes, or only a silent one may have the mark.
+        if is_purpose || serial > 0 {
             self.write(serial, None).await?;
         }
         Ok(mark.is_some())

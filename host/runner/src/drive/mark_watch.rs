@@ -120,7 +120,7 @@ impl MarkWatch {
         }
         let mut seen = seen.await.unwrap_or_default();
         seen.retain(|node, _| holders.contains(node));
-        2 * seen.len() >= holders.len()
+        2 * seen.len() > holders.len()
             && marks_of_members(&topology, newest_entries(seen.into_values().flatten().collect()))
                 .is_empty()
     }

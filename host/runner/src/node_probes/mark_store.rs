@@ -150,7 +150,9 @@ impl MarkStore {
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                 Err(_) => {}
             }
-            if answers.len() >= needed {
+            // Half of two holders may be only the marked node, which its reboot has emptied.
+            let may_hurry = self.accepts_missing || 2 * answers.len() > self.holders.len();
+            if may_hurry && answers.len() >= needed {
                 deadline = deadline.min(Instant::now() + STRAGGLER_WAIT);
             }
         }

@@ -123,7 +123,8 @@ async fn read_finds_every_write_or_fails() {
         holders.silence(first);
         let began = Instant::now();
         assert_eq!(read(&store).await, Some(vec![marked()]));
-        assert!(began.elapsed() < Duration::from_secs(1));
+        // Exactly half of the holders are enough only after the full wait for the others.
+        assert_eq!(began.elapsed() < Duration::from_secs(1), count != 4);
     }
 }
 
