@@ -30,6 +30,8 @@ impl SampleEnv {
             ..TestEnv::installed_spec(SimRelease::V5_0_4)
         };
         let env = TestEnv::from_spec(spec).await;
+        // The samples' history has repairs of this table.
+        env.sim.set_table("shop", "items", quorate_sim::SimTable::default());
         fs::copy(env.sim.ssh_config(), env.home.path().join("ssh_config")).unwrap();
         Self(env)
     }
