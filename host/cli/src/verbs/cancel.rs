@@ -73,7 +73,10 @@ fn print_idle_job(view: &JobView, kills: bool) {
 /// Returns the message for a job that was cancelled.
 pub(crate) fn confirmation(job: &JobId, kills: bool) -> String {
     let what = if kills { "running commands will be killed" } else { "running nodes will finish" };
-    format!("job {job} is cancelled: {what}; to resume, run `quorate continue {job} --reopen`")
+    format!(
+        "job {job} is cancelled: {what}; if you change your mind, run `quorate continue {job} \
+         --reopen`"
+    )
 }
 
 /// Prints the state of each node whose command was killed.
