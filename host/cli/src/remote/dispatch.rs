@@ -44,7 +44,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         hint_cluster::remember_request(&call.spec);
         let call = call.with_report_output();
         let (target, request) = requests::for_command(client, &call)?;
-        super::consent::warn_of_outage(&call).await?;
+        super::consent::warn_of_outage(client, &target, &request, &call).await?;
         return match call.is_plan {
             true => inspection::plan(client, &target, &request, call.is_dry_run, &call.show),
             false => run_tasks::launch(client, &target, &request, call.show).await,

@@ -87,9 +87,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     };
     let install = Stage {
         no_way_back: Some(format!(
-            "The node starts with the data of the backup; its present data is renamed. In \
-             keyspaces with one replica, which the stage check names, its writes since the backup \
-             are lost, and deleted rows come back. {reads}"
+            "The node starts with the data of the backup; its present data is renamed. If it has \
+             keyspaces with one replica, their writes since the backup are lost, and their deleted \
+             rows come back. {reads}"
         )),
         if_stopped: Some(
             "the node may be unable to start, or closed to clients; `quorate continue JOB \
