@@ -16,6 +16,7 @@ import cql_logins
 import cql_verbs
 import dead_nodes
 import discovery
+import emergencies
 import gates
 import logins
 import lookout
@@ -45,7 +46,7 @@ NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + mem
 NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
 NIGHTLY += restore_indexes.LONG
-NIGHTLY += dead_nodes.LONG + own_plugins.LONG
+NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY
