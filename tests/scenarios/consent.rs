@@ -14,7 +14,8 @@ async fn node_with_cql() -> TestEnv {
 async fn protected(env: TestEnv) -> TestEnv {
     let words = env.job_args("shop", &["--protect"]);
     let words = ["cluster", "add"].into_iter().chain(words.iter().map(String::as_str));
-    env.run_cli(&Vec::from_iter(words)).await.code(0);
+    let output = env.run_cli(&Vec::from_iter(words)).await.code(0);
+    output.assert_stdout("is now protected").assert_stdout("only to those who use this file");
     env
 }
 
@@ -33,7 +34,7 @@ async fn protected_cluster_refuses_scripts_without_consent() {
         "clear-snapshots -c shop",
         &env.job_args("run", &["--", "true"]).join(" "),
     ] {
-        run(line).await.code(2).assert_stderr("--confirm shop");
+        run(line).await.code(2).assert_stderr("--confirm shop").assert_stderr("--unset protect");
     }
     run("run -c shop --all --confirm shop -- true").await.code(3).assert_stderr("add --force");
     run("run -c shop --all --dry-run -- true").await.code(1).assert_stdout("add --force");
@@ -41,7 +42,7 @@ async fn protected_cluster_refuses_scripts_without_consent() {
     run("run -c shop --impact none -- true").await.code(0);
     run("run -c shop --all --force --confirm shop -- true").await.code(0);
     env.run_cli(&["shell", "--confirm", "shop", "-e", "run -c shop -- true"]).await.code(0);
-    run("cluster set shop --no-check --unset protect").await.code(0);
+    run("cluster set shop --no-check --unset protect").await.code(0).assert_stdout("no longer");
     run("run -c shop --all -- true").await.code(0).assert_stdout("whole cluster may be down");
     env.shutdown().await;
 }
@@ -81,7 +82,7 @@ async fn server_wants_consent_for_new_tasks_and_schedules() {
         format!("schedule add {name} --cron '0 3 29 2 *' --zone UTC -- clear-snapshots -c prod")
     };
     server.run(&add("old")).await.code(0);
-    server.run("cluster set prod --protect").await.code(0);
+    server.run("cluster set prod --protect").await.code(0).assert_stdout("applies to everyone");
     server.run("cluster list").await.code(0).assert_stdout(", protected");
     for line in ["clear-snapshots -c prod", "restart -c prod --detach", &add("new")] {
         server.run(line).await.code(2).assert_stderr("add --confirm prod");
@@ -139,7 +140,7 @@ async fn server_refusals_of_cql_and_tasks_become_questions() {
         [("QUORATE_SERVER", server.url.as_str()), ("QUORATE_TOKEN_FILE", token.to_str().unwrap())];
     let mut shell = Terminal::open(&server.env, "", &variables).await;
     shell.send("restart -c prod\r").await;
-    assert!(shell.expect("name (prod): ").await.contains("this job stops nodes"));
+    assert!(shell.expect("name (prod): ").await.contains("this command can stop nodes"));
     shell.send("\r").await;
     shell.prompt().await;
     shell.send(&format!("{insert}\r")).await;
@@ -149,6 +150,32 @@ async fn server_refusals_of_cql_and_tasks_become_questions() {
     shell.exit().await;
     server.run(&select).await.code(0).assert_stdout("(1 row)");
     server.run(&format!("{insert} --confirm prod")).await.code(0);
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pasted_hint_copies_a_protected_cluster_to_the_server() {
+    let env = protected(TestEnv::new(1, 1, 1).await).await;
+    env.run_cli(&["jobs"]).await.code(0).assert_stderr("add --server URL");
+    env.run_cli(&["schedule", "--help"]).await.code(0).assert_stdout("nohup quorate serve");
+    let server = ServerEnv::without_cluster(env, &[]).await;
+    let refusal = server.run("cluster add shop --seed-host a.invalid -F /config").await.code(2);
+    refusal.assert_stderr(".quorate/secrets on the server");
+    let add = "schedule add s --cron '0 3 29 2 *' --zone UTC -- status -c shop";
+    for line in server.run(add).await.code(2).err.lines().map(str::trim) {
+        if let Some(paths) = line.strip_prefix("cp ").and_then(shlex::split) {
+            std::fs::copy(&paths[0], &paths[1]).unwrap();
+        } else if let Some(line) = line.strip_prefix("quorate ") {
+            server.run(line).await.code(0).assert_stdout("is now protected");
+        }
+    }
+    server.run(add).await.code(0);
+    // The refusal comes before the question, and leaves no task.
+    server.run("run -c shop --all -- true").await.code(3).assert_stderr("add --force");
+    server.run("jobs").await.code(0).assert_stdout("no jobs yet");
+    server.run("status -c shop").await.code(0);
+    let job = server.json("jobs").await["jobs"][0].take();
+    assert!(job["user"].is_string() && job["read_only"] == true, "{job}");
     server.shutdown().await;
 }
 

@@ -3,6 +3,7 @@
 mod examples;
 mod flag_table;
 mod groups;
+mod notes;
 #[cfg(test)]
 mod reference_tests;
 #[cfg(test)]
@@ -232,6 +233,9 @@ pub(crate) fn command_page(
         |verb: &String| verb != "serve" && verb != "shell" && is_server_verb(verb, command);
     if path.get(1).is_some_and(needs_server) && path.get(2).is_none_or(|verb| verb != "migrate") {
         page.push_str(SERVER_NOTE);
+    }
+    if manifest.is_none() {
+        page.push_str(notes::note_of(&verb));
     }
     page
 }

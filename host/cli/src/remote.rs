@@ -15,6 +15,7 @@ mod follower;
 mod inspection;
 mod instructions;
 mod listing;
+mod missing_cluster;
 mod plugins;
 mod queue;
 pub(crate) mod received;

@@ -31,6 +31,10 @@ fn measurement_kind(word: &str) -> Option<&'static str> {
 }
 
 fn mask_word(word: &str) -> Option<String> {
+    // The user and the machine that run the test.
+    if word.split_once('@').is_some_and(|(user, _)| user.ends_with(char::is_alphanumeric)) {
+        return Some("<user>".into());
+    }
     let value = word.trim_matches(['(', ')', ',', ';', ':', '.']);
     Some(word.replacen(value, measurement_kind(value)?, 1))
 }

@@ -2,6 +2,7 @@
 use super::{
     connection_settings::{Credentials, ServerUrl},
     endpoints::{ANSWER_TIMEOUT, Endpoint, Endpoints},
+    missing_cluster,
     received::Received,
 };
 use crate::ui::stdout_stderr::eprint_line;
@@ -164,10 +165,12 @@ fn problem(url: &str, mut response: Response<Body>) -> ApiError {
         Some(name) => error.for_argument(&name),
         None => error,
     };
+    let steps = (code == "unknown-cluster").then(|| missing_cluster::hints(url, &detail));
+    let error = error.hints(hint.lines()).hints(steps.unwrap_or_default());
     ApiError {
         is_temporary: is_temporary || code == "key-in-use",
         code: Some(code).filter(|code| code != "unknown-outcome"),
-        error: Box::new(error.at(at.unwrap_or_default()).hints(hint.lines())),
+        error: Box::new(error.at(at.unwrap_or_default())),
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
     args::{ClusterEditArgs, ClusterVerb, OutputFormat},
     invoked_name::with_invoked_name,
     ui::stdout_stderr::print_line,
-    verbs::cluster::change,
+    verbs::cluster::{change, report_protection},
 };
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_fleet::DEFAULT_POOL;
@@ -18,6 +18,8 @@ use quorate_rest::{Cluster, Health, NodeHealth, Suspension};
 use quorate_spec::{ClusterSpec, PROTECT_SETTING, check_cluster_name};
 use quorate_views::{counted, table};
 use serde_json::{Value, json};
+
+const PROTECTION_SCOPE: &str = "this applies to everyone who works through this server";
 
 fn path(name: &str) -> String {
     format!("/clusters/{}", encoded(name))
@@ -43,8 +45,10 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
             let old = serde_json::from_value(parts.into_iter().collect()).map_err(|error| {
                 EngineError::unreadable(format!("cannot read cluster {}: {error}", edit.name))
             })?;
-            let spec = edited(old, ClusterChange { unset, ..read_flags(client, &edit)? })?;
+            let change = ClusterChange { unset: unset.clone(), ..read_flags(client, &edit)? };
+            let spec = edited(old, change)?;
             save(client, &edit, &spec, ("if-match", &etag), accept_new_ring)?;
+            report_protection(&edit, &unset, PROTECTION_SCOPE);
         }
         ClusterVerb::List { output } => list(&client.list("/clusters")?, output),
         ClusterVerb::Show { name, output } => {
@@ -87,6 +91,7 @@ fn add(client: &ApiClient, edit: &ClusterEditArgs, replace: bool) -> Result<(), 
         }
         Err(failure) => return Err(failure.into()),
     }
+    report_protection(edit, &[], PROTECTION_SCOPE);
     print_line(&with_invoked_name(&format!("next: quorate doctor -c {name}")));
     Ok(())
 }

@@ -105,6 +105,12 @@ impl Credentials {
         }
     }
 
+    /// Returns a server's directory of secrets, if the token file is the one in that server's home.
+    pub(super) fn secrets_directory(&self) -> Option<PathBuf> {
+        let token = self.path(TOKEN_FILE).filter(|path| path.ends_with("server/admin-token"))?;
+        Some(token.parent()?.with_file_name("secrets")).filter(|path| path.is_dir())
+    }
+
     /// Returns the file that a variable names, or that stands in for it.
     fn path(&self, variable: &str) -> Option<PathBuf> {
         let Self::Saved(entry) = self else {

@@ -1,12 +1,18 @@
 //! Asks the questions that a server cannot ask itself.
-use super::api_client::ApiError;
+use super::{
+    api_client::{ApiClient, ApiError, encoded},
+    inspection::fetch_plan,
+    requests::ClusterTarget,
+};
 use crate::{
     command_line::CommandCall,
     consent::{ask_instead_of, count_down},
 };
 use quorate_engine::EngineError;
 use quorate_fleet::TaskRequest;
+use quorate_rest::Cluster;
 use quorate_schedule::Impact;
+use quorate_spec::PROTECT_SETTING;
 
 /// Sends a task's request, with each consent that the server wants.
 pub(super) fn send_with_consent<T>(
@@ -40,14 +46,40 @@ pub(super) fn ask_and_resend<T>(
     }
 }
 
+/// Refuses an outage of a protected cluster before any question. If the dry run fails, the server
+/// still refuses the task when it begins.
+fn check_outage(client: &ApiClient, name: &str, request: &TaskRequest) -> Result<(), EngineError> {
+    let Ok(report) = fetch_plan(client, name, request, true, false) else { return Ok(()) };
+    let problems = report.result["checks"]["problems"].as_array().into_iter().flatten();
+    let mut texts = problems.filter_map(|problem| problem["text"].as_str()?.split_once('\n'));
+    match texts.find(|(text, _)| text.starts_with(&format!("cluster {name} is protected"))) {
+        Some((text, hints)) => Err(EngineError::not_started(text).hints(hints.lines())),
+        None => Ok(()),
+    }
+}
+
 /// Gives time to cancel a command that may stop nodes without the quorum check. The server reads
 /// the ring only when the task begins, which is too late for that.
-pub(super) async fn warn_of_outage(call: &CommandCall<'_>) -> Result<(), EngineError> {
+pub(super) async fn warn_of_outage(
+    client: &ApiClient,
+    target: &ClusterTarget,
+    request: &TaskRequest,
+    call: &CommandCall<'_>,
+) -> Result<(), EngineError> {
     let (spec, is_declared) = (&call.spec, call.manifest.impact == quorate_contract::Impact::Down);
     let stops_nodes = spec.impact.map_or(is_declared, |impact| impact == Impact::Down);
     let is_risky = stops_nodes && spec.order.strategy.as_deref() == Some("all") && !spec.force;
+    if call.is_plan || !is_risky {
+        return Ok(());
+    }
+    for name in target.names(client)? {
+        let cluster = client.get::<Cluster>(&format!("/clusters/{}", encoded(&name)))?;
+        if cluster.settings[PROTECT_SETTING] == true {
+            check_outage(client, &name, request)?;
+        }
+    }
     let warning = "--strategy all runs on all targets at once, so the whole cluster may be down";
-    match call.is_plan || !is_risky || count_down(call.show.output, &[warning.into()]).await {
+    match count_down(call.show.output, &[warning.into()]).await {
         true => Ok(()),
         false => Err(EngineError::not_started("cancelled; nothing was changed")),
     }

@@ -79,7 +79,7 @@ fn fetch(client: &ApiClient, paths: &[String]) -> Result<Vec<Received<Report>>, 
     paths.iter().map(|path| Ok(client.get(path)?)).collect()
 }
 
-fn fetch_plan(
+pub(super) fn fetch_plan(
     client: &ApiClient,
     cluster: &str,
     request: &TaskRequest,

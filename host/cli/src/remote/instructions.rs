@@ -35,8 +35,8 @@ fn instruct(
             return Ok(true);
         }
         "dequeued" if matches!(body, Instruction::Cancel { .. }) => tell(&format!(
-            "job {id} is cancelled, and is not in the queue; to resume, run `quorate continue {id} \
-             --reopen`"
+            "job {id} is cancelled, and is not in the queue; if you change your mind, run \
+             `quorate continue {id} --reopen`"
         )),
         "dequeued" => tell(&format!(
             "job {id} is stopped, and is not in the queue; continue later with `quorate continue \

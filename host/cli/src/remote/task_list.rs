@@ -27,6 +27,8 @@ fn line(task: &Task) -> JobLine {
         state: task.listed_state().into(),
         counts: job.map(|job| job.total_counts),
         percent: job.and_then(|job| job.total_percent),
+        user: Some(task.by.clone()),
+        read_only: job.is_some_and(|job| job.read_only),
         cluster: task.cluster().into(),
         command: job.map_or(&task.line, |job| &job.command.summary).clone(),
     }
@@ -41,6 +43,7 @@ pub(super) fn job_json(task: &Task) -> Value {
             job: task.id.clone(),
             cluster: task.cluster.clone(),
             command: ListedCommand { name: task.command.clone(), summary: task.line.clone() },
+            user: Some(task.by.clone()),
             created: task.created.clone(),
             newest: task.ended.as_ref().unwrap_or(&task.created).clone(),
             ..ListedJob::default()

@@ -10,7 +10,7 @@ use quorate_contract::{ArgumentKind, Manifest};
 use quorate_engine::{
     Caller, ClusterChange, ClusterManager, ClusterScope, EngineError, SavedCluster,
 };
-use quorate_spec::{ClusterSpec, SettingValue};
+use quorate_spec::{ClusterSpec, PROTECT_SETTING, SettingValue};
 use quorate_views::{counted, table};
 use serde_json::{Value, json};
 
@@ -24,12 +24,13 @@ pub(crate) async fn cluster(args: ClusterArgs) -> Result<u8, EngineError> {
             let saved = manager
                 .add(&caller, &edit.name, scope(team), replace, local_change(&edit)?)
                 .await?;
-            report_saved(&saved, &edit);
+            report_saved(&saved, &edit, &[]);
             print_line(&format!("next: quorate doctor -c {}", saved.name));
         }
         ClusterVerb::Set { unset, accept_new_ring, edit } => {
-            let change = ClusterChange { unset, accept_new_ring, ..local_change(&edit)? };
-            report_saved(&manager.set(&caller, &edit.name, change).await?, &edit);
+            let change =
+                ClusterChange { unset: unset.clone(), accept_new_ring, ..local_change(&edit)? };
+            report_saved(&manager.set(&caller, &edit.name, change).await?, &edit, &unset);
         }
         ClusterVerb::List { output } => return list(&manager, output),
         ClusterVerb::Show { name, output } => show(&manager.get(&name)?, output),
@@ -85,11 +86,29 @@ fn is_flag(commands: &[Manifest], command: &str, name: &str) -> bool {
     arguments.any(|argument| argument.name == name && argument.kind == ArgumentKind::Flag)
 }
 
-fn report_saved(saved: &SavedCluster, edit: &ClusterEditArgs) {
+/// Says so if a saved change has set or removed the protection. `scope` says whom it applies to.
+pub(crate) fn report_protection(edit: &ClusterEditArgs, unset: &[String], scope: &str) {
+    let name = &edit.name;
+    if edit.settings.0.get(PROTECT_SETTING) == Some(&SettingValue::Switch(true)) {
+        print_line(&format!(
+            "{name} is now protected: a job that can stop nodes or cannot be undone asks first, or \
+             needs --confirm {name}"
+        ));
+        print_line(scope);
+    } else if unset.iter().any(|key| key == PROTECT_SETTING) {
+        print_line(&format!("{name} is no longer protected"));
+        print_line(scope);
+    }
+}
+
+fn report_saved(saved: &SavedCluster, edit: &ClusterEditArgs, unset: &[String]) {
     if !edit.no_check {
         print_line(&format!("connected to {}", ring_text(saved)));
     }
     print_line(&format!("saved cluster {} in {}", saved.name, saved.path.display()));
+    let scope = "this applies only to those who use this file; on a server (--server URL), it \
+                 applies to the whole team";
+    report_protection(edit, unset, scope);
 }
 
 fn ring_text(cluster: &SavedCluster) -> String {

@@ -209,6 +209,7 @@ fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
         }
         None => say("To rehearse an upgrade, start the demo with an older --cassandra-version."),
     }
+    say(&format!("Schedules need a server. `{program} serve --demo` starts one to try them on."));
     say("When you have finished, remove the saved name:");
     suggest(&format!("cluster remove {name}"));
     Ok(())

@@ -140,6 +140,12 @@ async fn list(session: &Session, args: &JobsArgs) -> Result<u8, EngineError> {
         OutputFormat::Json => print_line(&jobs_json(&rows).to_string()),
         OutputFormat::Text => print_table(&Vec::from_iter(rows.iter().map(JobRow::line)), &filter),
     }
+    if rows.is_empty() && args.output == OutputFormat::Text {
+        eprint_line(&format!(
+            "note: this lists only the jobs in {}; for those of a server, add --server URL",
+            session.home.root().display()
+        ));
+    }
     Ok(0)
 }
 

@@ -64,6 +64,11 @@ impl Consequence {
         if may_be_irreversible && class != Self::Reads { Self::Irreversible } else { class }
     }
 
+    /// Returns `true` if such a job changes nothing.
+    pub fn is_read_only(self) -> bool {
+        self == Self::Reads
+    }
+
     /// Returns `true` if a protected cluster asks before such a job.
     pub fn needs_consent(self) -> bool {
         self >= Self::StopsNodes

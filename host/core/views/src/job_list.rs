@@ -25,6 +25,10 @@ pub struct JobLine {
     pub counts: Option<PhaseCounts>,
     /// How much of the work is done; `None` if that is unknown.
     pub percent: Option<u8>,
+    /// The user who started the job; `None` if that is unknown.
+    pub user: Option<String>,
+    /// The job changes nothing, as in a dry run.
+    pub read_only: bool,
     /// The cluster's name.
     pub cluster: String,
     /// The command as it would be typed.
@@ -41,6 +45,8 @@ impl JobRow<'_> {
             state: summary.listed_state(self.running).into(),
             counts: Some(summary.total_counts),
             percent: Some(summary.percent),
+            user: summary.user.clone(),
+            read_only: summary.read_only,
             cluster: summary.cluster_label().into(),
             command: format!("{}{}", summary.command_summary, summary.position_suffix),
         }
@@ -50,12 +56,17 @@ impl JobRow<'_> {
 /// Renders one line per job, newest last.
 pub fn jobs_table(lines: &[JobLine]) -> String {
     let width = lines.iter().map(|line| line.state.len()).fold("interrupted".len(), usize::max);
+    let users = lines.iter().filter_map(|line| line.user.as_ref());
+    let user_width = users.map(|user| user.chars().count()).fold("USER".len(), usize::max);
     let mut table = format!(
         "JOB       CREATED (UTC)     {:<width$} DONE SKIPPED FAILED LEFT PROGRESS  \
-         CLUSTER: COMMAND\n",
-        "STATE"
+         {:<user_width$}  CLUSTER: COMMAND\n",
+        "STATE", "USER"
     );
-    for JobLine { job, created_at, state, counts, percent, cluster, command } in lines {
+    for line in lines {
+        let JobLine { job, created_at, state, counts, percent, cluster, command, .. } = line;
+        let user = line.user.as_deref().unwrap_or("-");
+        let mark = if line.read_only { " (read-only)" } else { "" };
         let [done, skipped, failed, left] = match counts {
             Some(sum) => {
                 [sum.done, sum.skipped, sum.failed, sum.targets.saturating_sub(sum.finished())]
@@ -68,7 +79,7 @@ pub fn jobs_table(lines: &[JobLine]) -> String {
         let _ = writeln!(
             table,
             "{job:<9} {created}  {state:<width$} {done:>4} {skipped:>7} {failed:>6} \
-             {left:>4} {progress:>8}  {cluster}: {command}"
+             {left:>4} {progress:>8}  {user:<user_width$}  {cluster}: {command}{mark}"
         );
     }
     table
@@ -115,10 +126,13 @@ mod tests {
             state: "failed".into(),
             counts: Some(counts),
             percent: Some(57),
+            user: Some("ann@ops".into()),
+            read_only: true,
             cluster: "shop".into(),
             command: "restart".into(),
         }]);
-        assert!(table.contains("DONE SKIPPED FAILED LEFT PROGRESS  CLUSTER"), "{table}");
-        assert!(table.contains("   4       3      2    1      57%  shop"), "{table}");
+        assert!(table.contains("DONE SKIPPED FAILED LEFT PROGRESS  USER     CLUSTER"), "{table}");
+        assert!(table.contains("   4       3      2    1      57%  ann@ops  shop"), "{table}");
+        assert!(table.ends_with(" (read-only)\n"), "{table}");
     }
 }

@@ -278,7 +278,8 @@ fn counts_at_end_text(
             view.definition.job
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
-            "cancelled with {} and {left} not begun; to resume, run `quorate continue {job}`",
+            "cancelled with {} and {left} not begun; if you change your mind, run `quorate \
+             continue {job} --reopen`",
             finished_text(sum)
         ),
         Some(JobEnd::Stopped { left }) => {

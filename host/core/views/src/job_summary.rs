@@ -19,6 +19,11 @@ pub struct JobSummary {
     pub cluster: String,
     /// The name of the saved cluster that the job was started with.
     pub saved_cluster: Option<String>,
+    /// The user who started the job, if the journal says so.
+    pub user: Option<String>,
+    /// The command declares that this job changes nothing, as in a dry run.
+    #[serde(default)]
+    pub read_only: bool,
     /// The command's name.
     pub command_name: String,
     /// The command as it would be typed.
@@ -52,6 +57,8 @@ impl JobSummary {
             job: definition.job.clone(),
             cluster: definition.topology.cluster.to_string(),
             saved_cluster: definition.cluster_name().map(str::to_owned),
+            user: definition.operator.clone(),
+            read_only: definition.consequence().is_read_only(),
             command_name: definition.command.name.clone(),
             command_summary: definition.command.summary.clone(),
             created_at: view.created_at,
@@ -106,6 +113,8 @@ impl JobSummary {
             total_counts: self.total_counts,
             total_percent: Some(self.percent),
             saved_cluster: self.saved_cluster.clone(),
+            user: self.user.clone(),
+            read_only: self.read_only,
             findings: Some(self.findings).filter(|count| *count > 0),
             partial: self.partial.clone(),
         }
@@ -129,6 +138,10 @@ pub struct ListedJob {
     pub total_percent: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub saved_cluster: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub read_only: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub findings: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -30,8 +30,14 @@ fn missing_consent_error(request: &LaunchRequest, name: &str, class: Consequence
     let command = request.command.manifest();
     let is_taken = command.arguments.iter().any(|argument| argument.name == "confirm");
     let flag = if is_taken { "--quorate-confirm" } else { "--confirm" };
-    consent_needed_error(name, &format!("this job {}", class.text()))
+    // The class follows the declared impact. With some arguments, the command stops no node.
+    let danger = match class == Consequence::StopsNodes {
+        true => "this command can stop nodes".into(),
+        false => format!("this job {}", class.text()),
+    };
+    consent_needed_error(name, &danger)
         .hint(format!("read its plan with --dry-run; to consent, add {flag} {name}"))
+        .hint(format!("to end the protection, run `quorate cluster set {name} --unset protect`"))
 }
 
 fn class_of(request: &LaunchRequest, job: &PreparedJob) -> Consequence {

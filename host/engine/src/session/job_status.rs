@@ -7,7 +7,7 @@ use quorate_views::JobSummary;
 use serde::{Deserialize, Serialize};
 
 /// Raise this when a fold gives other values than before. Stored statuses are then built again.
-const FORMAT: u32 = 3;
+const FORMAT: u32 = 4;
 
 /// The state of a job after some of its records, without its nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]

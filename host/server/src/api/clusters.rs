@@ -16,7 +16,9 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
-use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings, pool_of};
+use quorate_fleet::{
+    Cluster, Fleet, Record, Refusal, check_remote_settings, pool_of, resolve_paths,
+};
 use quorate_rest as rest;
 use quorate_spec::{ClusterSpec, PROTECT_SETTING, SettingValue, check_cluster_name};
 use serde_json::json;
@@ -80,13 +82,24 @@ pub(super) async fn metrics(call: Call) -> Result<Reply, Problem> {
     Ok(Reply::bytes("text/plain; version=0.0.4; charset=utf-8", text))
 }
 
+/// Names the directory of secrets in the refusal of a path, if this server would read the file.
+fn with_secrets_path(call: &Call, spec: &ClusterSpec, refusal: Refusal) -> Refusal {
+    let paths = resolve_paths(spec, |name| Ok(name.to_owned()));
+    let is_about_path = paths.is_err_and(|other| other.message == refusal.message);
+    if !is_about_path || call.state.check_leads(&pool_of(spec)).is_err() {
+        return refusal;
+    }
+    let secrets = call.state.directories.secrets.display();
+    refusal.with_hint(format!("copy the file into {secrets} on the server, and give only its name"))
+}
+
 /// Checks new settings, and reads the ring with them unless the caller says not to.
 async fn check(
     call: &Call,
     spec: &ClusterSpec,
     old: Option<&Cluster>,
 ) -> Result<Option<KnownRing>, Problem> {
-    check_remote_settings(spec)?;
+    check_remote_settings(spec).map_err(|refusal| with_secrets_path(call, spec, refusal))?;
     // The leader has the pool's secrets, and reaches its nodes.
     call.state.check_leads(&pool_of(spec))?;
     call.state.session.fetch_host_keys(spec).await?;
