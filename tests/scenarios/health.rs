@@ -37,6 +37,7 @@ async fn health_and_doctor_report_concurrent_activity() {
     env.inspect("doctor", &[]).await.assert_stdout(&repair);
     env.inspect("health", &["--via", "nodetool"]).await.code(0).assert_stdout(&repair);
     env.sim.native_transport_off(2, true);
+    env.inspect("health", &[]).await.code(1).assert_stdout("runs, but accepts no CQL clients");
     env.inspect("health", &["--via", "nodetool"])
         .await
         .code(1)

@@ -27,6 +27,12 @@ async fn answers_until_the_whole_ring_is_down() {
     assert_eq!(shown["disks"][0]["holds"][0], "data");
     assert!(shown["load_bytes"].is_u64() && shown["snapshots"]["count"] == 0, "{shown}");
 
+    assert!(shown["uptime_ms"].is_u64() && shown["heap_max_bytes"] == 4_u64 << 30, "{shown}");
+    env.sim.native_transport_off(1, true);
+    let output = node(&["show", &second]).await.code(1).assert_stdout("its CQL port was closed");
+    output.assert_stdout("--impact none -- nodetool enablebinary");
+    env.sim.native_transport_off(1, false);
+
     env.kill_node(0).await;
     let error = "ERROR [main] A.java:1 - Exception encountered during startup: Invalid yaml\n";
     std::fs::write(env.sim.disk(0).log(), error).unwrap();

@@ -309,6 +309,13 @@ impl Cluster for CqlFirstCluster {
         self.nodetool.metadata_members(observer)
     }
 
+    fn jvm_stats<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Option<quorate_ring::parse::JvmStats>, ClusterError>> {
+        self.nodetool.jvm_stats(node)
+    }
+
     fn loads<'a>(
         &'a self,
         observer: &'a NodeHost,

@@ -7,7 +7,7 @@ use crate::{
     options::JmxOptions,
     reads::{
         beans::{NodeBeans, ReadResult},
-        gauges, json, ring,
+        gauges, json, own_state, ring,
         ring_cache::{RingCache, RingUse},
         schema, streams,
         topology::{self, TopologyGap},
@@ -18,7 +18,8 @@ use quorate_ports::{
     JmxFuture, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides, SchemaReport,
 };
 use quorate_ring::{
-    Address, ClusterName, ExpectedNode, RingMember, canonical_release, parse::NetStats,
+    Address, ClusterName, ExpectedNode, RingMember, canonical_release,
+    parse::{JvmStats, NetStats},
 };
 use serde_json::Value;
 use std::sync::Arc;
@@ -130,6 +131,11 @@ impl Cluster for JmxFirstCluster {
             ring::members(&beans, &self.rings, RingUse::States).await
         };
         self.read(node, by_jmx, move || self.nodetool().poll_ring_members(node))
+    }
+
+    fn jvm_stats<'a>(&'a self, node: &'a NodeHost) -> ClusterFuture<'a, Option<JvmStats>> {
+        let by_jmx = |beans: Beans| async move { own_state::jvm_stats(&beans).await.map(Some) };
+        self.read(node, by_jmx, move || self.nodetool().jvm_stats(node))
     }
 
     fn loads<'a>(&'a self, node: &'a NodeHost) -> ClusterFuture<'a, Vec<(Address, u64)>> {

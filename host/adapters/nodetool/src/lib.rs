@@ -228,6 +228,20 @@ impl Cluster for Nodetool {
         Box::pin(async move { Ok(read_schema_versions::read_schema(self, node).await?) })
     }
 
+    fn jvm_stats<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Option<parse::JvmStats>, ClusterError>> {
+        Box::pin(async move {
+            let info = self.info(node).await?;
+            Ok(info.heap_bytes.map(|(heap_used_bytes, heap_max_bytes)| parse::JvmStats {
+                uptime_s: info.uptime_seconds,
+                heap_used_bytes,
+                heap_max_bytes,
+            }))
+        })
+    }
+
     fn loads<'a>(
         &'a self,
         observer: &'a NodeHost,

@@ -3,7 +3,8 @@ use crate::{
     BoxFuture, ClusterError, Cql, Gauge, Jmx, NodeHost, OwnState, PrivateFile, SchemaReport,
 };
 use quorate_ring::{
-    Address, ClusterName, KeyspaceName, Replication, RingMember, Topology, parse::NetStats,
+    Address, ClusterName, KeyspaceName, Replication, RingMember, Topology,
+    parse::{JvmStats, NetStats},
 };
 use std::collections::BTreeMap;
 
@@ -120,6 +121,14 @@ pub trait Cluster: Send + Sync {
     /// Returns a node's mode, and its streams with their bytes.
     fn net_stats<'a>(&'a self, node: &'a NodeHost)
     -> BoxFuture<'a, Result<NetStats, ClusterError>>;
+
+    /// Returns a node's uptime and heap, or `None` if they are not reported.
+    fn jvm_stats<'a>(
+        &'a self,
+        _node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Option<JvmStats>, ClusterError>> {
+        Box::pin(async { Ok(None) })
+    }
 
     /// Reads a gauge of a node.
     fn measure<'a>(

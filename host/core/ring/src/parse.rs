@@ -38,7 +38,7 @@ pub use describering::{describering, token_ranges};
 pub use error::{ParseError, is_unprintable};
 pub use failure_causes::{FailureCause, ToolFailure, classify_failure, missing_program};
 pub use gossipinfo::{GossipEndpoint, gossip_releases, gossipinfo};
-pub use info::{NodeInfo, info};
+pub use info::{JvmStats, NodeInfo, info};
 pub use known_noise::is_noise;
 pub use netstats::{NetStats, StreamBytes, StreamOperation, StreamPlan, StreamSession, netstats};
 pub use pending_tasks::{compactionstats, listpendinghints, tpstats};

@@ -24,6 +24,9 @@ const MIN_FREE_BYTES: u64 = 64 << 20;
 pub(crate) enum DownCause {
     StartBlock,
     ClosedByJob,
+    ClosedBySetting,
+    ClosedPort,
+    NoData,
     FullDisk,
     Heap,
     CommitLog,
@@ -74,13 +77,27 @@ pub(crate) fn diagnose(node: &NodeReading) -> Option<(DownCause, String)> {
         NodeAnswer::NotAsked | NodeAnswer::Serving | NodeAnswer::NoClients => logged_error(node)
             .or_else(|| shown_by(DownCause::Decommissioned, &traces.left_line))
             .or_else(|| shown_by(DownCause::ClosedByJob, &traces.closed_by))
-            .or_else(|| shown_by(DownCause::Drained, &traces.stop_line)),
+            .or_else(|| shown_by(DownCause::Drained, &traces.stop_line))
+            .or_else(|| closed_port(node)),
     };
     Some(found.unwrap_or((DownCause::Unknown, String::new())))
 }
 
 fn shown_by(cause: DownCause, evidence: &Option<String>) -> Option<(DownCause, String)> {
     Some((cause, evidence.clone()?))
+}
+
+fn closed_port(node: &NodeReading) -> Option<(DownCause, String)> {
+    if node.answer != NodeAnswer::NoClients {
+        return None;
+    }
+    if !node.traces.starts_cql? {
+        return Some((DownCause::ClosedBySetting, "start_native_transport: false".into()));
+    }
+    // The port is also closed during a start, a join and a drain.
+    let is_normal = node.streams.as_ref().is_some_and(|stats| stats.mode == "NORMAL");
+    (is_normal && node.is_seen_up() && !node.traces.never_opened_cql)
+        .then(|| (DownCause::ClosedPort, String::new()))
 }
 
 fn logged_error(node: &NodeReading) -> Option<(DownCause, String)> {
@@ -130,6 +147,7 @@ fn cause_of_end(node: &NodeReading) -> Option<(DownCause, String)> {
     };
     shown_by(DownCause::StartBlock, &traces.blocking_job.as_ref().map(|job| format!("job {job}")))
         .or_else(|| shown_by(DownCause::Decommissioned, &traces.left_line))
+        .or_else(|| shown_by(DownCause::NoData, &node.empty_directory))
         .or_else(|| logged_error(node))
         .or_else(orderly_stop)
         .or_else(heap_dump)
@@ -143,6 +161,9 @@ impl DownCause {
         match self {
             Self::StartBlock => "an unfinished job blocks its start",
             Self::ClosedByJob => "a job keeps clients out until the node is repaired",
+            Self::ClosedBySetting => "its configuration keeps the CQL port closed",
+            Self::ClosedPort => "its CQL port was closed, probably with `nodetool disablebinary`",
+            Self::NoData => "a data directory has no data files",
             Self::FullDisk => "a disk ran out of space",
             Self::Heap => "Java ran out of heap memory",
             Self::CommitLog => "a commit log file is damaged",
@@ -177,6 +198,7 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
         false => job_or_service("restart --node", "restart"),
     };
     let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
+    let find_job = ("If an unfinished job has closed the port, finish it", "quorate jobs".into());
     let replace = on_node("replace --node") + " --dry-run";
     let Some((cause, _)) = diagnose(node) else {
         return match (node.is_up(), &node.mark) {
@@ -191,6 +213,26 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
             vec![("Finish that job", format!("quorate continue {job}"))]
         }
         DownCause::ClosedByJob => vec![("Find that job, and continue it", "quorate jobs".into())],
+        DownCause::ClosedBySetting => vec![find_job],
+        DownCause::ClosedPort if node.mark.is_some() => vec![find_job],
+        DownCause::ClosedPort => vec![
+            find_job,
+            (
+                "If no job and no person needs it closed, open the port",
+                on_node("run --node") + " --impact none -- nodetool enablebinary",
+            ),
+        ],
+        DownCause::NoData => vec![
+            (
+                "Do not start it. Check that its disks are mounted, and look again",
+                on_node("node show"),
+            ),
+            ("If its data is lost, plan its replacement", replace),
+            (
+                "Or plan its restore from a backup",
+                on_node("restore-node --node") + " --tag TAG --dry-run",
+            ),
+        ],
         DownCause::FullDisk => {
             vec![(
                 "Free some space, but delete no live SSTable or commit log. Then start it",

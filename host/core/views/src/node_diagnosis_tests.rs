@@ -28,6 +28,30 @@ fn drained_node_in_maintenance_needs_node_start() {
 }
 
 #[test]
+fn node_without_data_is_not_started() {
+    let mut node = stopped(|traces| traces.stop_line = Some("DRAINED".into()));
+    node.empty_directory = Some("/data/2".into());
+    let text = report(vec![node.clone()]).text();
+    for part in ["no data files", "/data/2", "replace --node n1", "restore-node --node n1"] {
+        assert!(text.contains(part) && !text.contains("cassandra start"), "{text}");
+    }
+    node.traces.blocking_job = Some("2rwq".into());
+    assert_eq!(cause(node), "start-block");
+}
+
+#[test]
+fn port_that_is_closed_on_purpose_is_not_opened() {
+    for (node, kind) in [
+        (stopped(|traces| traces.starts_cql = Some(false)), "closed-by-setting"),
+        (stopped(|traces| traces.closed_by = Some("cassandra-env.sh".into())), "closed-by-job"),
+    ] {
+        let node = NodeReading { answer: NodeAnswer::NoClients, ..node };
+        assert_eq!(cause(node.clone()), kind);
+        assert!(!report(vec![node]).text().contains("enablebinary"));
+    }
+}
+
+#[test]
 fn fatal_errors_are_told_apart() {
     for (line, kind) in [
         ("Exception encountered during startup: Invalid yaml", "bad-configuration"),

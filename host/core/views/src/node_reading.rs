@@ -1,6 +1,9 @@
 //! The facts about one node from which `node show` makes its report. `None` stands for a fact that
 //! is unknown.
-use quorate_ring::{Liveness, Node, parse::NetStats};
+use quorate_ring::{
+    Liveness, Node,
+    parse::{JvmStats, NetStats},
+};
 use quorate_schedule::MaintenanceMark;
 
 /// One reading of a node.
@@ -20,6 +23,10 @@ pub struct NodeReading {
     pub disks: Vec<DiskUse>,
     /// The configured directories that the login does not find.
     pub missing_directories: Vec<String>,
+    /// A data directory of a stopped node that has no SSTable.
+    pub empty_directory: Option<String>,
+    /// Its uptime and its heap.
+    pub jvm: Option<JvmStats>,
     /// Its snapshots.
     pub snapshots: Option<SnapshotUse>,
     /// The pending compactions.
@@ -115,6 +122,10 @@ pub struct ProcessTraces {
     pub blocking_job: Option<String>,
     /// The file in which a job keeps the node from clients or from the ring.
     pub closed_by: Option<String>,
+    /// The value of `start_native_transport` in `cassandra.yaml`.
+    pub starts_cql: Option<bool>,
+    /// The log shows that the process has not opened its CQL port since its start.
+    pub never_opened_cql: bool,
 }
 
 impl NodeReading {

@@ -84,7 +84,13 @@ impl NodeReport {
                 row("version", version.clone());
             }
         }
-        row("load", node.load_bytes.map_or("unknown".into(), bytes_text));
+        if let Some(jvm) = node.jvm {
+            row("uptime", duration(jvm.uptime_s.saturating_mul(1000)));
+            let [used, max] = [jvm.heap_used_bytes, jvm.heap_max_bytes].map(bytes_text);
+            row("heap", format!("{used} of {max} used"));
+        }
+        let age = if node.is_seen_up() { "" } else { " (last known)" };
+        row("load", node.load_bytes.map_or("unknown".into(), |bytes| bytes_text(bytes) + age));
         for disk in &node.disks {
             row("disk", format!("{}: {} ({})", disk.mount, disk_text(disk), disk.holds.join(", ")));
         }
@@ -205,6 +211,9 @@ impl NodeReport {
             "version": member.and_then(|member| member.version.as_ref()),
             "maintenance": node.mark.as_ref().map(maintenance_json),
             "load_bytes": node.load_bytes,
+            "uptime_ms": node.jvm.map(|jvm| jvm.uptime_s.saturating_mul(1000)),
+            "heap_used_bytes": node.jvm.map(|jvm| jvm.heap_used_bytes),
+            "heap_max_bytes": node.jvm.map(|jvm| jvm.heap_max_bytes),
             "disks": Vec::from_iter(disks),
             "snapshots": snapshots,
             "pending_compactions": node.compactions,

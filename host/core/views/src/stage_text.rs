@@ -117,7 +117,7 @@ pub(crate) fn position_text(view: &JobView, now: u64) -> Option<String> {
 pub(crate) fn stage_started_text(view: &JobView, nodes: usize, now: u64) -> Option<String> {
     let (position, summary) = (position_text(view, now)?, &view.job.stage()?.planned.summary);
     Some(match nodes {
-        0 => format!("{position}: no nodes selected"),
+        0 => format!("{position}: no node needs this stage"),
         _ if summary.is_empty() => format!("{position}, on {}", counted(nodes, "node")),
         _ => format!("{position}, on {}: {summary}", counted(nodes, "node")),
     })

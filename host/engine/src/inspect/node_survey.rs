@@ -3,6 +3,7 @@ pub(crate) mod machine;
 #[cfg(test)]
 mod machine_tests;
 
+use super::fault_evidence::node_facts::empty_data_directory;
 use crate::{ClusterSurvey, EngineError, installation::RemoteShell, maintenance::read_marks};
 use machine::{LogRequest, MachineReader};
 use quorate_ports::{
@@ -168,6 +169,12 @@ impl NodeReader {
         if sample.is_pending && node.answer == NodeAnswer::Stopped {
             node.notes.push("systemd is about to start Cassandra again".into());
         }
+        if node.answer == NodeAnswer::Stopped {
+            match empty_data_directory(&RemoteShell(&*self.logins, host), &self.conf_dir).await {
+                Ok(directory) => node.empty_directory = directory,
+                Err(why) => node.notes.push(format!("cannot check that it has its data: {why}")),
+            }
+        }
         if !is_seen_up || node.answer != NodeAnswer::Serving {
             match machine.traces(&sample).await {
                 Ok(traces) => node.traces = traces,
@@ -180,6 +187,10 @@ impl NodeReader {
             let errors = compactions.as_ref().err().into_iter().chain(streams.as_ref().err());
             node.notes.extend(errors.map(|error| error.waiting_text()));
             (node.compactions, node.streams) = (compactions.ok(), streams.ok());
+            match self.cluster.jvm_stats(host).await {
+                Ok(jvm) => node.jvm = jvm,
+                Err(error) => node.notes.push(error.waiting_text()),
+            }
         }
     }
 }

@@ -108,8 +108,18 @@ impl HealthCheck {
             // The hint is about quorate's settings, which do not explain a node that is down.
             let is_down = error.kind == CqlErrorKind::Closed
                 && !self.topology.node(node).status.is_up_normal();
+            let may_be_off = error.kind == CqlErrorKind::Closed && !is_down;
+            let is_off = may_be_off
+                && !self.quick
+                && self.cluster.own_state(&queries.host).await.is_ok_and(|own| !own.serving);
             health.problem = Some(match is_down {
                 true => error.message,
+                false if is_off => {
+                    format!("{}: Cassandra runs, but accepts no CQL clients", queries.host.host)
+                }
+                false if may_be_off && self.quick => {
+                    format!("{} (CQL is switched off, or --cql-port is wrong)", error.message)
+                }
                 false => ClusterError::from(error).with_hint_text(),
             });
         }

@@ -39,6 +39,7 @@ impl NodeDisk {
         Ok(StartConfig {
             version,
             bootstrap,
+            max_heap_bytes: self.max_heap_bytes(version),
             cluster_name: self.setting("cluster_name").unwrap_or_else(|| "Test Cluster".into()),
             listen_address: self.setting("listen_address"),
             seeds,
@@ -98,6 +99,15 @@ impl NodeDisk {
         let text = files.map(|file| self.conf_lines(file)).concat().join(" ");
         let (_, rest) = text.rsplit_once(&format!("-Dcassandra.{name}="))?;
         rest.split([' ', '"']).next().map(str::to_owned)
+    }
+
+    fn max_heap_bytes(&self, version: SimRelease) -> Option<u64> {
+        let lines = self.conf_lines(jvm_options_file(version));
+        let size = lines.iter().rev().find_map(|line| line.trim().strip_prefix("-Xmx"))?;
+        let size = size.to_ascii_lowercase();
+        [("g", 30), ("m", 20), ("k", 10), ("", 0)].into_iter().find_map(|(unit, shift)| {
+            size.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(1 << shift)
+        })
     }
 
     fn location(&self) -> io::Result<(String, String)> {

@@ -12,6 +12,10 @@ impl CallContext<'_> {
         state.owns_tokens() || state == RingState::Outside
     }
 
+    pub(crate) fn max_heap_bytes(&self) -> u64 {
+        self.state().ring.config.as_ref().and_then(|it| it.max_heap_bytes).unwrap_or(4 << 30)
+    }
+
     pub(super) fn info(&self) -> String {
         let member = self.member();
         let state = self.cluster.node(self.node);
@@ -34,7 +38,7 @@ impl CallContext<'_> {
         let generation = if self.cluster.gossips(self.node) { state.generation } else { 0 };
         line("Generation No", &generation.to_string());
         line("Uptime (seconds)", &state.uptime_s(self.now).to_string());
-        line("Heap Memory (MB)", "130.85 / 247.50");
+        line("Heap Memory (MB)", &format!("130.85 / {}.00", self.max_heap_bytes() >> 20));
         line("Off Heap Memory (MB)", "0.00");
         line("Data Center", &member.dc);
         line("Rack", &member.rack);

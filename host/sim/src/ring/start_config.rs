@@ -28,6 +28,8 @@ impl BootstrapState {
 pub(crate) struct StartConfig {
     pub(crate) version: SimRelease,
     pub(crate) bootstrap: BootstrapState,
+    /// The value of `-Xmx`.
+    pub(crate) max_heap_bytes: Option<u64>,
     pub(crate) cluster_name: String,
     pub(crate) listen_address: Option<String>,
     pub(crate) seeds: Vec<String>,

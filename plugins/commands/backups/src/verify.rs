@@ -86,7 +86,11 @@ fn verify_share<H: Host + Script + Files>(
         print(node, passed)?;
     }
     match problems.is_empty() {
-        true => Ok(Outcome::done(format!("verified {tag}; parts read here: {}", share.len()))),
+        true => Ok(Outcome::done(match share.len() {
+            0 => format!("other nodes verify the files of {tag}"),
+            1 => format!("verified {tag}: the files of 1 node"),
+            count => format!("verified {tag}: the files of {count} nodes"),
+        })),
         false => Err(Failure::new("damaged", format!("{tag}: {}", problems.join("; ")))),
     }
 }

@@ -48,7 +48,11 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
-    let examples = ["-c prod --impact none -- uptime", "-c prod --script ./patch.sh --canary"];
+    let examples = [
+        "-c prod --impact none -- uptime",
+        "-c prod --impact none --all --max-failures 100% --script ./check.sh",
+        "-c prod --script ./patch.sh --canary",
+    ];
     CommandHelp { shows_impact: true, ..CommandHelp::new(HelpGroup::Nodes, 50, &examples) }
 }
 

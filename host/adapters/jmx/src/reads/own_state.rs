@@ -4,6 +4,17 @@ use crate::value::JavaValue;
 use quorate_ports::OwnState;
 use quorate_ring::parse;
 
+pub(crate) async fn jvm_stats(node: &NodeBeans) -> ReadResult<parse::JvmStats> {
+    let uptime_ms = node.attribute("java.lang:type=Runtime", "Uptime").await?.convert(count)?;
+    node.attribute("java.lang:type=Memory", "HeapMemoryUsage").await?.convert(|heap| {
+        Some(parse::JvmStats {
+            uptime_s: uptime_ms / 1000,
+            heap_used_bytes: count(heap.get("used")?)?,
+            heap_max_bytes: count(heap.get("max")?)?,
+        })
+    })
+}
+
 pub(crate) async fn read(node: &NodeBeans) -> ReadResult<OwnState> {
     // The flag that nodetool reads. That of 3.0 stays set on a drained node.
     let has_gossip = if node.is_before((3, 11)) { "Initialized" } else { "GossipRunning" };

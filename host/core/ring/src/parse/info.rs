@@ -6,6 +6,17 @@ use super::{ParseError, address, line_reader::LineReader, line_reader::NumberedL
 use crate::{DataCenter, HostId, Rack};
 use alloc::{string::String, vec::Vec};
 
+/// The uptime and the heap of a Cassandra process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct JvmStats {
+    /// Seconds since the process started.
+    pub uptime_s: u64,
+    /// The heap in use, which includes garbage.
+    pub heap_used_bytes: u64,
+    /// The limit of the heap.
+    pub heap_max_bytes: u64,
+}
+
 /// A node's own state, from `nodetool info`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeInfo {
@@ -19,6 +30,8 @@ pub struct NodeInfo {
     pub generation: u64,
     /// Seconds since the process started.
     pub uptime_seconds: u64,
+    /// The used heap and its limit, in bytes.
+    pub heap_bytes: Option<(u64, u64)>,
     /// Its data center.
     pub data_center: DataCenter,
     /// Its rack.
@@ -47,11 +60,15 @@ const NAMES: [&str; 7] = [
 pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
     let mut lines = LineReader::new("nodetool info", text);
     let mut found: [Option<(NumberedLine<'_>, &str)>; NAMES.len()] = [None; NAMES.len()];
-    let mut tokens = Vec::new();
+    let (mut tokens, mut heap_bytes) = (Vec::new(), None);
     while let Some(line) = lines.next()? {
         let Some((name, value)) = line.text.split_once(':') else {
             return Err(lines.unexpected(line, "a line `name : value`"));
         };
+        if name.trim_end() == "Heap Memory (MB)" {
+            let bytes = |size: &str| super::load_bytes(&alloc::format!("{} MiB", size.trim()));
+            heap_bytes = value.split_once('/').and_then(|(used, max)| bytes(used).zip(bytes(max)));
+        }
         // A sentence in parentheses stands for tokens that are not shown.
         if name.trim_end() == "Token" && !value.trim().starts_with('(') {
             tokens.push(value.trim().into());
@@ -70,6 +87,7 @@ pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
         native_transport_active: read.value(2, "true or false", |v| v.parse().ok())?,
         generation: read.value(3, "a number", |v| v.parse().ok())?,
         uptime_seconds: read.value(4, "a number", |v| v.parse().ok())?,
+        heap_bytes,
         data_center: DataCenter::new(read.value(5, "a name", text)?),
         rack: Rack::new(read.value(6, "a name", text)?),
         tokens,
@@ -121,6 +139,7 @@ Token                  : 2
         assert_eq!((info.generation, info.uptime_seconds), (0, 101));
         assert_eq!((info.data_center.as_str(), info.rack.as_str()), ("dc: 1", "rack 1"));
         assert_eq!(info.tokens, ["1", "2"]);
+        assert_eq!(info.heap_bytes, Some((102 << 20, 495 << 19)));
     }
 
     #[test]

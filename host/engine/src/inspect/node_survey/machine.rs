@@ -137,7 +137,11 @@ impl<S: NodeShell> MachineReader<S> {
             paths.map_or("", |paths| &paths.conf_dir),
             paths.and_then(|paths| paths.storage_dir.as_deref()).unwrap_or_default(),
         ];
+        let yaml = self.installation.yaml.as_ref().ok();
+        let starts_cql = yaml.and_then(|yaml| yaml.scalar("start_native_transport").ok());
         let mut traces = ProcessTraces {
+            starts_cql: starts_cql
+                .map(|set| set.is_none_or(|it| !it.eq_ignore_ascii_case("false"))),
             conf_dir: paths.map(|paths| paths.conf_dir.clone()),
             fatal_line: sample.error.clone().filter(|_| sample.is_fatal),
             closed_by: sample.closed_by.clone().or(sample.unjoined_by.clone()),
@@ -157,6 +161,7 @@ impl<S: NodeShell> MachineReader<S> {
                 "stop" => traces.stop_line = Some(value),
                 "halt" => traces.halt_line = Some(value),
                 "heap" => traces.heap_line = Some(value),
+                "unopened" => traces.never_opened_cql = true,
                 "left" => traces.left_line = Some(value),
                 _ => {}
             }

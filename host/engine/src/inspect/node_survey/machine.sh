@@ -92,8 +92,10 @@ traces() {
     /Stopping gossip by operator/ { is_silenced = 1 }
     /StorageServiceShutdownHook| - DRAINED/ || /Announcing shutdown/ && !is_silenced { if (stop == "") stop = $0 }
     / - DECOMMISSIONED/ { left = $0 }
+    /Configuration location|Cassandra version:|Not starting native/ { unopened = "yes" }
+    /listening for CQL clients/ { unopened = "" }
     END {
-      say("stop", stop); say("halt", halt); say("left", left)
+      say("stop", stop); say("halt", halt); say("left", left); say("unopened", unopened)
       if (minute >= heap_at && minute - heap_at <= 5) say("heap", heap)
     }'
 }

@@ -64,6 +64,14 @@ fn old_log_lines_are_no_traces() {
 }
 
 #[test]
+fn start_has_not_opened_cql_until_it_listens() {
+    let start = entry("INFO", "Cassandra version: 4.1.9");
+    assert!(traces(&[(LOG, &start)]).never_opened_cql);
+    let found = traces(&[(LOG, &(start + &entry("INFO", "Starting listening for CQL clients")))]);
+    assert_eq!((found.never_opened_cql, found.starts_cql), (false, Some(true)));
+}
+
+#[test]
 fn reads_kernel_kills_and_start_blocks() {
     let block = "JVM_OPTS=\"-Dx=being_restored_by_quorate_job_2rwq\" # quorate until-restored\n";
     let kernel = "[  5.0] Killed process 6 (rclone)\n[  990.1] Killed process 7 (java)\n";
