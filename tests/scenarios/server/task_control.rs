@@ -54,7 +54,7 @@ async fn failed_task_prints_its_error_and_can_be_cancelled() {
         explained += &server.run(&format!("explain {job} {}", node.address)).await.code(0).out;
     }
     assert_eq!(explained.matches("the job is cancelled").count(), 2, "{explained}");
-    server.run("jobs --state cancelled").await.code(0).assert_stdout(" 0%  prod: run");
+    server.run("jobs --state cancelled").await.code(0).assert_stdout(" 0%  admin  prod: run");
     server.shutdown().await;
 }
 

@@ -130,6 +130,10 @@ fn nodes_text(view: &JobView, running: bool) -> String {
             }
             (None, _) => (overall.word(), String::new(), other_stage_detail(overall).into()),
         };
+        let is_over = view.job.end().is_some() || view.job.cancelled().is_some();
+        let is_untouched = state == NodePhase::Waiting.word()
+            && run.is_none_or(|run| run.attempt == 0 && !run.out);
+        let state = if is_over && is_untouched { "not begun" } else { state };
         let (key, dc, rack) = (view.key(node), &place.data_center, &place.rack);
         let line = format!("{key:<width$}  {dc:<6} {rack:<6} {state:<11} {spent:>7}  {detail}");
         let _ = writeln!(text, "{}", line.trim_end());
@@ -162,6 +166,8 @@ fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> St
         (None, NodePhase::Waiting) if running => hold_reason(view, run)
             .map(|reason| reason_text(&view.definition, topology, &reason))
             .unwrap_or_default(),
+        // An earlier stage may have changed the node.
+        (None, NodePhase::Waiting) if view.job.stages().len() > 1 => "in this stage".into(),
         (None, _) => String::new(),
     }
 }

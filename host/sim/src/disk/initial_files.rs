@@ -72,6 +72,9 @@ impl NodeDisk {
     pub(crate) fn launch_with_data(&self, host_id: &str) -> io::Result<StartConfig> {
         let config =
             self.launch().ok_or_else(|| io::Error::other("the new installation doesn't start"))?;
+        if config.starts_native_transport {
+            self.append_log("INFO", "Starting listening for CQL clients");
+        }
         self.append_log("INFO", "Startup complete");
         self.fill_tables(host_id).map(|()| config)
     }

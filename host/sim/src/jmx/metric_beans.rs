@@ -13,7 +13,7 @@ pub(super) fn of_jvm(call: &CallContext<'_>) -> Vec<Bean> {
     let heap = Java::Composite(vec![
         ("committed", Java::Long(259_522_560)),
         ("init", Java::Long(268_435_456)),
-        ("max", Java::Long(259_522_560)),
+        ("max", Java::Long(call.max_heap_bytes())),
         ("used", Java::Long(137_206_170)),
     ]);
     let collections = |count: u64| {

@@ -132,6 +132,16 @@ fn people_see_the_saved_name_and_json_keeps_cassandras() {
 }
 
 #[test]
+fn nodes_of_a_cancelled_job_do_not_wait() {
+    let mut view = job(3, harmless());
+    run(&mut view, NodeId(0), done());
+    assert_eq!(job_report(&view, false).matches("waiting").count(), 2);
+    quorate_views::show_as_cancelled(&mut view);
+    assert_eq!(job_report(&view, false).matches("not begun").count(), 2);
+    assert_eq!(job_json(&view, false)["nodes"][1]["state"], "waiting");
+}
+
+#[test]
 fn same_error_is_printed_once_and_whole() {
     let (mut view, cause) = (job(3, harmless()), "long ".repeat(100));
     for node in [1, 2].map(NodeId) {
