@@ -41,13 +41,15 @@ old_tags() {
   done
 }
 
-# `backup` keeps this draft until it has uploaded its snapshot.
+# `backup` keeps a draft until it has uploaded its snapshot, in a directory that is private to its
+# account. Medusa clears its snapshot when it has finished.
 refuse_unfinished_backup() {
-  for draft in "$directory"/.quorate-*/backups/draft.json; do
-    tag=${draft%/backups/draft.json}
-    tag=${tag##*/.quorate-}
+  for place in "$directory"/.quorate-* "$1"snapshots/medusa-*; do
+    tag=${place##*/}
+    case $tag in .quorate-*) [ -f "$place/backups/draft.json" ] || [ ! -x "$place" ] || continue ;; esac
+    tag=${tag#.quorate-}
     case $newline$tags$newline in *"$newline$tag$newline"*)
-      [ ! -f "$draft" ] || is_kept "$tag" ||
+      is_kept "$tag" ||
         fail "the snapshot $tag belongs to an unfinished backup: finish its job, or cancel that job and add --older-than 0"
       ;;
     esac

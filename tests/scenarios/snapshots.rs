@@ -92,7 +92,9 @@ async fn tag_clears_only_its_snapshot_at_any_age() {
     let job = env.run_job("backup", &["--upload", "false"]).await.code(1).job_id();
     clear(&["--tag", "b*"]).await.code(1).assert_stdout("belongs to an unfinished backup");
     assert_snapshots(&env, &[&format!("backup-{job}"), "old"]);
-    clear(&["--tag", "b*", "--older-than", "0"]).await.code(0);
+    env.sim.disk(0).take_snapshot("medusa-1", TEN_DAYS);
+    clear(&["--tag", "m*"]).await.code(1).assert_stdout("belongs to an unfinished backup");
+    clear(&["--tag", "b*,m*", "--older-than", "0"]).await.code(0);
     assert_snapshots(&env, &["old"]);
     env.shutdown().await;
 }

@@ -9,8 +9,13 @@ use quorate_sdk::{
 
 const USE_SNAPSHOT: &str = "--use-existing-snapshot";
 /// nodetool prints a row for each table of each snapshot, which is more than the host hands over.
+/// A tag is left out while Medusa uploads it, which can outlast its cancelled job.
 const LIST_TAGS: &str = r#"rows=$("$@" listsnapshots) || exit
-printf '%s\n' "$rows" | awk 'sub(/^medusa-/, "", $1) && !seen[$1]++ { print $1 }'
+running=$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' ' ')
+printf '%s\n' "$rows" | awk 'sub(/^medusa-/, "", $1) && !seen[$1]++ { print $1 }' |
+  while IFS= read -r tag; do
+    case $running in *" --backup-name $tag "*) ;; *) printf '%s\n' "$tag" ;; esac
+  done
 # C* impact: none
 "#;
 
