@@ -9,6 +9,8 @@ pub(crate) const COLUMNS: [&str; 6] = ["TAG", "TAKEN", "AGE", "SIZE", "CONTENT",
 /// The host's limit for the value of a run.
 const MAX_VALUE_BYTES: usize = 8 << 10;
 const MAX_NAMED_NODES: usize = 3;
+/// The automatic snapshots of one statement are at most this far apart: a truncation's timeout.
+const SAME_STATEMENT_MS: u64 = 60_000;
 
 /// The number of a node's snapshots, and `BYTES SECONDS CONTENT TAG` of the largest.
 pub(crate) type NodeSnapshots = (usize, Vec<String>);
@@ -40,6 +42,41 @@ struct ClusterSnapshot<'a> {
     taken_ms: u64,
     contents: BTreeSet<&'a str>,
     nodes: Vec<&'a str>,
+    /// The number of further tags that were merged into this one.
+    similar: usize,
+}
+
+/// Splits the tag of a `TRUNCATE` or `DROP` into its kind and table, and the node's time.
+fn automatic(tag: &str) -> Option<((&str, &str), u64)> {
+    let (kind, rest) = tag.split_once('-')?;
+    let (time, table) = rest.split_once('-')?;
+    matches!(kind, "truncated" | "dropped").then_some(((kind, table), time.parse().ok()?))
+}
+
+/// Merges the tags of one statement into the earliest, so that a missing node stands out.
+fn merge_automatic<'a>(
+    by_tag: BTreeMap<&'a str, ClusterSnapshot<'a>>,
+) -> Vec<(&'a str, ClusterSnapshot<'a>)> {
+    let mut all = Vec::<(&str, ClusterSnapshot<'_>)>::new();
+    let mut latest = BTreeMap::<_, (usize, u64)>::new();
+    for (tag, snapshot) in by_tag {
+        if let Some((subject, time)) = automatic(tag) {
+            let key = (subject, snapshot.contents.clone());
+            if let Some(&(index, since)) = latest.get(&key)
+                && let (_, first) = &mut all[index]
+                && time.abs_diff(since) <= SAME_STATEMENT_MS
+                && !snapshot.nodes.iter().any(|node| first.nodes.contains(node))
+            {
+                first.bytes += snapshot.bytes;
+                first.nodes.extend(snapshot.nodes);
+                first.similar += 1;
+                continue;
+            }
+            latest.insert(key, (all.len(), time));
+        }
+        all.push((tag, snapshot));
+    }
+    all
 }
 
 fn parse_line(line: &str) -> Option<(u64, u64, &str, &str)> {
@@ -67,7 +104,7 @@ pub(crate) fn rows(results: &[NodeValue<NodeSnapshots>], now_ms: u64) -> Vec<[St
             snapshot.nodes.push(&result.node);
         }
     }
-    let mut all = Vec::from_iter(by_tag);
+    let mut all = merge_automatic(by_tag);
     all.sort_by_key(|(_, snapshot)| snapshot.taken_ms);
     let row = |(tag, snapshot): (&str, ClusterSnapshot<'_>)| {
         let mut nodes = format!("{}/{}", snapshot.nodes.len(), results.len());
@@ -76,7 +113,11 @@ pub(crate) fn rows(results: &[NodeValue<NodeSnapshots>], now_ms: u64) -> Vec<[St
         }
         let content = Vec::from_iter(snapshot.contents).join(" or ").replace('/', " ");
         let taken_ms = snapshot.taken_ms;
-        [tag.into(), utc(taken_ms), age(taken_ms, now_ms), bytes(snapshot.bytes), content, nodes]
+        let tag = match snapshot.similar {
+            0 => tag.into(),
+            count => format!("{tag} and {count} similar"),
+        };
+        [tag, utc(taken_ms), age(taken_ms, now_ms), bytes(snapshot.bytes), content, nodes]
     };
     all.into_iter().map(row).collect()
 }
@@ -128,6 +169,24 @@ mod tests {
             ]
         );
         assert_eq!(gaps(&results), [""; 0]);
+    }
+
+    #[test]
+    fn snapshots_of_one_truncation_share_a_row() {
+        let with = |node, times: &[u32]| {
+            let lines = times.iter().map(|time| format!("5 60 shop.t truncated-{time}-t"));
+            result(node, Some((times.len(), lines.collect())))
+        };
+        let results = [with("n1", &[100_000, 101_000]), with("n2", &[100_007, 200_000])];
+        let rows = rows(&results, 0).into_iter().map(|[tag, .., nodes]| format!("{tag} {nodes}"));
+        assert_eq!(
+            Vec::from_iter(rows),
+            [
+                "truncated-100000-t and 1 similar 2/2",
+                "truncated-101000-t 1/2: n1",
+                "truncated-200000-t 1/2: n2"
+            ]
+        );
     }
 
     #[test]
