@@ -90,7 +90,7 @@ def killed_node_is_started_and_repaired(cluster: Cluster, quorate: Quorate) -> N
         operator.run(f"node show {node}", code=1),
         rf"^{node}: down ",
         # SIGKILL leaves no trace, and older lines of the log must not be taken for one.
-        r"^likely cause .*no cause",
+        r"^likely cause .*none found",
         r"^ring +DN ",
         f"quorate node start {node} -c prod",
     )
@@ -158,7 +158,7 @@ def automatic_snapshots_are_listed(cluster: Cluster, quorate: Quorate) -> None:
     for prefix in ("truncated-", "dropped-"):
         # Each node puts its own time into the tag.
         counts = re.findall(rf"^{prefix}.* listed\.rows +(\d)/3", listed, re.MULTILINE)
-        assert sum(map(int, counts)) == len(cluster.nodes), listed
+        assert counts == ["3"], listed
 
 
 def check_clears_only(cluster: Cluster, operator: Operator, prefix: str) -> None:

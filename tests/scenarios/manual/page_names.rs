@@ -75,14 +75,14 @@ fn replace_each(text: &str, start: &str, replace: impl Fn(&str) -> String) -> St
 fn names_of_a_run_become_those_of_the_page() {
     let mut names = PageNames::default();
     names.set_network("127.10.9.1", "10.0.0.1");
-    names.add_path("/tmp/a", "/home/anna");
+    names.add_path("/tmp/a", "/home/ann");
     names.add_path("file:///tmp/a/store", "s3://backups");
     for id in ["3aaaaaaa", "3aaaaaaa", "3bbbbbbb"] {
         names.add_jobs(&format!("09:30:00Z job {id} on prod: backup"));
     }
     for (real, shown) in [
         ("127.10.9.2  sees 127.10.9.3 up", "10.0.0.2    sees 10.0.0.3 up"),
-        ("/tmp/a/b file:///tmp/a/store", "/home/anna/b s3://backups"),
+        ("/tmp/a/b file:///tmp/a/store", "/home/ann/b s3://backups"),
         ("job 3bbbbbbb: nightly-3aaaaaaa", "job 2rx01kpd: nightly-2rwq63lq"),
         ("(by operator@ci-7.example)", "(by anna@laptop)"),
     ] {

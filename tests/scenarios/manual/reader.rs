@@ -72,7 +72,7 @@ impl Reader {
         let env = TestEnv::from_spec(spec).await;
         let mut names = PageNames::default();
         names.set_network(&env.sim.address(0), "10.0.0.1");
-        names.add_path(env.home.path().to_str().unwrap(), "/home/anna");
+        names.add_path(env.home.path().to_str().unwrap(), "/home/ann");
         let mut reader = Self { env, placeholders: Vec::new(), transcript: String::new(), names };
         reader.write(".ssh/config", &fs::read_to_string(reader.env.sim.ssh_config()).unwrap());
         fs::create_dir(reader.path("bin")).unwrap();

@@ -178,7 +178,7 @@ impl DownCause {
             Self::Reboot => "the machine rebooted, and Cassandra did not start with it",
             Self::Unreachable => "its machine does not answer",
             Self::NoAccess => "quorate cannot query it, but Cassandra may be running",
-            Self::Unknown => "its logs and disks show no cause",
+            Self::Unknown => "none found in its logs or on its disks",
         }
     }
 }
