@@ -86,3 +86,18 @@ pub(crate) fn upload<H: Host + Nodetool + Shell>(
     node.note(ResultNote::product(&product));
     Ok(Outcome::done(product))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::process::Command;
+
+    /// The shell stands in for Medusa, since its own arguments name a backup.
+    #[test]
+    fn snapshot_that_medusa_uploads_is_not_listed() {
+        let nodetool = ["sh", "-c", "echo medusa-held-1 shop; echo medusa-held shop"];
+        let words = [&["-c", LIST_TAGS, "sh"], &nodetool[..], &["--backup-name", "held-1"]];
+        let output = Command::new("sh").args(words.concat()).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout), "held\n");
+    }
+}
