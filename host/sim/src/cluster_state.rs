@@ -109,7 +109,8 @@ pub(crate) struct NodeState {
     /// The process started with an empty data directory.
     pub(crate) started_empty: bool,
     pub(crate) pending_compactions: usize,
-    pub(crate) compaction_throughput: u64,
+    /// The value of `setcompactionthroughput`, until the process ends.
+    pub(crate) compaction_throughput: Option<u64>,
     pub(crate) background: BackgroundWork,
     pub(crate) heartbeat: HeartbeatCounter,
     /// The nodes that this node's `nodetool status` shows as up or down, whatever is true.
@@ -203,7 +204,7 @@ impl ClusterState {
                     service_has_exited: false,
                     started_empty: false,
                     pending_compactions: 0,
-                    compaction_throughput: 64,
+                    compaction_throughput: None,
                     background: BackgroundWork::default(),
                     heartbeat,
                     misreported: BTreeMap::new(),
@@ -472,7 +473,7 @@ impl ClusterState {
         let state = &mut self.nodes[node];
         state.generation = (self.epoch_s + at.as_secs()).max(state.generation + 1);
         state.launched = at;
-        (state.binary_disabled, state.handoff) = (false, None);
+        (state.binary_disabled, state.handoff, state.compaction_throughput) = (false, None, None);
         (state.ring.failed, state.ring.has_empty_plan) = (false, false);
         state.ring.has_ever_failed = false;
         state.started_empty = state.data_is_missing;

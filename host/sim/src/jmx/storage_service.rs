@@ -44,7 +44,7 @@ pub(super) fn attribute(call: &CallContext<'_>, name: &str) -> Option<Answer> {
         "PartitionerName" => Java::text("org.apache.cassandra.dht.Murmur3Partitioner"),
         "SchemaVersion" => Java::Text(call.world.schema_version(call.node, state.schema_disagrees)),
         "LoadString" => Java::Text(call.member().load()),
-        "CompactionThroughputMbPerSec" => Java::Int(state.compaction_throughput as i32),
+        "CompactionThroughputMbPerSec" => Java::Int(call.compaction_throughput() as i32),
         "Keyspaces" => Java::texts(call.replications().into_iter().map(|(name, _)| name)),
         _ => match ring_attribute(call, name)? {
             Java::TextList(_) if is_starting => Java::List(Vec::new()),

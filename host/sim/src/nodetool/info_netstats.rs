@@ -116,7 +116,7 @@ impl CallContext<'_> {
                 if pending > 0 { format!("- shop.orders: {pending}\n") } else { String::new() };
             return format!("pending tasks: {pending}\n{per_table}\n");
         }
-        let throughput = match self.cluster.node(self.node).compaction_throughput {
+        let throughput = match self.compaction_throughput() {
             0 => "throttling disabled (0)".to_owned(),
             mb => format!("{mb}.0"),
         };

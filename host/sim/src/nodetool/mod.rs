@@ -317,6 +317,12 @@ impl CallContext<'_> {
         settings.remove(key).unwrap_or_default()
     }
 
+    /// Returns the limit of compactions in MiB/s; 0 means none.
+    pub(crate) fn compaction_throughput(&self) -> u64 {
+        let in_yaml = || self.setting("compaction_throughput_mb_per_sec").parse().ok();
+        self.state().compaction_throughput.or_else(in_yaml).unwrap_or_default()
+    }
+
     fn render(&self, command: &str) -> ToolReply {
         match command {
             "status" => self.status(),
@@ -358,7 +364,7 @@ impl CallContext<'_> {
                 ToolReply::out(format!("Current max hint window: {ms} ms\n"))
             }
             "getcompactionthroughput" => {
-                let mb = self.cluster.node(self.node).compaction_throughput;
+                let mb = self.compaction_throughput();
                 ToolReply::out(format!("Current compaction throughput: {mb} MB/s\n"))
             }
             "listsnapshots" => ToolReply::out("Snapshot Details: \nThere are no snapshots\n"),
@@ -423,7 +429,7 @@ fn apply_change(
         // Also with `join_ring=false`: nodetool asks only whether the node has tokens.
         "join" => return Some(usage_error("This node has already joined the ring.")),
         "setcompactionthroughput" => match rest.first().and_then(|value| value.parse().ok()) {
-            Some(value) => state.compaction_throughput = value,
+            Some(value) => state.compaction_throughput = Some(value),
             None => {
                 return Some(usage_error("Required parameters are missing: compaction_throughput"));
             }

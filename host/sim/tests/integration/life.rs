@@ -399,3 +399,20 @@ async fn reboot_kills_processes_and_changes_boot_id() {
     assert_eq!(events_of(&sim, 0), []);
     sim.stop().await.unwrap();
 }
+
+#[tokio::test]
+async fn start_takes_the_compaction_throughput_from_the_yaml() {
+    let sim = Sim::start(fast(SimSpec::default())).await.unwrap();
+    let node = connect(&sim, 0).await.unwrap();
+    let read = async || node.run("nodetool getcompactionthroughput").await.text();
+    node.run("nodetool setcompactionthroughput 5").await;
+    let path = sim.disk(0).yaml();
+    let yaml = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(path, yaml + "compaction_throughput_mb_per_sec: 32\n").unwrap();
+    assert!(read().await.contains(" 5 MB/s"));
+    sim.kill(0);
+    sim.start_node(0);
+    sim.wait_until(LIMIT, |sim| sim.phase(0) == ProcessPhase::Up).await.unwrap();
+    assert!(read().await.contains(" 32 MB/s"));
+    sim.stop().await.unwrap();
+}
