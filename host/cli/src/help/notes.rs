@@ -19,11 +19,16 @@ On a local cluster, --protect applies only to those who use the same cluster
 file. To protect a cluster for a whole team, set it on a server (--server URL).
 ";
 
+const DISKS: &str = "
+For the disks and the load of every node, run `quorate node show -c NAME`.
+";
+
 /// Returns the note of a built-in verb; empty if it has none.
 pub(super) fn note_of(verb: &str) -> &'static str {
     match verb {
         "serve" | "schedule" | "schedule add" => FIRST_SCHEDULE,
         "cluster add" | "cluster set" => PROTECTION,
+        "health" => DISKS,
         _ => "",
     }
 }

@@ -165,7 +165,8 @@ impl NamedCluster {
         }
         if saved.is_protected() && selection.without.contains(PROTECT_SETTING) {
             return Err(EngineError::usage("--without cannot turn the protection off")
-                .hint(format!("to consent to this job, use --confirm {name} instead")));
+                .hint(format!("to consent to this job, use --confirm {name} instead"))
+                .hint(format!("to end it, run `quorate cluster set {name} --unset protect`")));
         }
         Ok(Some(Self { uses_saved_seeds: selection.uses_saved_seeds(), ..cluster }))
     }
