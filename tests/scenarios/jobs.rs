@@ -138,7 +138,7 @@ async fn stop_after_leaves_nodes_that_continue_runs() {
         .await
         .code(0)
         .assert_stdout("state    stopped")
-        .assert_stdout(" waiting\n");
+        .assert_stdout(" not begun\n");
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
     env.shutdown().await;

@@ -385,7 +385,7 @@ async fn cql_and_stress() {
     let mut reader = prod().await;
     reader.prepare("quorate stress -c prod --duration 1s && quorate repair -c prod").await;
     reader.follow("docs/how-to/cql-and-stress.md").await;
-    for text in ["  1 | lamp", "[[\"5.0.4\"]]", "failed:   0", "dropped keyspace"] {
+    for text in ["  1 |  Ada", "[[\"5.0.4\"]]", "failed:   0", "dropped keyspace"] {
         reader.assert_printed(text);
     }
     reader.env.shutdown_unharmed().await;

@@ -236,7 +236,7 @@ async fn continue_refuses_when_another_cluster_answers() {
             &format!("--host-map FILE, and put this in the file:\n       {} HOST", IDS[0]),
         );
         assert_eq!(seen(&case).len(), 1, "{:?}", seen(&case));
-        case.run_cli(&["show", &job]).await.code(0).assert_stdout(" waiting\n");
+        case.run_cli(&["show", &job]).await.code(0).assert_stdout(" not begun\n");
     }
 }
 

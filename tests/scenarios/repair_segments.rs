@@ -162,7 +162,7 @@ async fn partial_repairs_state_their_share() {
 async fn repair_of_a_dead_node_names_its_start() {
     let env = TestEnv::new(1, 3, 1).await;
     env.kill_node(2).await;
-    env.expect_line("repair --node @2", 3, "quorate node start").await;
+    env.expect_line("repair --node @2", 3, "start it (see `quorate node show @2").await;
     env.expect_line("repair --node @0", 1, "the replica @2 is down").await;
     env.shutdown().await;
 }

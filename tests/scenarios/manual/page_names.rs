@@ -50,7 +50,7 @@ impl PageNames {
         }
         let text = replace_each(&text, "operator@", |rest| {
             let is_host = |it: char| it.is_alphanumeric() || "-._".contains(it);
-            format!("anna@laptop{}", rest.trim_start_matches(is_host))
+            format!("ops@laptop{}", rest.trim_start_matches(is_host))
         });
         let (real, shown) = &self.network;
         replace_each(&text, real, |rest| {
@@ -84,7 +84,7 @@ fn names_of_a_run_become_those_of_the_page() {
         ("127.10.9.2  sees 127.10.9.3 up", "10.0.0.2    sees 10.0.0.3 up"),
         ("/tmp/a/b file:///tmp/a/store", "/home/ann/b s3://backups"),
         ("job 3bbbbbbb: nightly-3aaaaaaa", "job 2rx01kpd: nightly-2rwq63lq"),
-        ("(by operator@ci-7.example)", "(by anna@laptop)"),
+        ("(by operator@ci-7.example)", "(by ops@laptop)"),
     ] {
         assert_eq!(names.translate(real), shown);
     }

@@ -155,7 +155,7 @@ impl MarkDuty {
     /// Returns `true` if there was a mark.
     async fn remove(&self, is_purpose: bool) -> Result<bool, MarkError> {
         let (serial, mark) = self.read().await?;
-        // An earlier removal may have reached too few nodes, or only a silent one may have the mark.
+        // An earlier removal may have reached too few nodes, or a silent one may have the mark.
         if is_purpose || serial > 0 {
             self.write(serial, None).await?;
         }
