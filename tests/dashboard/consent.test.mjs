@@ -42,6 +42,6 @@ export async function protectedClusterAsksOnlyBeforeDanger() {
     await page.click("#run");
     await see(page, "#state", "done");
   } finally {
-    await setProtection(undefined);
+    await setProtection(false);
   }
 }
