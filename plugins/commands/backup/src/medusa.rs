@@ -97,7 +97,7 @@ mod tests {
     fn snapshot_that_medusa_uploads_is_not_listed() {
         let nodetool = ["sh", "-c", "echo medusa-held-1 shop; echo medusa-held shop"];
         let words = [&["-c", LIST_TAGS, "sh"], &nodetool[..], &["--backup-name", "held-1"]];
-        let output = Command::new("sh").args(words.concat()).output().unwrap();
+        let output = Command::new("sh").args(words.concat()).output().expect("sh runs");
         assert_eq!(String::from_utf8_lossy(&output.stdout), "held\n");
     }
 }

@@ -163,7 +163,7 @@ fn plan_stops_before_load_and_shows_truncate() {
     let load = plan(&context(json!({"table": ["carts"]}))).unwrap().stages.remove(4);
     let advice = load.no_way_back.unwrap();
     assert!(advice.contains("TRUNCATE statements"), "{advice}");
-    assert!(advice.contains("Truncate only if no node was skipped"), "{advice}");
+    assert!(advice.contains("Do not truncate if a node was skipped"), "{advice}");
     for wrong in [
         json!({"keyspace-name": []}),
         json!({"keyspace-name": ["system"]}),
