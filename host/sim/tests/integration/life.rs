@@ -402,7 +402,8 @@ async fn reboot_kills_processes_and_changes_boot_id() {
 
 #[tokio::test]
 async fn start_takes_the_compaction_throughput_from_the_yaml() {
-    let sim = Sim::start(fast(SimSpec::default())).await.unwrap();
+    let sim =
+        Sim::start(fast(SimSpec { data_directories: 1, ..SimSpec::default() })).await.unwrap();
     let node = connect(&sim, 0).await.unwrap();
     let read = async || node.run("nodetool getcompactionthroughput").await.text();
     node.run("nodetool setcompactionthroughput 5").await;
