@@ -62,7 +62,7 @@ pub struct ErrorExtra {
     /// The time in milliseconds after which the host gave up. Set with the code `timed-out`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
-    /// The gate that kept the node unhealthy when a `wait` timed out: `not-serving`, `hints`, …
+    /// The gate at which a `wait` timed out, such as `hints`; or `starting`, with `nodetool`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gate: Option<String>,
     /// The end of the action's standard output at the time of the error.

@@ -51,7 +51,7 @@ pub struct BackupContext {
 pub enum JobState {
     /// The job runs, or can be continued.
     Open,
-    /// The job is done or cancelled, and none of its nodes runs.
+    /// The job is done or cancelled. If it was interrupted, its last commands may still run.
     Closed,
     /// quorate has no such job on this cluster.
     #[serde(other)]

@@ -72,7 +72,7 @@ impl From<ActionOptions> for action::ActionOptions {
 pub struct ErrorExtra {
     /// The time in milliseconds after which the host gave up. Set with the code `timed-out`.
     pub timeout_ms: Option<u64>,
-    /// The gate that kept the node unhealthy when a `wait` timed out: `not-serving`, `hints`, …
+    /// The gate at which a `wait` timed out, such as `hints`; or `starting`, with `nodetool`.
     pub gate: Option<String>,
     /// The end of the action's standard output. A remedy or an argument adds a private suffix.
     pub stdout: String,

@@ -436,7 +436,7 @@ export type CqlRows = {
 export type ErrorExtra = {
   /** The name of the command's argument that is at fault. */
   argument?: string;
-  /** The gate that kept the node unhealthy when a `wait` timed out: `not-serving`, `hints`, … */
+  /** The gate at which a `wait` timed out, such as `hints`; or `starting`, with `nodetool`. */
   gate?: string;
   /** The step that helps after a command's failure. */
   remedy?: Remedy;
@@ -519,7 +519,7 @@ export type JmxOptions = {
 export type JobState =
   /** The job runs, or can be continued. */
   | 'open'
-  /** The job is done or cancelled, and none of its nodes runs. */
+  /** The job is done or cancelled. If it was interrupted, its last commands may still run. */
   | 'closed'
   /** quorate has no such job on this cluster. */
   | 'unknown';

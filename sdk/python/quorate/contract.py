@@ -530,7 +530,7 @@ Remedy = Literal[
 ErrorExtra = TypedDict("ErrorExtra", {
     # The name of the command's argument that is at fault.
     "argument": str | None,
-    # The gate that kept the node unhealthy when a `wait` timed out: `not-serving`, `hints`, …
+    # The gate at which a `wait` timed out, such as `hints`; or `starting`, with `nodetool`.
     "gate": str | None,
     # The step that helps after a command's failure.
     "remedy": Remedy | None,
@@ -604,7 +604,7 @@ JmxOptions = TypedDict("JmxOptions", {
 JobState = Literal[
     # The job runs, or can be continued.
     "open",
-    # The job is done or cancelled, and none of its nodes runs.
+    # The job is done or cancelled. If it was interrupted, its last commands may still run.
     "closed",
     # quorate has no such job on this cluster.
     "unknown",

@@ -440,7 +440,7 @@ type ErrorExtra struct {
 	// The name of the command's argument that is at fault.
 	Argument string `json:"argument,omitzero"`
 
-	// The gate that kept the node unhealthy when a `wait` timed out: `not-serving`, `hints`, …
+	// The gate at which a `wait` timed out, such as `hints`; or `starting`, with `nodetool`.
 	Gate string `json:"gate,omitzero"`
 
 	// The step that helps after a command's failure.
@@ -542,7 +542,7 @@ type JobState string
 // The job runs, or can be continued.
 const JobStateOpen = "open"
 
-// The job is done or cancelled, and none of its nodes runs.
+// The job is done or cancelled. If it was interrupted, its last commands may still run.
 const JobStateClosed = "closed"
 
 // quorate has no such job on this cluster.
