@@ -69,6 +69,7 @@ impl Job {
                 "it is {}; to stop waiting for it, run `quorate skip JOB NODE` first",
                 phase.word()
             )),
+            Some(NodePhase::Failed) => Some("it has failed".into()),
             Some(phase) => Some(format!("it is {}", phase.as_str())),
         }
     }
