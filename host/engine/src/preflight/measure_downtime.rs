@@ -128,8 +128,7 @@ impl Downtime {
 }
 
 fn hint_window_seconds(installation: &Installation) -> Option<u64> {
-    let is_off = |text: &str| ["false", "no", "off"].contains(&text.to_lowercase().as_str());
-    if installation.setting("hinted_handoff_enabled").is_some_and(is_off) {
+    if installation.setting("hinted_handoff_enabled").is_some_and(quorate_confedit::is_false) {
         return Some(0);
     }
     let Some(text) = installation.setting("max_hint_window") else {

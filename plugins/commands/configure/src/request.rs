@@ -158,7 +158,7 @@ impl ConfigureRequest {
         // A node that refuses to start without UUIDs has written nothing, and needs its old yaml.
         let keys = self.keys.iter().filter(|(key, value)| {
             key != settings::SSTABLE_UUIDS_KEY
-                || value.as_ref().is_some_and(|value| value != "false")
+                || value.as_ref().is_some_and(|value| !quorate_confedit::is_false(value))
         });
         let mut keys = keys.map(|(key, _)| top(key));
         keys.find(|key| settings::IRREVERSIBLE_KEYS.contains(key))

@@ -94,9 +94,11 @@ fn protected_in_yaml(yaml: &Yaml) -> ProtectedSettings {
         "data_file_directories" => Ok(yaml.list(key)?.map(|list| list.join("\n"))),
         "transparent_data_encryption_options" => {
             let enabled = yaml.scalar(&format!("{key}.enabled"))?;
-            Ok(enabled.filter(|enabled| *enabled != "false").map(Into::into))
+            Ok(enabled.filter(|enabled| !quorate_confedit::is_false(enabled)).map(Into::into))
         }
-        _ => Ok(yaml.scalar(key)?.filter(|value| *value != "false").map(Into::into)),
+        _ => {
+            Ok(yaml.scalar(key)?.filter(|value| !quorate_confedit::is_false(value)).map(Into::into))
+        }
     };
     let keys = settings::IDENTITY_KEYS.into_iter().chain(settings::IRREVERSIBLE_KEYS);
     keys.map(|key| Ok((key, value(key)?))).collect()

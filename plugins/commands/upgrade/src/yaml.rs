@@ -157,7 +157,7 @@ pub(crate) fn closed_ssl_port(
     }
     let is_on = |name: &&str| {
         let value = value(new, &format!("{ENCRYPTION}.{name}")).unwrap_or_default();
-        ["true", "yes", "on"].iter().any(|on| value.eq_ignore_ascii_case(on))
+        quorate_confedit::is_true(value)
     };
     let port = value(old, "ssl_storage_port").unwrap_or("7001");
     if !record.leaves_3()

@@ -1,4 +1,5 @@
 //! The edits that turn a donor's configuration into a new node's. No input or output.
+pub(crate) use quorate_confedit::is_true;
 use quorate_confedit::{Refusal, Yaml};
 use quorate_membership::endpoint::{Endpoint, same};
 
@@ -27,11 +28,6 @@ pub(crate) const NEUTRAL: [&str; 5] = ["0.0.0.0", "::", "localhost", "127.0.0.1"
 /// Returns a setting, or `None` if it is unset or not a single value.
 pub(crate) fn setting<'a>(yaml: &'a Yaml, key: &str) -> Option<&'a str> {
     yaml.scalar(key).ok().flatten().filter(|value| !value.is_empty())
-}
-
-/// Returns whether a value is one of YAML's spellings of `true`.
-pub(crate) fn is_true(value: &str) -> bool {
-    ["true", "yes", "on"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
 /// Returns an address as a YAML value.

@@ -11,6 +11,7 @@
 //! # Ok::<(), quorate_confedit::Refusal>(())
 //! ```
 
+mod boolean;
 mod dialect;
 pub mod env;
 pub mod jvm;
@@ -23,5 +24,6 @@ pub mod spelling;
 mod tree;
 mod yaml;
 
+pub use boolean::{is_false, is_true};
 pub use refusal::Refusal;
 pub use yaml::Yaml;

@@ -110,7 +110,7 @@ pub(crate) fn setting<'a>(own: &'a Installation, key: &str) -> &'a str {
 
 /// Refuses a node that serves Thrift, whose clients quorate can neither see nor keep out.
 pub(crate) fn check_no_thrift(own: &Installation) -> Result<(), Failure> {
-    if !["true", "yes", "on"].iter().any(|it| setting(own, "start_rpc").eq_ignore_ascii_case(it)) {
+    if !quorate_confedit::is_true(setting(own, "start_rpc")) {
         return Ok(());
     }
     let message = "start_rpc is on, and quorate cannot keep Thrift clients away from a data \

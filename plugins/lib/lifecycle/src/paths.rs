@@ -309,6 +309,17 @@ mod tests {
     }
 
     #[test]
+    fn every_spelling_of_false_turns_a_setting_off() {
+        for (word, is_off) in [("false", true), ("no", true), ("Off", true), ("yes", false)] {
+            let tls = format!("client_encryption_options:\n  enabled: {word}\n");
+            let text = format!("{tls}stream_entire_sstables: {word}\n");
+            let settings = DirectorySettings::parse(&text, &paths("")).unwrap();
+            assert_eq!(settings.is_open_to_clients().unwrap(), is_off, "{word}");
+            assert_eq!(settings.streams_entire_sstables().unwrap(), !is_off, "{word}");
+        }
+    }
+
+    #[test]
     fn relative_directory_starts_at_the_working_directory() {
         let settings = DirectorySettings::parse("data_file_directories: [d/]\n", &paths("/s"));
         let settings = settings.unwrap();

@@ -140,8 +140,7 @@ impl<S: NodeShell> MachineReader<S> {
         let yaml = self.installation.yaml.as_ref().ok();
         let starts_cql = yaml.and_then(|yaml| yaml.scalar("start_native_transport").ok());
         let mut traces = ProcessTraces {
-            starts_cql: starts_cql
-                .map(|set| set.is_none_or(|it| !it.eq_ignore_ascii_case("false"))),
+            starts_cql: starts_cql.map(|set| set.is_none_or(|it| !quorate_confedit::is_false(it))),
             conf_dir: paths.map(|paths| paths.conf_dir.clone()),
             fatal_line: sample.error.clone().filter(|_| sample.is_fatal),
             closed_by: sample.closed_by.clone().or(sample.unjoined_by.clone()),

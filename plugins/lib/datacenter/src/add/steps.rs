@@ -182,7 +182,7 @@ impl<'a, H: DataCenterHost + PeerFiles> AddSteps<'a, H> {
     /// Fails if the run's node accepts clients, or would after a restart.
     fn check_closed(&self, own: &Installation) -> Result<(), Failure> {
         let facts = self.cluster.node.facts();
-        if setting(own, START_CQL) != "false" || self.cluster.serves(facts)? {
+        if !quorate_confedit::is_false(setting(own, START_CQL)) || self.cluster.serves(facts)? {
             return Err(opened_early(facts));
         }
         Ok(())

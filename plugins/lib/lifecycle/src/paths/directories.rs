@@ -1,6 +1,6 @@
 //! The directories that a cassandra.yaml names, with the defaults of Cassandra.
 use super::{Paths, look};
-use quorate_confedit::Yaml;
+use quorate_confedit::{Yaml, is_false};
 use quorate_sdk::{Failure, Host, Node, Script};
 
 const NO_AUTHENTICATOR: &str = "AllowAllAuthenticator";
@@ -151,7 +151,7 @@ impl DirectorySettings {
     /// As for [`Self::authenticator`].
     pub fn is_open_to_clients(&self) -> Result<bool, Failure> {
         let tls = self.yaml.scalar("client_encryption_options.enabled").ok().flatten();
-        let has_tls = tls.is_some_and(|it| !it.eq_ignore_ascii_case("false"));
+        let has_tls = tls.is_some_and(|it| !is_false(it));
         Ok(self.authenticator()? == NO_AUTHENTICATOR && !has_tls)
     }
 
@@ -161,7 +161,7 @@ impl DirectorySettings {
     /// Code `yaml`: the setting isn't a single value.
     pub fn streams_entire_sstables(&self) -> Result<bool, Failure> {
         let value = self.scalar("stream_entire_sstables")?;
-        Ok(!value.is_some_and(|value| value.eq_ignore_ascii_case("false")))
+        Ok(!value.is_some_and(is_false))
     }
 
     /// Returns `rpc_address`, unless it is unset or stands for all addresses.
