@@ -2,7 +2,7 @@
 use crate::procedure_helpers::split_args;
 use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{RunningCli, TestEnv, signal_process, wait_for_exit};
-use quorate_sim::{NodetoolFault, Sim, SimRelease, SimSpec};
+use quorate_sim::{NodetoolFault, RepairRecord, Sim, SimRelease, SimSpec};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -127,6 +127,22 @@ async fn hung_repair_blocks_only_segments_on_its_replicas() {
     env.wait_until(|sim| finished(sim) == 4).await;
     env.sim.release_all();
     job.finish().await.code(0);
+    assert_eq!(env.sim.unrepaired("shop"), []);
+    env.shutdown_unharmed().await;
+}
+
+/// Cassandra 3.11 cannot count its repairs, so the job asks all other nodes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hung_repair_is_ended_and_repeated() {
+    let env = TestEnv { jmx_flags: &[], ..TestEnv::installed(SimRelease::V3_11_17).await };
+    env.sim.hold_only_repairs_of(0);
+    let flags = format!("{ONE_SEGMENT} --segment-timeout 5s --hung-after 2s");
+    let job = RunningCli::new(env.spawn_job("repair", &split_args(&flags)));
+    let is_ended = |repair: &RepairRecord| repair.ended.is_some() && !repair.succeeded;
+    env.wait_until(|sim| sim.repairs().iter().any(is_ended)).await;
+    env.sim.release_all();
+    job.finish().await.code(0).assert_stdout("ending the hung repair");
+    assert_eq!([0, 1, 2].map(|node| env.sim.reads_of(node, "terminate-repairs")), [1, 0, 0]);
     assert_eq!(env.sim.unrepaired("shop"), []);
     env.shutdown_unharmed().await;
 }

@@ -13,5 +13,7 @@ quorate_sdk::export_command!(
         beans::FAILURE_DETECTOR,
         beans::KEYSPACE_SIZES,
         beans::SNITCH,
+        beans::THREAD_POOLS,
     ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );

@@ -13,5 +13,11 @@ quorate_sdk::export_command!(
     manifest: manifest,
     plan: plan,
     run: run,
-    optional_jmx: [beans::FAILURE_DETECTOR, beans::KEYSPACE_SIZES, beans::SNITCH],
+    optional_jmx: [
+        beans::FAILURE_DETECTOR,
+        beans::KEYSPACE_SIZES,
+        beans::SNITCH,
+        beans::THREAD_POOLS,
+    ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );

@@ -14,5 +14,7 @@ quorate_sdk::export_command!(
         beans::KEYSPACE_SIZES,
         beans::STORAGE_SERVICE,
         beans::SYSTEM_TABLES,
+        beans::THREAD_POOLS,
     ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );

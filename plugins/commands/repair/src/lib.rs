@@ -46,7 +46,12 @@ quorate_sdk::export_command!(
     manifest: manifest,
     plan: plan,
     run: run,
-    optional_jmx: [beans::AUTO_REPAIR, beans::KEYSPACE_SIZES],
+    optional_jmx: [
+        beans::AUTO_REPAIR,
+        beans::KEYSPACE_SIZES,
+        beans::THREAD_POOLS,
+    ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 mod age;
 mod counters;
+mod damage;
 mod host;
 mod live_schema;
 mod logic;
@@ -25,5 +26,7 @@ quorate_sdk::export_command!(
         beans::KEYSPACE_SIZES,
         beans::SNITCH,
         beans::STORAGE_SERVICE,
+        beans::THREAD_POOLS,
     ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );

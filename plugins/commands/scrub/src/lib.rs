@@ -27,5 +27,7 @@ quorate_sdk::export_command!(
         beans::KEYSPACE_SIZES,
         beans::SNITCH,
         beans::STORAGE_SERVICE,
+        beans::THREAD_POOLS,
     ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );

@@ -21,6 +21,10 @@ pub const INDEX_TABLES: &str = "org.apache.cassandra.db:type=IndexTables,*";
 /// The size of each keyspace.
 pub const KEYSPACE_SIZES: &str =
     "org.apache.cassandra.metrics:type=Keyspace,name=LiveDiskSpaceUsed,*";
+/// One bean of each thread pool. A node has a pool for each repair that it coordinates.
+pub const THREAD_POOLS: &str = "org.apache.cassandra.metrics:type=ThreadPools,name=ActiveTasks,*";
+/// The `optional_jmx_change` with which a command ends a hung repair. It needs [`THREAD_POOLS`].
+pub const REPAIR_OPERATIONS: [&str; 2] = ["count-repairs", "terminate-repairs"];
 /// The beans of [`system_table_metric`].
 pub const SYSTEM_TABLES: &str = "org.apache.cassandra.metrics:type=Table,keyspace=system,*";
 

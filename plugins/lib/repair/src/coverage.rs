@@ -1,5 +1,5 @@
 //! The share of the ring that a job repairs, for its last line.
-use crate::{segments::KeyspaceWork, tokens::ring_share};
+use crate::{options::RepairScope, segments::KeyspaceWork, tokens::ring_share};
 use quorate_sdk::{Failure, Host, Node, RepairQuery, Repairs, ResultNote};
 
 const RING: &str = "the ring";
@@ -18,6 +18,20 @@ pub(crate) fn measure(host: &impl Repairs, work: &mut [KeyspaceWork]) -> Result<
         work.ring_share = ring_share(&host.remaining(&query)?.ranges);
     }
     Ok(())
+}
+
+/// Names the keyspaces and tables that the job repairs.
+pub(crate) fn note_subject(node: &Node<impl Host>, scope: &RepairScope, work: &[KeyspaceWork]) {
+    const MAX_NAMES: usize = 3;
+    let keyspaces = work.iter().map(|work| &work.query.keyspace);
+    let whole = keyspaces.filter(|name| scope.tables_of(name).is_empty());
+    let names = Vec::from_iter(scope.table.iter().chain(whole).map(String::as_str));
+    let list = match names.split_at_checked(MAX_NAMES) {
+        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => names.join(", "),
+    };
+    let kind = if scope.incremental { "an incremental" } else { "a full" };
+    node.note(ResultNote::product(format!("ran {kind} repair of {list}")));
 }
 
 /// States the run's share: the mean over the keyspaces, of which there must be at least one.

@@ -11,7 +11,9 @@ mod whole_node;
 
 pub use crate::repairer::RunPart;
 pub use flags::{arguments, basic_arguments, check_arguments, check_plan};
-pub use primary::{PrimaryRepair, all_primary_ranges, check_node, primary_ranges};
+pub use primary::{
+    PrimaryRepair, all_primary_ranges, check_node, primary_ranges, primary_ranges_of,
+};
 pub use sizes::SegmentHost;
 pub use start_time::forget_segments;
 pub use whole_node::NodeRepair;

@@ -5,6 +5,9 @@
 
 mod coverage;
 pub mod embedded;
+mod hung;
+#[cfg(test)]
+mod hung_tests;
 mod options;
 mod repairer;
 mod rounds;
@@ -15,6 +18,7 @@ mod survey;
 #[cfg(test)]
 mod survey_tests;
 mod table_facts;
+mod table_groups;
 #[cfg(test)]
 mod test_calls;
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! Repairs segments one at a time, each under a claim on its replicas if the stage has claims.
 use crate::{
+    hung::OwnRepair,
     options::{NO_REPAIR, RepairPace, RepairScope, with_default_pace},
     segments::{Division, MAX_RANGES, Segment},
     solo::SoloPacer,
+    table_groups::dropped_table,
 };
 use quorate_sdk::{
     Claim, Claimed, Condition, Failure, Host, Node, Nodetool, Range, RepairQuery, Repairs,
@@ -26,6 +28,9 @@ const REST_AFTER_FAILURE_MS: u64 = 5000;
 const MAX_SEGMENTS_WITH_WAIT_PROGRESS: u64 = 1000;
 /// After a claim that took this long, finished segments may be too old to count.
 const LONG_WAIT_MS: u64 = 86_400_000;
+
+/// If a timeout is noticed later than this, as after a crash, the node's repair may be another one.
+const MAX_TIMEOUT_DELAY_MS: u64 = 120_000;
 
 /// The code of the failure that asks for new segments. It never ends a run.
 pub(crate) const OUTDATED: &str = "outdated";
@@ -88,6 +93,8 @@ pub(crate) struct SegmentRepairer<'a, H> {
     ring: String,
     /// The keyspace of each successful `nodetool repair`.
     pub(crate) repaired: Vec<String>,
+    /// The tables that were dropped during the run, as `KEYSPACE.TABLE`.
+    pub(crate) dropped: BTreeSet<String>,
     /// A claim has taken longer than [`LONG_WAIT_MS`].
     pub(crate) has_waited_long: bool,
     /// Segments that have ended, and all. Each other part of the run counts like this one.
@@ -124,6 +131,7 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             solo: None,
             ring,
             repaired: Vec::new(),
+            dropped: BTreeSet::new(),
             has_waited_long: false,
             done: 0,
             total: 0,
@@ -316,10 +324,22 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             // The host knows of the timeout, and keeps other segments from these replicas while the
             // repair goes on. Without the claim, other nodes can postpone such segments.
             Err(failure) if failure.code == "timed-out" => {
+                let own = OwnRepair::find(self.node);
+                let latest_ms = started_ms + limit_ms.unwrap_or(0) + MAX_TIMEOUT_DELAY_MS;
+                let own = (host.now_ms() <= latest_ms).then_some(own);
                 self.release(started_ms, 0)?;
-                return self.wait_for_server_repair(failure);
+                return self.wait_for_server_repair(failure, own);
             }
-            Err(failure) => self.wait_for_server_repair(failure)?,
+            Err(failure) => {
+                if let Some(table) = dropped_table(&segment.work, &failure) {
+                    let name = format!("{}.{table}", segment.keyspace());
+                    let message = format!("the table {name} no longer exists, and is left out");
+                    self.dropped.insert(name);
+                    self.release(started_ms, 0)?;
+                    return Err(Failure::new(OUTDATED, message));
+                }
+                self.wait_for_server_repair(failure, None)?
+            }
         };
         let min_rest_ms =
             if matches!(outcome, SegmentOutcome::Failed(_)) { REST_AFTER_FAILURE_MS } else { 0 };
@@ -409,8 +429,13 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
         Ok(None)
     }
 
-    /// Waits until the server's repair is over, which outlives its nodetool.
-    fn wait_for_server_repair(&self, failure: Failure) -> Result<SegmentOutcome, Failure> {
+    /// Waits until the server's repair is over, which outlives its nodetool. Ends it if it hangs.
+    /// `own` is `None` if it cannot be told from another repair.
+    fn wait_for_server_repair(
+        &self,
+        failure: Failure,
+        own: Option<Result<OwnRepair, Failure>>,
+    ) -> Result<SegmentOutcome, Failure> {
         let outcome = match failure.code.as_str() {
             "timed-out" => SegmentOutcome::TooSlow,
             "exit" | "lost" | "transport" => SegmentOutcome::Failed,
@@ -421,11 +446,20 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
         }
         self.node.warn(&failure.message);
         self.progress("waiting for Cassandra to finish the repair");
-        let hung = "a repair seems to hang on this node; restart the node to end it";
-        self.node
-            .wait(Condition::NoRepair {}, Some(self.pace()?.hung_after_ms()))
-            .map_err(|error| if error.code == "timed-out" { error.because(hung) } else { error })?;
-        Ok(outcome(failure.message))
+        let limit_ms = Some(self.pace()?.hung_after_ms());
+        let timeout = match self.node.wait(Condition::NoRepair {}, limit_ms) {
+            Err(error) if error.code == "timed-out" => error,
+            waited => return waited.map(|_| outcome(failure.message)),
+        };
+        let hung = |why: &str| {
+            let lead = "a repair seems to hang on this node; restart the node to end it";
+            Failure::new(&timeout.code, format!("{lead}. quorate could not end it: {why}"))
+        };
+        let own = own.ok_or_else(|| hung("it may be another repair"))?;
+        own.and_then(|own| own.end(self.node, self.solo.is_none()))
+            .and_then(|()| self.node.wait(Condition::NoRepair {}, limit_ms))
+            .map_err(|error| hung(&error.message))?;
+        Ok(SegmentOutcome::Failed("the repair hung for longer than --hung-after".into()))
     }
 
     fn pace(&self) -> Result<RepairPace, Failure> {

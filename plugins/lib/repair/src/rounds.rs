@@ -3,6 +3,7 @@
 use crate::{
     repairer::{OUTDATED, RunPart, SegmentRepairer, counted},
     segments::{self, KeyspaceWork},
+    table_groups,
 };
 use quorate_sdk::{Failure, Host, Nodetool, Outcome, Remedy, Repairs, Replicas, Tunables};
 use std::{collections::BTreeSet, rc::Rc};
@@ -22,20 +23,30 @@ pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunable
     for round in 0..MAX_ROUNDS {
         expire.take_if(|_| repairer.has_waited_long).into_iter().for_each(|it| it(&mut work));
         let (mut all, mut stranded, mut retry) = (Vec::new(), Vec::new(), BTreeSet::new());
-        for work in &work {
-            let left = node.host().remaining(&work.query)?;
-            all.extend(segments::divide(
-                &Rc::new(work.clone()),
-                work.participants.select(left.ranges),
-            ));
-            stranded.extend((!left.stranded.is_empty()).then_some(work.query.keyspace.as_str()));
-            retry.extend(left.retry);
+        // Groups follow from sizes, which only a retry reads again.
+        let is_regrouped = node.context().attempt > 1 || !repairer.dropped.is_empty();
+        for work in &mut work {
+            let keyspace = &work.query.keyspace;
+            work.table_bytes
+                .retain(|(table, _)| !repairer.dropped.contains(&format!("{keyspace}.{table}")));
+            for (group, left) in table_groups::remaining(node.host(), work, is_regrouped)? {
+                let ranges = group.participants.select(left.ranges);
+                all.extend(segments::divide(&Rc::new(group), ranges));
+                stranded.extend((!left.stranded.is_empty()).then(|| keyspace.clone()));
+                retry.extend(left.retry);
+            }
         }
+        stranded.dedup();
         if all.is_empty() && !stranded.is_empty() {
             return Err(stranded_failure(&node.context().job, &stranded, &retry));
         }
         if all.is_empty() {
             return Ok(summary(&repairer.repaired, round > 0));
+        }
+        if all.len() > scope.max_segments as usize && all.iter().any(|one| one.work.is_group) {
+            node.warn("the tables are not grouped by size, because that exceeds --max-segments");
+            work.iter_mut().for_each(|work| work.table_bytes.clear());
+            continue;
         }
         segments::check_count(all.len(), scope)?;
         match repairer.repair_all(&all, part) {
@@ -57,7 +68,7 @@ fn summary(repaired: &[String], had_work: bool) -> Outcome {
     }
 }
 
-fn stranded_failure(job: &str, keyspaces: &[&str], retry: &BTreeSet<String>) -> Failure {
+fn stranded_failure(job: &str, keyspaces: &[String], retry: &BTreeSet<String>) -> Failure {
     let flags: String = retry.iter().map(|key| format!(" --retry {key}")).collect();
     let hint = match flags.is_empty() {
         true => "start a new job".into(),

@@ -84,6 +84,12 @@ pub(crate) struct KeyspaceWork {
     /// Ranges with different replicas may fill a whole segment.
     pub(crate) mixes_replicas: bool,
     pub(crate) participants: Participants,
+    /// The number of different sets of replicas among the ranges of `primary_width`; at least 1.
+    pub(crate) replica_sets: f64,
+    /// All tables with their sizes, large ones first, if they are to be repaired in groups.
+    pub(crate) table_bytes: Vec<(String, u64)>,
+    /// This is one of those groups.
+    pub(crate) is_group: bool,
 }
 
 impl KeyspaceWork {
@@ -98,6 +104,9 @@ impl KeyspaceWork {
             division,
             primary_width,
             ring_share: None,
+            replica_sets: 1.0,
+            table_bytes: Vec::new(),
+            is_group: false,
             is_small,
             is_tiny,
         }
@@ -118,6 +127,10 @@ pub(crate) struct Segment {
 fn replicas_of<'a>(ranges: impl IntoIterator<Item = &'a Range>) -> Vec<String> {
     let all: BTreeSet<_> = ranges.into_iter().flat_map(|range| &range.replicas).collect();
     all.into_iter().cloned().collect()
+}
+
+pub(crate) fn count_replica_sets(ranges: &[Range]) -> usize {
+    BTreeSet::from_iter(ranges.iter().map(|range| replicas_of([range]))).len()
 }
 
 impl Segment {

@@ -246,6 +246,7 @@ fn repair(
         coverage::measure(node.host(), &mut work)?;
     }
     coverage::note_share(node, &work);
+    coverage::note_subject(node, scope, &work);
     if is_retry {
         survey.expire_segments(&mut work);
     }

@@ -2,8 +2,9 @@
 //! segments still count.
 use crate::{
     options::RepairScope,
-    segments::{DEFAULT_SEGMENTS, Division, KeyspaceWork, SMALL_KEYSPACES},
+    segments::{DEFAULT_SEGMENTS, Division, KeyspaceWork, SMALL_KEYSPACES, count_replica_sets},
     table_facts::{Table, TableFacts},
+    table_groups,
     tokens::{ring_share, total_width},
 };
 use quorate_lifecycle::TableChoice;
@@ -21,6 +22,9 @@ const MAX_INCREMENTAL_SEGMENTS: f64 = 16.0;
 /// To repair so little data costs a node less than the JVM that would read its compactions.
 pub(crate) const TINY_BYTES: f64 = (16 << 20) as f64;
 
+/// The warning if only the sizes of whole keyspaces are known.
+pub(crate) const UNGROUPED: &str = "cannot group the tables by size, so the repair takes longer";
+
 /// Returns the work on all tables that the flags name, as far as it follows from the flags alone.
 pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) -> KeyspaceWork {
     let query = RepairQuery {
@@ -36,7 +40,8 @@ pub(crate) fn plain_work(keyspace: &str, ranges: &[Range], scope: &RepairScope) 
         count => Division::Count(count.unwrap_or(DEFAULT_SEGMENTS)),
     };
     let work = KeyspaceWork::new(query, division, total_width(ranges));
-    KeyspaceWork { ring_share: ring_share(ranges), ..work }
+    let replica_sets = count_replica_sets(ranges).max(1) as f64;
+    KeyspaceWork { ring_share: ring_share(ranges), replica_sets, ..work }
 }
 
 fn is_named(table: &Table, name: &str) -> bool {
@@ -193,6 +198,12 @@ impl<'a, H: Host + Cql + Script + Replicas> Survey<'a, H> {
             work.is_small = bytes <= size;
             // The size of unrepaired data says nothing about the SSTables that are rewritten.
             work.is_tiny = bytes <= TINY_BYTES && !self.scope.incremental;
+            if table_groups::may_help(work) {
+                match self.facts.with_all_names(&tables) {
+                    Ok(named) => table_groups::set_tables(work, named.iter()),
+                    Err(why) => self.node.warn(&format!("{UNGROUPED}: {}", why.message)),
+                }
+            }
         }
         Ok(())
     }

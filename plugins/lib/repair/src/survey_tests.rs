@@ -93,6 +93,57 @@ fn largest_replica_decides_the_size() {
     repair(json!({"segments": null}), &[no_cql(SIZES), stats, halves()]).0.unwrap();
 }
 
+/// `orders` has the data of ten segments. Cassandra lists no size for the empty tables.
+fn grouped(attempt: u32, calls: &[Calls]) -> Scripted {
+    let all = [started(attempt > 1, one_range()), sizes(20_480, 0), schema(), calls.concat()];
+    let (end, host) = run_calls(("repair", attempt), facts("UN"), json!({"segments": null}), &all);
+    end.unwrap();
+    host
+}
+
+fn span(start: u32, end: u32) -> Calls {
+    left(json!([{"start": start.to_string(), "end": end.to_string(), "replicas": ["n1", "n2"]}]))
+}
+
+const SMALL_TABLES: &str = "nodetool repair -full -st 0 -et 100 shop by_day events log";
+
+#[test]
+fn small_tables_share_one_segment() {
+    let calls = [
+        span(80, 100),
+        span(0, 100),
+        good("nodetool repair -full -st 80 -et 90 shop orders"),
+        good("nodetool repair -full -st 90 -et 100 shop orders"),
+        good(SMALL_TABLES),
+        vec![nothing_left(); 2].concat(),
+    ];
+    assert_eq!(grouped(1, &calls).repaired()[2].tables, ["by_day", "events", "log"]);
+}
+
+#[test]
+fn retry_groups_tables_by_what_they_have_left() {
+    let calls = [
+        [nothing_left(), span(0, 100), span(50, 100), span(0, 100)].concat(),
+        good("nodetool repair -full -st 0 -et 100 shop by_day log"),
+        good("nodetool repair -full -st 50 -et 100 shop events"),
+        vec![nothing_left(); 4].concat(),
+    ];
+    assert_eq!(grouped(2, &calls).repaired().len(), 2);
+}
+
+#[test]
+fn dropped_table_leaves_its_group() {
+    let unknown = exit(2, "error: Unknown keyspace/cf pair (shop.events)");
+    let calls = [
+        [nothing_left(), span(0, 100), claimed(json!({}))].concat(),
+        vec![(SMALL_TABLES, unknown), untuned()],
+        [released("release 0"), nothing_left(), span(0, 100), span(0, 100)].concat(),
+        good("nodetool repair -full -st 0 -et 100 shop by_day log"),
+        vec![nothing_left(); 3].concat(),
+    ];
+    assert_eq!(grouped(1, &calls).repaired().len(), 1);
+}
+
 #[test]
 fn unknown_size_is_reported() {
     let calls = [no_cql(SIZES), vec![(TABLESTATS, exit(1, "no JMX"))], left(one_range())];

@@ -68,9 +68,15 @@ fn keyspace_totals(reader: BeanReader<'_>) -> Option<Vec<Table>> {
     totals.collect()
 }
 
-/// Reads the sizes on the run's node, for a caller that adds them up by keyspace.
-pub(crate) fn own_sizes(node: &Node<impl Host + Script>) -> Tables {
-    keyspace_totals(BeanReader::own(node)).map_or_else(|| own_stats(node, false), Ok)
+/// Returns `false` for the totals of keyspaces.
+pub(crate) fn has_names(tables: &[Table]) -> bool {
+    tables.iter().all(|table| !table.name.is_empty())
+}
+
+/// Reads the sizes on the run's node. Without `by_table`, they may be the totals of keyspaces.
+pub(crate) fn own_sizes(node: &Node<impl Host + Script>, by_table: bool) -> Tables {
+    let totals = if by_table { None } else { keyspace_totals(BeanReader::own(node)) };
+    totals.map_or_else(|| own_stats(node, false), Ok)
 }
 
 /// Reads the tables of the run's node with nodetool.
@@ -81,9 +87,10 @@ fn own_stats(node: &Node<impl Host + Script>, only_unrepaired: bool) -> Tables {
 }
 
 /// Like [`own_sizes`], on another target.
-pub(crate) fn peer_sizes(node: &Node<impl Host + PeerScript>, key: &str) -> Tables {
+pub(crate) fn peer_sizes(node: &Node<impl Host + PeerScript>, key: &str, by_table: bool) -> Tables {
     let stats = || read_stats(node.peer_script(key, TABLESTATS, [NODETOOL_CALL]), false, false);
-    keyspace_totals(BeanReader::peer(node, key)).map_or_else(stats, Ok)
+    let totals = if by_table { None } else { keyspace_totals(BeanReader::peer(node, key)) };
+    totals.map_or_else(stats, Ok)
 }
 
 fn read_stats(call: Call<'_>, shows_twcs: bool, only_unrepaired: bool) -> Tables {
@@ -141,6 +148,16 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
     /// Returns all tables and views.
     pub(crate) fn all(&self) -> Result<&[Table], Failure> {
         self.schema().or_else(|_| self.stats()).map_err(|it| it.because("cannot list the tables"))
+    }
+
+    /// Completes an answer of [`Self::sizes`], which has no names or lacks the empty tables. A
+    /// table may then be listed twice.
+    pub(crate) fn with_all_names(&self, sizes: &[Table]) -> Tables {
+        if has_names(sizes) {
+            Ok([sizes, self.all()?].concat())
+        } else {
+            self.stats().map(Vec::from)
+        }
     }
 
     /// Asks a node, by default the run's, for its sizes over CQL.
@@ -204,7 +221,7 @@ mod tests {
                 ("jmx read d:keyspace=shop,name=n Value", attribute_values(&[size])),
                 ("script [] {quorate:nodetool}", printed("shop carts 9 0 0")),
             ]);
-            let sizes = own_sizes(&host.node("UN").with_jmx()).unwrap();
+            let sizes = own_sizes(&host.node("UN").with_jmx(), false).unwrap();
             assert_eq!((sizes[0].keyspace.as_str(), sizes[0].bytes), ("shop", expected));
         }
     }

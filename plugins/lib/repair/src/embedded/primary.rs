@@ -14,6 +14,7 @@ use crate::{
     stages, survey,
     table_facts::{own_sizes, peer_sizes},
 };
+use quorate_lifecycle::TableChoice;
 use quorate_sdk::{
     Failure, Host, Keyspace, Node, Nodetool, Outcome, PeerScript, Range, Repairs, Replicas,
     Tunables,
@@ -35,11 +36,33 @@ pub fn check_node<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<(), F
 /// # Errors
 /// Some segments are not repaired.
 pub fn all_primary_ranges(node: &Node<impl SegmentHost>) -> Result<Outcome, Failure> {
-    let (host, scope) = (node.host(), scope(&node.context().arguments)?);
-    let repairer = SegmentRepairer::new(node, &scope, host.ring(false)?.id);
-    let sizes = DataSizes::read(node, &scope, &|| vec![own_sizes(node)]);
+    primary_ranges_of(node, &[])
+}
+
+/// Like [`all_primary_ranges`], for each `KEYSPACE` or `KEYSPACE.TABLE`. No name means all.
+///
+/// # Errors
+/// A keyspace is unknown, or some segments are not repaired.
+pub fn primary_ranges_of(
+    node: &Node<impl SegmentHost>,
+    tables: &[String],
+) -> Result<Outcome, Failure> {
+    let (host, mut scope) = (node.host(), scope(&node.context().arguments)?);
+    let choice = TableChoice::parse(&[], tables)?;
+    let named = choice.keyspaces();
+    scope.table = choice.names().into_iter().filter(|name| name.contains('.')).collect();
+    // The job may have created a keyspace since it read the ring.
+    let ring = host.ring(!named.is_empty())?.id;
+    let repairer = SegmentRepairer::new(node, &scope, ring);
+    let mut sizes = DataSizes::read(node, &scope, &|by_table| vec![own_sizes(node, by_table)]);
+    sizes.keep_chosen(&scope);
+    let mut keyspaces = host.keyspaces()?;
+    if let Some(name) = named.iter().find(|name| keyspaces.iter().all(|one| one.name != **name)) {
+        return Err(Failure::new("ring", format!("cannot repair {name}: keyspace not found")));
+    }
+    keyspaces.retain(|keyspace| named.is_empty() || named.contains(&keyspace.name));
     let mut work = Vec::new();
-    for keyspace in host.keyspaces()?.iter().filter(|it| quorate_membership::repair::covers(it)) {
+    for keyspace in keyspaces.iter().filter(|it| quorate_membership::repair::covers(it)) {
         work.push(primary_work(host, keyspace, &scope, &sizes)?);
     }
     segment_limit::apply(node, &mut work, MAX_SEGMENTS);
@@ -112,9 +135,9 @@ impl<'a, H: SegmentHost + PeerScript> PrimaryRepair<'a, H> {
     /// Some segments are not repaired.
     pub fn run(&self, keyspace: &Keyspace, pass: &str, part: RunPart) -> Result<(), Failure> {
         let (node, scope) = (self.node, scope(&self.node.context().arguments)?);
-        let measure = || {
-            let mut all = vec![own_sizes(node)];
-            all.extend(self.old_replica.map(|key| peer_sizes(node, key)));
+        let measure = |by_table| {
+            let mut all = vec![own_sizes(node, by_table)];
+            all.extend(self.old_replica.map(|key| peer_sizes(node, key, by_table)));
             all
         };
         let repairer = SegmentRepairer::new(node, &scope, node.host().ring(false)?.id);

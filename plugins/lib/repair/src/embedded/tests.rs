@@ -186,9 +186,41 @@ fn segments_of_a_huge_node_fit_one_run() {
     let table = Table { keyspace: "shop".into(), bytes: 20_000 * GIB, ..Table::default() };
     let ranges = vec![Range { start: "0".into(), end: GIB.to_string(), replicas: vec![] }];
     let mut work = plain_work("shop", &ranges, &scope);
-    let sizes = DataSizes::read(&node, &scope, &|| vec![Ok(vec![table.clone()])]);
+    let sizes = DataSizes::read(&node, &scope, &|_| vec![Ok(vec![table.clone()])]);
     sizes.divide(&mut work, &scope, 1).unwrap();
     assert_eq!(divide(&work.into(), ranges).len(), 2000);
+}
+
+#[test]
+fn large_keyspace_is_grouped_only_with_the_own_list_of_tables() {
+    let (node, scope) = (Scripted::default().node("UN"), super::flags::scope(&[].into()).unwrap());
+    let table = |name: &str, bytes| Table {
+        keyspace: "shop".into(),
+        name: name.into(),
+        bytes,
+        ..Table::default()
+    };
+    let unreadable = Err(quorate_sdk::Failure::new("exit", "no"));
+    for (own, expected) in [(Ok(vec![table("a", 0), table("b", 0)]), "b a"), (unreadable, "")] {
+        let sizes = DataSizes::read(&node, &scope, &|by_table| {
+            let own = if by_table { own.clone() } else { Ok(vec![table("", 0)]) };
+            vec![own, Ok(vec![table("b", 99 * GIB)])]
+        });
+        let mut work = plain_work("shop", &[], &scope);
+        sizes.divide(&mut work, &scope, 1).unwrap();
+        let names = Vec::from_iter(work.table_bytes.into_iter().map(|(name, _)| name));
+        assert_eq!(names.join(" "), expected);
+    }
+}
+
+#[test]
+fn chosen_table_is_sized_without_its_neighbours() {
+    let sizes = (stats(0).0, printed(&format!("shop t {} 0 0\nshop u {} 0 0", 2 * GIB, 99 * GIB)));
+    let start = vec![ring(true, "a"), sizes, keyspaces(), json_reply("ranges shop", one_range())];
+    let segment = good("nodetool repair -full -st 0 -et 100 shop t");
+    let calls = [start, left(one_range()), segment, nothing_left()];
+    let (end, host) = play(&calls, |node| super::primary_ranges_of(node, &["shop.t".into()]));
+    assert_eq!((end.is_ok(), host.repaired().len()), (true, 1));
 }
 
 #[test]

@@ -54,7 +54,7 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
     /// # Errors
     /// Some segments are not repaired.
     pub fn all_keyspaces(&self) -> Result<String, Failure> {
-        self.run(None, &|| vec![own_sizes(self.node)])
+        self.run(None, &|by_table| vec![own_sizes(self.node, by_table)])
     }
 
     /// Like [`Self::all_keyspaces`], but also asks two live members for their sizes.
@@ -65,12 +65,32 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
     where
         H: Cql,
     {
-        self.run(None, &|| {
+        self.run(None, &|by_table| {
             let facts = TableFacts::new(self.node, false);
             let peers = nodes::observers(self.members, self.node.facts());
-            let mut all = vec![own_sizes(self.node)];
+            let mut all = vec![own_sizes(self.node, by_table)];
             all.extend(peers.iter().take(2).map(|peer| facts.disk_usage(Some(&peer.key))));
             all
+        })
+    }
+
+    /// Like [`Self::all_keyspaces`], for an empty node. `sizes` are the keyspace, the name and the
+    /// expected bytes of each table.
+    ///
+    /// # Errors
+    /// Some segments are not repaired.
+    pub fn all_keyspaces_sized(&self, sizes: &[(&str, &str, u64)]) -> Result<String, Failure> {
+        let table = |&(keyspace, name, bytes): &(&str, &str, u64)| Table {
+            keyspace: keyspace.into(),
+            name: name.into(),
+            bytes,
+            ..Table::default()
+        };
+        // `sizes` may lack tables, so groups need the node's own list.
+        self.run(None, &|by_table| {
+            let own =
+                if by_table { own_sizes(self.node, true) } else { Ok(vec![Table::default()]) };
+            vec![own, Ok(sizes.iter().map(table).collect())]
         })
     }
 
@@ -81,13 +101,13 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
     pub fn table(&self, keyspace: &str, name: &str, bytes: u64) -> Result<(), Failure> {
         let table =
             Table { keyspace: keyspace.into(), name: name.into(), bytes, ..Table::default() };
-        self.run(Some(&table), &|| vec![Ok(vec![table.clone()])]).map(drop)
+        self.run(Some(&table), &|_| vec![Ok(vec![table.clone()])]).map(drop)
     }
 
     fn run(
         &self,
         table: Option<&Table>,
-        measure: &dyn Fn() -> Vec<Tables>,
+        measure: &dyn Fn(bool) -> Vec<Tables>,
     ) -> Result<String, Failure> {
         let (node, host) = (self.node, self.node.host());
         let mut scope = scope(&node.context().arguments)?;

@@ -1,0 +1,70 @@
+//! When a hung repair is ended, and what becomes of its segment.
+use crate::{hung::OwnRepair, run, test_calls::*};
+use quorate_lifecycle::beans::THREAD_POOLS;
+use quorate_sdk::{
+    Args, Node, NodeFacts, RunContext,
+    testing::{Reply, Scripted, bean_names, facts},
+};
+use serde_json::json;
+
+type Call = (&'static str, Reply);
+
+fn pools(place: &str, names: &[&str]) -> Call {
+    let names = Vec::from_iter(names.iter().map(|name| format!("m:type=ThreadPools,scope={name}")));
+    let reply = bean_names(&Vec::from_iter(names.iter().map(String::as_str)));
+    (format!("jmx names {THREAD_POOLS}{place}").leak(), reply)
+}
+
+fn own() -> Call {
+    pools("", &["ReadStage", "Repair#7"])
+}
+
+fn count(repairs: u32) -> Call {
+    json_reply("jmx invoke count-repairs", json!(repairs))
+}
+
+fn terminated() -> Call {
+    json_reply("jmx invoke terminate-repairs", json!(null))
+}
+
+#[test]
+fn hung_segment_is_ended_three_times_and_never_recorded() {
+    let mut calls = [started(false, one_range()), left(one_range())].concat();
+    for is_retry in [false, true, true] {
+        calls.extend(claim("claim n1 n2", json!({}), ring(is_retry, "a")));
+        calls.extend([(ALL, timeout_reply()), own(), untuned()]);
+        calls.extend(released("release 0"));
+        calls.extend(waited(ALL, timeout_reply(), timeout_reply()).split_off(1));
+        calls.extend([count(1), own(), terminated(), ("wait no-repair", Reply::Node(facts("UN")))]);
+    }
+    let (host, arguments) = (Scripted::new(calls), arguments(json!({})));
+    let args = Args::new(arguments.clone());
+    let context = RunContext { arguments, ..host.node_in("repair", "UN").context().clone() };
+    let node = Node::new(host.clone(), facts("UN"), context).with_jmx().with_jmx_change();
+    assert!(run(&node, &args).unwrap_err().message.ends_with("longer than --hung-after"));
+    assert_eq!(host.repaired(), []);
+    host.assert_finished();
+}
+
+#[test]
+fn repair_is_ended_only_if_it_is_alone() {
+    let with_peer = |names: &[&str], rest: Calls| {
+        let topology = ("topology", Reply::Node(NodeFacts { key: "n2".into(), ..facts("UN") }));
+        let first = vec![own(), count(2), topology, json_reply("claim n2", json!({}))];
+        [first, vec![pools(" on n2", names)], rest, released("release 0")].concat()
+    };
+    for (calls, refusal) in [
+        (vec![pools("", &["Repair#7", "Repair#8"])], Some("runs on this node")),
+        (vec![own(), count(1), pools("", &["Repair#8"])], Some("may run on this node")),
+        (with_peer(&["Repair#1"], vec![]), Some("runs on n2")),
+        (with_peer(&[], vec![]), Some("may run on n2")),
+        (with_peer(&["ReadStage"], vec![own(), terminated()]), None),
+    ] {
+        let host = Scripted::new(calls);
+        let node = host.node("UN").with_jmx().with_jmx_change();
+        let failure = OwnRepair::find(&node).and_then(|own| own.end(&node, true)).err();
+        let expected = refusal.map(|text| format!("another repair {text}"));
+        assert_eq!(failure.map(|failure| failure.message), expected);
+        host.assert_finished();
+    }
+}
