@@ -124,7 +124,7 @@ async fn stopped_job_covers_the_ranges_of_a_node_that_has_left() {
     env.expect_cli("stop last", 0, "").await;
     job.wait_for_line("stop").await;
     env.sim.release_all();
-    job.finish().await.code(4);
+    job.finish().await.code(4).assert_stdout("4 not finished");
     env.sim.start_decommission(3);
     env.wait_until(|sim| sim.ring().len() == 3).await;
     env.expect_cli("continue last", 0, "the ring has changed").await;
@@ -150,10 +150,12 @@ async fn partial_repairs_state_their_share() {
         output.assert_stdout("partial result");
         widths.push(width);
     }
+    let shown = env.expect_cli("show last", 0, "1 of 1 done, 0 failed, 0 skipped").await;
+    shown.assert_stdout("not chosen");
     // The two nodes of a rack hold each range once.
     assert_eq!(widths[1] + widths[2], 1 << 64);
     assert_eq!(env.sim.unrepaired("shop"), []);
-    let output = env.expect_line(SHOP, 0, "2 stages done").await;
+    let output = env.expect_line(SHOP, 0, "; ran a full repair of shop").await;
     assert!(!output.out.contains("partial"), "{}", output.out);
     env.shutdown_unharmed().await;
 }

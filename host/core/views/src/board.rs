@@ -8,7 +8,7 @@ use crate::{
     event_lines::{self, confirmation_text},
     failure_text::failure_text,
     job_percent::job_percent,
-    job_progress::{PhaseCounts, count_phases, time_left_ms},
+    job_progress::{PhaseCounts, count_phases, paused_runs, time_left_ms},
     own_flags::{cause_text, reason_text},
     rolled_back_nodes::health_suffix,
     stage_text::position_text,
@@ -67,8 +67,10 @@ pub(crate) fn counts_line(view: &JobView, sum: &PhaseCounts) -> String {
     if !not_done.is_empty() {
         text.push_str(&format!(" ({not_done})"));
     }
+    let paused = paused_runs(view).len().min(sum.running);
     let open = listed(&[
-        (sum.running, "running"),
+        (sum.running - paused, "running"),
+        (paused, "paused"),
         (sum.confirming, "verifying"),
         (sum.waiting, if view.job.end().is_some() { "not begun" } else { "waiting" }),
     ]);

@@ -5,7 +5,8 @@ use crate::{
     failure_text::failure_text,
     job_percent::job_percent,
     job_progress::{
-        count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
+        count_overall_phases, interrupted_text, job_state_word, overall_phases, paused_runs,
+        reported_percent, unselected_targets,
     },
     job_result::JobResult,
     job_summary::JobSummary,
@@ -39,7 +40,7 @@ fn command_line(view: &JobView) -> Option<String> {
 
 fn header_text(view: &JobView, running: bool) -> String {
     let mut text = String::new();
-    let sum = count_overall_phases(view);
+    let (sum, unselected) = (count_overall_phases(view), unselected_targets(view).len());
     let elapsed = duration(view.last_record_at - view.created_at);
     let command = command_line(view).unwrap_or_else(|| view.definition.command.summary.clone());
     let _ = writeln!(text, "job      {}", view.definition.job);
@@ -60,9 +61,9 @@ fn header_text(view: &JobView, running: bool) -> String {
         "state    {}, {} of {} done, {} failed, {} skipped{}, {elapsed}",
         job_state_word(view, running),
         sum.done,
-        sum.targets,
+        sum.targets - unselected,
         sum.failed,
-        sum.skipped,
+        sum.skipped - unselected,
         position_suffix(view)
     );
     let result = JobResult::new(view, view.job.end());
@@ -111,6 +112,7 @@ fn nodes_text(view: &JobView, running: bool) -> String {
     // A job ends with running nodes only if they wait for a claim.
     let left = if view.job.end().is_some() { "stopped" } else { "interrupted" };
     let width = view.roster.hosts.iter().map(|h| h.key.0.len()).max().unwrap_or(0);
+    let (paused, unselected) = (paused_runs(view), unselected_targets(view));
     for (node, overall) in overall_phases(view) {
         let place = view.job.topology().node(node);
         let run = view.job.nodes().get(&node);
@@ -125,9 +127,11 @@ fn nodes_text(view: &JobView, running: bool) -> String {
                 let is_left = run.phase == NodePhase::Running && !running;
                 let times = run.started_at.zip(run.confirmed_at.or(run.ended_at));
                 let spent = times.map(|(start, end)| duration(end.saturating_sub(start)));
-                let state = if is_left { left } else { run.phase.word() };
+                let word = if paused.contains(&node) { "paused" } else { run.phase.word() };
+                let state = if is_left { left } else { word };
                 (state, spent.unwrap_or_default(), node_detail(view, node, run, running))
             }
+            (None, _) if unselected.contains(&node) => ("not chosen", String::new(), String::new()),
             (None, _) => (overall.word(), String::new(), other_stage_detail(overall).into()),
         };
         let is_over = view.job.end().is_some() || view.job.cancelled().is_some();
