@@ -67,6 +67,17 @@ async fn partial_jobs_add_up_and_outlive_cleanup() {
     // The first job's ranges are the oldest.
     assert!(customers["repaired"].as_str().unwrap() < partial["at"].as_str().unwrap());
     assert_eq!(table(&complete, "later")["repaired"], Value::Null);
+
+    // The history is told that a whole repair began nine days earlier.
+    run(&env, REPAIR).await.code(0);
+    assert_eq!(table(&status(&env).await, "customers")["slow_job"], Value::Null);
+    let database = rusqlite::Connection::open(env.home.path().join(".quorate/state.db")).unwrap();
+    let slower = "UPDATE history SET body = json_set(body, '$.cycles[0].began-at',
+        json_extract(body, '$.cycles[0].began-at') - 9 * 86400000)";
+    assert_eq!(database.execute(slower, []).unwrap(), 1);
+    let slow = run(&env, "repairs status -c prod --fail-when-due").await.code(1);
+    slow.assert_stdout("warning: the last repair took 9d");
+    run(&env, &format!("{REPAIR} --dry-run")).await.assert_stdout("expected time: about 9d");
     env.shutdown().await;
 }
 

@@ -6,7 +6,7 @@ use crate::{
     repair_status::{spec_with_cql, table},
     test_env::TestEnv,
 };
-use quorate_sim::SimRelease;
+use quorate_sim::{SimRelease, SimSpec};
 use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -21,7 +21,7 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     let nine_days_earlier = "UPDATE history SET version = version + 1, body = json_set(body,
         '$.watched-since', json_extract(body, '$.watched-since') - 9 * 86400000)";
     assert_eq!(database.execute(nine_days_earlier, []).unwrap(), 1);
-    server.run("repairs status -c prod").await.code(0).assert_stdout("close to gc_grace");
+    server.run("repairs status -c prod").await.code(0).assert_stdout("due for a repair");
     server.run("repairs status -c prod --fail-when-due").await.code(1);
     server.wait_for_log("prod: repair is due in shop").await;
     server.run("repair -c prod --keyspace-name shop --segments 1 --intensity 1").await.code(0);
@@ -38,10 +38,28 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     server.shutdown().await;
 }
 
+/// A drill fails on a host that lacks a jar, and passes once it has one.
+async fn check_drill_alarm(server: &ServerEnv, store: &str) {
+    let sim = &server.env.sim;
+    let on_host = |address| format!("backups drill -c prod --store {store} --machine {address}");
+    server.run(&on_host(sim.nodes()[0].address)).await.assert_stderr("needs a spare host");
+    let drill = on_host(sim.spares()[0].address);
+    let schedule = format!("schedule add drill --zone UTC --cron '0 0 2 7 *' -- {drill}");
+    server.run(&schedule).await.code(0);
+    server.run(&drill).await.code(1).assert_stderr("has no jamm");
+    server.wait_for_log("prod: the restore drill has failed").await;
+    std::fs::write(sim.disk(1).home().join("lib/jamm-1.jar"), "classes").unwrap();
+    server.env.install_program("java", "exit 0");
+    server.run(&drill).await.code(0);
+    server.wait_for_log("prod: the alarm of the restore drill has ended").await;
+    server.run("repairs status -c prod").await.assert_stdout("ago, passed in");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
-async fn purge_of_the_last_backup_needs_a_flag_and_alarms() {
-    let env = TestEnv::small(SimRelease::V4_1_9, 1).await;
+async fn failed_drill_and_purge_of_the_last_backup_alarm() {
+    let spec = SimSpec { spares: 1, ..TestEnv::small_spec(SimRelease::V4_1_9, 1, 1) };
+    let env = TestEnv::from_spec(spec).await;
     let store = create_store(&env);
     let server = ServerEnv::without_cluster(env, &[]).await;
     server.add_cluster("prod", &server.env).await;
@@ -52,6 +70,7 @@ async fn purge_of_the_last_backup_needs_a_flag_and_alarms() {
         .code(0);
     server.run(&backup).await.code(0);
     let job = server.json("show last").await["job"].as_str().unwrap().to_owned();
+    check_drill_alarm(&server, &store).await;
     let purge = format!("backups purge -c prod --store {store} --tag backup-{job}");
     server.run(&purge).await.code(1).assert_stderr("add --allow-last");
     server.run("repairs status -c prod").await.assert_stdout(&format!("(job {job})"));

@@ -42,7 +42,10 @@ async fn add_job(
 ) {
     let mut created = created_record(ring.clone(), Policy::default());
     (created.job, created.command.name) = (JobId(id.into()), command.into());
-    created.command.reports_backups = (command == "reporter").then_some(true);
+    created.command.reports_backups = ["reporter", "drill"].contains(&command).then_some(true);
+    if command == "drill" {
+        created.command.roles = serde_json::from_value(json!({"command": ["drill"]})).unwrap();
+    }
     let writer = store.create(&created.job).await.unwrap();
     let records = [Record::Created(Box::new(created))].into_iter().chain(rest);
     writer.append(records.map(|record| JournalEntry { at: 99, record }).collect()).await.unwrap();
@@ -106,6 +109,41 @@ async fn reports_reach_the_ring_of_the_backup_at_once() {
         assert_eq!(history(&store, &own).await.last_backup.is_some(), has_backup, "{job:?}");
     }
     assert!(!history(&store, &other).await.is_of(&own.identity()));
+}
+
+#[tokio::test]
+async fn unfinished_restore_voids_earlier_repairs() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    let whole = |began_ms| vec![repaired(began_ms, 0, 9), repaired(began_ms, 9, 0)];
+    let report = serde_json::from_value(json!({"event": "restored"})).unwrap();
+    for (job, records, expected) in [
+        (("first", "repair"), whole(10), Some(10)),
+        (("second", "reporter"), vec![Record::BackupReported { node: NodeId(0), report }], None),
+        (("third", "replace"), whole(99), Some(99)),
+    ] {
+        add_job(&store, job, &ring, records).await;
+        store.update_histories().await.unwrap();
+        assert_eq!(repaired_at(&store, &ring).await, expected, "{job:?}");
+    }
+}
+
+#[tokio::test]
+async fn drill_passes_only_with_role_report_and_end() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    let report = serde_json::from_value(json!({"event": "drill", "tag": "t", "node": "n"}));
+    let begun = vec![Record::BackupReported { node: NodeId(0), report: report.unwrap() }];
+    let done = [begun.clone(), completed_steps()].concat();
+    for (job, records, node) in [
+        (("running", "drill"), begun, None),
+        (("silent", "drill"), completed_steps(), None),
+        (("roleless", "reporter"), done.clone(), None),
+        (("passed", "drill"), done, Some("n")),
+    ] {
+        add_job(&store, job, &ring, records).await;
+        store.update_histories().await.unwrap();
+        let passed = history(&store, &ring).await.drills.last_passed;
+        assert_eq!(passed.map(|drill| drill.node.unwrap()).as_deref(), node, "{job:?}");
+    }
 }
 
 #[tokio::test]

@@ -122,7 +122,7 @@ struct UsageFold<'a> {
     all: Vec<ActionUsage>,
     indexes: BTreeMap<UsedCall, usize>,
     open_actions: BTreeMap<&'a ActionId, usize>,
-    /// The CQL change that each run has sent, until its answer.
+    /// The CQL or JMX change that each run has sent, until its answer.
     open_changes: BTreeMap<NodeId, usize>,
 }
 
@@ -226,7 +226,7 @@ fn answer_ending(answer: &CallAnswer) -> Option<Ending> {
     {
         return Some((CallStatus::Failed, message.into()));
     }
-    (*answer != CallAnswer::CqlIntent).then_some(SUCCESS)
+    (!answer.is_intent()).then_some(SUCCESS)
 }
 
 fn error_ending(error: &CallError) -> Ending {
@@ -266,9 +266,9 @@ fn describe_call(request: CallRequest) -> Option<(Option<String>, UsedCall)> {
             let secrets = Vec::from_iter(password);
             Some((call.options.node, UsedCall { login, secrets, ..statement }))
         }
-        CallRequest::Jmx(call) => {
+        CallRequest::Jmx(call) | CallRequest::JmxIntent(call) => {
             let words = call.request.words().into_iter().map(String::from).collect();
-            Some((call.options.node, used("jmx", words)))
+            Some((call.options.node, used(call.request.interface(), words)))
         }
         CallRequest::Job(JobCall::Machine(call)) => {
             let (verb, key) = call.parts();
@@ -325,6 +325,11 @@ fn describe_backup(report: &BackupReport) -> String {
     match report {
         BackupReport::Made { complete: true } => "complete backup".into(),
         BackupReport::Made { complete: false } => "partial backup".into(),
+        BackupReport::Drill { .. } => "restore drill".into(),
+        BackupReport::Restored { tables } if tables.is_empty() => "restore of all tables".into(),
+        BackupReport::Restored { tables } => {
+            format!("restored keyspaces or tables: {}", tables.len())
+        }
         BackupReport::Changed { backups, to, .. } => {
             let state = match to {
                 BackupChange::Damaged => "damaged",

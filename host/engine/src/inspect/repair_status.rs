@@ -4,10 +4,13 @@ use super::{
     table_reader::{TableList, read_tables},
 };
 use crate::{EngineError, Session};
-use quorate_journal::coverage::ClusterHistory;
+use quorate_journal::{
+    JobDefinition,
+    coverage::{ClusterHistory, RepairCycle},
+};
 use quorate_lifecycle::TableChoice;
 use quorate_ring::{RingIdentity, Topology};
-use quorate_views::RepairStatus;
+use quorate_views::{RepairStatus, duration};
 
 impl Session {
     /// Adds the journals' new repairs and backups to the clusters' histories. Returns a message for
@@ -25,6 +28,21 @@ impl Session {
     /// The store cannot be read.
     pub async fn history(&self, ring: RingIdentity) -> Result<Option<ClusterHistory>, EngineError> {
         Ok(self.database.histories().history(ring).await?)
+    }
+
+    /// Says how long a job will take, if it repairs the whole ring and an earlier one gives a pace.
+    pub(super) async fn expected_repair_time(
+        &self,
+        job: &JobDefinition,
+    ) -> Result<Option<String>, EngineError> {
+        let Some(planned) = RepairCycle::new(job) else { return Ok(None) };
+        self.update_histories().await?;
+        let history = self.history(job.topology.identity()).await?.unwrap_or_default();
+        Ok(history.cycles.last_like(&planned).and_then(|past| {
+            let (time, id) = (duration(past.duration_ms()?), &past.job);
+            let flags = if past.arguments == planned.arguments { "the same" } else { "other" };
+            Some(format!("expected time: about {time}, as job {id} took with {flags} flags"))
+        }))
     }
 
     /// Stores the keyspaces and tables that were just read in their cluster's history, and returns

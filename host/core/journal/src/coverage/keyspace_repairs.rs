@@ -31,14 +31,6 @@ impl Tables {
     fn contains(&self, table: Option<&str>) -> bool {
         table.is_some_and(|it| self.names().contains(it)) == matches!(self, Self::Only(_))
     }
-
-    fn includes(&self, other: &Self) -> bool {
-        match (self, other) {
-            (_, Self::Only(names)) => names.iter().all(|name| self.contains(Some(name))),
-            (Self::AllExcept(own), Self::AllExcept(others)) => own.is_subset(others),
-            (Self::Only(_), Self::AllExcept(_)) => false,
-        }
-    }
 }
 
 /// The properties of a repair other than its ranges and its time.
@@ -55,11 +47,6 @@ impl Scope {
     fn counts(&self, data_center: Option<&str>, needs_full: bool) -> bool {
         !(needs_full && self.incremental)
             && self.data_center.as_deref().is_none_or(|own| Some(own) == data_center)
-    }
-
-    fn includes(&self, other: &Self) -> bool {
-        self.counts(other.data_center.as_deref(), !other.incremental)
-            && self.tables.includes(&other.tables)
     }
 }
 
@@ -121,24 +108,32 @@ impl KeyspaceRepairs {
         }
     }
 
-    /// Drops the scopes that a wider one has since repaired completely. `is_gone` tells whether a
-    /// table has been dropped since a time. No summary of another table changes.
-    pub(super) fn prune(&mut self, is_gone: impl Fn(&str, u64) -> bool) {
-        let complete = |(scope, times): &(Scope, RepairTimes)| {
-            Some((scope.clone(), times.extent().complete_as_of()?))
-        };
-        let complete: Vec<_> = self.scopes.iter().filter_map(complete).collect();
+    /// Drops the scopes whose tables have all been repaired completely since, in whatever groups,
+    /// and returns the summary. `is_gone` tells whether a table has been dropped since a time. No
+    /// summary of another table changes.
+    pub(super) fn prune(&mut self, is_gone: impl Fn(&str, u64) -> bool) -> KeyspaceSummary {
+        let (summary, count) = (self.summary(), self.scopes.len());
         self.scopes.retain(|(scope, times)| {
-            let (newest, mut left) = (times.newest(), scope.clone());
-            if let Tables::Only(names) = &mut left.tables {
-                names.retain(|name| !is_gone(name, newest));
+            let newest = times.newest();
+            let matters = |table: &TableSummary| {
+                let center = scope.data_center.as_deref();
+                let extents = center.map_or(table.everywhere, |name| table.within(name));
+                let extent = if scope.incremental { extents.any } else { extents.full };
+                extent.complete_as_of() <= Some(newest)
+            };
+            let needs = |name: &String| !is_gone(name, newest) && matters(&summary.named[name]);
+            match &scope.tables {
+                Tables::Only(names) => names.iter().any(needs),
+                Tables::AllExcept(names) => {
+                    matters(&summary.others)
+                        || summary.named.keys().filter(|name| !names.contains(*name)).any(needs)
+                }
             }
-            let replaces = |(wider, as_of): &(Scope, u64)| *as_of > newest && wider.includes(&left);
-            !complete.iter().any(replaces)
         });
+        if self.scopes.len() == count { summary } else { self.summary() }
     }
 
-    pub(super) fn summary(&self) -> KeyspaceSummary {
+    fn summary(&self) -> KeyspaceSummary {
         // Most tables share their scopes, and merging them takes as long as the ring is large.
         let mut known: BTreeMap<Vec<usize>, Extent> = BTreeMap::new();
         let mut summarize = |table: Option<&str>| {

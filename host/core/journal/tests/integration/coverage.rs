@@ -200,6 +200,55 @@ fn repairs_of_dropped_tables_are_forgotten() {
 }
 
 #[test]
+fn restored_table_is_due_until_a_later_repair() {
+    for (name, applies) in
+        [(None, true), (Some("shop"), true), (Some("shop.a"), true), (Some("shop.b"), false)]
+    {
+        let (mut history, now) = (watched("dc1=3"), START + 2 * DAY);
+        repair_all(&mut history, START + DAY);
+        for at in [now, START] {
+            history.add_restore(&Vec::from_iter(name.map(String::from)), at);
+        }
+        let status = first_status(&history, now);
+        assert_eq!([status.state == RepairState::Due, status.repaired_at.is_none()], [applies; 2]);
+        assert_eq!(status.deadline, Some(START + 11 * DAY));
+        repair_all(&mut history, now);
+        let status = first_status(&history, now);
+        assert_eq!((status.state, status.restored_at), (RepairState::Ok, None));
+    }
+}
+
+#[test]
+fn repair_of_a_table_that_a_restore_created_counts() {
+    let mut history = watched("dc1=3");
+    history.add_restore(&["shop.b".into()], START + 1);
+    repair_all(&mut history, START + 2);
+    history.set_schema(&topology("dc1=3"), Ok(&[table("b")]), START + DAY);
+    assert_eq!(first_status(&history, START + DAY).repaired_at, Some(START + 2));
+}
+
+/// Each half of the ring groups the tables in its own way, so no group covers the ring.
+#[test]
+fn changing_groups_add_up_and_are_forgotten() {
+    let (mut history, mut repairs) = (watched("dc1=3"), KeyspaceRepairs::default());
+    let mut sizes = Vec::new();
+    for day in 1..4 {
+        let now = START + day * DAY;
+        for (range, alone) in [((0, 5), day), ((5, 0), day + 1)] {
+            let mut rest = Vec::from(TABLES.map(String::from));
+            for tables in [vec![rest.remove(alone as usize % 3)], rest] {
+                let record = RepairedRanges { tables, ..repair(now, &[range]) };
+                repairs.add(Partitioner::Murmur3, &record, now);
+            }
+        }
+        history.set_repairs("shop", &mut repairs);
+        assert_eq!(first_status(&history, now).repaired_at, Some(now));
+        sizes.push(json!(repairs)["scopes"].as_array().unwrap().len());
+    }
+    assert_eq!(sizes, [4; 3]);
+}
+
+#[test]
 fn repair_counts_no_later_than_its_record() {
     let (mut history, mut repairs) = (watched("dc1=3"), KeyspaceRepairs::default());
     repairs.add(Partitioner::Murmur3, &repair(u64::MAX, &[(0, 5), (5, 0)]), START);
