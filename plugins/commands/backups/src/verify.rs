@@ -5,33 +5,61 @@ use crate::{
 };
 use quorate_backup_store::{Backup, BackupState, Store};
 use quorate_membership::text::bytes;
-use quorate_sdk::{BackupChange, Backups, Failure, Files, Host, Outcome, ResultNote, Script};
+use quorate_sdk::{
+    BackupChange, Backups, Failure, Files, Host, Outcome, ResultNote, Results, Script,
+};
 use serde_json::json;
 
 /// Verifies the run's share of a backup, and reports to the history what has changed.
-pub(crate) fn run<H: Host + Script + Files + Backups>(
+pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     store: &Store<'_, H>,
     options: &Options<'_>,
     is_quick: bool,
 ) -> Result<Outcome, Failure> {
     let (backup, mut damaged) = (choose(store, options)?, Vec::new());
     let result = verify_share(store, options, &backup, is_quick, &mut damaged);
-    let outcome = result.inspect_err(|_| store.report_damage(&damaged))?;
     let (node, tag) = (store.node(), &backup.start.tag);
-    if backup.is_damaged && is_quick {
-        store.report_damage(&[]);
-        let why = format!("{tag} is marked as damaged: verify it without --quick");
-        return Err(Failure::new("damaged", why));
+    let result = result.and_then(|outcome| match backup.is_damaged && is_quick {
+        true => {
+            let why = format!("{tag} is marked as damaged: verify it without --quick");
+            Err(Failure::new("damaged", why))
+        }
+        false => Ok(outcome),
+    });
+    if let Err(failure) = &result {
+        store.report_damage(&damaged);
+        if !options.is_json {
+            let word = if damaged.is_empty() { "NOT VERIFIED" } else { "DAMAGED" };
+            node.print(format!("{word}: {}", failure.message))?;
+        }
     }
+    let outcome = result?;
+    // The host shows this only if every run succeeds. A later stage would prevent their retry.
+    node.note(ResultNote::product(good_verdict(&backup, is_quick)));
     if backup.is_damaged {
         if node.context().target_index == 0 {
             store.step("", "remove_document_mark", &[]).env("TAG", tag).check()?;
+        }
+        // The whole index is needed only once no mark is left.
+        if store.find(tag)?.is_damaged {
+            return Ok(outcome);
         }
         let inventory = store.inventory()?;
         let intact = inventory.backups.iter().find(|now| now.start.tag == *tag && !now.is_damaged);
         inventory.report(node.host(), intact, BackupChange::Intact)?;
     }
     Ok(outcome)
+}
+
+fn good_verdict(backup: &Backup, is_quick: bool) -> String {
+    let size = backup.finish.as_ref().map_or_else(String::new, |finish| {
+        format!(" ({} files, {})", finish.files, bytes(finish.bytes))
+    });
+    let tag = &backup.start.tag;
+    match is_quick {
+        true => format!("no file is missing in {tag}{size}, but their content was not read"),
+        false => format!("found no damage in {tag}{size}"),
+    }
 }
 
 /// Verifies the run's share of the parts. The first target also verifies the schema and the ring.
@@ -60,7 +88,9 @@ fn verify_share<H: Host + Script + Files>(
         let end = call.titled(&title).finish()?;
         if !end.succeeded() {
             problems.push(format!("{title}: {}", end.describe()));
-            let errors = end.stderr.text().unwrap_or_default();
+            // After hours of progress lines, the host hands over only both ends.
+            let errors = [&end.stderr.head[..], &end.stderr.tail[..]].concat();
+            let errors = String::from_utf8_lossy(&errors);
             let tags = errors.lines().filter_map(|line| line.strip_prefix("damaged backup: "));
             damaged.extend(tags.map(String::from));
         } else if options.is_json {

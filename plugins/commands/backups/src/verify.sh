@@ -10,7 +10,9 @@ print_problems() {
                 ENVIRON["TAG"], ENVIRON["NODE"], $1, $2, $3
             next
         }
-        { printf "%s: %s: %s (%s)\n", ENVIRON["NODE"], $1, $2, $3 }'
+        NR <= 20 { printf "%s: %s: %s (%s)\n", ENVIRON["NODE"], $1, $2, $3; next }
+        { more++ }
+        END { if (more) printf "%s: and %d more; --output json lists all\n", ENVIRON["NODE"], more }'
 }
 
 # check_record FILE SHA256 DESCRIPTION
@@ -22,23 +24,58 @@ check_record() {
     fi
 }
 
-find_bad_objects() {
-    list_files "data/$PART" >"$scratch/objects"
-    awk 'FILENAME == ARGV[1] { size[$2] = $1; next }
-        { object = $1 "." $4 }
-        object in size && size[object] == $2 { print object }' "$scratch/objects" "$1" | sort -u >"$scratch/present"
-    if [ -n "$QUICK" ] || [ ! -s "$scratch/present" ]; then
-        sed -E 's/^([^.]*).*/\1 &/' "$scratch/present" >"$scratch/digests"
-    else
-        gently run_rclone hashsum sha256 --download --bwlimit "$BANDWIDTH" --checkers 4 \
-            --files-from-raw "$scratch/present" "$root/data/$PART" >"$scratch/digests"
+# Sets $lookup. A large part may have a million objects of other backups, so rclone asks for each
+# name instead of listing them. Older releases can hang if those requests fail.
+choose_lookup() {
+    lookup=--no-traverse=false
+    if [ "$(wc -l <"$scratch/wanted")" -gt 1000 ] &&
+        rclone version | awk -F '[v.]' 'NR == 1 { is_new = $2 * 1000 + $3 >= 1064 } END { exit !is_new }'; then
+        lookup=--no-traverse
     fi
+}
+
+# hash_objects FILE: reads the objects of its lines `BYTES NAME`, and prints `SHA256 NAME`.
+hash_objects() {
+    [ -s "$1" ] || return 0
+    cut -d ' ' -f 2 "$1" >"$scratch/to-hash"
+    rclone_with_progress verified "$(awk '{ bytes += $1 } END { printf "%.0f", bytes }' "$1")" \
+        gently read_digests --files-from-raw "$scratch/to-hash" "$root/data/$PART"
+}
+
+read_digests() {
+    try_rclone hashsum sha256 --download --bwlimit "$BANDWIDTH" --checkers 4 "$lookup" "$@" ||
+        only_undecryptable || [ -n "$may_fail" ] || fail_rclone hashsum
+}
+
+find_bad_objects() {
+    awk '!seen[$1 "." $4]++ { print $1 "." $4 }' "$1" >"$scratch/wanted"
+    choose_lookup
+    list_objects "$lookup" --checkers 32 --files-from-raw "$scratch/wanted" >"$scratch/objects"
     awk 'FILENAME == ARGV[1] { size[$2] = $1; next }
-        FILENAME == ARGV[2] { digest[$2] = $1; next }
+        FILENAME == ARGV[2] { delete size[$1]; next }
         { object = $1 "." $4 }
-        digest[object] != $1 {
-            print (object in size ? "damaged" : "missing"), $3, "data/" ENVIRON["PART"] "/" object
-        }' "$scratch/objects" "$scratch/digests" "$1"
+        object in size && size[object] == $2 { print $2, object; delete size[object] }' \
+        "$scratch/objects" "$scratch/archived" "$1" >"$scratch/present"
+    if [ -n "$QUICK" ]; then
+        awk '{ print substr($2, 1, 64), $2 }' "$scratch/present" >"$scratch/digests"
+    else
+        # rclone does not repeat a read that broke off, and one such read must not cost hours.
+        may_fail=yes
+        hash_objects "$scratch/present" >"$scratch/digests"
+        awk 'FILENAME == ARGV[1] { if (length($1) == 64) hashed[$2] = 1; next } !($2 in hashed)' \
+            "$scratch/digests" "$scratch/present" >"$scratch/unread"
+        may_fail=
+        hash_objects "$scratch/unread" >>"$scratch/digests"
+    fi
+    if [ -n "$WAS_DAMAGED" ]; then corrupt_objects; fi >"$scratch/corrupt"
+    awk 'FILENAME == ARGV[1] { problem[$2] = "damaged"; next }
+        FILENAME == ARGV[2] { problem[$1] = "archived"; next }
+        FILENAME == ARGV[3] { digest[$2] = $1; next }
+        FILENAME == ARGV[4] { delete digest[$1]; next }
+        { object = $1 "." $4 }
+        digest[object] != $1 "" {
+            print (object in problem ? problem[object] : "missing"), $3, "data/" ENVIRON["PART"] "/" object
+        }' "$scratch/objects" "$scratch/archived" "$scratch/digests" "$scratch/corrupt" "$1"
 }
 
 verify_part() {
@@ -55,6 +92,9 @@ verify_part() {
         return
     fi
     print_problems <"$scratch/problems"
-    sed -n 's|^[^ ]* [^ ]* data/.*/||p' "$scratch/problems" >"$scratch/damaged"
-    fail_damaged "$scratch/damaged" "bad files: $(wc -l <"$scratch/problems")"
+    # An archived file is not lost, so it gets no mark.
+    grep -v '^archived ' "$scratch/problems" >"$scratch/lost" ||
+        fail "archived files: $(wc -l <"$scratch/problems"); move them back to a storage class that can be read"
+    sed -n 's|^[^ ]* [^ ]* data/.*/||p' "$scratch/lost" >"$scratch/damaged"
+    fail_damaged "$scratch/damaged" "bad files: $(wc -l <"$scratch/lost")"
 }
